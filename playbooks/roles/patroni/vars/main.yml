@@ -5,12 +5,12 @@ patroni_rest_port: 8008
 patroni_postgresql_port: 5432
 patroni_look: "{{ patroni_found.stdout | from_json }}"
 # Also those on which something has failed meanwhile: they must be up before another one stops.
-patroni_others: "{{ ansible_play_hosts_all | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
+patroni_standby_count: "{{ ansible_play_hosts_all | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
 patroni_turn:
   - /usr/bin/python3
   - /usr/local/lib/govcloud/patroni_node.py
   - turn
-  - "--standbys={{ patroni_others }}"
+  - "--standbys={{ patroni_standby_count }}"
   - "--wait={{ patroni_wait_seconds }}"
 patroni_usable_mb: "{{ [patroni_memory_mb, patroni_look.memory_mb] | min }}"
 patroni_dynamic:
@@ -104,3 +104,4 @@ patroni_settings_files:
     content: "{{ lookup('ansible.builtin.template', 'patroni.yml.j2') }}"
   - {path: /etc/govcloud/patroni.json, mode: "0600", content: "{{ lookup('ansible.builtin.template', 'patroni.json.j2') }}"}
   - {path: /etc/systemd/system/patroni.service, content: "{{ lookup('ansible.builtin.template', 'patroni.service.j2') }}"}
+  - {path: /etc/systemd/system/patroni.service.d/boot.conf, content: "{{ patroni_boot }}"}
