@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -21,21 +22,29 @@ _PLAIN = re.compile(r"^[a-z0-9_]+$")
 
 @dataclass(frozen=True)
 class Play:
-    """One play of a file; `groups` are those it is for, `digest` covers its text and its roles' files."""
+    """One play of a file; `groups` are those it is for, `digest` covers its text and its roles' files.
+
+    `inline` is the play as JSON when it is written in site.yml itself.
+    """
 
     name: str
     file: Path
     groups: tuple[str, ...]
     digest: str
+    inline: str = ""
+
+    @property
+    def source(self) -> Path | str:
+        """What the runner is given for this play: its playbook, or the play itself."""
+        return self.inline or self.file
 
     def concerns(self, host_groups: Sequence[str]) -> bool:
         return "all" in self.groups or bool(set(self.groups) & set(host_groups))
 
 
 def read_plays(site: Path = HOME / "site.yml") -> tuple[Play, ...]:
-    """Return every play that `site.yml` imports, in its order; a file that is not there yet is left out."""
-    files = [site.parent / str(entry[key]) for entry in _load(site) for key in _IMPORT if key in entry]
-    return tuple(play for file in files if file.exists() for play in _plays(file))
+    """Return every play that `site.yml` contains or imports, in its order; a missing file is left out."""
+    return tuple(play for entry in _load(site) for play in _plays(site, entry))
 
 
 def groups_of(groups: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]:
@@ -47,15 +56,20 @@ def groups_of(groups: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]
     return {host: tuple(names) for host, names in found.items()}
 
 
-def _plays(file: Path) -> Iterator[Play]:
-    text = file.read_bytes()
-    for entry in _load(file):
-        if "hosts" in entry:
-            roles = [_role(role) for role in entry.get("roles") or ()]
-            folders = [file.parent / "roles" / role for role in _with_needed(file.parent / "roles", roles)]
-            parts = (_folder_digest(folder) for folder in (file.parent / SHARED, *folders))
-            content = sha256(text + b"".join(parts)).hexdigest()
-            yield Play(str(entry.get("name") or file.stem), file, _pattern(entry["hosts"]), content)
+def _plays(site: Path, entry: Mapping[str, Any]) -> Iterator[Play]:
+    if "hosts" in entry:
+        yield _play(site, entry, json.dumps(entry))
+    for file in (site.parent / str(entry[key]) for key in _IMPORT if key in entry):
+        if file.exists():
+            yield from (_play(file, play) for play in _load(file) if "hosts" in play)
+
+
+def _play(file: Path, entry: Mapping[str, Any], inline: str = "") -> Play:
+    roles = [_role(role) for role in entry.get("roles") or ()]
+    folders = [file.parent / "roles" / role for role in _with_needed(file.parent / "roles", roles)]
+    parts = (_folder_digest(folder) for folder in (file.parent / SHARED, *folders))
+    content = sha256((inline.encode() or file.read_bytes()) + b"".join(parts)).hexdigest()
+    return Play(str(entry.get("name") or file.stem), file, _pattern(entry["hosts"]), content, inline)
 
 
 def _pattern(hosts: Any) -> tuple[str, ...]:

@@ -41,7 +41,7 @@ class Passes:
         Ansible gives up the whole run where every host of a play has failed: then the plays behind it run for the hosts
         that have not. Raises OutsideFailed when Ansible cannot even begin.
         """
-        files = list(dict.fromkeys(play.file for play in self.plays))
+        files = list(dict.fromkeys(play.source for play in self.plays))
         left = list(hosts)
         while left and not stop.is_set():
             before = self.board.position
@@ -55,9 +55,9 @@ class Passes:
                 break
         self.board.end()
 
-    def _behind(self, files: Sequence[Path]) -> list[Path]:
+    def _behind(self, files: Sequence[Path | str]) -> list[Path | str]:
         """Return the files behind the one whose play began last."""
-        reached = self.plays[self.board.position].file
+        reached = self.plays[self.board.position].source
         return list(files[files.index(reached) + 1 :])
 
     def _hear(self, event: Event) -> None:

@@ -34,9 +34,12 @@ _TICK = 0.2
 
 @dataclass(frozen=True)
 class Run:
-    """What to run on whom; `inventory` and `secrets` are documents for Ansible, `plays` paths of playbooks."""
+    """What to run on whom; `inventory` and `secrets` are documents for Ansible.
 
-    plays: Sequence[Path]
+    Each of `plays` is the path of a playbook, or one play as JSON.
+    """
+
+    plays: Sequence[Path | str]
     inventory: Mapping[str, Any]
     secrets: Mapping[str, Any]
     limit: Sequence[str]
@@ -91,7 +94,8 @@ def _laid_out(run: Run, folder: Path) -> Iterator[Path]:
     try:
         write_private(place / "inventory.json", json.dumps(run.inventory))
         write_private(place / "secrets.json", json.dumps(run.secrets))
-        write_private(place / "plays.yml", json.dumps([{"import_playbook": str(play)} for play in run.plays]))
+        plays = [json.loads(play) if isinstance(play, str) else {"import_playbook": str(play)} for play in run.plays]
+        write_private(place / "plays.yml", json.dumps(plays))
         yield place
     finally:
         clear(place)

@@ -1,5 +1,6 @@
 ---
-# Brings every host of the cloud to what the topology declares; each play can be run alone.
+# Brings every host of the cloud to what the topology declares. Imported playbooks can be run alone;
+# a play may also be written here directly.
 - name: Repository
   ansible.builtin.import_playbook: repository.yml
 - name: Base

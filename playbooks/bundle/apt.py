@@ -150,7 +150,7 @@ def _unplannable(role: str, said: str) -> OutsideFailed:
         "check the names there, and that the machine's sources are complete (main, updates, security)",
         "请检查其中的名称，以及本机软件源是否完整（main、updates、security）",
     )
-    return OutsideFailed(what, where="playbooks/bundle.yaml", fix=fix)
+    return OutsideFailed(what, where=f"playbooks/roles/{role}/packages.yml", fix=fix)
 
 
 def _unfetched(complaints: list[str]) -> OutsideFailed:

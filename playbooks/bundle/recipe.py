@@ -60,7 +60,7 @@ def read_recipe(cloud: Cloud, folder: Path, home: Path = HOME) -> Recipe:
         InputInvalid: the list of packages, a lock or an image's recipe cannot be used.
     """
     document = _mapping(home / "bundle.yaml")
-    roles: dict[str, Any] = document["roles"]
+    roles = _roles(cloud, home)
     asked = {name: role["python"] for name, role in roles.items() if role.get("python")}
     locks = {name: _lock(home / "locks" / f"{name}.txt", needs) for name, needs in {"build": [], **asked}.items()}
     _agree({role: found for role, found in locks.items() if role != "build"}, home / "locks")
@@ -73,6 +73,14 @@ def read_recipe(cloud: Cloud, folder: Path, home: Path = HOME) -> Recipe:
         locks=locks,
         base=_brought(cloud, folder),
     )
+
+
+def _roles(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
+    """Return the package list of each role; a list with `only_with: KIND` only for a cloud that has such a service."""
+    lists = {path.parent.name: _mapping(path) for path in sorted(home.glob("roles/*/packages.yml"))}
+    return {
+        role: found for role, found in lists.items() if "only_with" not in found or cloud.of_kind(found["only_with"])
+    }
 
 
 def _brought(cloud: Cloud, folder: Path) -> frozenset[str]:

@@ -31,8 +31,8 @@ def missing(kind: str) -> Iterator[str]:
     yield from (str(path.relative_to(ROOT)) for path in paths if not path.exists())
     played = {group for play in read_plays() for group in play.groups}
     for role in roles_of(settings) if settings.exists() else (module,):
-        if not (ROOT / "playbooks" / "roles" / role / "tasks" / "main.yml").exists():
-            yield f"playbooks/roles/{role}/tasks/main.yml"
+        files = (f"playbooks/roles/{role}/{name}" for name in ("tasks/main.yml", "packages.yml"))
+        yield from (file for file in files if not (ROOT / file).exists())
         if f"runs_{role}" not in played:
             yield f"playbooks/site.yml: a play for runs_{role}"
 
@@ -50,5 +50,6 @@ def test_kind_without_files_is_told_each_of_them() -> None:
         "inventories/settings/message_queue.py",
         "health/kinds/message_queue.py",
         "playbooks/roles/message_queue/tasks/main.yml",
+        "playbooks/roles/message_queue/packages.yml",
         "playbooks/site.yml: a play for runs_message_queue",
     ]

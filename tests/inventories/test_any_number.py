@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 from failures import GovcloudError
 from inventories.derive import Inventory, derive
 from inventories.hosts import Register, register
 from stacks.slices import department_inputs
+from tests.house.sources import ROOT
 from tests.topology.assess.random_clouds import random_city
 from topology.findings import Severity
 from topology.ledger import plan_for
@@ -77,6 +80,35 @@ def test_inventory_of_what_validate_passes_refuses_nothing(tmp_path: Path) -> No
     assert databases.total() > CITIES // 6
     assert databases.keys() >= {1, 2, 3}
     assert late > CITIES // 6
+
+
+def service(kind: str, department: str = "town-hall", **placement: int) -> dict[str, Any]:
+    return {"kind": kind, "department": department, "placement": placement}
+
+
+@pytest.mark.parametrize(
+    ("services", "said"),
+    [
+        ({}, ""),
+        ({"a-far": service("repository", south=1), "a": service("repository", **{"far-south": 1})}, "both have"),
+        ({"a": service("repository", "port", south=1)}, "does not live"),
+        ({"a": service("repository", south=4)}, "keeps 8 addresses"),
+        ({"a": service("object-store", north=1, south=1)}, "nowhere to go"),
+        ({"a": service("etcd", north=1)}, "several services"),
+        ({"quorum": service("repository", north=1)}, "the cloud has none"),
+        ({"records": service("postgresql", **{"far-south": 1})}, "none could be primary"),
+    ],
+)
+def test_each_refusal_of_the_inventory_is_one_of_validate(tmp_path: Path, services: dict[str, Any], said: str) -> None:
+    """One topology for each, as random cities may miss some; the unchanged one passes both."""
+    data = yaml.safe_load((ROOT / "tests/lab/serve/stage.yaml").read_text("utf-8").replace("away", "far-south"))
+    data["services"] |= services
+    data["departments"]["port"] = data["departments"]["town-hall"] | {"sites": ["north"]}
+    path = written(tmp_path, data)
+
+    assert refused(path) == bool(said)
+    with pytest.raises(GovcloudError, match=said) if said else nullcontext():
+        made(path)
 
 
 def test_opening_that_is_missing_is_noticed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -75,10 +75,10 @@ class Stage:
         self.before: Callable[[], None] = lambda: None
 
     def __call__(self, run: Run, folder: Path, hear: Callable[[Event], None], stop: threading.Event) -> RunEnded:
-        self.runs.append(([path.stem for path in run.plays], list(run.limit)))
+        self.runs.append(([Path(path).stem for path in run.plays], list(run.limit)))
         self.before()
         alive = list(run.limit)
-        for file in run.plays:
+        for file in map(Path, run.plays):
             if file not in self.plays:
                 for host in alive:
                     hear(HostTask(host, LAST_TASK, Outcome.OK))

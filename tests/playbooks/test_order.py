@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -45,6 +46,16 @@ def test_read_plays_follows_the_site_in_its_order(books: Path) -> None:
         ("Base", "base.yml", ("all",)),
         ("Database", "db.yml", ("runs_db", "runs_etcd")),
     ]
+
+
+def test_play_written_in_the_site_is_run_without_the_others(books: Path) -> None:
+    """It needs no file of its own, and adding it reconfigures no other host."""
+    before, site = digests(books), books / "site.yml"
+    site.write_text(site.read_text() + "- {name: Store, hosts: runs_store, roles: [store]}\n")
+    last = read_plays(site)[-1]
+
+    assert json.loads(str(last.source)) == {"name": "Store", "hosts": "runs_store", "roles": ["store"]}
+    assert digests(books) == before | {"Store": last.digest}
 
 
 def test_play_concerns_hosts_of_its_groups(books: Path) -> None:

@@ -82,7 +82,7 @@ def folder(tmp_path: Path) -> Path:
     return made
 
 
-def run(folder: Path, play: Path, heard: list[Event], stop: threading.Event | None = None) -> RunEnded:
+def run(folder: Path, play: Path | str, heard: list[Event], stop: threading.Event | None = None) -> RunEnded:
     return run_plays(Run([play], INVENTORY, SECRETS, ["a-1", "b-1"]), folder, heard.append, stop or threading.Event())
 
 
@@ -95,6 +95,14 @@ def test_run_plays_tells_plays_tasks_and_hosts(tmp_path: Path, folder: Path) -> 
     assert PlayBegan("Try") in heard
     assert HostTask("b-1", "Fail on one", Outcome.FAILED, "no room") in heard
     assert HostTask("a-1", "Fail on one", Outcome.SKIPPED) in heard
+
+
+def test_run_plays_takes_a_play_without_a_file(folder: Path) -> None:
+    """It finds the actions that lie beside the playbooks."""
+    heard: list[Event] = []
+    run(folder, '{"hosts": "runs_a", "tasks": [{"name": "Do", "govcloud_run": {"argv": ["true"]}}]}', heard)
+
+    assert HostTask("a-1", "Do", Outcome.CHANGED) in heard
 
 
 def test_run_plays_tells_what_a_hidden_task_changed(tmp_path: Path, folder: Path) -> None:

@@ -25,6 +25,9 @@ def home(tmp_path: Path) -> Path:
     """Return a copy of the list of packages and of the locks."""
     shutil.copy(HOME / "bundle.yaml", tmp_path)
     shutil.copytree(HOME / "locks", tmp_path / "locks")
+    for path in HOME.glob("roles/*/packages.yml"):
+        (tmp_path / path.parent.relative_to(HOME)).mkdir(parents=True)
+        shutil.copy(path, tmp_path / path.relative_to(HOME))
     return tmp_path
 
 
@@ -42,9 +45,19 @@ def test_recipe_of_another_package_is_another_bundle(cloud: Cloud, home: Path) -
     """A package more gives another name, the same text the same."""
     before = read_recipe(cloud, TOPOLOGY, home).fingerprint
     assert before == read_recipe(cloud, TOPOLOGY, home).fingerprint
-    text = (home / "bundle.yaml").read_text(encoding="utf-8")
-    (home / "bundle.yaml").write_text(text.replace("debian: [haproxy", "debian: [socat, haproxy"), encoding="utf-8")
+    (home / "roles/haproxy/packages.yml").write_text("debian: [socat, haproxy]", encoding="utf-8")
     assert read_recipe(cloud, TOPOLOGY, home).fingerprint != before
+
+
+def test_packages_of_an_optional_role_are_only_for_clouds_with_its_kind(cloud: Cloud, home: Path) -> None:
+    """A new role is found by its folder, and leaves the bundle of other clouds as it is."""
+    without = cloud.model_copy(update={"services": cloud.of_kind("repository")})
+    before = read_recipe(without, TOPOLOGY, home).fingerprint
+    (home / "roles/resolver").mkdir()
+    (home / "roles/resolver/packages.yml").write_text("{only_with: dns, debian: [unbound]}", encoding="utf-8")
+
+    assert read_recipe(cloud, TOPOLOGY, home).debian["resolver"] == ("unbound",)
+    assert read_recipe(without, TOPOLOGY, home).fingerprint == before
 
 
 def test_recipe_of_an_unknown_image_counts_on_the_least(cloud: Cloud, home: Path) -> None:
@@ -57,11 +70,11 @@ def test_recipe_of_an_unknown_image_counts_on_the_least(cloud: Cloud, home: Path
 @pytest.mark.parametrize(
     ("file", "old", "new", "said"),
     [
-        ("bundle.yaml", "patroni[etcd3]>=4.1", "patroni[etcd3]>=99", "the lock has 4."),
-        ("bundle.yaml", '"jinja2>=3.1.6"', "nothing-such", "the lock has nothing"),
-        ("locks/app.txt", "typing-extensions==4", "typing-extensions==3", "patroni has typing-extensions 4"),
+        ("roles/patroni/packages.yml", "patroni[etcd3]>=4.1", "patroni[etcd3]>=99", "the lock has 4."),
+        ("roles/app/packages.yml", '"jinja2>=3.1.6"', "nothing-such", "the lock has nothing"),
+        ("locks/app.txt", "typing-extensions==4", "typing-extensions==3", "app has typing-extensions 3"),
         ("locks/app.txt", "sha256:", "md5:", "not a pin with hashes"),
-        ("bundle.yaml", "roles:", "roles: {", "cannot be used"),
+        ("bundle.yaml", "suite:", "suite: {", "cannot be used"),
     ],
 )
 def test_recipe_that_contradicts_itself_is_refused(

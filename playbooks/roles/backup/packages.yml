@@ -1,0 +1,2 @@
+---
+debian: [pgbackrest, postgresql-15]

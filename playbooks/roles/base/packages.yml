@@ -1,0 +1,2 @@
+---
+debian: [chrony, nftables, openssh-server, prometheus-node-exporter, sudo]

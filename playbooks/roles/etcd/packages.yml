@@ -1,0 +1,2 @@
+---
+debian: [etcd-server, etcd-client]
