@@ -90,12 +90,12 @@ def service(kind: str, department: str = "town-hall", **placement: int) -> dict[
     ("services", "said"),
     [
         ({}, ""),
-        ({"a-far": service("repository", south=1), "a": service("repository", **{"far-south": 1})}, "both have"),
+        ({"a-far": service("repository", south=1), "a": service("repository", **{"far-south": 1})}, "has 1 error"),
         ({"a": service("repository", "port", south=1)}, "does not live"),
         ({"a": service("repository", south=4)}, "keeps 8 addresses"),
         ({"a": service("object-store", north=1, south=1)}, "nowhere to go"),
-        ({"a": service("etcd", north=1)}, "several services"),
-        ({"quorum": service("repository", north=1)}, "the cloud has none"),
+        ({"a": service("etcd", north=1)}, "has 1 error"),
+        ({"quorum": service("repository", north=1)}, "has 1 error"),
         ({"records": service("postgresql", **{"far-south": 1})}, "none could be primary"),
     ],
 )
