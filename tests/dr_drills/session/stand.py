@@ -25,7 +25,8 @@ from dr_drills.session.run import Consents, Rehearsal
 from dr_drills.session.script import Choice, Move, PlannedFault, Script
 from failures import NOTHING, OutsideFailed, Text
 from health.probes.budget import NoAnswer
-from tests.topology.planning.truth import CITY, DR, SITES, Truth
+from tests.topology.planning.sites import CITY, DR, SITES
+from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import guard_invariants, settle
 from topology.planning.steps import Case, Consent, Kind, Step
 from topology.planning.world import Seen, World
@@ -89,7 +90,9 @@ class Stand:
 
     def _reached(self, kind: str, name: str, *, there: bool) -> Truth:
         assert kind == "site"
-        return replace(self.truth, cut=self.truth.cut - {name} if there else self.truth.cut | {name})
+        if there:  # a plan may have had it powered off meanwhile
+            return replace(self.truth, cut=self.truth.cut - {name}, up=self.truth.up | {name})
+        return replace(self.truth, cut=self.truth.cut | {name})
 
     def stop_databases(self, site: str) -> None:
         self.save(replace(self.truth, stopped=self.truth.stopped | {site}, minds=self.truth.minds - {site}))

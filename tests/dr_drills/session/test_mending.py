@@ -27,7 +27,8 @@ from tests.dr_drills.session.stand import (
     copied,
     script,
 )
-from tests.topology.planning.truth import CITY, DR, OPERATOR, SITES, Truth
+from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
+from tests.topology.planning.truth import Truth
 from topology.planning.recovery import advise
 from topology.planning.steps import Case, Kind
 
@@ -131,7 +132,7 @@ def led_from_afar(folder: Path) -> Truth:
     with cloud.begin(CITY_FAILOVER) as journal:
         cloud.rehearse(CITY_FAILOVER, journal)
     (folder / RUN).rename(folder / "before")
-    return replace(cloud.truth, cut=frozenset())
+    return replace(cloud.truth, cut=frozenset(), up=frozenset(SITES))
 
 
 @pytest.mark.slow

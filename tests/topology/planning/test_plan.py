@@ -7,7 +7,8 @@ from random import Random
 
 import pytest
 
-from tests.topology.planning.truth import CITY, DR, SITES, Truth
+from tests.topology.planning.sites import CITY, DR, SITES
+from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import CASES, Broken, finish, follow, guard_invariants, prepare, settle, wander
 from topology.planning import looks
 from topology.planning.plan import TABLE, plan

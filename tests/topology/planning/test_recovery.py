@@ -7,7 +7,8 @@ from random import Random
 
 import pytest
 
-from tests.topology.planning.truth import CITY, DR, OPERATOR, SITES, Truth
+from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
+from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import CASES, finish, follow, perform, prepare, settle, wander
 from topology.planning.plan import plan
 from topology.planning.recovery import SITUATIONS, WELL, Advice, advise

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
-from tests.topology.planning.truth import CITY, DR, SITES, Truth
+from tests.topology.planning.sites import CITY, DR, SITES
+from tests.topology.planning.truth import Truth
 from topology.planning.plan import plan
 from topology.planning.steps import Case, Consent, Kind, Plan, Refusal, Step
 
