@@ -127,3 +127,14 @@ def test_command_replaces_the_process_and_a_restart_asks_nobody(
     patroni_boot.main(words)
 
     assert ran == [["/bin/patroni", "x"]] * 2
+
+
+@pytest.mark.usefixtures("answers")
+def test_mark_that_root_has_made_is_left_alone(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The database's user may not write to it, and would never start."""
+    monkeypatch.setattr(os, "execv", lambda *_: None)
+    patroni_boot.STARTED.touch()
+    os.utime(patroni_boot.STARTED, (1, 1))
+    patroni_boot.main(["--scope=records", "--", "/bin/patroni"])
+
+    assert patroni_boot.STARTED.stat().st_mtime == 1

@@ -123,7 +123,8 @@ def main(words: list[str] | None = None) -> None:
     if told.others and (DATA / "PG_VERSION").exists():
         cluster = Cluster(told.scope, told.peers, told.store, told.others)
         wait(lambda: waits_for(cluster), told.unheard)
-    STARTED.touch()
+    if not STARTED.exists():  # one that root made cannot be touched by this user
+        STARTED.touch()
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
     os.execv(told.command[0], told.command)  # noqa: S606 - the unit's own words
 
