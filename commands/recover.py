@@ -19,6 +19,7 @@ from console import Voice
 from failures import AnswerNo, GateRefused, Text, WrongUsage
 
 if TYPE_CHECKING:
+    from dr_drills.observe.loss import Loss
     from dr_drills.session.cloud import OpenCloud
     from dr_drills.session.drill import OpenRun
     from dr_drills.session.planned import Asked, Planned
@@ -150,7 +151,7 @@ def _show(voice: Voice, outlook: Outlook) -> None:
             for line in _why_not(advice):
                 voice.say(line)
     if outlook.planned:
-        for line in _offer(outlook.planned, outlook.newest):
+        for line in _offer(outlook.planned, outlook):
             voice.say(line)
         voice.table(foreseen_table(outlook.planned.steps))
         voice.say(Text(f"plan {outlook.planned.digest}", f"计划 {outlook.planned.digest}"))
@@ -158,7 +159,9 @@ def _show(voice: Voice, outlook: Outlook) -> None:
 
 def _why_not(advice: Advice) -> Iterator[Text]:
     """Yield why nothing is offered: what has to come back first, or which steps must not be done."""
-    if not advice.refused:
+    if advice.fix:
+        yield Text(f"  {advice.fix.en}", f"  {advice.fix.zh}")
+    elif not advice.refused:
         yield Text("  no plan helps before what is missing is back", "  须待失联部分恢复后方可执行方案")
     for one in advice.refused:
         reason = one.step.rule.reason
@@ -168,14 +171,20 @@ def _why_not(advice: Advice) -> Iterator[Text]:
         )
 
 
-def _offer(planned: Planned, newest: datetime | None) -> Iterator[Text]:
-    """Yield what leads out, how long it should take, and what may be lost."""
+def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:
+    """Yield what leads out, how long it should take, what may be lost, and who has to agree."""
     title, seconds = planned.script.scenario.title, planned.predicted_s
     names = ", ".join(planned.script.services)
     yield Text(
         f"way out: {title.en} ({names}), about {seconds:.0f} s", f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒"
     )
-    yield _loss(planned, newest)
+    yield from _loss(planned, outlook.loss)
+    if planned.needs_second_person:
+        who = ", ".join(outlook.approvers)
+        yield Text(
+            f"  a second person has to agree: {who or 'nobody is listed (docs/report.md#who-may-approve)'}",
+            f"  须第二人批准：{who or '尚无批准人（见 docs/report.md#who-may-approve）'}",
+        )
     if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id == PROVE_OFF)):
         yield Text(
             f"  has to be off: {off}; who saw it signs where neither hosts nor cloud answer: govcloud drill vouch",
@@ -183,19 +192,26 @@ def _offer(planned: Planned, newest: datetime | None) -> Iterator[Text]:
         )
 
 
-def _loss(planned: Planned, newest: datetime | None) -> Text:
+def _loss(planned: Planned, loss: Loss | None) -> Iterator[Text]:
     if planned.script.scenario.expect.rows == "none":
-        return Text("  no acknowledged row is lost", "  不丢失已确认的数据")
-    if newest is None:
-        return Text(
+        yield Text("  no acknowledged row is lost", "  不丢失已确认的数据")
+        return
+    if loss is None:
+        yield Text(
             "  may be lost: what the DR site had not received; how much is not known",
             "  可能丢失：灾备中心尚未收到的数据；数量未知",
         )
-    ago = (datetime.now(UTC) - newest).total_seconds()
-    return Text(
-        f"  may be lost: what was written after {newest:%Y-%m-%d %H:%M:%S} UTC, {ago:.0f} s ago",
-        f"  可能丢失：{newest:%Y-%m-%d %H:%M:%S} UTC（{ago:.0f} 秒前）之后写入的数据",
+        return
+    now, newest = datetime.now(UTC), f"{loss.newest.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
+    yield Text(
+        f"  may be lost: what was written after {newest}, at most {loss.seconds(now):.0f} s of writes",
+        f"  可能丢失：{newest} 之后写入的数据，最多 {loss.seconds(now):.0f} 秒",
     )
+    if (rows := loss.rows(now)) is not None:
+        yield Text(
+            f"    about {rows:,} rows, if the city went on writing {loss.rows_per_s:.1f} a second until now",
+            f"    若城内以每秒 {loss.rows_per_s:.1f} 行持续写入至今，约 {rows:,} 行",
+        )
 
 
 def _services(outlook: Outlook) -> dict[str, Any]:
@@ -214,8 +230,13 @@ def _services(outlook: Outlook) -> dict[str, Any]:
 def _way_out(outlook: Outlook) -> dict[str, Any] | None:
     if outlook.planned is None:
         return None
-    newest = outlook.newest.isoformat() if outlook.newest else None
-    return {**_planned(outlook.planned), "newest_at_dr": newest}
+    loss, now = outlook.loss, datetime.now(UTC)
+    return {
+        **_planned(outlook.planned),
+        "newest_at_dr": loss and loss.newest.isoformat(),
+        "may_lose": loss and {"seconds": round(loss.seconds(now), 1), "rows": loss.rows(now)},
+        "approvers": list(outlook.approvers),
+    }
 
 
 def _planned(planned: Planned) -> dict[str, Any]:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from datetime import datetime
-from functools import partial
 
+from dr_drills.approvals.approvers import person
+from dr_drills.approvals.people import operators
+from dr_drills.approvals.pinning import approvers_of
+from dr_drills.observe.loss import ASK_S, Loss, possible_loss
 from dr_drills.scenarios.catalogue import named
 from dr_drills.session.cloud import OpenCloud
 from dr_drills.session.mending import RECOVER
@@ -15,8 +17,6 @@ from dr_drills.session.planned import Planned, planned_on
 from dr_drills.session.runs import drills_folder, refuse_open, runs, script_of
 from dr_drills.session.script import Move, refuse_unknown_site, script_of_move
 from failures import GateRefused, InputInvalid, Text, WrongUsage
-from health.probes.budget import Unknown, ask
-from health.probes.patroni import read_patroni
 from health.probes.web import Web
 from topology.planning.recovery import Advice, advise, leader, move_in_order
 from topology.planning.steps import Kind
@@ -24,19 +24,19 @@ from topology.planning.world import NOBODY, Seen, World
 
 LOOKS, PAUSE_S = 6, 0.5
 """Two looks one after the other have to agree; after so many the last one counts."""
-ASK_S = 3.0
 
 
 @dataclass(frozen=True)
 class Outlook:
     """What is the matter with each service; `planned` leads out for all that need the same plan as the worst one.
 
-    `newest` is when the last transaction was committed that the DR site has, where the plan may lose later ones.
+    `loss` is what a take-over by the DR site may cost, `approvers` are who may be the second person.
     """
 
     advice: Mapping[str, Advice]
     planned: Planned | None = None
-    newest: datetime | None = None
+    loss: Loss | None = None
+    approvers: tuple[str, ...] = ()
 
     @property
     def is_well(self) -> bool:
@@ -64,7 +64,8 @@ def look(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] = time.
     first = ways[min(ways, key=lambda name: advice[name].notice.served is Seen.YES)]
     same = tuple(name for name, one in ways.items() if (one.kind, one.case) == (first.kind, first.case))
     planned = _planned(opened, worlds, same, Move(first.kind, first.case))
-    return Outlook(advice, planned, _newest(opened, same) if first.kind is Kind.CITY_FAILOVER else None)
+    loss = _loss(opened, same) if first.kind is Kind.CITY_FAILOVER else None
+    return Outlook(advice, planned, loss, _approvers(opened) if planned.needs_second_person else ())
 
 
 def switchover(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] = time.sleep) -> Planned:
@@ -114,11 +115,16 @@ def _planned(opened: OpenCloud, worlds: Mapping[str, World], services: tuple[str
     return planned_on(opened, worlds, script_of_move(named(str(move.kind)), opened.cloud, services, move))
 
 
-def _newest(opened: OpenCloud, services: tuple[str, ...]) -> datetime | None:
-    """Return when the newest transaction was committed that the DR site has of all services; None where not known."""
+def _loss(opened: OpenCloud, services: tuple[str, ...]) -> Loss | None:
     databases = (opened.observer.databases[name] for name in services)
     places = [place for one in databases if one.dr for place in one.dr.places]
-    web = Web(opened.keys, ASK_S)
-    told = ask({place.host: partial(read_patroni, web, place.address) for place in places}, ASK_S)
-    found = [None if isinstance(said, Unknown) else said.replayed_at for said in told.values()]
-    return None if not found or None in found else min(at for at in found if at)
+    return possible_loss(places, Web(opened.keys, ASK_S), opened.hosts)
+
+
+def _approvers(opened: OpenCloud) -> tuple[str, ...]:
+    """Return the listed approvers other than the operator; the run itself explains a list that cannot be used."""
+    try:
+        listed = approvers_of(opened.path, opened.cloud, opened.home.folder, "")
+    except GateRefused:
+        return ()
+    return tuple(dict.fromkeys(n for entry in listed.entries for n in entry.names if person(n) not in operators()))

@@ -14,6 +14,7 @@ import pytest
 from commands import recover
 from commands.recover import Wanted
 from console import Voice
+from dr_drills.observe.loss import Loss
 from dr_drills.session import cloud, recovery
 from dr_drills.session.forecast import foresee
 from dr_drills.session.planned import Asked, Planned
@@ -21,8 +22,8 @@ from dr_drills.session.recovery import Outlook
 from dr_drills.session.script import Move
 from failures import GateRefused, WrongUsage
 from tests.dr_drills.session.stand import SERVICE, script
+from tests.topology.planning.sites import OPERATOR
 from tests.topology.planning.test_recovery import STATES
-from tests.topology.planning.truth import OPERATOR
 from topology.planning.recovery import advise
 
 PATH = Path("city.yaml")
@@ -36,7 +37,7 @@ def outlook(situation: str) -> Outlook:
         return Outlook({SERVICE: advice})
     way = script(str(advice.plan.kind), (), [Move(advice.plan.kind, advice.plan.case)])
     steps = foresee(way, {SERVICE: world})
-    return Outlook({SERVICE: advice}, Planned(cast("Any", None), way, steps, "0" * 64), NEWEST)
+    return Outlook({SERVICE: advice}, Planned(cast("Any", None), way, steps, "0" * 64), Loss(NEWEST, 10.0), ("li.na",))
 
 
 def asked(
@@ -70,7 +71,14 @@ def test_lost_city_is_told_with_the_way_out_and_what_it_may_cost(monkeypatch: py
     ]
     assert "way out: The DR site takes over from the city (citizen-db)" in said
     assert f"may be lost: what was written after {NEWEST:%Y-%m-%d %H:%M:%S} UTC, " in said
+    assert "rows, if the city went on writing 10.0 a second" in said
+    assert "a second person has to agree: li.na" in said
     assert "has to be off: a b; " in said
+
+
+def test_city_that_waits_for_its_dr_site_is_told_how_to_go_on(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A person can find out what the hosts cannot."""
+    assert "sudo touch /run/patroni/started" in asked("city-waits", monkeypatch)[1]
 
 
 def test_site_that_is_lost_beside_a_leader_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:

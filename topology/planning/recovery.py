@@ -27,7 +27,8 @@ class Notice:
 class Situation:
     """One row: what is the matter while `holds`, what citizens notice of it, and the plans that may lead out.
 
-    Of several plans the first that its guards let pass is taken; where there is none, time or a repair has to help.
+    Of several plans the first that its guards let pass is taken; where there is none, time or a repair has to help,
+    or what `fix` says.
     """
 
     id: str
@@ -35,6 +36,7 @@ class Situation:
     matter: Text
     notice: Notice
     ways: tuple[tuple[Kind, Cases], ...] = ()
+    fix: Text | None = None
 
 
 @dataclass(frozen=True)
@@ -50,6 +52,7 @@ class Advice:
     leader: str
     plan: Plan | None = None
     refused: tuple[Refusal, ...] = ()
+    fix: Text | None = None
 
     @property
     def is_well(self) -> bool:
@@ -67,7 +70,8 @@ def advise(world: World, to: str = "") -> Advice:
                 refused.append(made)
             elif made.steps:
                 return Advice(found.id, _told(found.matter, world), found.notice, leader(world), made)
-    return Advice(found.id, _told(found.matter, world), found.notice, leader(world), None, tuple(refused))
+    fix = found.fix and _told(found.fix, world)
+    return Advice(found.id, _told(found.matter, world), found.notice, leader(world), None, tuple(refused), fix)
 
 
 def move_in_order(world: World, to: str) -> tuple[Kind, Case] | None:
@@ -277,6 +281,10 @@ SITUATIONS: tuple[Situation, ...] = (
             "城内数据库曾停止运行，正等待 {dr} 答复其是否已接管；目前无法连接该中心",
         ),
         _INTERRUPTED,
+        fix=Text(
+            "ask the team at {dr}. If it did not take over, on each database host: sudo touch /run/patroni/started",
+            "请向 {dr} 的值班人员确认。若其未接管，请在各数据库主机上执行：sudo touch /run/patroni/started",
+        ),
     ),
     Situation(
         "primary-lost",
