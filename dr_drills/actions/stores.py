@@ -31,6 +31,7 @@ FORCE = HERE + (
     'cp -a --reflink=auto "$data" "$data.before-force-$(date -u +%Y%m%dT%H%M%SZ)"; '
     'mkdir -p "${token%/*}"; echo ETCD_FORCE_NEW_CLUSTER=true > "$token"; systemctl start etcd'
 )
+HAS_DATA = HERE + 'ls "$data/member/wal"'
 # Without data and without a token the unit does not start, whoever boots the host.
 WIPE = HERE + 'systemctl stop etcd; rm -rf -- "$data"; rm -f "$token"'
 # Until it is admitted it ends at once and is started again each second: once it is, nobody has to start it.
@@ -44,7 +45,7 @@ START = ("systemctl", "start", "--no-block", "etcd")
 
 
 def force_store(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Restart the target's member alone, once, and keep a copy of what it had.
+    """Restart the target's first member alone, once, and keep a copy of what it had; its others there are wiped.
 
     Raises Refused when a member elsewhere is not given up, OutsideFailed when it does not start, NoAnswer when that is
     open.
@@ -53,12 +54,15 @@ def force_store(tools: Tools, world: World, case: Case, step: Step) -> None:
     members = tools.database.city.members
     mine = [place for place in members if place.site == step.target]
     alive = sorted({place.site for place in members} - {step.target, *case.lost})
-    if len(mine) != 1 or alive:
+    if not mine or alive:
         names = ", ".join(alive) or str(len(mine))
         raise Refused(
-            Text(f"one member must be left, and none elsewhere: {names}", f"须只剩一个成员，且别处没有：{names}"),
+            Text(f"a member must be left here, and none elsewhere: {names}", f"须此处尚有成员，且别处没有：{names}"),
             where=step.target,
         )
+    for other in mine[1:]:
+        _hosts(tools).run(mine[0].host, ("sh", "-c", HAS_DATA), FORCE_SECONDS)
+        _hosts(tools).run(other.host, ("sh", "-c", WIPE), WIPE_SECONDS)
     tools.note(tools.proven.with_forced(step.target))
     _hosts(tools).run(mine[0].host, ("sh", "-c", FORCE), FORCE_SECONDS)
 
@@ -72,13 +76,13 @@ def wipe_member(tools: Tools, world: World, case: Case, step: Step) -> None:
 
 
 def add_member(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Let the running store admit the members at a site, and wait until they serve.
+    """Let the running store admit the survivor's wiped members and those at a site, and wait until they serve.
 
     Raises NoAnswer while the store refuses: it does for some seconds after another one joined. Raises OutsideFailed
     for one that has data of another store, or does not serve.
     """
     del world
-    for place in _members(tools, step.target):
+    for place in (*_members(tools, case.to)[1:], *_members(tools, step.target)):
         _admit(tools, case, place)
         _hosts(tools).run(place.host, PROVE, PROVE_SECONDS)
     tools.note(tools.proven.with_joined(step.target))

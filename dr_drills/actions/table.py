@@ -70,7 +70,7 @@ LACKING: dict[Need, tuple[Callable[[Tools], bool], Text]] = {
         Text("no operator's certificate or no password for Patroni", "缺少操作员证书或 Patroni 口令"),
     ),
     Need.CLIENT: (
-        lambda tools: bool(tools.apps),
+        lambda tools: bool(tools.apps) or tools.hosts is not None,
         Text("no application uses the database, so nobody's write can be tried", "没有应用使用该数据库，无法验证写入"),
     ),
     Need.DR: (

@@ -37,10 +37,26 @@ class Written:
 
 
 def verify_write(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Write through each proxy until one acknowledges, those of the new site first. Raises NoAnswer."""
+    """Write as an application does; on the new primary itself where none uses the database. Raises NoAnswer."""
     del world, step
+    tools.note(tools.proven.with_write(_through_proxies(tools, case) if tools.apps else _on_host(tools, case)))
+
+
+def _on_host(tools: Tools, case: Case) -> Wrote:
+    assert tools.hosts is not None
+    psql = ("runuser", "-u", "postgres", "--", "psql", "-XAtc", WRITE)
+    told = ask({p: partial(tools.hosts.run, p.host, psql, SECONDS) for p in tools.database.at(case.to)}, SECONDS + 1)
+    for said in told.values():
+        if isinstance(said, str):
+            return Wrote(case.to, int(said.split("|")[1], 16))
+    raise NoAnswer(next(said.reason for said in told.values() if isinstance(said, Unknown)))
+
+
+def _through_proxies(tools: Tools, case: Case) -> Wrote:
+    """Write through the proxies of the sites that are not given up; the new site's acknowledgement counts first."""
     app = tools.apps[0]
-    ways = sorted(app.own["app_entrances"], key=lambda way: way["site"] != case.to)
+    every = sorted(app.own["app_entrances"], key=lambda way: way["site"] != case.to)
+    ways = [way for way in every if way["site"] == case.to or way["site"] not in case.lost] or every
     told = ask({n: partial(write, _login(app, way), tools.keys, SECONDS) for n, way in enumerate(ways)}, SECONDS + 1)
     written = next((said for n in range(len(ways)) if isinstance(said := told[n], Written)), None)
     if written is None:
@@ -51,7 +67,7 @@ def verify_write(tools: Tools, world: World, case: Case, step: Step) -> None:
             f"{written.address} took the write, which is none of ours", f"写入到了不属于本服务的 {written.address}"
         )
         raise NoAnswer(what)
-    tools.note(tools.proven.with_write(Wrote(place.site, written.timeline)))
+    return Wrote(place.site, written.timeline)
 
 
 def write(login: Login, keys: Keys, seconds: float) -> Written:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 
 from dr_drills.journal.event import EventKind
@@ -11,13 +12,13 @@ from dr_drills.session.operations import Operations
 from dr_drills.session.phases import PHASE_OF
 from dr_drills.session.script import Move
 from failures import GateRefused, OutcomeUnknown, Text
-from topology.planning.plan import plan
-from topology.planning.steps import Consent, Refusal, Step
+from topology.planning.plan import plan, position
+from topology.planning.steps import Consent, Plan, Refusal, Step
 from topology.planning.world import Seen
 
 REFUSED_S = 60.0
 """How long a guard may say no or unknown: just after a fault nobody knows much."""
-LOOK_S = 0.5
+LOOK_S = 0.1
 TURNS = 3
 """How often one step may be tried before the plan is given up."""
 
@@ -34,28 +35,36 @@ class Courses:
         Raises GateRefused when a guard stays shut, OutcomeUnknown when a step does not show in the world.
         """
         for move in moves:
-            for service in services:
-                self._carry_out(move, service, only_phase)
+            self._carry_out(move, services, only_phase)
 
-    def _carry_out(self, move: Move, service: str, only_phase: str) -> None:
-        shut_since: float | None = None
-        turns: dict[str, int] = {}
+    def _carry_out(self, move: Move, services: Sequence[str], only_phase: str) -> None:
+        """Take each step for all services before the next one; a service that is refused does not hold up the others.
+
+        They share fences, the consensus store and the route: lifting a fence for one would let in the databases of
+        another that are not stopped yet.
+        """
+        refused_since: float | None = None
+        tries = Counter[tuple[str, str]]()
         while True:
-            found = plan(move.kind, self._ops.observe()[service], move.case)
-            if isinstance(found, Refusal) or not found.steps:
-                if not isinstance(found, Refusal):
-                    return
-                shut_since = self._ops.seconds() if shut_since is None else shut_since
-                if self._ops.seconds() - shut_since > REFUSED_S:
-                    raise _shut(service, found)
+            worlds = self._ops.observe()
+            plans = {service: plan(move.kind, worlds[service], move.case) for service in services}
+            due = {name: one.steps[0] for name, one in plans.items() if isinstance(one, Plan) and one.steps}
+            refused = [(name, one) for name, one in plans.items() if isinstance(one, Refusal)]
+            if due:
+                service, step = min(due.items(), key=lambda row: position(move.kind, row[1]))
+                refused_since = None
+                tries[service, step.id] += 1
+                if tries[service, step.id] > TURNS:
+                    raise _stuck(service, step)
+                self._log.enter(only_phase or PHASE_OF[step.rule.action])
+                self._do(service, step, move)
+            elif refused:
+                refused_since = self._ops.seconds() if refused_since is None else refused_since
+                if self._ops.seconds() - refused_since > REFUSED_S:
+                    raise _shut(*refused[0])
                 self._ops.sleep(LOOK_S)
-                continue
-            shut_since, step = None, found.steps[0]
-            turns[step.id] = turns.get(step.id, 0) + 1
-            if turns[step.id] > TURNS:
-                raise _stuck(service, step)
-            self._log.enter(only_phase or PHASE_OF[step.rule.action])
-            self._do(service, step, move)
+            else:
+                return
 
     def _do(self, service: str, step: Step, move: Move) -> None:
         rule = step.rule

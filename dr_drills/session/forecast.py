@@ -8,7 +8,7 @@ from typing import Any
 
 from dr_drills.session.phases import PHASE_OF
 from dr_drills.session.script import Move, PlannedFault, Script
-from topology.planning.plan import plan
+from topology.planning.plan import plan, position
 from topology.planning.steps import Consent, Refusal, Step
 from topology.planning.world import NodeView, Role, Seen, World
 
@@ -49,14 +49,11 @@ class Foreseen:
 def foresee(
     script: Script, worlds: Mapping[str, World], learned: Mapping[str, float] | None = None
 ) -> tuple[Foreseen, ...]:
-    """Return the steps for each service; `learned` are seconds by rule from past runs, which go before the table's."""
-    found: list[Foreseen] = []
-    for service in script.services:
-        struck_world = struck(worlds[service], script.faults)
-        during, world = _walk(service, script.courses, struck_world, "", learned or {})
-        after, _ = _walk(service, script.afterwards, mended(world), "rejoin", learned or {})
-        found += [*during, *after]
-    return tuple(found)
+    """Return the steps in their order; `learned` are seconds by rule from past runs, which go before the table's."""
+    hit = {service: struck(worlds[service], script.faults) for service in script.services}
+    during, left = _walk(script.courses, hit, "", learned or {})
+    after, _ = _walk(script.afterwards, {name: mended(world) for name, world in left.items()}, "rejoin", learned or {})
+    return (*during, *after)
 
 
 def struck(world: World, faults: Iterable[PlannedFault]) -> World:
@@ -80,17 +77,23 @@ def mended(world: World) -> World:
 
 
 def _walk(
-    service: str, moves: Iterable[Move], world: World, phase: str, learned: Mapping[str, float]
-) -> tuple[list[Foreseen], World]:
-    found: list[Foreseen] = []
+    moves: Iterable[Move], before: Mapping[str, World], phase: str, learned: Mapping[str, float]
+) -> tuple[list[Foreseen], dict[str, World]]:
+    """Return the steps of all services, rule by rule as they are carried out, and the worlds that they leave."""
+    found, worlds, services = list[Foreseen](), dict(before), list(before)
     for move in moves:
-        planned = plan(move.kind, world, move.case)
-        if isinstance(planned, Refusal):
-            return [*found, _foreseen(service, planned.step, phase, learned, planned.answer)], world
-        for step in planned.steps:
-            found.append(_foreseen(service, step, phase, learned, None))
-            world = step.rule.expect(world, move.case, step.target)
-    return found, world
+        steps: list[Foreseen] = []
+        for service in tuple(services):
+            planned = plan(move.kind, worlds[service], move.case)
+            if isinstance(planned, Refusal):
+                steps.append(_foreseen(service, planned.step, phase, learned, planned.answer))
+                services.remove(service)
+                continue
+            for step in planned.steps:
+                steps.append(_foreseen(service, step, phase, learned, None))
+                worlds[service] = step.rule.expect(worlds[service], move.case, step.target)
+        found += sorted(steps, key=lambda one: position(move.kind, one.step))
+    return found, worlds
 
 
 def _foreseen(service: str, step: Step, phase: str, learned: Mapping[str, float], refused: Seen | None) -> Foreseen:

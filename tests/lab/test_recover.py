@@ -30,6 +30,15 @@ BOOT_S = 60.0
 """Longer than databases need to lead after their hosts have booted, where nothing keeps them from it."""
 SERVING = ("{south: 1}", "{south: 1, away: 1}")
 """The stage has who serves citizens at one site only; here the DR site can do it, too."""
+MORE = (
+    "  quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}}",
+    (
+        "  quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 2, south: 2, away: 1}}\n"
+        "  tax: {kind: postgresql, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}, sync: city}"
+    ),
+)
+"""Five members, and a second database that no application of the topology uses."""
+USES = ("kind: app\n", "kind: app\n    uses: [records]\n")
 
 
 @dataclass(frozen=True)
@@ -58,7 +67,7 @@ def built(folder: Path) -> Iterator[Town]:
     hall = CityHall(folder / "hall", folder / "source.yaml")
     for place in (*stores.values(), hall.folder):
         place.mkdir()
-    text = STAGE.read_text(encoding="utf-8").replace(*SERVING)
+    text = STAGE.read_text(encoding="utf-8").replace(*SERVING).replace(*MORE).replace(*USES)
     hall.source.write_text(text.replace("drillcity", "dutycity"), encoding="utf-8")
     shared = {"GOVCLOUD_STORE": " ".join(f"file://{place}" for place in stores.values())}
     hall.govcloud.environ.update(shared)
@@ -71,9 +80,9 @@ def built(folder: Path) -> Iterator[Town]:
 
 def led_from(duty: Duty, site: str) -> None:
     """Have a site lead before something happens to it."""
-    found = duty.look()["services"]["records"]
-    assert found["situation"] == "well", found
-    if found["leader"] != site:
+    found = duty.look()["services"].values()
+    assert {one["situation"] for one in found} == {"well"}, found
+    if {one["leader"] for one in found} != {site}:
         duty.govcloud.run("switchover", duty.topology, "--to", site, "--yes")
 
 

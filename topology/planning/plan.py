@@ -43,5 +43,10 @@ def plan(kind: Kind, world: World, case: Case) -> Plan | Refusal:
     return Plan(kind, case, tuple(steps))
 
 
+def position(kind: Kind, step: Step) -> int:
+    """Return where the rule of a step stands in its plan."""
+    return [rule.id for rule in TABLE[kind]].index(step.rule.id)
+
+
 def _candidates(rows: tuple[Rule, ...], world: World, case: Case) -> Iterator[Step]:
     return (Step(rule, target) for rule in rows for target in rule.targets(world, case))

@@ -114,6 +114,20 @@ def test_store_of_a_survivor_is_forced_then_takes_both_others_in_again(store: St
     assert len(store.members("anxi")) == 3
 
 
+def test_survivor_with_two_members_forces_one_and_takes_the_other_in_later(store: Store) -> None:
+    """A store of five has two members at a site of the city."""
+    city = store.tools.database.city
+    moved = tuple(replace(p, site="anxi") if p.site == "changle" else p for p in city.members)
+    store.tools.database = replace(store.tools.database, city=replace(city, members=moved))
+    store.systemctl("donghai", "stop")
+
+    force_store(store.tools, LOST, CASE, step(FORCE_STORE, "anxi"))
+    assert store.members("anxi") == {"quorum-anxi-1"}
+    wipe_member(store.tools, LOST, CASE, step(WIPE_MEMBER, "donghai"))
+    _add(store, "donghai")
+    assert len(store.members("changle")) == 3
+
+
 def test_member_with_data_of_another_store_is_not_added(store: Store) -> None:
     """What was not wiped stays out, and the running store does not wait for it."""
     for site in CASE.lost:

@@ -12,12 +12,17 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from dr_drills.actions.write import write
+from dr_drills.actions.tools import Tools
+from dr_drills.actions.write import verify_write, write
+from dr_drills.observe.evidence import Wrote
 from health.probes.budget import NoAnswer
 from health.probes.database import Login
 from health.probes.trust import Keys
+from tests.dr_drills.actions.scripted import LOST, step, tools
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.ports import free_port
+from topology.planning.rows_shared import VERIFY_WRITE
+from topology.planning.steps import Case
 
 PROGRAMS = Path("/usr/lib/postgresql/15/bin")
 USER = "certificates"
@@ -119,3 +124,20 @@ def test_write_that_the_server_refuses_is_no_answer(server: tuple[Path, int]) ->
             write(login(number), KEYS, 5)
     finally:
         ask(folder, number, f"ALTER ROLE {USER} PASSWORD 'secret'")
+
+
+def test_database_without_an_application_is_written_to_on_its_host(server, monkeypatch):
+    """Its failover can be proven like any other."""
+    folder, port = server
+
+    class Here:
+        def run(self, host, words, seconds):
+            environ = {**os.environ, "PGHOST": str(folder), "PGPORT": str(port)}
+            return subprocess.check_output(words, env=environ, cwd="/", text=True, timeout=seconds)
+
+    monkeypatch.setattr(Tools, "apps", ())
+    made = tools()
+    made.hosts = Here()
+    verify_write(made, LOST, Case(("donghai",), "anxi"), step(VERIFY_WRITE, "anxi"))
+
+    assert made.proven.wrote == Wrote("anxi", 1)
