@@ -65,4 +65,4 @@ class Sighting:
             for site in told.keys() | observer.looks.keys():
                 look = Look(began_s, ended_s, told.get(site))
                 observer.looks[site] = [*observer.looks.get(site, ())[-KEPT:], look]
-            self._over.wait(PAUSE_S)
+            self._over.wait(PAUSE_S - (ended_s - began_s))  # a look that waited for a silent site was pause enough

@@ -19,6 +19,7 @@ from inventories.fences import MARK, Networks, rules_of, table_of
 
 Rules = dict[str, set[IPv4Network]]
 """What a host refuses, by the table of a fence."""
+Listed = Mapping[Place, Rules | Unknown]
 DECIDING = ("patroni_scope", "etcd_cluster")
 """Who leads, and whether a write counts, is decided on hosts with one of these: none of them may stay open."""
 PARTS = (*DECIDING, "haproxy_clusters", "app_database")
@@ -59,6 +60,7 @@ class HostFences:
         """Tells of a site whether nobody sees it now; its hosts are not waited for then."""
         self._ask = Impatient(LOOK_S, lambda place: self.is_missed(place.site))
         self._orders = 0
+        self._awake = set(networks)
         self._seen: tuple[int, float, Fences] = (-1, 0.0, {})
         """What was listed last, and after how many orders; who looked while one was carried out saw too early."""
 
@@ -69,11 +71,14 @@ class HostFences:
         """
         rules = rules_of(site, self._networks)
         there = f"( {' or '.join(f'dst {network}' for network in self._networks[site])} )"
-        return self._order(site, ("sh", "-c", SET, "fence", FOLDER, table_of(site), rules, there))
+        told = self._order(site, ("sh", "-c", SET, "fence", FOLDER, table_of(site), rules, there))
+        if site not in self._awake:  # else its own hosts have something to list, too
+            self._seen = self._orders, time.monotonic(), self._fences(told)
+        return self._refusing(site, told)
 
     def unfence(self, site: str) -> Refusing:
         """Let the site in again, and return the same. Raises OutsideFailed when a host cannot."""
-        return self._order(site, ("sh", "-c", LIFT, "unfence", FOLDER, table_of(site)))
+        return self._refusing(site, self._order(site, ("sh", "-c", LIFT, "unfence", FOLDER, table_of(site))))
 
     def fenced(self) -> Fences:
         """Return by site what each host of other sites lists; None for a silent one of a site where others speak.
@@ -87,6 +92,10 @@ class HostFences:
 
     def _listed(self) -> Fences:
         told = self._ask({place: partial(self._rules, place, LIST, ORDER_S) for place in self._places}, LOOK_S)
+        self._awake = {place.site for place, said in told.items() if not isinstance(said, Unknown)}
+        return self._fences(told)
+
+    def _fences(self, told: Listed) -> Fences:
         rules = {place: None if isinstance(said, Unknown) else said for place, said in told.items()}
         awake = {place.site for place, found in rules.items() if found is not None}
         return {
@@ -98,7 +107,7 @@ class HostFences:
             for site in self._networks
         }
 
-    def _order(self, site: str, words: Sequence[str]) -> Refusing:
+    def _order(self, site: str, words: Sequence[str]) -> Listed:
         asked = {p: partial(self._rules, p, words, ORDER_S) for p in self._places if p.site != site}
         told = self._ask(asked, ORDER_S)
         self._orders += 1
@@ -109,6 +118,9 @@ class HostFences:
             en = "; ".join(f"{host}: {reason.en}" for host, reason in failed.items())
             zh = "；".join(f"{host}：{reason.zh}" for host, reason in failed.items())
             raise OutsideFailed(Text(en or "no host of another site answers", zh or "其他中心没有主机应答"), where=site)
+        return told
+
+    def _refusing(self, site: str, told: Listed) -> Refusing:
         return {p.host: self._refuses(site, said) for p, said in told.items() if not isinstance(said, Unknown)}
 
     def _rules(self, place: Place, words: Sequence[str], seconds: float) -> Rules:

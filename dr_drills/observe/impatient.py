@@ -35,6 +35,8 @@ class Impatient:
 
     def __call__(self, questions: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
         """Return the answer to each question, Unknown for one that failed or is open."""
+        if self._well is not None:
+            self._well |= self._came_late()
         waited = set(questions) if self._well is None else self._well & set(questions)
         until = time.monotonic() + (seconds if self._well is None else min(seconds, self._patience(waited)))
         answers: SimpleQueue[Any] = SimpleQueue()
@@ -42,7 +44,7 @@ class Impatient:
             asked = partial(self._timed, key, question)
             Thread(target=answer_into, args=(answers, key, asked), daemon=True).start()
         found = self._collect(answers, waited, until)
-        unasked = (self._well or set()) - set(questions)
+        unasked = {key for key in (self._well or set()) - set(questions) if not self._is_gone(key)}
         self._well = {key for key, told in found.items() if _there(told)} | self._came_late() | unasked
         self._late = [*self._late[-8:], answers]
         return {key: found.get(key, SILENT) for key in questions}

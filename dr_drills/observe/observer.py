@@ -56,6 +56,8 @@ class Observer:
         """Tells of a site whether nobody sees it now; it is not waited for then."""
         self._sites = {name: place.site for place in self.fleet.places for name in (place.host, place.address)}
         self._hosts, self._stores, self._members = (Impatient(is_gone=self._is_gone) for _ in range(3))
+        self._database_hosts = {place.host for place in self.fleet.running("patroni_scope")}
+        self._serving: set[str] = set()
         self._before: dict[str, Written] = {}
         self._last: dict[str, World] = {}
         self._looked_s = -RECENT_S
@@ -81,10 +83,23 @@ class Observer:
         asked = question[1] if isinstance(question[1], str) else question[1][0]
         return asked in self._sites and self.is_missed(self._sites[asked])
 
+    def _ask_hosts(self, questions: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
+        """Ask for a host's metrics only if no service answered there: they are costly, and only show that it runs."""
+        wanted = {key: one for key, one in questions.items() if key[0] is not read_host or key[1] not in self._serving}
+        told = self._hosts(wanted, seconds)
+        self._serving = {
+            key[1] for key, said in told.items() if self._shows_host(*key) and not isinstance(said, Unknown)
+        }
+        return told
+
+    def _shows_host(self, reader: object, host: str) -> bool:
+        """On a database's host only Patroni counts: a proof that it is off is held against Patroni and the metrics."""
+        return reader is read_patroni if host in self._database_hosts else reader is not read_host
+
     def _told(self) -> Mapping[str, Any]:
         clusters = tuple(cluster for database in self.databases.values() for cluster in database.clusters)
         questions: dict[str, Callable[[], Any]] = {
-            "readings": partial(read_all, self.fleet, self._web, self.seconds, self._hosts, READERS),
+            "readings": partial(read_all, self.fleet, self._web, self.seconds, self._ask_hosts, READERS),
             "keys": partial(read_everywhere, self._web, clusters, self.seconds, self._stores, self._trusted()),
         }
         if self._silent:

@@ -82,14 +82,11 @@ class LabFaults:
 
 
 class OutOfBandAccess:
-    """Undoes what a run has left; in a lab by a way that needs none of its lines, and no credentials.
-
-    `enter` opens the way into the hosts of a cloud that is no lab, once it is needed.
-    """
+    """Undoes what a run has left; `enter` opens the way into the hosts, once it is needed."""
 
     def __init__(self, fleet: Fleet, networks: Networks, lab: Lab | None, enter: Callable[[], Hosts]) -> None:
         self._fleet, self._lab = fleet, lab
-        self._fences = cache(lambda: HostFences(fleet, LabHosts(lab.injector) if lab else enter(), networks))
+        self._fences = cache(lambda: HostFences(fleet, enter(), networks))
 
     def stop_databases(self, site: str) -> None:
         if self._lab is None:
@@ -125,7 +122,7 @@ class DrillPower:
 
 
 class LabHosts:
-    """Enters a lab's hosts from this machine, whatever is cut; implements Hosts of the actions."""
+    """Enters a lab's hosts without SSH, for `drill heal` alone: it has to work without credentials."""
 
     def __init__(self, injector: LabInjector) -> None:
         self._injector = injector

@@ -7,8 +7,6 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
-from threading import Event as Flag
-from threading import Thread
 
 from dr_drills.actions.execute import StepResult, run_step
 from dr_drills.actions.table import NO_HOSTS, require
@@ -37,7 +35,6 @@ from topology.planning.steps import Case, Step
 from topology.planning.world import World
 
 HZ = 10.0
-LOOK_PAUSE_S = 0.1
 STATUS_S = 5.0
 
 
@@ -109,21 +106,14 @@ def _actions(opened: OpenCloud) -> Callable[[str, Step, Case], StepResult]:
 
 @contextmanager
 def _sighting(opened: OpenCloud, sites: Sequence[str]) -> Iterator[Sighting]:
-    """Let observers look at sites; the planner looks meanwhile, too, or its first look at dark ones is slow."""
+    """Let observers look at sites; the planner's first look afterwards does not wait for those that they miss."""
     watching = observers(opened.fleet, sites, Web(opened.keys, CONNECT_S), opened.hosts) if sites else ()
-    over = Flag()
-    looking = Thread(target=_look_until, args=(opened, over), daemon=True)
     with Sighting(watching) as sighting:
+        yield sighting
+    if sites:
         _miss(opened, sighting.misses)
-        if sites:
-            looking.start()
-        try:
-            yield sighting
-        finally:
-            over.set()
-            if sites:
-                looking.join()
-            _miss(opened, lambda _: False)
+        opened.observer.look()
+        _miss(opened, lambda _: False)
 
 
 def _miss(opened: OpenCloud, is_missed: Callable[[str], bool]) -> None:
@@ -131,11 +121,6 @@ def _miss(opened: OpenCloud, is_missed: Callable[[str], bool]) -> None:
     opened.observer.is_missed = is_missed
     if opened.borders:
         opened.borders.is_missed = is_missed
-
-
-def _look_until(opened: OpenCloud, over: Flag) -> None:
-    while not over.wait(LOOK_PAUSE_S):
-        opened.observer.look()
 
 
 @contextmanager

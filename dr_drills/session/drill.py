@@ -15,7 +15,7 @@ from dr_drills.journal.elsewhere import Elsewhere
 from dr_drills.journal.event import Event
 from dr_drills.journal.file import Journal
 from dr_drills.report.files import PAGE, write_report
-from dr_drills.session.access import FindLab, Lab, LabFaults, OutOfBandAccess
+from dr_drills.session.access import FindLab, Lab, LabFaults, LabHosts, OutOfBandAccess
 from dr_drills.session.cloud import OpenCloud, fleet_of, hosts_of, open_cloud
 from dr_drills.session.cloud_operations import operations_of
 from dr_drills.session.consents import consents_again, consents_of, go_on_without_majority
@@ -153,7 +153,10 @@ def heal(path: Path, name: str, find_lab: FindLab, tell: Tell, note: Note) -> He
         unasked = fetch_runs(elsewhere, folder, name, note)
         chosen = [_found(folder, name, unasked)] if name else [one for one in runs(folder) if one.is_open]
         away = OutOfBandAccess(
-            fleet_of(hosts), networks_of(hosts), lab, lambda: hosts_of(open_hosts(hosts, path, os.environ, note))
+            fleet_of(hosts),
+            networks_of(hosts),
+            lab,
+            lambda: LabHosts(lab.injector) if lab else hosts_of(open_hosts(hosts, path, os.environ, note)),
         )
         left = {fault for run in chosen for fault in _healed(run, away, lab, elsewhere, tell, note)}
         left |= LabFaults(lab).in_force()
