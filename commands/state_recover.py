@@ -27,12 +27,14 @@ def recover(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Ter
     from inventories.keys import SECRETS
     from stacks.rollout.home import home_of
     from stacks.rollout.private_keys import read_key
-    from stacks.rollout.recover import Means
+    from stacks.rollout.recover import RecoverInputs
     from stacks.rollout.recover import recover as rebuild
     from topology.load import load_cloud
 
     home = home_of(load_cloud(path).name, os.environ)
-    found = rebuild(path, options, terminal, Means(lambda servers: _remember(home, servers), [*map(read_key, keys)]))
+    found = rebuild(
+        path, options, terminal, RecoverInputs(lambda servers: _remember(home, servers), [*map(read_key, keys)])
+    )
     if not found.rows and not found.troubles:
         terminal.note(Text("nothing stands there whose state is not here", "没有缺少状态的现网资源"))
     elif not (home.folder / SECRETS).exists():

@@ -121,8 +121,8 @@ def _up(cloud: Cloud, place: Place, watch: _Watch, boot: config.Boot | None, des
     clouds.refuse_taken(place, entries)
     without = dark(place).keys() - {*despite}
     lit = [site for site in sites if site.name not in without]
-    means = _Means(venv, pristine, passwords, hosting)
-    changed = _raise_sites(lit, means, watch, lambda: network.raise_network(cloud, place, sites))
+    installation = _Installation(venv, pristine, passwords, hosting)
+    changed = _raise_sites(lit, installation, watch, lambda: network.raise_network(cloud, place, sites))
     file = clouds.publish(place, entries)
     watch.tell("", "published")
     return Raised(sites, file, changed, _hint(place, file))
@@ -170,7 +170,7 @@ def not_up(place: Place) -> OutsideFailed:
 
 
 @dataclass(frozen=True)
-class _Means:
+class _Installation:
     """What every site is raised with."""
 
     venv: Path
@@ -179,14 +179,16 @@ class _Means:
     hosting: config.Hosting
 
 
-def _raise_sites(sites: Sequence[LabSite], means: _Means, watch: _Watch, wire: Callable[[], bool]) -> bool:
+def _raise_sites(
+    sites: Sequence[LabSite], installation: _Installation, watch: _Watch, wire: Callable[[], bool]
+) -> bool:
     """Bring every site to where all services answer; return whether anything had to be done.
 
     The network is wired before the services start: Nova boots at its start the servers it had.
     """
 
     def prepare(site: LabSite) -> None:
-        _prepare(site, means)
+        _prepare(site, installation)
         watch.tell(site.name, "prepared")
 
     with ThreadPoolExecutor(max(1, len(sites))) as pool:
@@ -199,10 +201,10 @@ def _raise_sites(sites: Sequence[LabSite], means: _Means, watch: _Watch, wire: C
     for site in waiting:
         ready_mark(site).unlink(missing_ok=True)
     if absent:
-        launch.start(absent, means.venv, sites[0].folder.parent / "zygotes.log")
+        launch.start(absent, installation.venv, sites[0].folder.parent / "zygotes.log")
 
     def finish(site: LabSite) -> None:
-        launch.await_site(site, means.passwords.admin)
+        launch.await_site(site, installation.passwords.admin)
         ready_mark(site).touch()
         watch.tell(site.name, "ready")
 
@@ -216,24 +218,26 @@ def ready_mark(site: LabSite) -> Path:
     return site.run / "ready"
 
 
-def _prepare(site: LabSite, means: _Means) -> None:
+def _prepare(site: LabSite, installation: _Installation) -> None:
     """Namespace, folders, configuration and databases of one site; ends the services whose configuration changed."""
     network.connect(site)
     for folder in (site.etc, site.state, site.log, site.run):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    outdated = _configure(site, means)
+    outdated = _configure(site, installation)
     launch.stop(site, outdated)
-    database.clone(means.pristine, site)
+    database.clone(installation.pristine, site)
     log = site.log / "mariadb.log"
     database.start(site.data, site.socket, log, site.namespace)
     database.wait(site.data, site.socket, log)
-    personalise(site, means.passwords)
+    personalise(site, installation.passwords)
 
 
-def _configure(site: LabSite, means: _Means) -> list[Service]:
+def _configure(site: LabSite, installation: _Installation) -> list[Service]:
     """Write the files that differ and return the services that read them."""
     outdated = []
-    for name, text in config.render(site, means.venv, means.passwords.service, means.hosting).items():
+    for name, text in config.render(
+        site, installation.venv, installation.passwords.service, installation.hosting
+    ).items():
         path = site.etc / name
         if not path.exists() or path.read_text() != text:
             write_private(path, text)

@@ -47,7 +47,7 @@ class Task:
         return self.goal.resource(self.inputs)
 
 
-class Hands(Protocol):
+class Executor(Protocol):
     """Carries out a task and returns the resource as it is after it."""
 
     def act(self, task: Task) -> Resource: ...

@@ -6,7 +6,7 @@ import traceback
 from collections.abc import Callable
 
 from failures import GovcloudError, OutsideFailed
-from stacks.engine.builder import Builder, Hands, Preview
+from stacks.engine.builder import Builder, Executor, Preview
 from stacks.engine.deletes import Deletes
 from stacks.engine.deployment import now
 from stacks.engine.events import Change, Op, Outcome
@@ -83,7 +83,7 @@ class _Run:
         if program is None:
             raise ValueError("a preview, an update or a recovery needs a program")
         try:
-            run_program(program, self._record, Monitor(self._record, self._providers, self._hands()))
+            run_program(program, self._record, Monitor(self._record, self._providers, self._executor()))
         except Exception as err:  # noqa: BLE001  the program is the user's: whatever it raises is its failure
             self._blame(err)
             return
@@ -95,7 +95,7 @@ class _Run:
         if self._record.outcome.ok and not self._record.stopped:
             self._deletes.sweep()
 
-    def _hands(self) -> Hands:
+    def _executor(self) -> Executor:
         if self._record.preview:
             return Preview(self._record)
         builder = Builder(self._record, self._recovery, self._deletes)

@@ -11,7 +11,7 @@ from pulumi.runtime.proto import engine_pb2, resource_pb2
 
 from failures import GovcloudError
 from stacks.engine import urns
-from stacks.engine.builder import Hands, Task
+from stacks.engine.builder import Executor, Task
 from stacks.engine.deployment import Resource, now
 from stacks.engine.drift import observe
 from stacks.engine.events import Change, Op
@@ -42,8 +42,8 @@ class Reported(Exception):
 class Monitor:
     """What the SDK registers resources with. A resource that fails is answered as failed, so the others go on."""
 
-    def __init__(self, record: RunRecord, providers: Providers, hands: Hands) -> None:
-        self._record, self._providers, self._hands = record, providers, hands
+    def __init__(self, record: RunRecord, providers: Providers, executor: Executor) -> None:
+        self._record, self._providers, self._executor = record, providers, executor
         self._reads = Reads(record, providers)
 
     def GetDeploymentInfo(self, _: empty_pb2.Empty, **__: Any) -> resource_pb2.DeploymentInfo:  # noqa: N802  the protocol's name
@@ -199,7 +199,7 @@ class Monitor:
         if step.op is Op.REPLACE:
             # A generated name is kept as long as its object is; the new object must not meet the old one's.
             inputs = self._inputs(goal, old, None, connection)
-        return self._hands.act(Task(goal, held, old, inputs, step, connection))
+        return self._executor.act(Task(goal, held, old, inputs, step, connection))
 
     @staticmethod
     def _inputs(goal: Goal, old: Resource | None, named: Resource | None, connection: Connection) -> dict[str, Any]:

@@ -47,7 +47,7 @@ _SERVER = "openstack:compute/instance:Instance"
 
 
 @dataclass(frozen=True)
-class Means:
+class RecoverInputs:
     """What a recovery uses beside the topology; `keys` are private keys that an operator still has."""
 
     remember: Remember
@@ -56,7 +56,7 @@ class Means:
     subnets: ReadSubnets = read_subnets
 
 
-def recover(source: Path, options: RunOptions, terminal: Terminal, means: Means) -> RecoverReport:
+def recover(source: Path, options: RunOptions, terminal: Terminal, given: RecoverInputs) -> RecoverReport:
     """Rebuild the state of every stack that stands at the chosen sites and has none here.
 
     Changes nothing there but what only the lost state knew: the passwords of the accounts that build, and with `keys`
@@ -68,15 +68,15 @@ def recover(source: Path, options: RunOptions, terminal: Terminal, means: Means)
     workspace = open_workspace(source, os.environ, options.sites)
     require_images(workspace.cloud, workspace.images, workspace.folder)
     with at_work(workspace, "govcloud state recover", terminal.note) as stop:
-        backends = means.make(workspace, options, terminal)
+        backends = given.make(workspace, options, terminal)
         records = known_stacks(workspace.home)
         dead = backends.reach(workspace.entries(workspace.sites))
         new = find_unrecorded(workspace, records, set(workspace.sites) - dead.keys(), backends.claims)
-        lost = [*_lost(new), *(_keyless(workspace, records, backends) if means.keys else ())]
+        lost = [*_lost(new), *(_keyless(workspace, records, backends) if given.keys else ())]
         refuse_stopped(stop)
         if lost:
-            workspace = _agreed(workspace, lost, options, terminal, means)
-        ended = _Rebuilding(workspace, options, backends, means, stop).run(lost, terminal)
+            workspace = _agreed(workspace, lost, options, terminal, given)
+        ended = _Rebuilding(workspace, options, backends, given, stop).run(lost, terminal)
         refused = [(workspace.shard(stack).site, why) for stack, why in barred(workspace, records, new).items()]
         troubles = [(site, why) for site, why in refused if not isinstance(why, StateMissing)]
         troubles += [(s.site, dead[s.site]) for s in workspace.shards if s.site in dead and s.stack not in records]
@@ -101,10 +101,10 @@ def _keyless(workspace: Workspace, records: Mapping[str, Record], backends: Back
 
 
 def _agreed(
-    workspace: Workspace, lost: Sequence[Shard], options: RunOptions, terminal: Terminal, means: Means
+    workspace: Workspace, lost: Sequence[Shard], options: RunOptions, terminal: Terminal, given: RecoverInputs
 ) -> Workspace:
     """Return the cloud under the addresses that it has at its sites, once somebody has agreed to go on."""
-    found = check_addresses(workspace, lost, means.subnets)
+    found = check_addresses(workspace, lost, given.subnets)
     accounts = sum(1 for shard in lost if shard.department)
     question = Text(
         f"{workspace.cloud.name}: rebuild the state of {len(lost)} stacks from what stands. The {accounts} accounts"
@@ -127,10 +127,10 @@ class _Rebuilding:
     """Rebuilds stacks one by one; each counts once it is whole."""
 
     def __init__(
-        self, workspace: Workspace, options: RunOptions, backends: Backends, means: Means, stop: Event
+        self, workspace: Workspace, options: RunOptions, backends: Backends, given: RecoverInputs, stop: Event
     ) -> None:
         self._workspace, self._options, self._backends, self._stop = workspace, options, backends, stop
-        self._means, self._recall = means, recalling(means.keys)
+        self._given, self._recall = given, recalling(given.keys)
         self._records = known_stacks(workspace.home)
         self._lock = Lock()
         self._board = Board({})
@@ -162,7 +162,7 @@ class _Rebuilding:
         of_services = [held for held in servers if (held["inputs"].get("metadata") or {}).get("govcloud_service")]
         if of_services:
             with self._lock:
-                self._means.remember({held["inputs"]["name"]: held["id"] for held in of_services})
+                self._given.remember({held["inputs"]["name"]: held["id"] for held in of_services})
 
     def _record(self, shard: Shard, outcome: Outcome, planned: Outcome) -> None:
         """Write down what was rebuilt; where something differs from the topology, the next plan looks at it."""

@@ -14,7 +14,7 @@ from playbooks.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
 from stacks.engine.secrets import Secrets
 from stacks.rollout.home import Home
 from stacks.rollout.options import RunOptions
-from stacks.rollout.recover import Means
+from stacks.rollout.recover import RecoverInputs
 from stacks.rollout.recovered import RecoverReport
 from stacks.rollout.states import StackRow
 from tests.stacks.city import FakeTerminal, write_city
@@ -23,9 +23,9 @@ from tests.stacks.city import FakeTerminal, write_city
 def recovered(
     path: Path, monkeypatch: pytest.MonkeyPatch, servers: dict[str, str], terminal: FakeTerminal
 ) -> RecoverReport:
-    def rebuild(_: Path, __: RunOptions, ___: FakeTerminal, means: Means) -> RecoverReport:
+    def rebuild(_: Path, __: RunOptions, ___: FakeTerminal, given: RecoverInputs) -> RecoverReport:
         if servers:
-            means.remember(servers)
+            given.remember(servers)
         rows = [StackRow("smalltown.east.health", "embedded", "done", "now", 5)] if servers else []
         return RecoverReport("smalltown", tuple(rows))
 

@@ -14,7 +14,6 @@ if TYPE_CHECKING:
 
 MODULE_LINES = 400
 FUNCTION_LINES = 60
-DRAWS_A_TREE = frozenset({"failures.py"})
 VAGUE = re.compile(r"(?:^|_)(?:utils?|helpers?|misc|common|stuff)$|manager$", re.IGNORECASE)
 WAITS = frozenset({"run", "check_output", "check_call", "call"})
 
@@ -59,12 +58,10 @@ def long_function(source: Source) -> Iterator[str]:
             yield f"{source.path}:{node.lineno} {node.name} has {lines} lines"
 
 
-def wordy_docstring(source: Source) -> Iterator[str]:
+def missing_docstring(source: Source) -> Iterator[str]:
     docstring = ast.get_docstring(source.tree)
     if source.text.strip() and source.path.endswith(".py") and not docstring:
         yield f"{source.path} has no docstring"
-    elif docstring and "\n" in docstring and source.path not in DRAWS_A_TREE:
-        yield f"{source.path} has a docstring of several lines"
 
 
 def vague_name(source: Source) -> Iterator[str]:
@@ -152,9 +149,8 @@ def untold_test(source: Source) -> Iterator[str]:
             continue
         if len(node.name.split("_")) < 4:
             yield f"{source.path}:{node.lineno} {node.name} does not name subject, condition and result"
-        docstring = ast.get_docstring(node)
-        if not docstring or "\n" in docstring:
-            yield f"{source.path}:{node.lineno} {node.name} needs a docstring of one sentence"
+        if not ast.get_docstring(node):
+            yield f"{source.path}:{node.lineno} {node.name} needs a docstring"
 
 
 CODE = r"\.(py|sh|ya?ml|j2|cfg|toml)$|^(Makefile|\.ci/run)$"
@@ -168,7 +164,7 @@ def sample(text: str, path: str = "topology/model.py") -> Source:
 RULES: tuple[Rule, ...] = (
     Rule("module-length", "a module is read in one go", long_module, sample("a = 1\n" * 400)),
     Rule("function-length", "a function fits on a page", long_function, sample("def f():\n" + "    a = 1\n" * 60)),
-    Rule("docstring", "a module says in one line what it is", wordy_docstring, Source("lab/up.py", '"""A\n\nB."""\n')),
+    Rule("docstring", "a module says what it is", missing_docstring, Source("lab/up.py", "a = 1\n")),
     Rule("name", "a name says what is inside", vague_name, sample("", "lab/net_utils.py")),
     Rule("direction", "nothing reads backwards", backward_import, sample("from lab.up import raise_lab\n")),
     Rule("lab-door", "outside lab/ nothing knows of it", backward_import, sample("import lab.up\n", "stacks/site.py")),

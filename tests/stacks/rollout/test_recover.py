@@ -31,7 +31,7 @@ from stacks.rollout.owners import ALWAYS_MARKED, told_by
 from stacks.rollout.plan import PlanReport
 from stacks.rollout.preview import Backends
 from stacks.rollout.private_keys import KEYPAIR, read_key
-from stacks.rollout.recover import Means, recover
+from stacks.rollout.recover import RecoverInputs, recover
 from stacks.rollout.recovered import RecoverReport
 from stacks.rollout.sealing import open_secrets
 from stacks.rollout.workspace import Workspace
@@ -108,8 +108,8 @@ class City:
         return preview(self.path, RunOptions(sites), FakeTerminal(), self.make)
 
     def recover(self, *sites: str, keys: Sequence[Path] = (), says: str = "yes") -> RecoverReport:
-        means = Means(self.servers.update, [read_key(key) for key in keys], self.make, self.subnets)
-        return recover(self.path, RunOptions(sites), FakeTerminal(says), means)
+        given = RecoverInputs(self.servers.update, [read_key(key) for key in keys], self.make, self.subnets)
+        return recover(self.path, RunOptions(sites), FakeTerminal(says), given)
 
 
 @pytest.fixture(scope="module")
