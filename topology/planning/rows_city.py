@@ -32,8 +32,8 @@ SWITCH = Rule(
     predicted_s=2.4,
     timeout_s=30.0,
     reason=Text(
-        "a clean demotion ships everything before the synchronous copy takes over (n=5: 2.4 to 4.4 s)",
-        "先正常降级并发送全部日志，再由同步副本接管 (5 次实测: 2.4 至 4.4 秒)",
+        "a clean demotion ships everything before the synchronous copy takes over",
+        "先正常降级并发送全部日志，再由同步副本接管",
     ),
 )
 RELEASE_LEASE = Rule(
@@ -50,8 +50,8 @@ RELEASE_LEASE = Rule(
     predicted_s=1.6,
     timeout_s=15.0,
     reason=Text(
-        "one transaction compares the copies and the lease, then hands it to the synchronous copy (n=5: 0.6 to 1.6 s)",
-        "一个事务内比对同步副本与租约，再交给同步副本 (5 次实测: 0.6 至 1.6 秒)",
+        "one transaction compares the copies and the lease, then hands it to the synchronous copy",
+        "一个事务内比对同步副本与租约，再交给同步副本",
     ),
 )
 AWAIT_LEASE = Rule(

@@ -42,8 +42,8 @@ PROMOTE_DR = Rule(
     predicted_s=1.8,
     timeout_s=30.0,
     reason=Text(
-        "what the city acknowledged and had not sent is lost, and the city must not write again by itself (n=2: 1.8 s)",
-        "城内已确认但尚未送达的数据会丢失，且城内不得自行恢复写入 (2 次实测: 1.8 秒)",
+        "what the city acknowledged and had not sent is lost, and the city must not write again by itself",
+        "城内已确认但尚未送达的数据会丢失，且城内不得自行恢复写入",
     ),
 )
 STOP_CITY = replace(
@@ -179,8 +179,8 @@ PROMOTE_CITY = Rule(
     predicted_s=10.0,
     timeout_s=30.0,
     reason=Text(
-        "the city has the DR site's last record, known once that one runs again, so nothing is lost (n=2: 8 to 12 s)",
-        "灾备库重新运行后可确认：城内已有其最后一条日志，不会丢失 (2 次实测: 8 至 12 秒)",
+        "the city has the DR site's last record, known once that one runs again, so nothing is lost",
+        "灾备库重新运行后可确认：城内已有其最后一条日志，不会丢失",
     ),
 )
 CITY_STEPS_DOWN = Rule(
@@ -209,8 +209,8 @@ DR_TAKES_OVER = replace(
     consent=Consent.START,
     predicted_s=3.9,
     reason=Text(
-        "the DR site has the city's last record, and the city follows already (n=1: 3.9 s)",
-        "灾备中心已有城内最后一条日志，且城内已转为跟随 (1 次实测: 3.9 秒)",
+        "the DR site has the city's last record, and the city follows already",
+        "灾备中心已有城内最后一条日志，且城内已转为跟随",
     ),
 )
 CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, routed(Side.DR), VERIFY_WRITE)
