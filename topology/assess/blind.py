@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from failures import Text
+from topology.assess.shapes import Replicas
 from topology.assess.subjects import APPLICATION, Subject
 
 
@@ -23,8 +24,8 @@ def not_assessed(subjects: Iterable[Subject]) -> Iterator[Text]:
             f"whether another site has what {storing} applications keep on volumes of their own",
             f"{storing} 个应用自有卷上的数据在其他中心是否有副本",
         )
-    if any(one.kind == "object-store" for one in placed):
+    if any(one.judged and isinstance(one.shape, Replicas) and one.shape.copies == 2 for one in placed):
         yield Text(
-            "what is put into object stores beside backups: nothing copies it between the sites",
-            "对象存储中备份以外的内容：各中心之间没有复制",
+            "what an object store with two copies acknowledges while one is away: it has a single copy",
+            "两副本对象存储在一份副本失联期间确认的对象：此时仅有一份副本",
         )

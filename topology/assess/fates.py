@@ -10,7 +10,7 @@ from topology.assess.courses import Course, Loss, Survival, courses
 from topology.assess.damage import Damage, Placement, Post, Store
 from topology.assess.databases import Database, State, healthy, settled
 from topology.assess.ground import Ground
-from topology.assess.shapes import Portal, Servers, Shape
+from topology.assess.shapes import Portal, Replicas, Servers, Shape
 from topology.assess.terms import Term
 
 Path = tuple[Damage, ...]
@@ -52,6 +52,8 @@ class Fates:
     def _answer(self, shape: Shape, path: Path) -> Iterator[Fate]:
         if isinstance(shape, Servers):
             yield _of_servers(shape, path[-1])
+        elif isinstance(shape, Replicas):
+            yield _of_replicas(shape, path[-1])
         elif isinstance(shape, Store):
             yield _of_store(shape, path[-1])
         elif isinstance(shape, Database):
@@ -88,6 +90,27 @@ def _of_servers(shape: Servers, damage: Damage) -> Fate:
 
 def _some_gone(placed: Placement, damage: Damage) -> bool:
     return any(damage.left(Post("server", site), count) < count for site, count in placed)
+
+
+def _of_replicas(shape: Replicas, damage: Damage) -> Fate:
+    """Judge by the worst-placed object: the one whose copies are on the very servers that are down."""
+    down = {site: count - damage.left(Post("server", site), count) for site, count in shape.servers}
+    each = shape.copies // len(down)
+    copies = {site: max(0, each - gone) for site, gone in down.items()}
+    serves = tuple(
+        site
+        for site in damage.standing("server", shape.servers)
+        if sum(copies.get(other, 0) for other in damage.ground.near[site]) >= shape.quorum
+    )
+    if serves:
+        untouched = len(serves) == len(down) and not any(down.values())
+        return Fate(Survival.UNTOUCHED if untouched else Survival.ITSELF, serves)
+    whole = tuple(site for site, gone in down.items() if not gone)
+    if not whole:
+        return Fate(Survival.NOT)
+    # A site with a whole copy still reads, and an operator can let it write alone.
+    unsent = shape.copies - len(whole) >= shape.quorum
+    return Fate(Survival.PERSON, whole, whole[0], Loss.UNSENT if unsent else Loss.NONE)
 
 
 def _of_store(shape: Store, damage: Damage) -> Fate:

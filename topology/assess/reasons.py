@@ -6,6 +6,7 @@ from failures import NOTHING, Text
 from topology.assess.courses import Loss, Survival
 from topology.assess.fates import Fate
 from topology.assess.judge import Judged
+from topology.assess.shapes import Replicas
 from topology.assess.subjects import APPLICATION, Subject
 from topology.kind import Kind, kind_of
 from topology.model import Tier
@@ -50,6 +51,11 @@ def _goes_on(subject: Subject, judged: Judged) -> Text:
         return Text(
             f"only servers at {sites[0]} are left: a person has to send users there",
             f"仅剩 {sites[1]} 的服务器：须由人决定将用户引导至该处",
+        )
+    if fate.survival is Survival.PERSON and isinstance(subject.shape, Replicas):
+        return Text(
+            f"{sites[0]} still reads; writes stop until a person lets it write alone",
+            f"{sites[1]} 仍可读取；写入停止，直到有人允许其单独写入",
         )
     if fate.survival is Survival.PERSON:
         usual = round(judged.usual or 0)

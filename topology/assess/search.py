@@ -13,7 +13,7 @@ from topology.assess.ground import Grounds
 from topology.assess.hosts import Hosts
 from topology.assess.judge import Judged, worst
 from topology.assess.parts import Effect
-from topology.assess.shapes import Servers, Shape
+from topology.assess.shapes import Replicas, Servers, Shape
 from topology.assess.subjects import Subject
 from topology.assess.terms import Learned
 from topology.model import Cloud
@@ -78,7 +78,7 @@ class Search:
     def _paths(self, shape: Shape, units: Sequence[_Unit]) -> Iterator[Path]:
         end = self._damage(units)
         yield (end,)
-        if len(units) > 1 and not isinstance(shape, Servers | Store):
+        if len(units) > 1 and not isinstance(shape, Servers | Store | Replicas):
             # at once and one after the other: a copy that was given up in between cannot take over
             yield from ((first, end) for unit in units if (first := self._damage((unit,))) not in {self._whole, end})
 

@@ -28,4 +28,19 @@ class Servers(NamedTuple):
     dr: Placement = ()
 
 
-Shape = Database | Store | Portal | Servers
+class Replicas(NamedTuple):
+    """An object store: one copy at each site, spread over its servers there; at a single site up to three copies."""
+
+    servers: Placement
+
+    @property
+    def copies(self) -> int:
+        return min(3, self.servers[0][1]) if len(self.servers) == 1 else len(self.servers)
+
+    @property
+    def quorum(self) -> int:
+        """Return how many copies a write needs: half of them, rounded up, as Swift counts."""
+        return (self.copies + 1) // 2
+
+
+Shape = Database | Store | Portal | Servers | Replicas

@@ -32,14 +32,15 @@ def _not_synchronous(situation: Situation) -> Iterator[Flaw]:
                 "请写 sync: city 并在同城两个 active 中心各放一份副本，或选用 rpo 更长的等级",
             )
             yield Flaw(("services", name, "sync"), message, fix)
-        elif service.kind == "object-store":
+        elif service.kind == "object-store" and len(situation.homes(service)) < 3:
             message = Text(
-                f"{service.tier} allows no loss, and objects reach the other sites minutes later",
-                f"{service.tier} 不允许丢失数据，但对象数分钟后才复制到其他中心",
+                f"{service.tier} allows no loss, and with fewer than three sites one alone may acknowledge an object",
+                f"{service.tier} 不允许丢失数据，但少于三个中心时，对象可能仅由一个中心确认",
             )
-            yield Flaw(
-                ("services", name, "tier"), message, Text("choose a tier with an rpo", "请选用 rpo 大于零的等级")
+            fix = Text(
+                "place it at three sites, or choose a tier with an rpo", "请部署到三个中心，或选用 rpo 大于零的等级"
             )
+            yield Flaw(("services", name, "tier"), message, fix)
 
 
 def _ranks(situation: Situation) -> Iterator[Flaw]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cache
+from itertools import combinations, product
 from typing import NamedTuple
 
 from topology.model import Cloud, SiteRole
@@ -262,10 +263,22 @@ class Simulator:
         if kind in {"postgresql", "app"}:
             ends = self._portal(owner, past) if kind == "app" else (end for _, end in self.ends(owner, past))
             return frozenset((end.how, end.lossy) for end in ends) or frozenset({(OUT, False)})
+        if kind == "object-store":
+            return frozenset({self._objects(owner, self.town(past[-1]))})
         alive, active = self.town(past[-1]).alive, self.of(owner, SiteRole.ACTIVE)
         if kind == "application" and active and not alive & {*active}:
             return frozenset({(PERSON if alive & {*self.of(owner)} else OUT, False)})
         return frozenset({(GOES_ON if alive & {*self.of(owner)} else OUT, False)})
+
+    def _objects(self, owner: str, town: Town) -> tuple[int, bool]:
+        """Try an object at every set of servers that may hold one: some server must reach half of each."""
+        servers = self.of(owner)
+        sites = [{s for s in servers if s.site == site} for site in {s.site for s in servers}]
+        homes = list(product(*sites) if len(sites) > 1 else combinations(servers, min(3, len(servers))))
+        if any(all(2 * sum(town.hears(s, o) for o in home) >= len(home) for home in homes) for s in servers):
+            return GOES_ON, False
+        whole = sum(site <= town.alive for site in sites)
+        return (PERSON, 2 * whole <= len(sites)) if whole else (OUT, False)
 
     def met(self, owner: str, past: Past) -> Past:
         """Return the past without the servers that a service has nothing to do with."""
