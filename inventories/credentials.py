@@ -12,6 +12,7 @@ from inventories.authority import RENEW_DAYS, Pair, days_left, is_below, names_i
 from inventories.clusters import sql
 from inventories.hosts import Host, Register
 from inventories.settings.dns import domain
+from inventories.settings.object_store import buckets, secret_name
 from inventories.uses import users
 from stacks.passwords import password
 
@@ -60,6 +61,8 @@ def _accounts(register: Register, before: Credentials | None) -> Iterator[str]:
     """Yield the accounts that need a password."""
     yield from (*ACCOUNTS, OPERATOR, BACKUPS)
     yield from (sql(app) for app in register.cloud.of_kind("app"))
+    for store in register.cloud.of_kind("object-store"):
+        yield from (secret_name(store, account) for account in buckets(register.cloud, store))
     databases = tuple(register.cloud.of_kind("postgresql"))
     for database in databases[1:] if before is None else databases:
         # a cluster keeps the passwords that it was made with: one that had certificates had them as well
@@ -88,6 +91,10 @@ def extra_variables(register: Register, credentials: Credentials) -> dict[str, A
                 name: _of_database(register, credentials, name) for name in cloud.of_kind("postgresql")
             },
             "app_passwords": {name: credentials.passwords[sql(name)] for name in cloud.of_kind("app")},
+            "object_store_passwords": {
+                name: {account: credentials.passwords[secret_name(name, account)] for account in buckets(cloud, name)}
+                for name in cloud.of_kind("object-store")
+            },
             "backup_passphrase": credentials.passwords[BACKUPS],
         }
     )

@@ -11,6 +11,8 @@
   ansible.builtin.import_playbook: etcd.yml
 - name: Patroni
   ansible.builtin.import_playbook: patroni.yml
+- name: Object store
+  ansible.builtin.import_playbook: object_store.yml
 - name: Backup
   ansible.builtin.import_playbook: backup.yml
 - name: Proxy

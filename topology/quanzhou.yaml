@@ -146,7 +146,7 @@ services:
     zone: extranet
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 2, ram_gb: 2, disk_gb: 40}
-  # Scanned certificates and case files (证照影像与案卷). Containers are copied between the sites, some minutes behind.
+  # Scanned certificates and case files (证照影像与案卷). S3 with a copy at each site; a write counts once two have it.
   files:
     title: {zh: 影像文件存储, en: Object store for scanned files}
     kind: object-store

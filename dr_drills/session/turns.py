@@ -30,7 +30,7 @@ WELL_S = 120.0
 """How long a service may take to be well before its first server stops: an earlier run may have been killed."""
 BACK_S = 600.0
 """How long a server may take to boot and be in step: an emulated one needs minutes."""
-NO_HURDLE = frozenset({"S06", "S09", "S10", "S51", "S52"})
+NO_HURDLE = frozenset({"S06", "S09", "S10", "S51", "S52", "S55"})
 """Rules on versions, archives and room: they say nothing of who is in step, and a larger server may help."""
 SWITCH_S = 60.0
 HANDOVERS = 3

@@ -11,7 +11,7 @@ from typing import Any
 from failures import Text
 from health.kind import Kind, Question, Rule, Subject
 from health.kinds.postgresql import SYNCHRONOUS
-from health.probes.application import HealthReading, look_up, read_health
+from health.probes.application import HealthReading, fetch_scan, look_up, read_health
 from health.probes.budget import Unknown
 from health.probes.fleet import Fleet, Place
 from health.probes.web import Web
@@ -19,6 +19,9 @@ from health.proofs.proof import Disproved, Proof
 from health.proofs.tools import Tools
 from health.status.readings import Readings
 from health.status.view import Remark, failed, known, silence
+
+SCAN = b"%PDF-1.4\n% govcloud verify\n"
+"""Always the same content, so that all proofs ever made leave one small object behind."""
 
 
 @dataclass(frozen=True)
@@ -101,6 +104,29 @@ def _write_here_read_there(tools: Tools, writer: Place, reader: Place, key: str)
     )
 
 
+def _scans(tools: Tools) -> Iterator[Proof]:
+    for writer in tools.apps:
+        if "app_scans" in writer.own:
+            others = (app for app in tools.apps if app.service == writer.service and app.site != writer.site)
+            reader = next(others, writer)
+            run = partial(_scan_comes_back, tools, writer, reader, tools.new_key(writer))
+            yield Proof("V21", writer.service, f"{writer.site} -> {reader.site}", run)
+
+
+def _scan_comes_back(tools: Tools, writer: Place, reader: Place, key: str) -> Text:
+    number = tools.receipt(writer, key, SCAN).number
+    page = fetch_scan(tools.web, reader.address, number, key, int(reader.own["app_port"]))
+    if page.body != SCAN:
+        raise Disproved(
+            f"the scan of receipt {number} does not come back at {reader.site} ({page.status})",
+            f"回执 {number} 的扫描件无法在 {reader.site} 取回（{page.status}）",
+        )
+    return Text(
+        f"a scan sent to {writer.site} comes back at {reader.site}",
+        f"在 {writer.site} 提交的扫描件可在 {reader.site} 取回",
+    )
+
+
 def _refuse_alone(tools: Tools, app: Place) -> None:
     """Refuse a write that counts with one copy although the city promises two."""
     place, said = tools.primary(app)
@@ -118,5 +144,6 @@ PROOFS = (
         Text("What one active site acknowledges, the other knows.", "一个 active 中心确认的，另一个即知。"),
         _receipts,
     ),
+    Rule("V21", Text("A scan sent with an application comes back.", "随申请提交的扫描件可以取回。"), _scans),
 )
 KIND = Kind((Subject(application_views, RULES),), PROOFS, _questions)

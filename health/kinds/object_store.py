@@ -1,146 +1,169 @@
-"""Object stores: the backups that they keep of each database."""
+"""Object stores: whether every site holds its copy and takes writes; the backups that they keep."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import secrets
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any
 
 from failures import Text
-from health.kind import Kind, Rule, Subject
+from health import backups
+from health.kind import Kind, Question, Rule, Subject
 from health.probes.budget import Unknown
-from health.probes.exporter import Backup, HostReading, read_host
 from health.probes.fleet import Fleet, Place
-from health.probes.patroni import PatroniReading, read_patroni
+from health.probes.objects import ServerReading, copy_at, delete_object, object_stores, put_object, read_server
+from health.probes.web import Web
 from health.proofs.proof import Disproved, Proof
 from health.proofs.tools import Tools
 from health.status.readings import Readings
-from health.status.view import Remark, failed, silence, unknown
+from health.status.view import Remark, failed, silence
 
-HOUR = 3600.0
-NEWEST = 3 * HOUR
-"""Incremental backups are made every hour; one may fail, and one may be running."""
-FULLEST = 8 * 24 * HOUR
-"""Full backups are made every week."""
+FULL_BYTES = 16 << 20
+"""A disk with less room than this counts as full: the last bytes never fit an object."""
 
 
 @dataclass(frozen=True)
-class BackupView:
-    """The backups of one database cluster, kept at `host`; ages in seconds.
-
-    A cluster that `follows` another one has no backups of its own: its content is in those of the other. None: its
-    servers do not say whether they follow or lead.
-    """
+class StoreView:
+    """`replicas` says which copy each server helps to hold; a write needs `quorum` copies."""
 
     name: str
-    host: str
-    site: str
-    ages: Backup | Unknown | None
-    follows: bool | None = False
-    kind: str = "backup"
-    may_lose: int | None = None
-    versions: tuple[str, ...] = ()
+    servers: Mapping[str, ServerReading | Unknown]
+    replicas: Mapping[str, int]
+    quorum: int
+    kind: str = "object-store"
 
     @property
-    def newest(self) -> float | None:
-        """Return the age of the newest backup of any kind."""
-        if not isinstance(self.ages, Backup):
-            return None
-        return min((age for age in (self.ages.full, self.ages.incremental) if age is not None), default=None)
+    def answering(self) -> dict[str, ServerReading]:
+        return {host: said for host, said in self.servers.items() if isinstance(said, ServerReading)}
+
+    @property
+    def versions(self) -> tuple[str, ...]:
+        return tuple(sorted({said.version for said in self.answering.values()}))
+
+    @property
+    def copies(self) -> int:
+        return len(set(self.replicas.values()))
+
+    @property
+    def writable(self) -> int:
+        """Return how many copies a write gets through the server that reaches most."""
+        return max(self._writable(), default=0)
+
+    @property
+    def may_lose(self) -> int | None:
+        """Count from the worst server that still writes: in a partition all may hang on the site in the middle."""
+        return min((count - self.quorum for count in self._writable() if count >= self.quorum), default=None)
+
+    def _writable(self) -> Iterator[int]:
+        usable = {host for host, said in self.answering.items() if said.free_bytes >= FULL_BYTES}
+        for said in self.answering.values():
+            reached = usable.difference(said.unreachable)
+            yield self.copies - len({replica for host, replica in self.replicas.items() if host not in reached})
 
     def summary(self) -> Text:
-        if self.follows and not isinstance(self.ages, Backup):
-            return Text("it follows another cluster, whose backups hold the same", "跟随另一集群，内容在其备份中")
-        newest = "?" if self.newest is None else span(self.newest)
-        archived = span(self.ages.archived) if isinstance(self.ages, Backup) and self.ages.archived is not None else "?"
+        room = [said.free_bytes for said in self.answering.values()]
+        free = f"{min(room) / (1 << 30):.0f}" if room else "?"
         return Text(
-            f"at {self.host}: newest {newest} old, log archived {archived} ago",
-            f"存于 {self.host}：最新备份 {newest} 前，日志归档 {archived} 前",
+            f"{self.writable} of {self.copies} copies writable, a write needs {self.quorum}; {free} GiB free",
+            f"{self.copies} 份副本中 {self.writable} 份可写，写入需要 {self.quorum} 份；剩余 {free} GiB",
         )
 
     def document(self) -> dict[str, Any]:
-        ages = asdict(self.ages) if isinstance(self.ages, Backup) else {}
-        reason = self.ages.reason.en if isinstance(self.ages, Unknown) else None
-        return {"host": self.host, "site": self.site, "follows": self.follows, "ages_seconds": ages, "unknown": reason}
+        servers = {
+            host: {"unknown": said.reason.en} if isinstance(said, Unknown) else {**asdict(said), "unknown": None}
+            for host, said in self.servers.items()
+        }
+        return {"copies": self.copies, "writable": self.writable, "quorum": self.quorum, "servers": servers}
 
 
-def backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
-    """Yield a view per database cluster that is backed up."""
-    for place in fleet.running("backup_stanzas"):
-        told = readings.of(read_host)[place.host]
-        for stanza in place.own["backup_stanzas"]:
-            name = str(stanza["name"])
-            ages = told.backups.get(name) if isinstance(told, HostReading) else told
-            yield BackupView(name, place.host, place.site, ages, _follows(fleet, readings, name))
+def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
+    for places in object_stores(fleet, web.keys).values():
+        yield from (Question(read_server, place.host, (web, place)) for place in places)
 
 
-def _follows(fleet: Fleet, readings: Readings, scope: str) -> bool | None:
-    servers = fleet.clusters().get(scope, ())
-    if not any(place.own["patroni_standby_of"] for place in servers):
-        return False
-    told = [readings.of(read_patroni)[place.host] for place in servers]
-    roles = [said.role for said in told if isinstance(said, PatroniReading)]
-    return "primary" not in roles if roles else None
+def store_views(fleet: Fleet, readings: Readings) -> Iterator[StoreView]:
+    """Yield a view per store that was asked."""
+    told = readings.of(read_server)
+    for name, places in object_stores(fleet).items():
+        if places[0].host in told:
+            own = places[0].own
+            replicas = {server["name"]: server["replica"] for server in own["object_store_servers"]}
+            yield StoreView(name, {p.host: told[p.host] for p in places}, replicas, own["object_store_quorum"])
 
 
-def span(seconds: float) -> str:
-    """Return seconds as `42s`, `12m`, `5h` or `3d`."""
-    steps = ((1, "s", 120), (60, "m", 7200), (3600, "h", 172_800))
-    size, unit = next(((size, unit) for size, unit, below in steps if seconds < below), (86_400, "d"))
-    return f"{seconds / size:.0f}{unit}"
+def _connected(view: StoreView) -> Iterator[Remark]:
+    for host, said in view.servers.items():
+        if isinstance(said, Unknown):
+            yield silence(host, said)
+        elif apart := [other for other in said.unreachable if other in view.answering]:
+            yield failed(host, f"it does not reach {', '.join(apart)}", f"无法连接 {'、'.join(apart)}")
 
 
-def _made(view: BackupView) -> Iterator[Remark]:
-    if view.follows:
-        return
-    if view.follows is None and not isinstance(view.ages, Backup):
-        yield unknown("", Text("whether it follows or leads is not known", "其处于跟随还是主用状态未知"))
-    elif isinstance(view.ages, Unknown):
-        yield silence(view.host, view.ages)
-    elif view.ages is None or view.ages.full is None:
-        yield failed(view.host, "there is no full backup", "没有全量备份")
-    elif view.ages.archived is None:
-        yield failed(view.host, "no log is archived", "没有日志归档")
+def _replicated(view: StoreView) -> Iterator[Remark]:
+    if any(said.free_bytes < FULL_BYTES for said in view.answering.values()):
+        return  # the full disk is the cause, and is reported
+    for host, said in view.answering.items():
+        if not said.in_sync and not said.unreachable:
+            yield failed(host, "it is still copying its objects to the other servers", "仍在向其他服务器复制对象")
 
 
-def _recent(view: BackupView) -> Iterator[Remark]:
-    if view.follows:
-        return
-    if view.newest is not None and view.newest > NEWEST:
-        age, most = span(view.newest), span(NEWEST)
-        yield failed(view.host, f"the newest is {age} old, at most {most}", f"最新备份已 {age}，应不超过 {most}")
-    full = view.ages.full if isinstance(view.ages, Backup) else None
-    if full is not None and full > FULLEST:
-        age, most = span(full), span(FULLEST)
-        yield failed(view.host, f"the last full one is {age} old, at most {most}", f"全量备份已 {age}，应不超过 {most}")
+def _has_room(view: StoreView) -> Iterator[Remark]:
+    for host, said in view.answering.items():
+        if said.free_bytes < FULL_BYTES:
+            yield failed(
+                host,
+                "its disk is full, it takes no new objects: raise volume_gb and deploy",
+                "磁盘已满，不再接收新对象：请调大 volume_gb 后重新部署",
+            )
 
 
-def _backups(tools: Tools) -> Iterator[Proof]:
-    clusters = tools.fleet.clusters()
-    for place in tools.fleet.running("backup_stanzas"):
-        for stanza in place.own["backup_stanzas"]:
-            if any(server.own["patroni_standby_of"] for server in clusters.get(stanza["name"], ())):
-                continue  # what follows another cluster is in the backups of that one
-            run = partial(_backed_up, tools, place, str(stanza["name"]))
-            yield Proof("V08", place.service, f"{place.host} {stanza['name']}", run)
+def _waits(view: StoreView) -> Iterator[Remark]:
+    for host, said in view.answering.items():
+        if said.alone:
+            yield failed(
+                host,
+                "its site acknowledges writes alone: once another is back, remove /etc/govcloud/objects-alone and "
+                "restart govcloud-objects",
+                "本中心正单独确认写入：其他中心恢复后，请删除 /etc/govcloud/objects-alone 并重启 govcloud-objects",
+            )
 
 
-def _backed_up(tools: Tools, place: Place, stanza: str) -> Text:
-    backup = read_host(tools.web, place.address).backups.get(stanza)
-    if backup is None or backup.full is None:
-        raise Disproved("there is no full backup yet", "尚无全量备份")
-    if backup.archived is None:
-        raise Disproved("no log is archived yet", "尚无日志归档")
-    return Text(
-        f"full backup {backup.full:.0f} s ago, log archived {backup.archived:.0f} s ago",
-        f"全量备份于 {backup.full:.0f} 秒前，日志归档于 {backup.archived:.0f} 秒前",
-    )
+def _round_trips(tools: Tools) -> Iterator[Proof]:
+    for name, places in object_stores(tools.fleet, tools.keys).items():
+        for place in places:
+            run = partial(_round_trip, tools.web, place, places, f"verify/{secrets.token_hex(8)}")
+            yield Proof("V20", name, place.host, run)
+
+
+def _round_trip(web: Web, writer: Place, places: Sequence[Place], name: str) -> Text:
+    content, sites = secrets.token_bytes(4096), {place.site: place for place in places}
+    put_object(web, writer, name, content)
+    try:
+        lacking = [site for site, place in sites.items() if copy_at(web, place, name) != content]
+    finally:
+        delete_object(web, writer, name)
+    if lacking:
+        raise Disproved(
+            f"an object written here is not at {', '.join(lacking)}", f"在此写入的对象未到达 {'、'.join(lacking)}"
+        )
+    return Text(f"an object written here is read at {', '.join(sites)}", f"在此写入的对象可在 {'、'.join(sites)} 读到")
 
 
 RULES = (
-    Rule("S51", Text("Every database has a full backup and its log.", "数据库有全量备份与日志归档。"), _made),
-    Rule("S52", Text("Backups are recent.", "备份足够新。"), _recent),
+    Rule("S53", Text("The servers of an object store reach each other.", "对象存储的各服务器互相连通。"), _connected),
+    Rule("S54", Text("Every object has all its copies.", "每个对象的副本齐全。"), _replicated),
+    Rule("S55", Text("There is room for new objects.", "有空间存放新对象。"), _has_room),
+    Rule("S56", Text("No site is set to write objects alone.", "没有中心被设为单独写入对象。"), _waits),
 )
-PROOFS = (Rule("V08", Text("Every database is backed up in another city.", "每个数据库在另一城市有备份。"), _backups),)
-KIND = Kind((Subject(backup_views, RULES),), PROOFS)  # the metrics that every host is asked for tell it
+PROOFS = (
+    Rule(
+        "V20",
+        Text("An object written through any server is at every site.", "经任一服务器写入的对象在每个中心都有副本。"),
+        _round_trips,
+    ),
+)
+KIND = Kind(
+    (Subject(backups.backup_views, backups.RULES), Subject(store_views, RULES)), (*backups.PROOFS, *PROOFS), _questions
+)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from urllib.parse import quote
 
+from urllib3 import encode_multipart_formdata
+
 from failures import Text
 from health.probes.budget import NoAnswer
 from health.probes.web import Page, Patience, Web
@@ -43,14 +45,29 @@ def read_health(web: Web, address: str, port: int = HEALTH_PORT) -> HealthReadin
 
 
 def apply(
-    web: Web, address: str, key: str, applicant: str, port: int = 443, patience: Patience | None = None
+    web: Web,
+    address: str,
+    key: str,
+    applicant: str,
+    port: int = 443,
+    patience: Patience | None = None,
+    scan: bytes = b"",
 ) -> ReceiptReading:
     """Apply for a certificate through one copy and return the receipt; the same key is the same application.
 
     Raises NotReached, NotReceived, or NoAnswer when it may or may not have been received.
     """
     fields = {"key": key, "kind": "residence", "applicant": applicant, "contact": ""}
-    return _receipt(web.post(f"https://{address}:{port}/api/applications", fields, patience))
+    url = f"https://{address}:{port}/api/applications"
+    if scan:
+        body, content_type = encode_multipart_formdata({**fields, "scan": ("scan.pdf", scan)})
+        return _receipt(web.request("POST", url, body, {"Content-Type": content_type}))
+    return _receipt(web.post(url, fields, patience))
+
+
+def fetch_scan(web: Web, address: str, number: str, key: str, port: int = 443) -> Page:
+    """Return the answer to a request for an application's scan. Raises NoAnswer."""
+    return web.get(f"https://{address}:{port}/api/receipts/{quote(number, safe='')}/scan?key={key}")
 
 
 def look_up(web: Web, address: str, number: str, port: int = 443) -> ReceiptReading | None:

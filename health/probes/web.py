@@ -73,6 +73,10 @@ class Web:
         proof = urllib3.make_headers(basic_auth=":".join(account))
         return self._call(method, url, json.dumps(document).encode(), proof)
 
+    def request(self, method: str, url: str, body: bytes | None, headers: Mapping[str, str] | None = None) -> Page:
+        """Return the answer to a request with a body of any type, whatever its status. Raises NoAnswer, NotReached."""
+        return self._call(method, url, body, {"Content-Type": "application/octet-stream", **(headers or {})})
+
     def _call(
         self,
         method: str,

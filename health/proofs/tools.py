@@ -46,7 +46,7 @@ class Tools:
         """Return the key of one application that a proof is going to make."""
         return f"verify-{app.host[:20]}-{secrets.token_hex(8)}"
 
-    def receipt(self, app: Place, key: str) -> ReceiptReading:
+    def receipt(self, app: Place, key: str, scan: bytes = b"") -> ReceiptReading:
         """Apply through one copy of an application; what may have been received is taken away at the end.
 
         Raises NoAnswer.
@@ -55,7 +55,7 @@ class Tools:
         new = key not in keys
         keys.add(key)
         try:
-            return apply(self.web, app.address, key, APPLICANT, int(app.own["app_port"]))
+            return apply(self.web, app.address, key, APPLICANT, int(app.own["app_port"]), scan=scan)
         except (NotReached, NotReceived):
             if new:
                 keys.discard(key)

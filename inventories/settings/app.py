@@ -6,7 +6,9 @@ from typing import Any
 
 from inventories.clusters import sql
 from inventories.hosts import Host, Register
+from inventories.settings.object_store import SCANS, access_key, account_of
 from inventories.uses import used
+from topology.kinds import object_store
 from topology.kinds.dns import write_port
 from topology.model import SiteRole
 
@@ -28,6 +30,24 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
         "app_database": sql(host.service),
         "app_database_user": sql(host.service),
         "app_entrances": _entrances(register, host),
+        **_scans(register, host),
+    }
+
+
+def _scans(register: Register, host: Host) -> dict[str, Any]:
+    store = object_store.store_of(register.cloud, host.service)
+    if store is None:
+        return {}
+    account = account_of(host.service)
+    servers = (server for site in register.near(host.site) for server in register.of(store, site))
+    return {
+        "app_scans": {
+            "store": store,
+            "account": account,
+            "access_key": access_key(account),
+            "bucket": SCANS,
+            "endpoints": [f"https://{server.address}:{object_store.PORT}" for server in servers],
+        }
     }
 
 

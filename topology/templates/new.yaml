@@ -147,7 +147,7 @@ services:
     placement: {east: 1, west: 1, remote: 1}
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
     openings: [{port: 443, source: any}, {port: 8080, source: extranet}]
-    uses: [records]
+    uses: [records, files]
 
 # Departments are tenants: each gets its own OpenStack project, quota, networks and servers at every site.
 # Many departments? Make this a folder, and put each into a file of its own below departments/.

@@ -154,7 +154,8 @@ def test_verify_of_a_cloud_that_is_well_passes_every_proof(cloud: dict[str, Any]
     report = verify(cloud, KEYS, 10)
 
     assert wrong(report) == set()
-    assert {row.rule for row in report.rows} == {rule.id for rule in PROOFS}
+    elsewhere = {"V20", "V21"}  # in kinds/test_object_store.py
+    assert {row.rule for row in report.rows} | elsewhere == {rule.id for rule in PROOFS}
     assert (report.exit_code, report.messages) == (0, ())
     assert verdicts(report, "V01") == {"a -> b": Verdict.PASS, "b -> a": Verdict.PASS}
     assert sorted(town.deleted) == sorted(town.receipts)

@@ -360,6 +360,7 @@ def test_rules_have_ids_of_their_own_and_are_all_shown_to_find() -> None:
     """A rule without a case that it catches proves nothing."""
     ids = [rule.id for rule in RULES]
     shown = {rule for _, rows in CASES.values() for rule, *_ in rows} | {"S61", "S62", "S71"}
+    shown |= {"S53", "S54", "S55", "S56"}  # in kinds/test_object_store.py
 
     assert len(set(ids)) == len(ids)
     assert shown == set(ids)

@@ -12,6 +12,7 @@ import httpx
 
 from certificates.applications import Application, Receipt, new_number
 from certificates.readiness import Readiness
+from certificates.scans import Scans
 from certificates.settings import Entrance, Settings
 from certificates.store import KeyTaken, Primary, Unavailable, Wanted, always
 from certificates.web import build_app
@@ -58,6 +59,7 @@ class Shelf:
             return replace(known[1], repeated=True)
         number = new_number(NOON.date())
         receipt = Receipt(number, application.kind, application.applicant, "received", "donghai", NOON)
+        receipt = replace(receipt, scan=application.scan, key=application.key)
         self.receipts[application.key] = application, receipt
         return receipt
 
@@ -81,11 +83,12 @@ def visit(
     *,
     readiness: Readiness | None = None,
     scheme: str = "https",
+    scans: Scans | None = None,
 ) -> Result:
     """Return what `talk` makes of a client of the service over `shelf`."""
 
     async def session() -> Result:
-        app = build_app(shelf, readiness or Readiness(serves=True, fresh=3), SETTINGS)
+        app = build_app(shelf, readiness or Readiness(serves=True, fresh=3), SETTINGS, scans)
         transport = httpx.ASGITransport(app)
         async with httpx.AsyncClient(transport=transport, base_url=f"{scheme}://service") as client:
             return await talk(client)

@@ -35,7 +35,7 @@ def test_recipe_of_the_cloud_has_packages_and_locks_of_every_role(cloud: Cloud) 
     """The list that ships is whole: each role with Python packages has a lock that fits."""
     recipe = read_recipe(cloud, TOPOLOGY)
     assert {"base", "repository", "etcd", "patroni", "haproxy", "dns", "backup", "app"} <= set(recipe.debian)
-    assert {"build", "patroni", "app"} == set(recipe.locks)
+    assert {"build", "patroni", "app", "object_store"} == set(recipe.locks)
     assert recipe.build <= {pin.name for found in recipe.locks.values() for pin in found}
     patroni = next(pin.version for pin in recipe.locks["patroni"] if pin.name == "patroni")
     assert tuple(int(part) for part in patroni.split(".")[:2]) >= (4, 1)

@@ -5,3 +5,5 @@ app_serves: true
 app_request_seconds: 4
 app_drain_seconds: 4
 app_connections: 8
+app_scans: {}
+app_scans_secret: ""

@@ -26,3 +26,5 @@ argument_specs:
       app_request_seconds: {type: int, default: 4, description: "The longest a request waits for the database."}
       app_drain_seconds: {type: int, default: 4, description: "How long a stopping copy goes on serving: the entrance's check interval and TTL."}
       app_connections: {type: int, default: 8, description: The most connections one copy holds.}
+      app_scans: {type: dict, default: {}, description: "Where scans are kept: bucket, access_key, endpoints (nearest first). Empty: none are taken."}
+      app_scans_secret: {type: str, default: "", description: The secret key for that bucket; secret.}

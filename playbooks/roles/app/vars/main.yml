@@ -18,6 +18,7 @@ app_written_files:
     group: govcloud-app
     mode: "0640"
     content: "{{ app_database_password }}"
+  - {path: /etc/govcloud/app/scans.secret, group: govcloud-app, mode: "0640", content: "{{ app_scans_secret }}"}
   - path: /etc/govcloud/app/settings.json
     group: govcloud-app
     mode: "0640"
@@ -41,4 +42,10 @@ app_settings:
   drain_seconds: "{{ app_drain_seconds }}"
   connections: "{{ app_connections }}"
   entrances: "{{ app_entrances | map('dict2items') | map('rejectattr', 'key', 'eq', 'site') | map('items2dict') }}"
+  scans: "{{ app_bucket if app_scans else none }}"
+app_bucket:
+  name: "{{ app_scans.bucket }}"
+  access_key: "{{ app_scans.access_key }}"
+  secret_file: /etc/govcloud/app/scans.secret
+  endpoints: "{{ app_scans.endpoints }}"
 app_reads: ["{{ app_program }}", /etc/govcloud/app, /etc/systemd/system/govcloud-app.service, /opt/govcloud/app/requirements.sha256]

@@ -94,7 +94,12 @@ def move(at: Place, during: During) -> list[str]:
     if not mounted(STAGING):
         run("mount", "-o", "noatime", str(disk), str(STAGING))
     began = time.time()
-    copy(at.path, STAGING)
+    try:
+        copy(at.path, STAGING)
+    except Refused as why:
+        # Running services remove files under the first copy; the second one, without them, must succeed.
+        if not all("No such file or directory" in line for line in str(why).splitlines()):
+            raise
     doubt(STAGING, began)
 
     def swap() -> None:

@@ -29,6 +29,7 @@ class Application:
     kind: str
     applicant: str
     contact: str = ""
+    scan: str = ""
 
 
 @dataclass(frozen=True)
@@ -42,6 +43,12 @@ class Receipt:
     site: str
     time: datetime
     repeated: bool = False
+    scan: str = ""
+    key: str = ""
+
+    def shows_scan_to(self, key: str) -> bool:
+        """A scan tells who applied, which the receipt number alone must not: it takes the application's key too."""
+        return bool(self.scan) and secrets.compare_digest(key.encode(), self.key.encode())
 
 
 @dataclass(frozen=True)
@@ -71,6 +78,7 @@ def read_application(fields: Mapping[str, object], key: str = "") -> Application
         "applicant": not name or not readable(name),
         "contact": contact is None or not readable(contact),
         "key": not KEY.fullmatch(key),
+        "scan": bool(fields.get("scan")),  # text where a file belongs
     }
     if any(wrong.values()):
         raise Refused(tuple(field for field, refused in wrong.items() if refused))

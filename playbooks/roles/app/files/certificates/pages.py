@@ -39,7 +39,12 @@ def page(name: str, language: Language, **values: Any) -> str:
 
 
 def start_page(
-    language: Language, fields: Mapping[str, str] | None = None, refused: Sequence[str] = (), notice: str = ""
+    language: Language,
+    fields: Mapping[str, str] | None = None,
+    refused: Sequence[str] = (),
+    notice: str = "",
+    *,
+    scans: bool = False,
 ) -> str:
     """Return the forms, filled with `fields`; a fresh key in each, so that sending one twice is one application."""
     filled = {"kind": "", "applicant": "", "contact": "", "key": secrets.token_urlsafe(18), "number": ""} | dict(
@@ -53,13 +58,14 @@ def start_page(
         "start",
         language,
         kinds=kinds,
+        scans=scans,
         fields=filled,
         problems=problems,
         notice=PAGE[notice].say(language) if notice else "",
     )
 
 
-def receipt_page(language: Language, receipt: Receipt) -> str:
+def receipt_page(language: Language, receipt: Receipt, key: str = "") -> str:
     rows = {
         "number": receipt.number,
         "kind": KINDS[receipt.kind].say(language),
@@ -68,7 +74,7 @@ def receipt_page(language: Language, receipt: Receipt) -> str:
         "site": receipt.site,
         "time": receipt.time.astimezone(BEIJING).strftime("%Y-%m-%d %H:%M:%S %z"),
     }
-    return page("receipt", language, rows=rows)
+    return page("receipt", language, rows=rows, key=key if receipt.shows_scan_to(key) else "")
 
 
 def states_page(language: Language, counts: Mapping[str, int]) -> str:
@@ -86,6 +92,7 @@ def receipt_fields(receipt: Receipt, answered_by: str) -> dict[str, object]:
         "time": receipt.time.astimezone(BEIJING).isoformat(),
         "repeated": receipt.repeated,
         "answered_by": answered_by,
+        **({"scan": f"/api/receipts/{receipt.number}/scan"} if receipt.scan else {}),
     }
 
 

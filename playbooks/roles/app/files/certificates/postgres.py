@@ -26,12 +26,14 @@ Result = TypeVar("Result")
 Connection = psycopg.AsyncConnection[Any]
 
 RECEIVE = """
-INSERT INTO applications AS a (number, client_key, kind, applicant, contact, site, host)
-VALUES (%(number)s, %(key)s, %(kind)s, %(applicant)s, %(contact)s, %(site)s, %(host)s)
+INSERT INTO applications AS a (number, client_key, kind, applicant, contact, scan, site, host)
+VALUES (%(number)s, %(key)s, %(kind)s, %(applicant)s, %(contact)s, %(scan)s, %(site)s, %(host)s)
 ON CONFLICT (client_key) DO UPDATE SET repeats = a.repeats + 1
-RETURNING number, kind, applicant, contact, state, site, received_at, repeats
+RETURNING number, kind, applicant, contact, scan, state, site, received_at, repeats
 """
-FIND = "SELECT number, kind, applicant, state, site, received_at FROM applications WHERE number = %s"
+FIND = """
+SELECT number, kind, applicant, state, site, received_at, false, scan, client_key FROM applications WHERE number = %s
+"""
 COUNT = "SELECT state, count(*) FROM applications GROUP BY state"
 LOOK = "SELECT host(inet_server_addr()), (SELECT max(id) FROM schema_steps)"
 LIFETIME_S = 60.0
@@ -160,9 +162,19 @@ class Database:
         cursor = connection.cursor(row_factory=namedtuple_row)
         row = await (await cursor.execute(RECEIVE, vars(application) | place)).fetchone()
         assert row is not None
-        if (row.kind, row.applicant, row.contact) != (application.kind, application.applicant, application.contact):
+        if Application(application.key, row.kind, row.applicant, row.contact, row.scan) != application:
             raise KeyTaken
-        return Receipt(row.number, row.kind, row.applicant, row.state, row.site, row.received_at, row.repeats > 0)
+        return Receipt(
+            row.number,
+            row.kind,
+            row.applicant,
+            row.state,
+            row.site,
+            row.received_at,
+            row.repeats > 0,
+            row.scan,
+            application.key,
+        )
 
     async def find(self, number: str, wanted: Wanted = always) -> Receipt | None:
         async def read(connection: Connection) -> Receipt | None:

@@ -36,6 +36,7 @@ STEPS: tuple[Step, ...] = (
         """,
     ),
     Step(2, "the count by state reads the index alone", "CREATE INDEX applications_by_state ON applications (state)"),
+    Step(3, "a scan's name in the object store", "ALTER TABLE applications ADD COLUMN scan text NOT NULL DEFAULT ''"),
 )
 LAST = STEPS[-1].id
 LOCK = "SELECT pg_advisory_xact_lock(hashtextextended('certificates schema', 0))"

@@ -18,6 +18,7 @@ from hypercorn.typing import ASGIFramework
 
 from certificates.postgres import Database
 from certificates.readiness import Readiness, watch
+from certificates.scans import open_scans
 from certificates.settings import Settings, load_settings
 from certificates.web import build_app
 
@@ -68,7 +69,8 @@ async def run(settings: Settings) -> None:
     async def shutdown() -> None:
         await asyncio.wait([asyncio.create_task(stopped.wait()), watching], return_when=asyncio.FIRST_COMPLETED)
 
-    app = cast("ASGIFramework", build_app(database, readiness, settings))
+    scans = open_scans(settings.scans) if settings.scans else None
+    app = cast("ASGIFramework", build_app(database, readiness, settings, scans))
     await serve(app, listeners(settings), shutdown_trigger=shutdown)
     failed = watching.done() and watching.exception()
     watching.cancel()

@@ -17,6 +17,16 @@ class Entrance:
 
 
 @dataclass(frozen=True)
+class Bucket:
+    """Where scans are kept; `endpoints` are the servers of the object store, the nearest first."""
+
+    name: str
+    access_key: str
+    secret_file: str
+    endpoints: list[str]
+
+
+@dataclass(frozen=True)
 class Settings:
     """All times in seconds; `entrances` in the order they are tried; `serves` False at a recovery site."""
 
@@ -39,6 +49,7 @@ class Settings:
     probe_seconds: float = 1
     drain_seconds: float = 4
     connections: int = 8
+    scans: Bucket | None = None
 
     def password(self) -> str:
         return Path(self.password_file).read_text(encoding="utf-8").strip()
@@ -48,4 +59,5 @@ def load_settings(path: Path) -> Settings:
     """Return the settings in the JSON file at `path`. Raises: TypeError for a key that is missing or unknown."""
     fields = json.loads(path.read_text(encoding="utf-8"))
     fields["entrances"] = tuple(Entrance(**entrance) for entrance in fields["entrances"])
+    fields["scans"] = Bucket(**fields["scans"]) if fields.get("scans") else None
     return Settings(**fields)

@@ -6,7 +6,10 @@ import asyncio
 import json
 import time
 from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
+from functools import partial
 from http import HTTPStatus
+from mimetypes import guess_type
 from typing import Any
 from urllib.parse import parse_qsl
 
@@ -17,7 +20,7 @@ from starlette.responses import HTMLResponse, JSONResponse, PlainTextResponse, R
 from starlette.routing import Route
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from certificates.applications import Refused, read_application, read_number
+from certificates.applications import Application, Refused, read_application, read_number
 from certificates.pages import (
     PAGES,
     choose_language,
@@ -28,8 +31,10 @@ from certificates.pages import (
     states_page,
 )
 from certificates.readiness import Readiness
+from certificates.scans import Scans, ScansUnavailable, scan_name
 from certificates.settings import Settings
 from certificates.store import Indeterminate, KeyTaken, Store, Unavailable, Wanted
+from certificates.uploads import is_upload, read_upload
 from certificates.words import REFUSALS, Language
 
 LARGEST = 16 * 1024
@@ -116,11 +121,38 @@ def problem(status: HTTPStatus, *fields: str, **more: str) -> JSONResponse:
     return JSONResponse({"error": fields[0], "problems": rows} | more, status, headers)
 
 
+def status_of(refused: Refused) -> HTTPStatus:
+    return HTTPStatus.REQUEST_ENTITY_TOO_LARGE if "scan_size" in refused.fields else HTTPStatus.UNPROCESSABLE_ENTITY
+
+
 class Service:
     """The handlers, over one store."""
 
-    def __init__(self, store: Store, readiness: Readiness, settings: Settings) -> None:
+    def __init__(self, store: Store, readiness: Readiness, settings: Settings, scans: Scans | None) -> None:
         self.store, self.readiness, self.settings = store, readiness, settings
+        self.scans, self.start_page = scans, partial(start_page, scans=scans is not None)
+
+    async def with_scan(self, application: Application, scan: bytes | None) -> Application:
+        """Store the scan first, so that no receipt names one that is missing. Raises: Refused, ScansUnavailable."""
+        if scan is None:
+            return application
+        if self.scans is None:
+            raise Refused(("no_scans",))
+        name = await asyncio.to_thread(scan_name, scan)
+        await self.scans.put(name, scan)
+        return replace(application, scan=name)
+
+    async def scan(self, request: Request) -> Response:
+        number = read_number(request.path_params["number"])
+        receipt = await self.store.find(number, waiting(request)) if number else None
+        key = request.headers.get("idempotency-key") or request.query_params.get("key", "")
+        if not receipt or not receipt.shows_scan_to(key):
+            return problem(HTTPStatus.NOT_FOUND, "scan_missing")
+        if self.scans is None:
+            raise ScansUnavailable
+        name = f"{receipt.number}.{receipt.scan.rpartition('.')[2]}"
+        headers = {"Content-Disposition": f'attachment; filename="{name}"'}
+        return Response(await self.scans.get(receipt.scan), headers=headers, media_type=guess_type(name)[0])
 
     async def health(self, _: Request) -> Response:
         state, primary = self.readiness.state(time.monotonic()), self.readiness.primary
@@ -132,11 +164,12 @@ class Service:
     async def receive(self, request: Request) -> Response:
         key = ""
         try:
-            application = read_application(await read_json(request), request.headers.get("idempotency-key", ""))
+            fields, scan = await read_upload(request) if is_upload(request) else (await read_json(request), None)
+            application = read_application(fields, request.headers.get("idempotency-key", ""))
             key = application.key
-            receipt = await self.store.receive(application, waiting(request))
+            receipt = await self.store.receive(await self.with_scan(application, scan), waiting(request))
         except Refused as refused:
-            return problem(HTTPStatus.UNPROCESSABLE_ENTITY, *refused.fields)
+            return problem(status_of(refused), *refused.fields)
         except KeyTaken:
             return problem(HTTPStatus.CONFLICT, "taken", key=key)
         except Indeterminate:
@@ -157,21 +190,25 @@ class Service:
         return JSONResponse({"states": state_fields(counts), "answered_by": self.settings.site})
 
     async def start(self, request: Request) -> Response:
-        return HTMLResponse(start_page(language_of(request)))
+        return HTMLResponse(self.start_page(language_of(request)))
 
     async def send_form(self, request: Request) -> Response:
         language = language_of(request)
         fields: dict[str, str] = {}
         try:
-            fields = await read_form(request)
-            receipt = await self.store.receive(read_application(fields), waiting(request))
+            fields, scan = await read_upload(request) if is_upload(request) else (await read_form(request), None)
+            receipt = await self.store.receive(await self.with_scan(read_application(fields), scan), waiting(request))
         except Refused as refused:
-            return HTMLResponse(start_page(language, fields, refused.fields), HTTPStatus.UNPROCESSABLE_ENTITY)
+            return HTMLResponse(self.start_page(language, fields, refused.fields), status_of(refused))
+        except ScansUnavailable:
+            page = self.start_page(language, fields, ["scans_unavailable"])
+            return HTMLResponse(page, HTTPStatus.SERVICE_UNAVAILABLE, AGAIN)
         except KeyTaken:
-            return HTMLResponse(start_page(language, fields, ["taken"]), HTTPStatus.CONFLICT)
+            return HTMLResponse(self.start_page(language, fields, ["taken"]), HTTPStatus.CONFLICT)
         except Unavailable:
-            return HTMLResponse(start_page(language, fields, notice="busy"), HTTPStatus.SERVICE_UNAVAILABLE, AGAIN)
-        return RedirectResponse(f"/receipts/{receipt.number}?lang={language}", HTTPStatus.SEE_OTHER)
+            return HTMLResponse(self.start_page(language, fields, notice="busy"), HTTPStatus.SERVICE_UNAVAILABLE, AGAIN)
+        key = f"&key={receipt.key}" if receipt.scan else ""
+        return RedirectResponse(f"/receipts/{receipt.number}?lang={language}{key}", HTTPStatus.SEE_OTHER)
 
     async def show(self, request: Request) -> Response:
         language = language_of(request)
@@ -179,8 +216,8 @@ class Service:
         number = read_number(asked)
         receipt = await self.store.find(number, waiting(request)) if number else None
         if not receipt:
-            return HTMLResponse(start_page(language, {"number": asked}, notice="missing"), HTTPStatus.NOT_FOUND)
-        return HTMLResponse(receipt_page(language, receipt))
+            return HTMLResponse(self.start_page(language, {"number": asked}, notice="missing"), HTTPStatus.NOT_FOUND)
+        return HTMLResponse(receipt_page(language, receipt, request.query_params.get("key", "")))
 
     async def show_states(self, request: Request) -> Response:
         return HTMLResponse(states_page(language_of(request), await self.store.count(waiting(request))))
@@ -196,12 +233,17 @@ async def come_again(request: Request, _: Exception) -> Response:
     return HTMLResponse(page, HTTPStatus.SERVICE_UNAVAILABLE, AGAIN)
 
 
-def build_app(store: Store, readiness: Readiness, settings: Settings) -> Starlette:
-    service = Service(store, readiness, settings)
+async def scans_later(_: Request, __: Exception) -> Response:
+    return problem(HTTPStatus.SERVICE_UNAVAILABLE, "scans_unavailable")
+
+
+def build_app(store: Store, readiness: Readiness, settings: Settings, scans: Scans | None = None) -> Starlette:
+    service = Service(store, readiness, settings, scans)
     routes: list[tuple[str, Callable[[Request], Awaitable[Response]], str]] = [
         ("/health", service.health, "GET"),
         ("/api/applications", service.receive, "POST"),
         ("/api/receipts/{number}", service.find, "GET"),
+        ("/api/receipts/{number}/scan", service.scan, "GET"),
         ("/api/states", service.states, "GET"),
         ("/", service.start, "GET"),
         ("/applications", service.send_form, "POST"),
@@ -213,5 +255,5 @@ def build_app(store: Store, readiness: Readiness, settings: Settings) -> Starlet
     return Starlette(
         routes=[Route(path, handler, methods=[method]) for path, handler, method in routes],
         middleware=[Middleware(Guard, site=settings.site)],
-        exception_handlers={Unavailable: come_again},
+        exception_handlers={Unavailable: come_again, ScansUnavailable: scans_later},
     )

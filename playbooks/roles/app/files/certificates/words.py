@@ -39,6 +39,10 @@ PAGE: dict[str, Words] = {
     "kind": Words("证照种类", "Kind of certificate"),
     "applicant": Words("申请人姓名", "Name of the applicant"),
     "contact": Words("联系方式（选填，电话或邮箱）", "Contact (optional, telephone or e-mail)"),
+    "scan": Words(
+        "扫描件（选填，PDF、JPEG 或 PNG，不超过 10 MiB）", "Scan (optional; PDF, JPEG or PNG, at most 10 MiB)"
+    ),
+    "download": Words("下载扫描件（请保存此链接）", "Download your scan (keep this link)"),
     "send": Words("提交申请", "Send the application"),
     "find": Words("查询回执", "Look a receipt up"),
     "number": Words("回执编号", "Receipt number"),
@@ -75,6 +79,17 @@ REFUSALS: dict[str, Words] = {
     "key": Words(
         "申请标识须为 8 至 64 个字母、数字、下划线或连字符",
         "the key needs 8 to 64 letters, digits, underscores or hyphens",
+    ),
+    "scan": Words("扫描件须为 PDF、JPEG 或 PNG 文件", "the scan must be a PDF, JPEG or PNG file"),
+    "scan_size": Words("扫描件超过 10 MiB，请压缩后重新提交", "the scan is larger than 10 MiB; send a smaller one"),
+    "incomplete": Words(
+        "上传中断，未保存任何内容，请重新提交", "the upload broke off and nothing was kept; send it again"
+    ),
+    "no_scans": Words("本服务不接收扫描件，请不带扫描件提交", "this service takes no scans; apply without one"),
+    "scan_missing": Words("该回执编号与申请标识下没有扫描件", "there is no scan for this receipt number and key"),
+    "scans_unavailable": Words(
+        "暂时无法存取扫描件，请稍后再试；不带扫描件的申请仍可提交",
+        "scans cannot be stored or read now; try again shortly. Applications without a scan are still taken",
     ),
     "taken": Words("该申请标识已用于另一份申请", "this key was used for another application"),
     "missing": Words("查无此回执编号", "there is no receipt with this number"),

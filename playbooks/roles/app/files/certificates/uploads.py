@@ -1,0 +1,56 @@
+"""Reads an application that is sent as multipart/form-data, with at most one scan."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncGenerator
+
+from python_multipart.multipart import parse_options_header
+from starlette.datastructures import UploadFile
+from starlette.formparsers import MultiPartException, MultiPartParser
+from starlette.requests import ClientDisconnect, Request
+
+from certificates.applications import Refused
+from certificates.scans import LARGEST_SCAN
+
+FIELD_BYTES = 16 * 1024
+UPLOAD_SECONDS = 120.0
+PAUSE_SECONDS = 10.0
+TAIL_BYTES = 512
+
+
+def is_upload(request: Request) -> bool:
+    return request.headers.get("content-type", "").lower().startswith("multipart/form-data")
+
+
+async def read_upload(request: Request) -> tuple[dict[str, str], bytes | None]:
+    """Return the fields and the scan, None when no file was chosen. Raises: Refused."""
+    parser = MultiPartParser(request.headers, _whole(request), max_files=1, max_fields=20, max_part_size=FIELD_BYTES)
+    try:
+        async with asyncio.timeout(UPLOAD_SECONDS):
+            form = await parser.parse()
+    except (TimeoutError, ClientDisconnect) as error:
+        raise Refused(("incomplete",)) from error
+    except (MultiPartException, ValueError) as error:
+        raise Refused(("body",)) from error
+    try:
+        fields = {name: value for name, value in form.items() if isinstance(value, str)}
+        file = next((value for value in form.values() if isinstance(value, UploadFile)), None)
+        return fields, await file.read() if file and (file.filename or file.size) else None
+    finally:
+        await form.close()
+
+
+async def _whole(request: Request) -> AsyncGenerator[bytes, None]:
+    """Yield the body within its limit. The parser would silently drop a file that ends before the closing boundary."""
+    size, tail, chunks = 0, b"", request.stream()
+    while chunk := await asyncio.wait_for(anext(chunks), PAUSE_SECONDS):
+        size, tail = size + len(chunk), (tail + chunk)[-TAIL_BYTES:]
+        # The excess is read and dropped: a browser shows no answer that comes while it is still sending.
+        if size <= LARGEST_SCAN + FIELD_BYTES:
+            yield chunk
+    if size > LARGEST_SCAN + FIELD_BYTES:
+        raise Refused(("scan_size",))
+    boundary = parse_options_header(request.headers["content-type"])[1][b"boundary"]
+    if b"--" + boundary + b"--" not in tail:
+        raise Refused(("incomplete",))

@@ -1,0 +1,2 @@
+---
+object_store_reserve_percent: 5

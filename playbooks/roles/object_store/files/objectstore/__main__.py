@@ -1,0 +1,89 @@
+"""Starts all Swift processes of a server from one interpreter, which saves each its own imports and their memory."""
+
+from __future__ import annotations
+
+import gc
+import os
+import socket
+import sys
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from swift.account.auditor import AccountAuditor
+from swift.account.replicator import AccountReplicator
+from swift.common.daemon import run_daemon
+from swift.common.utils import monkey_patch, systemd_notify
+from swift.common.wsgi import run_wsgi
+from swift.container.auditor import ContainerAuditor
+from swift.container.replicator import ContainerReplicator
+from swift.container.updater import ContainerUpdater
+from swift.obj.auditor import ObjectAuditor
+from swift.obj.updater import ObjectUpdater
+
+from objectstore.buckets import create_buckets
+from objectstore.replicator import Replicator
+from objectstore.rings import forbid_handoff_writes, write_rings
+from objectstore.settings import CONFIGURATION, Settings, load_settings
+
+DAEMONS = {
+    "account": {"replicator": AccountReplicator, "auditor": AccountAuditor},
+    "container": {"replicator": ContainerReplicator, "auditor": ContainerAuditor, "updater": ContainerUpdater},
+    "object": {"replicator": Replicator, "auditor": ObjectAuditor, "updater": ObjectUpdater},
+    "proxy": {},
+    "site-proxy": {},
+}
+RSYNC = ["rsync", "--daemon", "--no-detach", f"--config={CONFIGURATION}/rsyncd.conf"]
+BUCKETS = "buckets"
+SETTLE_SECONDS = 0.5
+"""For the other servers to see this one again, before a rolling restart stops the next."""
+
+
+def processes(settings: Settings) -> Iterator[tuple[str, Callable[[], object]]]:
+    for server, daemons in DAEMONS.items():
+        path = str(CONFIGURATION / f"{server}.conf")
+        yield server, partial(run_wsgi, path, f"{server.removeprefix('site-')}-server")
+        for job, daemon in daemons.items():
+            yield f"{server}-{job}", partial(run_daemon, daemon, path, f"{server}-{job}")
+    yield "rsync", partial(os.execv, "/usr/bin/rsync", RSYNC)
+    yield BUCKETS, partial(create_buckets, settings.buckets)
+
+
+def start(run: Callable[[], object]) -> int:
+    if pid := os.fork():
+        return pid
+    os.environ.pop("NOTIFY_SOCKET", None)
+    run()
+    sys.exit()
+
+
+def listens(address: str, port: int) -> bool:
+    with socket.socket() as line:
+        return line.connect_ex((address, port)) == 0
+
+
+def reap(children: dict[int, str], options: int = 0) -> None:
+    """End when any process has ended that should run on: systemd then restarts all of them."""
+    pid, status = os.waitpid(-1, options)
+    if pid and (status or children[pid] != BUCKETS):
+        sys.exit(f"{children[pid]} ended with status {os.waitstatus_to_exitcode(status)}")
+
+
+def main() -> None:
+    settings = load_settings()
+    write_rings(settings)
+    forbid_handoff_writes()
+    monkey_patch()
+    gc.freeze()
+    children = {start(run): name for name, run in processes(settings)}
+    for port in settings.ports.values():
+        while not listens(settings.own.loopback, port):  # bounded by the unit's TimeoutStartSec
+            reap(children, os.WNOHANG)
+            time.sleep(0.1)
+    time.sleep(SETTLE_SECONDS)
+    systemd_notify()
+    while True:
+        reap(children)
+
+
+main()

@@ -1,0 +1,72 @@
+"""Runs Swift's object replicator on demand, watches the other servers, and reports the state of this one."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import time
+from collections.abc import Callable
+from typing import Any
+
+import eventlet
+import swift
+from eventlet import wsgi
+from eventlet.green.http import client
+from swift.obj.replicator import ObjectReplicator
+
+from objectstore.schedule import Peers, Schedule
+from objectstore.settings import DEVICE, Server, load_settings
+
+ASK_SECONDS = 5
+PASS_SECONDS = 20
+
+
+class Replicator(ObjectReplicator):
+    """Swift's own loop compares every partition every 30 s, whether or not anything was written."""
+
+    def run_forever(self, *_: Any, **__: Any) -> None:
+        self.settings, self.started = load_settings(), time.time()
+        self.others = [server for server in self.settings.servers if server != self.settings.own]
+        self.peers: Peers = dict.fromkeys(server.name for server in self.others)
+        self.schedule = Schedule(DEVICE / "objects", self._push)
+        listener = eventlet.listen((self.settings.own.loopback, self.settings.ports["status"]))
+        tasks = eventlet.spawn(wsgi.server, listener, self._status, log_output=False), eventlet.spawn(self._watch)
+        next_pass = 0.0
+        while not any(task.dead for task in tasks):
+            eventlet.sleep(1)
+            if self.peers != self.schedule.compared_with or time.monotonic() >= next_pass:
+                self.schedule.run(self.peers, time.monotonic())
+                next_pass = time.monotonic() + PASS_SECONDS
+
+    def _push(self, partitions: set[int]) -> bool:
+        self._zero_stats()
+        self.replicate(override_partitions=partitions)
+        return not self.total_stats.failure
+
+    def _watch(self) -> None:
+        while True:
+            self.peers = dict(zip(self.peers, eventlet.GreenPool().imap(self._ask, self.others), strict=True))
+            eventlet.sleep(1 if None in self.peers.values() else ASK_SECONDS)
+
+    def _ask(self, server: Server) -> float | None:
+        connection = client.HTTPConnection(server.loopback, self.settings.ports["status"], timeout=ASK_SECONDS)
+        try:
+            connection.request("GET", "/_status")
+            return float(json.load(connection.getresponse())["started"])
+        except (OSError, client.HTTPException, ValueError):
+            return None
+        finally:
+            connection.close()
+
+    def _status(self, _: object, respond: Callable[..., object]) -> list[bytes]:
+        disk = shutil.disk_usage(DEVICE)
+        state = {
+            "version": swift.__version__,
+            "started": self.started,
+            "unreachable": [name for name, started in self.peers.items() if started is None],
+            "in_sync": self.schedule.in_sync(self.peers),
+            "free_bytes": max(0, disk.free - disk.total * self.settings.reserve_percent // 100),
+            "alone": self.settings.alone,
+        }
+        respond("200 OK", [("Content-Type", "application/json")])
+        return [json.dumps(state).encode()]

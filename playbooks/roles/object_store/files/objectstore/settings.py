@@ -1,0 +1,64 @@
+"""The servers of the store, and which of them hold each partition."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from hashlib import sha256
+from pathlib import Path
+
+CONFIGURATION = Path("/etc/swift")
+DEVICE = Path("/srv/node/data")
+ALONE = Path("/etc/govcloud/objects-alone")
+"""An operator creates this file to let one site acknowledge writes without the others."""
+PARTITION_POWER = 8
+"""Part of every object's path on disk: it must never change."""
+
+
+@dataclass(frozen=True)
+class Server:
+    """Servers with the same `replica` hold one copy of everything between them."""
+
+    name: str
+    address: str
+    site: str
+    replica: int
+    loopback: str
+
+
+@dataclass(frozen=True)
+class Settings:
+    """`name` is this server; `buckets` are by account."""
+
+    name: str
+    servers: tuple[Server, ...]
+    ports: Mapping[str, int]
+    buckets: Mapping[str, str]
+    reserve_percent: int
+    alone: bool
+
+    @property
+    def own(self) -> Server:
+        return next(server for server in self.servers if server.name == self.name)
+
+
+def load_settings() -> Settings:
+    fields = json.loads((CONFIGURATION / "store.json").read_text(encoding="utf-8"))
+    fields["servers"] = tuple(Server(**server) for server in fields["servers"])
+    return Settings(**fields, alone=ALONE.exists())
+
+
+def assignment(servers: Sequence[Server]) -> list[list[int]]:
+    """Return, for each replica and partition, the index of the server that holds it.
+
+    Rendezvous hashing: every server computes the same ring from the names alone, so there is no builder file to keep,
+    and a server that joins or leaves a site moves only its own share.
+    """
+
+    def holder(replica: int, partition: int) -> int:
+        group = (index for index, server in enumerate(servers) if server.replica == replica)
+        return max(group, key=lambda index: sha256(f"{servers[index].name}/{partition}".encode()).digest())
+
+    replicas = sorted({server.replica for server in servers})
+    return [[holder(replica, partition) for partition in range(1 << PARTITION_POWER)] for replica in replicas]

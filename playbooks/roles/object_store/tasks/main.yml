@@ -1,0 +1,43 @@
+---
+- name: Install the store's program and settings
+  govcloud_host:
+    packages: [haproxy, python3-venv, rsync]
+    files: "{{ object_store_account_files + object_store_program_files + object_store_server_files + object_store_files }}"
+    exact: ["{{ object_store_program }}"]
+- name: Install Swift
+  govcloud_run:
+    argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/object-store, object_store]
+  register: object_store_libraries
+  changed_when: "'changed' in object_store_libraries.stdout"
+- name: Serve, at one server first
+  govcloud_host:
+    folders: "{{ object_store_folders }}"
+    serve: "{{ object_store_units }}"
+  when: inventory_hostname == object_store_first
+- name: Stop where the first server did not come back
+  ansible.builtin.assert:
+    that: object_store_first in ansible_play_hosts
+    fail_msg: "{{ object_store_first }} did not come back, so this server was not restarted. Repair that one, then deploy again"
+    quiet: true
+- name: Serve, at the others one by one
+  govcloud_host:
+    folders: "{{ object_store_folders }}"
+    serve: "{{ object_store_units }}"
+  when: inventory_hostname != object_store_first
+  throttle: 1
+# Objects and backups share the volume, so both stop for the last copy. The next play starts the backup timers again.
+- name: Take objects and backups from the root disk to the volume
+  govcloud_run:
+    argv:
+      - /usr/bin/python3
+      - /usr/local/lib/govcloud/data_disk.py
+      - move
+      - "--volume={{ disk_volume }}"
+      - "--path={{ disk_path }}"
+      - "--units={{ disk_units | join(',') }}"
+      - --stop=systemctl stop govcloud-objects pgbackrest.* govcloud-backup-*
+      - --start=systemctl start --all govcloud-objects pgbackrest.*
+  register: object_store_moved
+  changed_when: "'changed' in object_store_moved.stdout"
+  when: disk_move | default(false) and disk_volume is defined
+  throttle: 1

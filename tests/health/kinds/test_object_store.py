@@ -1,0 +1,70 @@
+"""What `status` makes of the servers of an object store."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from failures import Text
+from health.kinds import app, object_store
+from health.kinds.object_store import RULES, StoreView
+from health.probes.application import ReceiptReading
+from health.probes.budget import Unknown
+from health.probes.fleet import Fleet
+from health.probes.objects import ServerReading, object_stores
+from health.probes.trust import Keys
+from health.probes.web import Page, Web
+from health.proofs.proof import prove
+from health.proofs.tools import Tools
+from inventories.derive import derive
+from tests.inventories import clouds
+
+WELL = ServerReading("2.38", (), in_sync=True, free_bytes=1 << 30, alone=False)
+DARK = Unknown(Text("dark", "dark"))
+
+
+@pytest.mark.parametrize(
+    ("changed", "may_lose", "rules"),
+    [
+        ({}, 1, []),
+        ({"a": DARK}, 0, ["S53"]),
+        ({"a": DARK, "b": DARK}, None, ["S53", "S53"]),
+        ({"a": replace(WELL, unreachable=["b"])}, 0, ["S53"]),
+        ({"a": replace(WELL, in_sync=False)}, 1, ["S54"]),
+        ({"a": replace(WELL, free_bytes=0), "b": replace(WELL, in_sync=False)}, 0, ["S55"]),
+        ({"a": replace(WELL, alone=True)}, 1, ["S56"]),
+    ],
+)
+def test_store_is_judged_by_what_takes_writes(changed: dict[str, Any], may_lose: int | None, rules: list[str]) -> None:
+    """Each trouble is named by its own rule."""
+    view = StoreView("files", dict.fromkeys("abc", WELL) | changed, {"a": 0, "b": 1, "c": 2}, 2)
+
+    assert (view.may_lose, [rule.id for rule in RULES for _ in rule.judge(view)]) == (may_lose, rules)
+
+
+def test_store_of_an_older_version_is_not_asked() -> None:
+    """Until the next deploy gives it keys it holds backups only, and drills go on as before."""
+    fleet = Fleet.of(derive(clouds.hosts()).variables)
+
+    assert not object_stores(fleet, Keys(""))
+    assert list(object_stores(fleet, Keys("", passwords={"files/operator": "x"}))) == ["files"]
+
+
+@pytest.mark.parametrize(("lacking", "verdict"), [("", "pass"), ("far", "fail")])
+def test_proofs_want_the_bytes_back(monkeypatch: pytest.MonkeyPatch, lacking: str, verdict: str) -> None:
+    """An acknowledgement alone proves nothing; the objects are deleted either way."""
+    kept: dict[str, bytes] = {}
+    monkeypatch.setattr(object_store, "put_object", lambda _web, _at, name, content: kept.update({name: content}))
+    monkeypatch.setattr(object_store, "copy_at", lambda _web, at, name: None if at.site == lacking else kept[name])
+    monkeypatch.setattr(object_store, "delete_object", lambda _web, _at, name: kept.pop(name))
+    monkeypatch.setattr(Tools, "receipt", lambda *_: ReceiptReading("1", "east", "east"))
+    monkeypatch.setattr(app, "fetch_scan", lambda *_: Page(200, b"" if lacking else app.SCAN))
+    fleet = Fleet.of(derive(clouds.hosts(permits=clouds.service("app", uses=["files"]))).variables)
+    tools = Tools(fleet, Keys("", passwords={"files/operator": "x"}), Web(None, 1.0), 1.0)
+
+    rows = prove((*object_store._round_trips(tools), *app._scans(tools)), 0.0)
+
+    assert [(row.rule, row.verdict) for row in rows] == [("V20", verdict)] * 3 + [("V21", verdict)] * 2
+    assert not kept

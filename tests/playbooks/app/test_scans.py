@@ -1,0 +1,99 @@
+"""Applications with a scan: stored first, given back to their owner, refused whole."""
+
+import re
+from pathlib import Path
+
+import httpx
+import pytest
+from obstore.store import LocalStore, MemoryStore
+
+from certificates.scans import LARGEST_SCAN, Scans, scan_name
+from tests.playbooks.app.shelf import Shelf, visit
+
+FIELDS = {"kind": "residence", "applicant": "张三丰", "key": "one-key-01"}
+PDF = b"%PDF-1.4\r\n" + bytes(range(256))
+
+
+def send(shelf: Shelf, scans: Scans | None, scan: bytes = PDF, path: str = "/api/applications") -> httpx.Response:
+    files = {"scan": ("扫描.pdf", scan)}
+    return visit(shelf, lambda client: client.post(path, data=FIELDS, files=files, follow_redirects=True), scans=scans)
+
+
+def get(shelf: Shelf, scans: Scans, path: str) -> httpx.Response:
+    return visit(shelf, lambda client: client.get(path), scans=scans)
+
+
+def broken(folder: Path) -> LocalStore:
+    (folder / scan_name(PDF)).mkdir()
+    return LocalStore(folder)
+
+
+def test_scan_comes_back_only_with_the_key(tmp_path: Path) -> None:
+    """A server that fails is passed over; the receipt number alone shows no scan."""
+    shelf, scans = Shelf(), Scans({"near": broken(tmp_path), "far": MemoryStore()})
+    path = send(shelf, scans).json()["scan"]
+
+    answer = get(shelf, scans, f"{path}?key=one-key-01")
+    assert (answer.content, answer.headers["content-type"]) == (PDF, "application/pdf")
+    assert {get(shelf, scans, path + query).status_code for query in ("", "?key=别的")} == {404}
+
+
+def test_form_with_a_scan_leads_to_a_link() -> None:
+    """The receipt that is looked up by its number has none."""
+    shelf, scans = Shelf(), Scans({"near": MemoryStore()})
+    page = send(shelf, scans, path="/applications")
+
+    assert get(shelf, scans, re.findall(r'href="(/api/[^"]+)', page.text)[0]).content == PDF
+    assert "/scan" not in get(shelf, scans, page.url.path).text
+
+
+@pytest.mark.parametrize(
+    ("start", "size", "code", "error"),
+    [
+        (b"", 0, 422, "scan"),
+        (b"<html>", 9, 422, "scan"),
+        (PDF, LARGEST_SCAN + 1, 413, "scan_size"),
+        (PDF, LARGEST_SCAN * 2, 413, "scan_size"),
+    ],
+    ids=["empty", "format", "one-over", "far-over"],
+)
+def test_bad_scan_leaves_no_receipt_and_no_object(start: bytes, size: int, code: int, error: str) -> None:
+    """The answer names what is wrong."""
+    shelf, store = Shelf(), MemoryStore()
+    answer = send(shelf, Scans({"near": store}), start.ljust(size))
+
+    assert (answer.status_code, answer.json()["error"]) == (code, error)
+    assert (shelf.receipts, store.list().collect()) == ({}, [])
+
+
+def test_half_an_upload_is_no_application() -> None:
+    """It is not taken for one without a scan either."""
+    whole = httpx.Request("POST", "/", data=FIELDS, files={"scan": ("a.pdf", PDF)})
+    half, headers = whole.read()[:-100], {"content-type": whole.headers["content-type"]}
+
+    answer = visit(Shelf(), lambda client: client.post("/api/applications", content=half, headers=headers))
+
+    assert (answer.status_code, answer.json()["error"]) == (422, "incomplete")
+
+
+def test_store_that_is_away_stops_only_scans(tmp_path: Path) -> None:
+    """A browser sends an empty file without a name when none is chosen."""
+    shelf, scans = Shelf(), Scans({"near": broken(tmp_path)})
+    assert send(shelf, scans).json()["error"] == "scans_unavailable"
+    assert send(shelf, None).json()["error"] == "no_scans"
+    assert not shelf.receipts
+
+    form = httpx.Request("POST", "/", data=FIELDS, files={"scan": ("NONE", b"")})
+    body, headers = form.read().replace(b"NONE", b""), {"content-type": form.headers["content-type"]}
+    answer = visit(shelf, lambda client: client.post("/applications", content=body, headers=headers), scans=scans)
+    assert answer.status_code == 303
+
+
+def test_damaged_scan_is_not_given_out() -> None:
+    """Its name is its hash."""
+    shelf, store = Shelf(), MemoryStore()
+    scans = Scans({"near": store})
+    path = send(shelf, scans).json()["scan"]
+    store.put(scan_name(PDF), PDF[:-1])
+
+    assert get(shelf, scans, f"{path}?key=one-key-01").status_code == 503
