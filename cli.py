@@ -8,13 +8,14 @@ from pathlib import Path
 from commands import options as o
 from commands.drill_group import drill
 from commands.frame import AsJson, Debug, Spoken, Version, application, command, group, main_of
+from commands.lab_group import lab
 from commands.terminal import terminal
 from commands.words import ABOUT
 from console import Voice
 from failures import Text
 
 app = application(ABOUT)
-state, lab, report = group("state"), group("lab"), group("report")
+state, report = group("state"), group("report")
 for _part in (state, drill, lab, report):
     app.add_typer(_part)
 
@@ -185,6 +186,43 @@ def switchover(
     return c.switchover(voice, path, c.Wanted(Asked(), to, plan_only, yes=yes))
 
 
+@command(app, "restore")
+def restore(
+    voice: Voice,
+    path: o.Topology,
+    at: o.RestoreAt = None,
+    service: o.OneService = "",
+    database: o.OneDatabase = None,
+    table: o.OneTable = None,
+    repository: o.Repository = "",
+    keep: o.KeepCopy = False,
+    put_back: o.PutBack = False,
+    approval: o.ApprovalFile = None,
+    yes: o.Yes = False,
+    rehearse: o.Rehearse = False,
+    schedule: o.Calendar = None,
+    to: o.MaybeTimerFolder = None,
+) -> int:
+    from datetime import UTC, datetime
+
+    from commands import restore as c
+    from dr_drills.restore.moment import moment_of
+    from dr_drills.restore.run import Request
+    from dr_drills.restore.service import open_service
+
+    what = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
+    c.check_usage({**what, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule, "--to": to})
+    moment = moment_of(at, datetime.now(UTC)) if at else None
+    with open_service(path, service, repository, voice.note) as opened:
+        if moment:
+            return c.restore(
+                voice, opened, Request(moment, database or "", table or "", put_back, keep, approval), yes=yes
+            )
+        if schedule:
+            return c.schedule(voice, opened, schedule, repository, to or Path())
+        return c.rehearse(voice, opened) if rehearse else c.listing(voice, opened)
+
+
 @command(app, "drift")
 def drift(voice: Voice, path: o.Topology, site: o.Sites = [], parallel: o.Parallel = 4) -> int:
     from commands.tables import drift_tables
@@ -283,100 +321,6 @@ def state_verify(voice: Voice, path: o.MaybeTopology = None) -> int:
     from stacks.rollout.states import verify
 
     return voice.report(verify(path), verify_tables)
-
-
-@command(lab, "check", "lab")
-def lab_check(voice: Voice, path: o.MaybeTopology = None) -> int:
-    from commands import lab as c
-
-    return c.check(voice, path)
-
-
-@command(lab, "up", "lab")
-def lab_up(voice: Voice, path: o.Topology, boot: o.MaybeBoot = None) -> int:
-    from commands import lab as c
-
-    return c.up(voice, path, boot)
-
-
-@command(lab, "down", "lab")
-def lab_down(voice: Voice, path: o.Topology, keep: o.Keep = False) -> int:
-    from commands import lab as c
-
-    return c.down(voice, path, keep=keep)
-
-
-@command(lab, "status", "lab")
-def lab_status(voice: Voice, path: o.Topology) -> int:
-    from commands import lab as c
-
-    return c.status(voice, path)
-
-
-@command(lab, "cut", "lab")
-def lab_cut(
-    voice: Voice,
-    path: o.Topology,
-    site: o.HitSites = [],
-    link: o.HitLinks = [],
-    carrier: o.HitCarriers = [],
-    host: o.HitHosts = [],
-) -> int:
-    from commands import faults as c
-
-    return c.cut(voice, path, c.targets(site, link, carrier, host))
-
-
-@command(lab, "slow", "lab")
-def lab_slow(
-    voice: Voice,
-    path: o.Topology,
-    site: o.HitSites = [],
-    link: o.HitLinks = [],
-    carrier: o.HitCarriers = [],
-    latency: o.AddedLatency = 0.0,
-    loss: o.Loss = 0.0,
-    bandwidth: o.Ceiling = None,
-) -> int:
-    from commands import faults as c
-
-    return c.slow(voice, path, c.targets(site, link, carrier, []), c.slowness(latency, loss, bandwidth))
-
-
-@command(lab, "heal", "lab")
-def lab_heal(
-    voice: Voice,
-    path: o.Topology,
-    site: o.HitSites = [],
-    link: o.HitLinks = [],
-    carrier: o.HitCarriers = [],
-    host: o.HitHosts = [],
-) -> int:
-    from commands import faults as c
-
-    return c.heal(voice, path, c.targets(site, link, carrier, host))
-
-
-@command(lab, "power", "lab")
-def lab_power(
-    voice: Voice,
-    action: o.OffOrOn,
-    path: o.Topology,
-    site: o.HitSites = [],
-    feed: o.HitFeeds = [],
-    host: o.HitHosts = [],
-) -> int:
-    from commands import power as c
-
-    switch = c.off if action == "off" else c.on
-    return switch(voice, path, c.targets(site, feed, host))
-
-
-@command(lab, "shell", "lab")
-def lab_shell(voice: Voice, path: o.Topology, name: o.Somewhere, words: o.Words = []) -> int:
-    from commands import power as c
-
-    return c.shell(voice, path, name, words)
 
 
 @command(report, "show", "report")

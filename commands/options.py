@@ -351,3 +351,34 @@ HeadFile = Annotated[
 Watch = Annotated[
     bool, typer.Option("--watch", help=_help("look again every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C"))
 ]
+RestoreAt = Annotated[
+    str | None,
+    typer.Option(
+        "--at", metavar="TIME", help=_help("a time with its zone, or '10m ago'", "带时区的时刻，或 '10m ago'")
+    ),
+]
+OneDatabase = Annotated[
+    str | None, typer.Option("--database", metavar="NAME", help=_help("only this database", "仅此数据库"))
+]
+OneTable = Annotated[
+    str | None, typer.Option("--table", metavar="[SCHEMA.]NAME", help=_help("only this table", "仅此表"))
+]
+Repository = Annotated[
+    str, typer.Option("--from", metavar="HOST|SITE", help=_help("only this backup repository", "仅使用此备份库"))
+]
+PutBack = Annotated[
+    bool, typer.Option("--put-back", help=_help("make it live; what it replaces is kept", "放回现网；保留被替换的数据"))
+]
+KeepCopy = Annotated[
+    bool, typer.Option("--keep", help=_help("keep the scratch copy for 4 hours", "临时副本保留 4 小时"))
+]
+Rehearse = Annotated[
+    bool, typer.Option("--rehearse", help=_help("test a restore from every repository", "演练从每个备份库恢复"))
+]
+Calendar = Annotated[
+    str | None,
+    typer.Option("--schedule", metavar="CALENDAR", help=_help("write a timer for the rehearsal", "生成演练的定时器")),
+]
+MaybeTimerFolder = Annotated[
+    Path | None, typer.Option("--to", metavar="DIR", help=_help("where to write the timer", "定时器写入的目录"))
+]

@@ -131,6 +131,17 @@ WORDS: dict[str, Words] = {
         ),
         (f"govcloud switchover {CITY} --to anxi",),
     ),
+    "restore": Words(
+        Text(
+            "Restore a cluster, database or table as of a time into a scratch copy, compare it, and put it back.",
+            "将集群、数据库或单个表按时间点恢复到临时副本，与现网比对，并可放回。",
+        ),
+        (
+            f"govcloud restore {CITY}",
+            f"govcloud restore {CITY} --at '10m ago' --table applications --put-back",
+            f"govcloud restore {CITY} --rehearse",
+        ),
+    ),
     "drift": Words(
         Text(
             "Compare the world with the topology, and the departments of the sites with each other.",

@@ -38,6 +38,12 @@ def repository(register: Register, host: Host) -> Host | None:
     return away[0]
 
 
+def archives(register: Register, service: str) -> list[list[str]]:
+    """Return each repository host and stanza with WAL of a service: whichever cluster leads writes to its own."""
+    clusters = {scope(register, host): host for host in register.of(service)}
+    return [[place.name, stanza] for stanza, host in clusters.items() if (place := repository(register, host))]
+
+
 def client(register: Register, host: Host) -> dict[str, Any]:
     """Return what a database host is told of its backups."""
     target = repository(register, host)

@@ -44,6 +44,6 @@ def test_archived_log_tells_when_its_newest_piece_came(tmp_path: Path) -> None:
 
 def test_archived_log_of_nothing_tells_nothing(tmp_path: Path) -> None:
     """No archive is not an archive of 1970."""
-    (tmp_path / "archive/db/15-1").mkdir(parents=True)
+    (tmp_path / "archive/db").mkdir(parents=True)
 
     assert list(archived(tmp_path, {"name": "db", "archive": [{"id": "15-1"}]})) == []

@@ -29,7 +29,7 @@ def archived(home: Path, stanza: dict) -> Iterator[str]:
     """Look at the newest folder of each timeline alone: an archive has thousands."""
     newest = 0.0
     for database in stanza["archive"]:
-        folders = [f for f in (home / "archive" / stanza["name"] / database["id"]).iterdir() if f.is_dir()]
+        folders = [f for f in (home / "archive" / stanza["name"] / database["id"]).glob("*") if f.is_dir()]
         latest = {folder.name[:8]: folder for folder in sorted(folders)}
         newest = max([newest, *(file.stat().st_mtime for folder in latest.values() for file in folder.iterdir())])
     if newest:

@@ -15,6 +15,7 @@ backup_reads: ["{{ backup_settings }}", "{{ backup_seal }}", "{{ backup_account 
 backup_folders:
   - {path: "{{ backup_home }}", owner: postgres, group: postgres, mode: "0750"}
   - {path: "{{ backup_scratch }}", owner: postgres, group: postgres, mode: "0750"}
+  - {path: /var/lib/pgbackrest/scratch, owner: postgres, group: postgres, mode: "0700"}
 backup_seal_files:
   - path: "{{ backup_seal }}"
     group: postgres
@@ -29,12 +30,26 @@ backup_files:
   - path: /usr/local/lib/govcloud/restore_check.py
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'restore_check.py', rstrip=false) }}"
+  - path: /usr/local/lib/govcloud/restore_tables.py
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', 'restore_tables.py', rstrip=false) }}"
 backup_client_files:
+  - path: /usr/local/lib/govcloud/restore_load.py
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', 'restore_load.py', rstrip=false) }}"
   - {path: /etc/pgbackrest/stanza, content: "{{ backup_stanza }}\n"}
   - path: /usr/local/lib/govcloud/pgbackrest-archive
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'pgbackrest-archive', rstrip=false) }}"
-backup_server_files: "{{ backup_seal_files + backup_report_files + backup_unit_files + backup_following_files }}"
+backup_server_files: "{{ backup_seal_files + backup_tool_files + backup_report_files + backup_unit_files + backup_following_files }}"
+backup_tool_files:
+  - path: /usr/local/lib/govcloud/restore_scratch.py
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', 'restore_scratch.py', rstrip=false) }}"
+  - path: /etc/systemd/system/govcloud-scratch@.service
+    content: "{{ lookup('ansible.builtin.template', 'scratch.service.j2') }}"
+  # what a power cut leaves of a scratch copy
+  - {path: /etc/tmpfiles.d/govcloud-scratch.conf, content: "R! /var/lib/pgbackrest/scratch/*\n"}
 backup_report_files:
   - path: /usr/local/lib/govcloud/backup_report.py
     mode: "0755"

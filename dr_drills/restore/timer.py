@@ -1,0 +1,35 @@
+"""The systemd service and timer that rehearse a restore."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from zoneinfo import available_timezones
+
+from dr_drills.session.timers import service_unit, timer_unit
+from dr_drills.session.window import next_elapse
+from failures import OutsideFailed, Text, WrongUsage
+
+NOTE = "# Written by `govcloud restore --rehearse --schedule`.\n"
+
+
+def units(name: str, calendar: str, line: list[str], environ: Mapping[str, str]) -> dict[str, str]:
+    """Return the service and the timer by file name. Raises WrongUsage for a bad calendar, or one without a zone."""
+    wrong = WrongUsage(
+        Text("this is not a systemd calendar with a time zone", "不是带时区的 systemd 日历表达式"),
+        where=f"--schedule {calendar}",
+        fix=Text("for example 'Sun 03:00 Asia/Shanghai'", "例如 'Sun 03:00 Asia/Shanghai'"),
+    )
+    now = datetime.now(UTC)
+    zoned = calendar.rpartition(" ")[2] in {"UTC", *available_timezones()}
+    try:
+        if not zoned or calendar.startswith("-") or (next_elapse(calendar, now) or now) <= now:
+            raise wrong
+    except OutsideFailed as error:
+        if isinstance(error.__cause__, OSError):
+            raise
+        raise wrong from error
+    return {
+        f"govcloud-restore-{name}.service": service_unit(f"restore of {name}", line, environ, NOTE),
+        f"govcloud-restore-{name}.timer": timer_unit(f"the restore of {name}", calendar, NOTE),
+    }

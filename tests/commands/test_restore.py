@@ -1,0 +1,23 @@
+"""Options of `govcloud restore` that are refused before any host is asked."""
+
+from __future__ import annotations
+
+import pytest
+
+from cli import app
+from commands.frame import start
+
+
+@pytest.mark.parametrize(
+    ("words", "why"),
+    [
+        (["--table", "t"], "--table needs --at"),
+        (["--at", "1m ago", "--table", ""], "--table is empty"),
+        (["--at", "1m ago", "--rehearse"], "do not go together"),
+        (["--schedule", "daily UTC"], "needs --rehearse"),
+    ],
+)
+def test_restore_with_unfitting_options_is_wrong_usage(words, why, capsys) -> None:
+    """An unset shell variable must not turn one table into the whole cluster."""
+    assert start(app, ["restore", "nowhere.yaml", "--lang", "en", *words]) == 2
+    assert why in capsys.readouterr().err

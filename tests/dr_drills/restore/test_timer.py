@@ -1,0 +1,23 @@
+"""The timer of the rehearsal."""
+
+from __future__ import annotations
+
+import pytest
+
+from dr_drills.restore.timer import units
+from failures import WrongUsage
+
+
+def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
+    """The zone reaches systemd."""
+    service, timer = units("c", "Sun 03:00 UTC", ["/bin/govcloud", "restore"], {}).values()
+
+    assert "ExecStart=/bin/govcloud restore\n" in service
+    assert "OnCalendar=Sun 03:00 UTC\n" in timer
+
+
+@pytest.mark.parametrize("calendar", ["Sun 03:00", "Someday UTC", "daily\nUnit=x UTC", "2001-01-01 UTC"])
+def test_units_of_a_bad_calendar_are_refused(calendar: str) -> None:
+    """Such a timer would run at another hour, or never."""
+    with pytest.raises(WrongUsage):
+        units("c", calendar, [], {})

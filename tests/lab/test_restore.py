@@ -1,0 +1,96 @@
+"""Restores on a deployed city."""
+
+from __future__ import annotations
+
+import signal
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from tests.lab.serve.cityhall import CityHall
+from tests.lab.serve.people import enlist
+from tests.lab.yard import LAB
+
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
+
+CITY, DR = ("records-north-1", "records-south-1"), "records-away-1"
+STORES = ("files-north-1", "files-away-1")
+COUNT = "SELECT count(*) FROM deeds"
+
+
+def shell(hall: CityHall, host: str, *words: str) -> str:
+    return hall.govcloud.run("lab", "shell", hall.path, host, "--", *words).out.strip()
+
+
+def sql(hall: CityHall, host: str, *statements: str) -> str:
+    words = (word for statement in statements for word in ("-c", statement))
+    return shell(hall, host, "runuser", "-u", "postgres", "--", "psql", "-qAtX", "-vON_ERROR_STOP=1", "permits", *words)
+
+
+def until(what: str, holds: Callable[[], object]) -> None:
+    began = time.monotonic()
+    while not holds():
+        assert time.monotonic() < began + 240, what
+        time.sleep(3)
+    print(f"{what}: {time.monotonic() - began:.0f} s")
+
+
+def scratch(hall: CityHall) -> str:
+    return "".join(
+        shell(hall, host, "sh", "-c", "ls /var/lib/pgbackrest/scratch; pgrep -x postgres; :") for host in STORES
+    )
+
+
+@pytest.fixture
+def primary(hall: CityHall) -> str:
+    """The primary's host, with a fresh table of 100,000 rows."""
+    host = next(host for host in CITY if sql(hall, host, "SELECT pg_is_in_recovery()") == "f")
+    fill = "INSERT INTO deeds (t) SELECT md5(n::text) FROM generate_series(1, 100000) n"
+    sql(hall, host, "DROP TABLE IF EXISTS deeds", "CREATE TABLE deeds (id serial PRIMARY KEY, t text)", fill)
+    return host
+
+
+def test_dropped_table_comes_back_after_interrupted_tries(hall: CityHall, primary: str) -> None:
+    """Neither Ctrl-C nor kill -9 leaves a scratch copy."""
+    at = sql(hall, primary, "SELECT now()", "DROP TABLE deeds")
+    words = ("restore", hall.path, "--at", at, "--table", "deeds", "--put-back", "--yes", "--json")
+    for number, code in ((signal.SIGINT, 130), (signal.SIGKILL, -9)):
+        started = hall.govcloud.start(*words)
+        started.told("comparing")
+        started.signal(number)
+        assert started.ended().code == code
+        assert bool(scratch(hall)) is (number == signal.SIGKILL)
+    until("scratch copy gone after kill -9", lambda: not scratch(hall))
+
+    print(f"table back: {hall.govcloud.run(*words).seconds:.0f} s")
+
+    assert sql(hall, DR, COUNT) == "100000"
+    assert hall.govcloud.run(*words).document["changes"] == []
+
+
+@pytest.mark.parametrize("scope", [("--table", "deeds"), ()], ids=["table", "cluster"])
+def test_overwriting_live_rows_needs_a_second_person(hall: CityHall, primary: str, tmp_path: Path, scope) -> None:
+    """The operator's own signature does not count, and another's counts once."""
+    at = sql(hall, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
+    words = ("restore", hall.path, "--at", at, *scope, "--put-back", "--yes", "--json")
+    plan = hall.govcloud.run(*words, "--keep", expect=4).document["plan_sha256"]
+    for who, key in enlist(tmp_path, hall.path, ("wang.fang", "li.na")).items():
+        hall.govcloud.run("drill", "approve", hall.path, "--plan", plan, "--as", who, "--key", key, "--to", f"{key}.ok")
+    hall.govcloud.run(*words, "--keep", "--approval", tmp_path / "wang.fang.ok", expect=4)
+    assert sql(hall, primary, COUNT) == "10"
+
+    (kept,) = hall.govcloud.run(*words, "--keep", "--approval", tmp_path / "li.na.ok").document["changes"][0]["kept"]
+
+    assert sql(hall, primary, COUNT, "DELETE FROM deeds WHERE id > 10") == "100000"
+    assert sql(hall, primary, *([f"SELECT count(*) FROM {kept}"] if scope else [f"\\c {kept}", COUNT])) == "10"
+    assert "used by another" in hall.govcloud.run(*words, "--approval", tmp_path / "li.na.ok", expect=4).err
+    assert not scratch(hall)
+
+
+def test_rehearsal_finds_every_table_as_it_was(hall: CityHall, primary: str) -> None:
+    """Also one that is younger than the last backup."""
+    (copy,) = hall.govcloud.run("restore", hall.path, "--rehearse", "--json").document["copies"]
+
+    assert {row["table"]: row["restored_rows"] for row in copy["tables"]}["public.deeds"] == 100000
