@@ -17,7 +17,8 @@ _COUNTS = ("acknowledged", "lost", "recovered", "unexpected", "indeterminate_pre
 def closing(report: Mapping[str, Any], verdict: str, page: str) -> dict[str, Any]:
     """Return the facts of a run from its report's document; what was not measured is None.
 
-    {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report}
+    {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report}, and
+    `objects` where the run wrote any.
     """
     ledger = report.get("ledger")
     return {
@@ -27,6 +28,7 @@ def closing(report: Mapping[str, Any], verdict: str, page: str) -> dict[str, Any
         "whole": _outage(report.get("whole")),
         "clients": list(_by_kind(report.get("outages") or ())),
         "rows": {name: ledger[name] for name in _COUNTS} if ledger else None,
+        **({"objects": report["objects"]} if "objects" in report else {}),
         "rejoin_s": report.get("rejoin_s"),
         "report": page,
     }
@@ -45,11 +47,27 @@ def closing_table(facts: Mapping[str, Any]) -> Table:
     rejoined = NOT_MEASURED if rejoin_s is None else Text(f"{rejoin_s:.1f} s", f"{rejoin_s:.1f} 秒")
     rows += [
         (Text("acknowledged rows lost", "丢失的已确认记录"), _rows_promise(facts), lost_of(facts["rows"])),
+        *(row for store in facts.get("objects", ()) for row in _objects(store)),
         (Text("all well after healing", "撤除后全部恢复"), "", rejoined),
         (Text("verdict", "结论"), "", VERDICTS[facts["verdict"]]),
         (Text("report", "报告"), "", facts["report"]),
     ]
     return Table(heads, tuple(rows))
+
+
+def _objects(store: Mapping[str, Any]) -> Iterable[tuple[Cell, ...]]:
+    name, lost, told, found = (store[key] for key in ("service", "lost", "acknowledged", "found"))
+    counted = Text(f"{lost} of {told}, {found} found again", f"{lost}（共 {told} 个，找回 {found} 个）")
+    yield Text(f"objects lost ({name})", f"丢失的对象（{name}）"), Text("none", "不得丢失"), counted
+    if (pause := store["longest_pause_s"]) is not None:
+        yield Text("  longest pause", "  最长停顿"), "", Text(f"{pause:.1f} s", f"{pause:.1f} 秒")
+    if refused := store["not_acknowledged"]:
+        needed, sites = store["sites_needed"], store["sites"]
+        why = Text(
+            f"{refused} (a write needs {needed} of {sites} sites)",
+            f"{refused}（写入需要 {sites} 个中心中的 {needed} 个）",
+        )
+        yield Text("  not acknowledged", "  未获确认"), "", why
 
 
 def _outage(document: Mapping[str, Any] | None) -> dict[str, Any] | None:

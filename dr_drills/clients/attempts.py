@@ -20,18 +20,19 @@ class Outcome(StrEnum):
 
 class Kind(StrEnum):
     """A writer puts rows into a database through the proxies, a reader asks it; a citizen applies for a certificate
-    through the entrance; a resolver asks the entrance for a name.
+    through the entrance; a resolver asks the entrance for a name; an uploader puts objects into a store.
     """
 
     WRITER = "writer"
     CITIZEN = "citizen"
     READER = "reader"
     RESOLVER = "resolver"
+    UPLOADER = "uploader"
 
     @property
     def writes(self) -> bool:
-        """Return whether what it does leaves its marker in a database."""
-        return self in {Kind.WRITER, Kind.CITIZEN}
+        """Return whether what it does leaves its marker in a database or a store."""
+        return self in {Kind.WRITER, Kind.CITIZEN, Kind.UPLOADER}
 
     @property
     def doubt(self) -> Outcome:

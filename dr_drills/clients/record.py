@@ -15,6 +15,8 @@ from failures import InputInvalid, Text, of_system
 
 ATTEMPTS = "attempts.jsonl"
 """The record in a run's folder."""
+OBJECTS = "objects.jsonl"
+"""The record of the object stores' clients, beside it."""
 
 
 class Record:

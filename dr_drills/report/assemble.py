@@ -57,6 +57,7 @@ def report_of(
         "whole": measured.get("whole"),
         "outages": measured.get("outages") or [],
         "ledger": measured.get("ledger"),
+        **({"objects": measured["objects"]} if "objects" in measured else {}),
         "rejoin_s": measured.get("rejoin_s"),
         "watcher": measured.get("watcher"),
         "phases": list(record.phases),

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.clients.attempts import Attempt
-from dr_drills.clients.record import ATTEMPTS, read_record
+from dr_drills.clients.record import ATTEMPTS, OBJECTS, read_record
 from dr_drills.journal.event import Event, EventKind, lines_of
 from dr_drills.journal.file import HEAD, JOURNAL
 from dr_drills.journal.heads import put_text, put_whole, read_head
@@ -136,12 +136,10 @@ def _journal(path: Path) -> bytes:
 
 def _attempt_findings(folder: Path, events: tuple[Event, ...]) -> Iterator[Finding]:
     """Compare the attempts with the digest that was measured with them, where one was."""
-    told = [e.data["attempts_sha256"] for e in events if e.kind == EventKind.MEASURED and "attempts_sha256" in e.data]
-    if not told:
-        return
-    file = folder / ATTEMPTS
-    if not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != told[-1]:
-        yield _finding("V10", f"{ATTEMPTS} is not the one that was measured", f"{ATTEMPTS} 不是测量所用的记录")
+    for name, key in ((ATTEMPTS, "attempts_sha256"), (OBJECTS, "objects_sha256")):
+        told, file = [e.data[key] for e in events if e.kind == EventKind.MEASURED and key in e.data], folder / name
+        if told and (not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != told[-1]):
+            yield _finding("V10", f"{name} is not the one that was measured", f"{name} 不是测量所用的记录")
 
 
 def _report_findings(folder: Path, head: Head) -> Iterator[Finding]:
@@ -158,7 +156,8 @@ def _report_findings(folder: Path, head: Head) -> Iterator[Finding]:
 
 
 def _compared(document: Mapping[str, Any], due: Mapping[str, Any], page: str | None) -> Iterator[Finding]:
-    if document.get("made_by", due["made_by"]) != due["made_by"]:
+    says, shows = {**document, "made_by": due["made_by"]} == due, page is None or page == render(due)
+    if not (says and shows) and document.get("made_by", due["made_by"]) != due["made_by"]:
         yield Finding(
             "V11",
             Verdict.UNKNOWN,
@@ -169,9 +168,9 @@ def _compared(document: Mapping[str, Any], due: Mapping[str, Any], page: str | N
             ),
         )
         return
-    if {**document, "made_by": due["made_by"]} != due:
+    if not says:
         yield _finding("V11", f"{DOCUMENT} does not say what the journal says", f"{DOCUMENT} 与日志不符")
-    if page is not None and page != render(due):
+    if not shows:
         yield _finding("V12", f"{PAGE} does not show what the journal says", f"{PAGE} 与日志不符")
 
 

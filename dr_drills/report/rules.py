@@ -63,7 +63,8 @@ def judged(case: Case, *, ended: bool = True) -> tuple[Verdict, list[dict[str, A
 
     With `ended` False the run is judged as it stands, before the event that ends it can be written.
     """
-    rows = [(rule, rule.judge(case)) for rule in RULES if ended or rule.judge is not _came_to_its_end]
+    rules = (*RULES, OBJECTS_KEPT) if case.record.measured.get("objects") else RULES
+    rows = [(rule, rule.judge(case)) for rule in rules if ended or rule.judge is not _came_to_its_end]
     verdicts = {said.verdict for _, said in rows}
     verdict = next((v for v in (Verdict.FAIL, Verdict.UNKNOWN) if v in verdicts), Verdict.PASS)
     return verdict, [
@@ -306,6 +307,30 @@ def _nothing_unexpected(case: Case) -> Said:
     return _failed(en, zh) if found else _passed("no refused row is there", "没有被拒绝却存在的记录")
 
 
+def _objects_kept(case: Case) -> Said:
+    """A store without a quorum must not acknowledge, so writes that it turned down are told and are no failure."""
+    stores = case.record.measured["objects"]
+    told, lost, few, unverified, refused = (
+        sum(store[name] for store in stores)
+        for name in ("acknowledged", "lost", "too_few_copies", "unverified", "not_acknowledged")
+    )
+    en, zh = f"{lost} of {told} acknowledged objects lost", f"{told} 个已确认对象中丢失 {lost} 个"
+    if lost or few:
+        return _failed(f"{en}, {few} at too few sites", f"{zh}，{few} 个副本不足")
+    if unverified:
+        return _unknown(f"{en}, {unverified} could not be looked for", f"{zh}，{unverified} 个无法核对")
+    if not all(store["acknowledged"] for store in stores):
+        return _unknown("a store acknowledged no object", "有对象存储未确认任何对象")
+    if refused:
+        en = f"{en}; {refused} writes were not acknowledged, as none can be while too few sites are in reach"
+        zh = f"{zh}；{refused} 次写入未获确认（可达的中心不足时无法确认）"
+    return _passed(en, zh)
+
+
+OBJECTS_KEPT = VerdictRule(
+    "R13", Text("Every acknowledged object is found again.", "每个已确认的对象均可找回。"), _objects_kept
+)
+"""Only for runs that wrote objects."""
 RULES: tuple[VerdictRule, ...] = (
     VerdictRule(
         "R01",

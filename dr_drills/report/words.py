@@ -85,3 +85,11 @@ LEDGER: tuple[tuple[str, Text, Text], ...] = (
         Text("no clear answer; the row is not there", "未得到明确答复；记录不存在"),
     ),
 )
+OBJECTS: dict[str, Text] = {
+    "acknowledged": Text("acknowledged", "已确认"),
+    "lost": Text("lost", "丢失"),
+    "found": Text("found again", "已找回"),
+    "at_every_site": Text("at every site", "各中心均有"),
+    "not_acknowledged": Text("not acknowledged", "未获确认"),
+    "longest_pause_s": Text("longest pause, s", "最长停顿（秒）"),
+}

@@ -14,6 +14,7 @@ from dr_drills.actions.tools import Tools
 from dr_drills.clients.attempts import Client
 from dr_drills.clients.clients import clients_of
 from dr_drills.clients.markers import Markers
+from dr_drills.clients.objects import Objects
 from dr_drills.clients.watch import Watch
 from dr_drills.detection.looks import CONNECT_S, observers
 from dr_drills.detection.watch import Sighting
@@ -45,6 +46,7 @@ def operations_of(
     clients: tuple[Client, ...] = clients_of(opened.fleet, opened.keys, run)
     markers = Markers(opened.fleet, opened.keys, run)
     folder = drills_folder(opened.home) / run
+    objects = Objects(opened.fleet, opened.keys, folder)
     return Operations(
         injector=LabFaults(opened.lab),
         out_of_band=OutOfBandAccess(opened.fleet, opened.networks, opened.lab, partial(_entered, opened)),
@@ -60,6 +62,7 @@ def operations_of(
         judge=lambda events: verdict_of(events, attempts_of(folder)),
         tell=tell,
         note=note,
+        objects=objects if objects.clients else None,
     )
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
+from dr_drills.clients.objects import Objects
 from dr_drills.detection.witnesses import Heard
 from dr_drills.faults.table import Injector
 from dr_drills.journal.event import Event
@@ -92,6 +93,7 @@ class Operations:
 
     `prepare` makes room for the clients' markers and `forget` takes all of them away.
     `sight` lets observers look at sites for the length of the block.
+    `objects` writes and counts objects; None for a cloud without an object store.
     `judge` returns the verdict and its reasons from the events; `tell` hears every event as it is written.
     """
 
@@ -111,3 +113,4 @@ class Operations:
     note: Callable[[Text], None] = lambda _: None
     seconds: Callable[[], float] = time.monotonic
     sleep: Callable[[float], None] = time.sleep
+    objects: Objects | None = None

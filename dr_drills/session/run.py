@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass
 from typing import Any
 
@@ -68,6 +69,7 @@ class Rehearsal:
         self._before_s = 0.0
         self._troubles: list[Mapping[str, str]] = []
         self._rejoin_s: float | None = None
+        self._objects = None if script.scenario.mends else ops.objects  # a real recovery is not kept waiting for them
 
     def run(self) -> str:
         """Run what is left of the drill and return its verdict; heals and ends the run also when it fails.
@@ -87,7 +89,8 @@ class Rehearsal:
             self._gate()
         self._note_approval()
         self._prepare()
-        with self._ops.watch(self._folder / ATTEMPTS) as watching:
+        uploads = self._objects.watch() if self._objects else nullcontext()
+        with uploads, self._ops.watch(self._folder / ATTEMPTS) as watching:
             self._rehearse(Waiter(watching, self._ops.seconds, self._ops.sleep))
         self._count()
 
@@ -237,7 +240,8 @@ class Rehearsal:
 
     def _count(self) -> None:
         with self._log.phase("count"):
-            self._log.write(EventKind.MEASURED, "count", **self._measured(self._present()))
+            rows = self._measured(self._present())
+            self._log.write(EventKind.MEASURED, "count", **rows, **(self._objects.measure() if self._objects else {}))
             self._forget()
 
     def _forget(self) -> None:
@@ -245,6 +249,8 @@ class Rehearsal:
             self._ops.forget()
         except GovcloudError as error:
             self._ops.note(Text(f"markers are left: {error.say('en')}", f"标记未能清除：{error.say('zh')}"))
+        if self._objects and (left := self._objects.forget()):
+            self._ops.note(Text(f"{left} test objects could not be deleted", f"{left} 个测试对象未能删除"))
 
     def _measured(self, after: frozenset[str] | None) -> Mapping[str, Any]:
         events = self._log.events

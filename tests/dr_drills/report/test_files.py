@@ -128,7 +128,9 @@ def test_audit_of_a_report_by_another_version_is_unknown(tmp_path: Path) -> None
     folder = good_run(tmp_path / "run")
     document = json.loads((folder / DOCUMENT).read_text(encoding="utf-8"))
     (folder / DOCUMENT).write_text(json.dumps({**document, "made_by": "0" * 64}), encoding="utf-8")
+    assert audit(folder, kept(folder)) == ()  # the very same words are proof enough
 
+    (folder / DOCUMENT).write_text(json.dumps({**document, "made_by": "0" * 64, "reasons": []}), encoding="utf-8")
     assert [(finding.rule, finding.verdict) for finding in audit(folder, kept(folder))] == [("V11", "unknown")]
 
 

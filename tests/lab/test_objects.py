@@ -1,0 +1,190 @@
+"""The object store of a real city: through lost sites, a partition, a full disk and bad uploads."""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from http.client import HTTPSConnection
+from pathlib import Path
+
+import pytest
+from obstore import sign
+
+from dr_drills.clients.objects import REACH_S, Uploader
+from health.probes import objects
+from health.probes.application import NotReceived, apply, fetch_scan
+from health.probes.budget import NoAnswer
+from health.probes.fleet import Place
+from health.probes.objects import copy_at, object_stores, put_object
+from health.probes.trust import context
+from health.probes.web import Web
+from tests.lab.conftest import deployed
+from tests.lab.serve.cityhall import STAGE, CityHall
+from tests.lab.test_drills import rehearsed
+from tests.lab.yard import LAB
+
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
+
+VOLUME = "/var/lib/pgbackrest"
+PARTITION = ("--link=north-south-one", "--link=north-south-two")
+
+
+@pytest.fixture(scope="module")
+def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
+    with deployed(CityHall(tmp_path_factory.mktemp("objects"), STAGE.with_name("objects.yaml"))) as made:
+        yield made
+
+
+@pytest.fixture
+def web(city: CityHall) -> Web:
+    return Web(city.keys, 30.0, 2.0)
+
+
+def server(city: CityHall, site: str) -> Place:
+    return next(place for place in object_stores(city.fleet)["files"] if place.site == site)
+
+
+def shell(city: CityHall, site: str, line: str) -> str:
+    return city.govcloud.run("lab", "shell", city.path, f"files-{site}-1", "--", "bash", "-ec", line).out
+
+
+def until(holds: Callable[[], bool], seconds: float = 400.0) -> float:
+    began = time.monotonic()
+    while not holds():
+        assert time.monotonic() - began < seconds
+        time.sleep(1)
+    return time.monotonic() - began
+
+
+def healed(city: CityHall) -> float:
+    web, places = Web(city.keys, 30.0), object_stores(city.fleet)["files"]
+    return until(lambda: all(objects.read_server(web, place).in_sync for place in places))
+
+
+def status(city: CityHall) -> str:
+    return json.dumps(city.govcloud.run("status", city.path, "--json", expect=None).document)
+
+
+@contextmanager
+def cut(city: CityHall, *targets: str) -> Iterator[None]:
+    try:
+        for target in targets:
+            city.govcloud.run("lab", "cut", city.path, target)
+        yield
+    finally:
+        city.govcloud.run("lab", "heal", city.path)
+
+
+@contextmanager
+def upload(city: CityHall, name: str, size: int, secret: str = "") -> Iterator[HTTPSConnection]:
+    """Yield a connection on which a signed PUT of `size` bytes was announced."""
+    place = server(city, "north")
+    endpoint = objects._endpoint(place)
+    url = sign(objects._bucket(endpoint, secret or city.keys.passwords["files/operator"]), "PUT", name, objects.VALID)
+    with closing(HTTPSConnection(place.address, 8080, timeout=30, context=context(city.keys))) as line:
+        line.request("PUT", url.removeprefix(endpoint), headers={"Content-Length": str(size)})
+        yield line
+
+
+def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: CityHall) -> None:
+    """Faults begin and end while eight clients write; afterwards every object is read at every site."""
+    client = Uploader(object_stores(city.fleet)["files"], Web(city.keys, 15.0, REACH_S), secrets.token_hex(4))
+    with ThreadPoolExecutor(8) as pool:
+        writes = [pool.submit(client.attempt, str(number)) for number in range(10_000)]
+        writes[2000].result()
+        with cut(city, "--site=north"):
+            writes[4000].result()
+        writes[8000].result()
+        with cut(city, *PARTITION):
+            attempts = [write.result() for write in writes]
+    seconds, ledger = healed(city), client.ledger(attempts)
+    print(f"written in {attempts[-1].ended_s - attempts[0].began_s:.0f} s, healed in {seconds:.0f} s: {ledger}")
+
+    assert ledger["acknowledged"] == ledger["at_every_site"] == 10_000
+
+
+def test_large_objects_are_written_and_read_beside_the_disk(city: CityHall, web: Web) -> None:
+    """Prints MB/s of 64 objects of 4 MB, four at a time, and of the same bytes written to the volume directly."""
+    north, content, names = server(city, "north"), os.urandom(4_000_000), [f"large/{n}" for n in range(64)]
+    with ThreadPoolExecutor(4) as pool:
+        began = time.monotonic()
+        list(pool.map(lambda name: put_object(web, north, name, content), names))
+        written = time.monotonic()
+        assert all(pool.map(lambda name: copy_at(web, north, name) == content, names))
+    print(f"write {256 / (written - began):.0f} MB/s, read {256 / (time.monotonic() - written):.0f} MB/s")
+    print(shell(city, "north", f"dd if=/dev/zero of={VOLUME}/dd bs=4MB count=64 oflag=dsync 2>&1; rm {VOLUME}/dd"))
+
+
+def test_site_left_alone_reads_and_writes_only_when_told(city: CityHall, web: Web) -> None:
+    """Nothing is acknowledged at one site until an operator allows it; that reaches the others later."""
+    away, name = server(city, "away"), secrets.token_hex(4)
+    put_object(web, away, "before", b"before")
+    with cut(city, "--link=north-away-two", "--link=south-away-three"):
+        with pytest.raises(NoAnswer, match="503"):
+            put_object(web, away, name, b"refused")
+        assert objects._request(web, away, "GET", "before", {200}).body == b"before"
+        shell(city, "away", "touch /etc/govcloud/objects-alone; systemctl restart govcloud-objects")
+        put_object(web, away, name, b"alone")
+    told = status(city)
+    shell(city, "away", "rm /etc/govcloud/objects-alone; systemctl restart govcloud-objects")
+    healed(city)
+
+    assert '"S56"' in told
+    assert copy_at(web, server(city, "north"), name) == b"alone"
+
+
+def test_full_disk_at_one_site_is_named_and_writes_go_on(city: CityHall, web: Web) -> None:
+    """Even through the full server, which catches up once it has room."""
+    south, name, ballast = server(city, "south"), secrets.token_hex(4), f"{VOLUME}/ballast"
+    fill = f"fallocate -l $(( $(df -B1 --output=avail {VOLUME} | tail -1) - 1000000 )) {ballast}"
+    shell(city, "south", f"mountpoint {VOLUME}; {fill}; head -c 2000000 /dev/zero >> {ballast} || true")
+    try:
+        put_object(web, south, name, b"kept")
+        assert [copy_at(web, server(city, site), name) for site in ("north", "away")] == [b"kept", b"kept"]
+        assert "its disk is full" in status(city)
+    finally:
+        shell(city, "south", f"rm {ballast}")
+    until(lambda: copy_at(web, south, name) == b"kept", 120)
+
+
+def test_bad_uploads_are_refused_and_overwrite_nothing(city: CityHall, web: Web) -> None:
+    """Half a file, a file over the limit, and the secret key of another account."""
+    put_object(web, server(city, "north"), "whole", b"whole")
+    with upload(city, "whole", 2_000_000) as line:
+        line.send(bytes(1_000_000))
+    with upload(city, "whole", 6 << 30) as line:
+        assert b"EntityTooLarge" in line.getresponse().read()
+    with upload(city, "whole", 0, city.keys.passwords["files/app-permits"]) as line:
+        assert b"SignatureDoesNotMatch" in line.getresponse().read()
+
+    assert {copy_at(web, place, "whole") for place in object_stores(city.fleet)["files"]} == {b"whole"}
+
+
+def test_application_without_a_scan_needs_no_store(city: CityHall, web: Web) -> None:
+    """Scans go through another site while the own server is down, and are refused without a quorum."""
+    app, scan, key = city.fleet.of_kind("app")[0].address, b"%PDF-" + os.urandom(3_000_000), secrets.token_hex(8)
+    until(lambda: web.get(f"http://{app}:8080/health").status == 200)
+    with cut(city, "--host=files-south-1"):
+        number = apply(web, app, key, "张三", scan=scan).number
+        with cut(city, "--host=files-north-1"):
+            assert fetch_scan(web, app, number, key).body == scan
+            with pytest.raises(NotReceived, match="scans_unavailable"):
+                apply(web, app, f"{key}-2", "张三", scan=scan)
+            assert apply(web, app, f"{key}-2", "张三").number
+    healed(city)
+
+
+def test_drill_counts_objects_beside_rows(city: CityHall) -> None:
+    """They are in the result and in the report, and not among the clients of the RTO."""
+    until(lambda: city.govcloud.run("status", city.path, expect=None).code == 0)
+    document = rehearsed(city, "city-partition")
+
+    (store,) = document["objects"]
+    assert store["acknowledged"] == store["at_every_site"] > 0
+    assert "uploader" not in {row["kind"] for row in document["clients"]}
+    assert "found again" in (Path(document["folder"]) / "report.html").read_text(encoding="utf-8")
