@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv4Network
 
 from failures import TopologyInvalid
 from topology.model import Cloud, External, Zone
+from topology.server_slots import assign, servers_by_subnet
 from topology.slots import SITE_BITS, ZONE_SLOT, Ledger, faults, seat_all
 
 FIXED_HOSTS = 9
@@ -123,4 +124,13 @@ def plan(cloud: Cloud, ledger: Ledger | None = None) -> AddressPlan:
         for zone, external in site.external.items()
         if external.cidr or external.network
     }
-    return AddressPlan(seat_all(cloud, held), cloud.zones, given)
+    return AddressPlan(replace(seat_all(cloud, held), servers=_servers(cloud, held)), cloud.zones, given)
+
+
+def _servers(cloud: Cloud, held: Ledger) -> dict[str, int]:
+    found: dict[str, int] = {}
+    for (_, zone, _), servers in servers_by_subnet(cloud).items():
+        if zone in cloud.zones:
+            room = len(fixed_range(IPv4Network((0, cloud.zones[zone].subnet_prefix))))
+            found |= assign(servers, room, held.servers)
+    return found

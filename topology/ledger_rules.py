@@ -9,7 +9,7 @@ SYNTAX = Rule("T401", Text("A ledger is the YAML that govcloud wrote.", "地址�
 SHAPE = Rule("T402", Text("A ledger is plain mappings of names to numbers.", "地址台账只是名称到编号的映射。"))
 VERSION = Rule("T403", Text("A ledger of a newer version is not guessed at.", "不猜测更新版本台账的含义。"))
 KEY = Rule("T404", Text("A ledger has known keys, each once.", "台账的键须已知且不重复。"))
-NAME = Rule("T405", Text("Only sites and departments hold numbers.", "只有中心和部门持有编号。"))
+NAME = Rule("T405", Text("Only sites, departments and servers hold numbers.", "只有中心、部门和服务器持有编号。"))
 NUMBER = Rule(
     "T406",
     Text("A number is whole and not negative; a department's is 1 or more.", "编号为非负整数, 部门的编号从 1 起。"),

@@ -24,8 +24,9 @@ _MERGE = Text(
 )
 _HEAD = "# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/addresses.md\n"
 _NUMBER = re.compile(r"0|[1-9][0-9]{0,8}")
+_SERVER = r"([a-z0-9-]+/){4}[0-9]+"
 _SECTIONS: dict[str, tuple[str, ...]] = {
-    "ledger": ("version", "sites", "departments", "retired"),
+    "ledger": ("version", "sites", "departments", "retired", "servers"),
     "ledger.retired": ("sites", "departments"),
 }
 
@@ -42,6 +43,7 @@ def render(ledger: Ledger) -> str:
             "sites": dict(sorted(ledger.retired_sites.items())),
             "departments": dict(sorted(ledger.retired_departments.items())),
         },
+        **({"servers": dict(sorted(ledger.servers.items()))} if ledger.servers else {}),
     }
     return _HEAD + yaml.dump(content, Dumper=yaml.CSafeDumper, sort_keys=False, default_flow_style=False)
 
@@ -94,6 +96,7 @@ class _Reader:
             self.numbers(top.get("departments"), "ledger.departments"),
             self.numbers(retired.get("sites"), "ledger.retired.sites"),
             self.numbers(retired.get("departments"), "ledger.retired.departments"),
+            self.numbers(top.get("servers"), "ledger.servers", _SERVER),
         )
 
     def version(self, node: yaml.Node | None, root: yaml.Node | None) -> None:
@@ -105,11 +108,11 @@ class _Reader:
             )
             self.report(rules.VERSION, what, "ledger.version", node or root, fix)
 
-    def numbers(self, node: yaml.Node | None, path: str) -> dict[str, int]:
+    def numbers(self, node: yaml.Node | None, path: str, names: str = NAME_PATTERN) -> dict[str, int]:
         found: dict[str, int] = {}
         for name, value in self.mapping(node, path).items():
             number = self.scalar(value) if value.tag.endswith(":int") else ""
-            if not re.fullmatch(NAME_PATTERN, name):
+            if not re.fullmatch(names, name):
                 what = Text(f"{name[:40]!r} is not a name", f"{name[:40]!r} 不是有效名称")
                 self.report(rules.NAME, what, path, value, RESTORE)
             elif not _NUMBER.fullmatch(number) or (number == "0" and path.endswith("departments")):

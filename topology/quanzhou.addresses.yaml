@@ -52,3 +52,22 @@ departments:
 retired:
   sites: {}
   departments: {}
+servers:
+  data-bureau/extranet/anxi/citizen-db/1: 7
+  data-bureau/extranet/anxi/entrance/1: 3
+  data-bureau/extranet/anxi/files/1: 4
+  data-bureau/extranet/anxi/packages/1: 2
+  data-bureau/extranet/anxi/quorum/1: 0
+  data-bureau/extranet/changle/citizen-db/1: 7
+  data-bureau/extranet/changle/entrance/1: 3
+  data-bureau/extranet/changle/files/1: 4
+  data-bureau/extranet/changle/packages/1: 2
+  data-bureau/extranet/changle/quorum/1: 0
+  data-bureau/extranet/donghai/citizen-db/1: 7
+  data-bureau/extranet/donghai/entrance/1: 3
+  data-bureau/extranet/donghai/files/1: 4
+  data-bureau/extranet/donghai/packages/1: 2
+  data-bureau/extranet/donghai/quorum/1: 0
+  government-services/extranet/anxi/certificates/1: 0
+  government-services/extranet/changle/certificates/1: 0
+  government-services/extranet/donghai/certificates/1: 0

@@ -12,6 +12,7 @@ from failures import Text
 from topology.findings import Finding, Place, Severity
 from topology.ledger_rules import BOTH, DOUBLE, RANGE
 from topology.model import Cloud, Zone
+from topology.server_slots import subnet_of
 
 SITE_BITS = 3
 SITE_BLOCKS = range(1 << SITE_BITS)
@@ -34,12 +35,14 @@ class Ledger:
     """Who holds which number: a site its block (0..7), a department its slot (1 and up).
 
     Retired names keep their number in case they come back; a number has one holder, retired or not.
+    `servers` says which fixed address of its subnet each service server has, counted from 0.
     """
 
     sites: Mapping[str, int] = field(default_factory=dict)
     departments: Mapping[str, int] = field(default_factory=dict)
     retired_sites: Mapping[str, int] = field(default_factory=dict)
     retired_departments: Mapping[str, int] = field(default_factory=dict)
+    servers: Mapping[str, int] = field(default_factory=dict)
 
 
 def slots_of(cloud: Cloud) -> int:
@@ -105,6 +108,11 @@ def conflicts(ledger: Ledger, places: Mapping[str, Place], default: Place) -> It
                 elif number in first:
                     yield DOUBLE.found(place, tuple(path.split(".")), _held(number, first[number]), _RENEW)
                 first.setdefault(number, path)
+    holders: dict[tuple[str, int], str] = {}
+    for key, number in ledger.servers.items():
+        path = f"ledger.servers.{key}"
+        if (holder := holders.setdefault((subnet_of(key), number), path)) != path:
+            yield DOUBLE.found(places.get(path, default), tuple(path.split(".")), _held(number, holder), _RENEW)
 
 
 def _held(number: int, path: str) -> Text:

@@ -83,6 +83,7 @@ def deploy(
             raise plan.stateless
         gate(workspace)
         if not (jobs := jobs_of(plan, options)):
+            _complete_ledger(workspace)
             return report_of(workspace, plan, [], stop, began, backends)
         _confirm(plan, options, terminal)
         _refuse_race(workspace)
@@ -99,6 +100,13 @@ def deploy(
         with terminal.watch(board):
             ended = rolling.run(run([job.plan for job in jobs]), run, stop)
         return replace(report_of(workspace, plan, ended, stop, began, backends), waiting=rolling.waiting)
+
+
+def _complete_ledger(workspace: Workspace) -> None:
+    """Add the servers to a ledger of an earlier version, before a change of the topology can move them."""
+    path = ledger.path_for(workspace.source)
+    if path.exists() and os.access(path.parent, os.W_OK) and not (held := ledger.read(path)).servers:
+        ledger.write(path, replace(held, servers=workspace.addresses.ledger.servers))
 
 
 def _tell_lost_ledger(workspace: Workspace, terminal: Terminal) -> None:

@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stacks.seats import FIRST_VLAN, LAST_VLAN, edge_vlans, seat
+from stacks.seats import FIRST_VLAN, LAST_VLAN, edge_vlans
+from topology.server_slots import seat
 
 names = st.from_regex(r"[a-z][a-z0-9-]{0,20}", fullmatch=True)
 

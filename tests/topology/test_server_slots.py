@@ -1,0 +1,43 @@
+"""A service server keeps its address while others come and go."""
+
+from __future__ import annotations
+
+import pytest
+
+from failures import TopologyInvalid
+from tests.stacks import small
+from topology.addresses import plan
+from topology.ledger_text import parse, render
+from topology.slots import Ledger
+
+
+def planned(before: Ledger | None, **counts: int) -> Ledger:
+    """Return the ledger for so many servers of each service in one subnet, as it is read from its file."""
+    services = {name: {"kind": "app", "department": "data", "placement": {"east": n}} for name, n in counts.items()}
+    return parse(render(plan(small.cloud(small.topology() | {"services": services}), before).ledger), "ledger")[0]
+
+
+def test_server_more_or_less_moves_no_other() -> None:
+    """Without the ledger it would, as names meet in their hashes."""
+    few, many = planned(None, records=1, quorum=4), planned(None, records=4, quorum=4)
+
+    assert not few.servers.items() <= many.servers.items()
+    assert few.servers.items() < planned(few, records=4, quorum=4).servers.items()
+    assert planned(many, records=1, quorum=4).servers.items() < many.servers.items()
+
+
+def test_address_of_a_removed_server_is_given_out_last() -> None:
+    """Its port is deleted only after the new ones are created."""
+    old = planned(None, records=4)
+
+    assert not set(old.servers.values()) & set(planned(old, quorum=4).servers.values())
+    assert sorted(planned(old, quorum=8).servers.values()) == list(range(8))
+
+
+def test_two_servers_with_one_address_are_refused() -> None:
+    """A merge can leave that; the same number in another subnet is fine."""
+    parse(render(Ledger(servers={"d/z/east/a/1": 3, "d/z/west/a/1": 3})), "ledger")
+    with pytest.raises(TopologyInvalid) as refused:
+        parse(render(Ledger(servers={"d/z/east/a/1": 3, "d/z/east/b/1": 3})), "ledger")
+
+    assert "already held" in refused.value.findings[0].message.en

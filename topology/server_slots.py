@@ -1,0 +1,59 @@
+"""Which of its subnet's fixed addresses each service server has; the ledger keeps it while the server exists."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Mapping, Sequence
+from hashlib import sha256
+from typing import NamedTuple
+
+from topology.model import Cloud
+
+
+class Server(NamedTuple):
+    """A service server; the first three fields name its subnet."""
+
+    department: str
+    zone: str
+    site: str
+    service: str
+    number: int
+
+    @property
+    def key(self) -> str:
+        """Its name in the ledger."""
+        return "/".join(map(str, self))
+
+
+def subnet_of(key: str) -> str:
+    return key.rsplit("/", 2)[0]
+
+
+def seat(name: str, seats: int, taken: Container[int]) -> int:
+    """Return the free number below `seats` at or after the hash of the name; there must be one."""
+    start = int.from_bytes(sha256(name.encode()).digest()[:8]) % seats
+    return next(number for number in ((start + step) % seats for step in range(seats)) if number not in taken)
+
+
+def servers_by_subnet(cloud: Cloud) -> dict[tuple[str, str, str], list[Server]]:
+    """Return the service servers by department, zone and site, in the order of the file."""
+    default = next((name for name, zone in cloud.zones.items() if zone.kind == "tenant"), "")
+    found: dict[tuple[str, str, str], list[Server]] = {}
+    for name, service in cloud.services.items():
+        for site, count in service.placement.items():
+            subnet = (service.department, service.zone or default, site)
+            found.setdefault(subnet, []).extend(Server(*subnet, name, number) for number in range(1, count + 1))
+    return found
+
+
+def assign(servers: Sequence[Server], room: int, held: Mapping[str, int]) -> dict[str, int]:
+    """Return a number below `room` for the servers of one subnet, by key; servers that do not fit get none.
+
+    Servers in `held` keep theirs. A new one takes the first free number from the hash of its name on. It avoids that
+    of a server which is being removed, whose port still exists when new ones are created.
+    """
+    given = {one.key: held[one.key] for one in servers if held.get(one.key, room) < room}
+    for one in [one for one in servers if one.key not in given][: room - len(given)]:
+        taken = set(given.values())
+        avoided = taken | {n for key, n in held.items() if subnet_of(key) == subnet_of(one.key) and n < room}
+        given[one.key] = seat(f"{one.service}-{one.number}", room, avoided if len(avoided) < room else taken)
+    return given
