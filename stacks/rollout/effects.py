@@ -5,16 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from ipaddress import IPv4Address
 from typing import Any, NamedTuple
 
 from failures import Text
 from stacks.engine.events import Change, Op
 from stacks.engine.urns import name_of
 from stacks.inputs import ServerSet
+from topology.addresses import FIXED_HOSTS
 from topology.assess.touched import ACTS, Pause, paused
 
 FLAVOR = "openstack:compute/flavor:Flavor"
 INSTANCE = "openstack:compute/instance:Instance"
+PORT = "openstack:networking/port:Port"
 VOLUME = "openstack:blockstorage/volume:Volume"
 _MEANINGS = {act.id: act.meaning for act in ACTS}
 
@@ -33,10 +36,16 @@ STOPPING = frozenset({Effect.RESTARTS, Effect.RESIZES})
 
 
 class Size(NamedTuple):
-    """GB of a server's own disk and of its volume; 0 for none, and where it is not known."""
+    """GB of a server's own disk and of its volume; 0 for none, and where it is not known. Its fixed address."""
 
     disk_gb: int = 0
     volume_gb: int = 0
+    address: str = ""
+
+
+def distance(old: Size, new: Size) -> int:
+    """Return how far the wanted address lies behind the present one; 0 where one of them is not fixed."""
+    return int(IPv4Address(new.address)) - int(IPv4Address(old.address)) if old.address and new.address else 0
 
 
 @dataclass(frozen=True)
@@ -73,6 +82,15 @@ ROWS = (
         _MEANINGS["refuse-disk"],
         lambda old, new: old.disk_gb > new.disk_gb > 0,
         "disk_gb",
+    ),
+    Row(
+        "refuse-address",
+        PORT,
+        "fixedIps",
+        Effect.REFUSED,
+        Text("a running server keeps its address", "运行中的服务器须保持其地址"),
+        lambda old, new: 0 < abs(distance(old, new)) < FIXED_HOSTS - 1,
+        "address",
     ),
     Row("resize", INSTANCE, "flavorId", Effect.RESIZES, _MEANINGS["resize"]),
     Row("power", INSTANCE, "powerState", Effect.RESTARTS, Text("stopped or started", "停止或启动")),
@@ -134,10 +152,15 @@ def touched(stacks: Iterable[Judged], pause: Callable[[str], Pause | None]) -> I
     found: dict[tuple[str, str, str, Size, Size], list[Server]] = {}
     for stack in stacks:
         whose = {server.name: one for one in stack.sets for server in one.servers}
+        addresses = {server.name: server.address or "" for one in stack.sets for server in one.servers}
         for change in filter(concerns, stack.changes):
             if owner := whose.get(name_of(change.urn)):
                 server = Server(name_of(change.urn), stack.site, stack.stack)
                 was, wanted = stack.was.get(server.name, Size()), Size(stack.disks[owner.flavor], owner.volume_gb)
+                if change.type == PORT:
+                    wanted = wanted._replace(address=addresses[server.name])
+                else:  # servers of one size are listed together
+                    was = was._replace(address="")
                 if row := next((row for row in ROWS if _is_of(row, change) and row.fits(was, wanted)), None):
                     key = (row.id, owner.service or owner.name, owner.service or "", was, wanted)
                     found.setdefault(key, []).append(server)
@@ -162,6 +185,8 @@ def sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, int]) ->
             found[name] = found.get(name, Size())._replace(disk_gb=flavors.get(str(inputs.get("flavorId")), 0))
         elif resource["type"] == VOLUME:
             found[name] = found.get(name, Size())._replace(volume_gb=int(inputs.get("size") or 0))
+        elif resource["type"] == PORT and inputs.get("fixedIps"):
+            found[name] = found.get(name, Size())._replace(address=inputs["fixedIps"][0].get("ipAddress") or "")
     return found
 
 

@@ -198,7 +198,9 @@ def losses(
 
 def refusals(report: PlanReport) -> Iterator[GateRefused]:
     """Yield why a plan must not be carried out: first what cannot be done at all."""
-    for one in report.impossible:
+    if moved := [one for one in report.impossible if one.row.field == "address"]:
+        yield _moved(moved)
+    for one in (one for one in report.impossible if one not in moved):
         field, names = one.row.field, ", ".join(server.name for server in one.servers)
         has, wanted = getattr(one.was, field), getattr(one.wanted, field)
         yield GateRefused(
@@ -214,6 +216,20 @@ def refusals(report: PlanReport) -> Iterator[GateRefused]:
         )
     if report.refused:
         yield _unnamed(report)
+
+
+def _moved(moved: list[Touched]) -> GateRefused:
+    listed = ", ".join(f"{one.servers[0].name} {one.was.address} -> {one.wanted.address}" for one in moved)
+    return GateRefused(
+        Text(
+            f"running servers would get other addresses: {listed}; nothing was touched",
+            f"运行中的服务器将改变地址：{listed}；未做任何修改",
+        ),
+        fix=Text(
+            "restore the address ledger, or write their present addresses under its `servers` (docs/addresses.md)",
+            "请恢复地址台账，或在台账的 `servers` 下写入其现有地址（docs/addresses.md）",
+        ),
+    )
 
 
 def _unnamed(report: PlanReport) -> GateRefused:

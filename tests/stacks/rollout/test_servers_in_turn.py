@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from threading import Event
 from typing import Any
@@ -26,6 +27,7 @@ from tests.stacks import small
 from tests.stacks.city import FakeTerminal, records_of
 from tests.stacks.memory import MemorySite
 from tests.stacks.recorder import REACH
+from topology import ledger
 
 pytestmark = pytest.mark.slow
 
@@ -117,3 +119,16 @@ def test_what_would_have_to_shrink_is_refused_before_anything_changes(
 
     assert way_out in refused.value.say("en")
     assert {call for call, _ in town.site.calls} <= {"invoke"}
+
+
+def test_server_is_not_moved_to_another_address(town: Town) -> None:
+    """An older ledger is completed by a deployment that changes nothing; one that would move a server is refused."""
+    path = ledger.path_for(town.write())
+    whole = ledger.read(path)
+    ledger.write(path, replace(whole, servers={}))
+    town.deploy()
+    assert ledger.read(path) == whole
+
+    ledger.write(path, replace(whole, servers={key: (number + 1) % 8 for key, number in whole.servers.items()}))
+    with pytest.raises(GateRefused, match=r"other addresses: .*citizen-db-east-1 10\."):
+        town.deploy()
