@@ -7,9 +7,10 @@ from dataclasses import dataclass
 
 from stacks.inputs import Opening
 from topology.addresses import AddressPlan
-from topology.kind import ANY, DEPARTMENT, MANAGEMENT, TENANTS, ZONE, Ingress, accepted
+from topology.kind import ANY, DEPARTMENT, MANAGEMENT, SERVICE, TENANTS, ZONE, Ingress, accepted
 from topology.model import Cloud
 from topology.model import Opening as Declared
+from topology.server_slots import servers_by_subnet
 
 OPERATOR_NEEDS = (
     Ingress("tcp", 22, MANAGEMENT, "operators and Ansible"),
@@ -61,6 +62,13 @@ def _in_order(found: set[Opening]) -> tuple[Opening, ...]:
 def _prefixes(source: str, cloud: Cloud, addresses: AddressPlan, place: Place) -> tuple[str | None, ...]:
     if source == ANY:
         return (None,)
+    if source.startswith(SERVICE):
+        name = source.removeprefix(SERVICE)
+        return tuple(
+            str(addresses.subnet(zone, site, department))
+            for (department, zone, site), servers in servers_by_subnet(cloud).items()
+            if any(server.service == name for server in servers)
+        )
     if source == DEPARTMENT:
         there = cloud.sites_of(place.department)
         return tuple(str(addresses.subnet(place.zone, site, place.department)) for site in there)

@@ -8,6 +8,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal
 
 from failures import Text
+from topology.kinds import NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -24,6 +25,7 @@ DEPARTMENT = "department"
 TENANTS = "tenants"
 MANAGEMENT = "management"
 ZONE = "zone"
+SERVICE = "service:"
 
 
 @dataclass(frozen=True)
@@ -38,7 +40,10 @@ class Need:
 
 @dataclass(frozen=True)
 class Ingress:
-    """`source` is `any`, `zone` (the server's own), `department`, `tenants` (every zone of theirs) or `management`."""
+    """`source` is `any`, `zone` (the server's own), `department`, `tenants` (every zone of theirs) or `management`.
+
+    `service:NAME` stands for the subnets in which that service has servers.
+    """
 
     protocol: Literal["tcp", "udp", "icmp"]
     port: int | None
@@ -50,6 +55,7 @@ class Ingress:
 class Kind:
     """`ingress` is what its servers accept, `ingress_of` what one service accepts beside it.
 
+    `ingress_at` is what a service of any kind accepts because the cloud has services of this one.
     `shape` decides what a failure does to a service; without one it goes on while a server is left, and `down` says why
     it ended. `drilled` kinds are part of what drills show. `checks` find what cannot be built, `reviews` what else a
     careful colleague would ask about.
@@ -58,6 +64,7 @@ class Kind:
     needs: tuple[Need, ...] = ()
     ingress: tuple[Ingress, ...] = ()
     ingress_of: Callable[[Cloud, str], Iterable[Ingress]] = lambda _cloud, _service: ()
+    ingress_at: Callable[[Cloud, str], Iterable[Ingress]] = lambda _cloud, _service: ()
     keeps_data: bool = False
     drilled: bool = False
     shape: Callable[[Cloud, str], tuple[Shape, Mapping[Post, Hosts]]] | None = None
@@ -67,9 +74,10 @@ class Kind:
 
 
 def accepted(cloud: Cloud, service: str) -> tuple[Ingress, ...]:
-    """Return what the servers of a service accept for its kind."""
+    """Return what the servers of a service accept for its kind, and for the services that call on them."""
     kind = kind_of(cloud.services[service].kind)
-    return (*kind.ingress, *kind.ingress_of(cloud, service))
+    others = (row for name in NAMES for row in kind_of(name).ingress_at(cloud, service))
+    return (*kind.ingress, *kind.ingress_of(cloud, service), *others)
 
 
 def module_of(package: str, kind: str) -> Any:

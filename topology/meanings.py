@@ -246,6 +246,10 @@ KEYS: dict[str, dict[str, Text]] = {
             "The services it stands on; left out, the only service of each kind it needs.",
             "所依赖的服务;省略时取所需类型中唯一的服务。",
         ),
+        "webhook": Text(
+            "The URL that a monitoring service posts alerts to, without password or query: a topology is not secret.",
+            "监控服务推送告警的 URL；拓扑文件不保密，因此不得包含密码或查询参数。",
+        ),
         "ttl": Text("How long clients may keep a DNS answer.", "客户端可缓存 DNS 应答的时间。"),
         "zone": Text("The zone its servers stand in, one of `zones`.", "服务器所在的网络区,取自 `zones`。"),
         "flavor": _FLAVOR,

@@ -42,6 +42,11 @@ EvidencePlace = Annotated[
     StringConstraints(pattern=r"^(file|s3|postgresql)://[!-~]{1,400}$"),
     Field(examples=["file:///mnt/office/quanzhou"]),
 ]
+Webhook = Annotated[
+    str,
+    StringConstraints(pattern=r"^https?://[A-Za-z0-9][A-Za-z0-9.-]{0,252}(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]{0,200})?$"),
+    Field(examples=["http://10.250.0.20:8060/alerts"]),
+]
 Login = Annotated[str, StringConstraints(pattern=r"^[a-z_][a-z0-9_-]{0,31}$")]
 Argument = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,255}$")]
 CommandLine = Annotated[tuple[Argument, ...], Field(min_length=1, max_length=32)]
@@ -228,6 +233,7 @@ class Service(Strict):
     image: Name = "debian-12"
     volume_gb: Size = 0
     openings: tuple[Opening, ...] = ()
+    webhook: Webhook | None = None
     title: Titles = Titles()
 
 
