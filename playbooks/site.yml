@@ -21,3 +21,7 @@
   ansible.builtin.import_playbook: dns.yml
 - name: Application
   ansible.builtin.import_playbook: app.yml
+- name: Monitoring
+  hosts: runs_monitoring
+  become: true
+  roles: [monitoring]

@@ -84,7 +84,7 @@ def test_derive_gives_a_part_all_its_variables_or_none() -> None:
 
     for part in {role for kind in NAMES for role in settings_of(kind).ROLES}:
         having = {host for host, v in found.variables.items() if any(key.startswith(f"{part}_") for key in v)}
-        assert having == set(found.groups[f"runs_{part}"])
+        assert having == set(found.groups.get(f"runs_{part}", ()))
 
 
 def named(value: object) -> list[dict[str, str]]:

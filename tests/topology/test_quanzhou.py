@@ -138,7 +138,7 @@ def test_quanzhou_every_application_runs_at_both_active_sites(cloud: Cloud) -> N
 
 def test_quanzhou_services_stand_at_all_sites(cloud: Cloud) -> None:
     """Each kind of service is there, with one server at each site; the database is synchronous in the city."""
-    assert {service.kind for service in cloud.services.values()} == set(get_args(ServiceKind))
+    assert {service.kind for service in cloud.services.values()} == set(get_args(ServiceKind)) - {"monitoring"}
     assert all(service.placement == dict.fromkeys(cloud.sites, 1) for service in cloud.services.values())
     database = cloud.services["citizen-db"]
     assert (database.sync, database.tier, cloud.tiers["critical"].rpo) == ("city", "critical", 0)

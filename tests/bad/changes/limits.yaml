@@ -33,6 +33,9 @@
 - {rule: T526, fails: {tiers.important.rpo: 31m}, passes: {tiers.important.rpo: 30m}}
 - {rule: T527, fails: {services.quorum.tier: important}, passes: {services.quorum.tier: ~, services.files.tier: ~}}
 - {rule: T528, fails: {services.entrance.ttl: 60s}, passes: {services.entrance.ttl: 59s}}
+- rule: T591
+  fails: {services.files.webhook: "http://pager.example/alerts"}
+  passes: {services.files.webhook: ~}
 - rule: T529
   fails: {services.files.sync: city}
   passes: {services.files.sync: none}

@@ -154,7 +154,7 @@ def test_verify_of_a_cloud_that_is_well_passes_every_proof(cloud: dict[str, Any]
     report = verify(cloud, KEYS, 10)
 
     assert wrong(report) == set()
-    elsewhere = {"V20", "V21"}  # in kinds/test_object_store.py
+    elsewhere = {"V20", "V21", "V31", "V32", "V33"}  # in kinds/test_object_store.py and kinds/test_monitoring.py
     assert {row.rule for row in report.rows} | elsewhere == {rule.id for rule in PROOFS}
     assert (report.exit_code, report.messages) == (0, ())
     assert verdicts(report, "V01") == {"a -> b": Verdict.PASS, "b -> a": Verdict.PASS}

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from health.kinds import monitoring
 from health.probes.application import HealthReading, read_health
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import read_etcd, read_quota
@@ -363,4 +364,4 @@ def test_rules_have_ids_of_their_own_and_are_all_shown_to_find() -> None:
     shown |= {"S53", "S54", "S55", "S56"}  # in kinds/test_object_store.py
 
     assert len(set(ids)) == len(ids)
-    assert shown == set(ids)
+    assert shown == set(ids) - {rule.id for rule in monitoring.RULES}  # Quanzhou has none: see test_monitoring.py

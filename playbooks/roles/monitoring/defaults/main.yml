@@ -1,0 +1,3 @@
+---
+monitoring_log_days: 186
+monitoring_metric_days: 30

@@ -1,0 +1,302 @@
+---
+# The label `rule` names the rule of `govcloud status` that an alert stands for.
+groups:
+  - name: databases
+    rules:
+      - alert: NoPrimary
+        expr: >-
+          count by (service, cluster) (up{job="patroni"})
+          unless on (cluster) (patroni_primary + patroni_standby_leader > 0)
+        for: 30s
+        labels: {rule: S01, severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }} has no leader"
+          summary_zh: "{{ $labels.cluster }} 没有主节点"
+      - alert: SeveralPrimaries
+        expr: sum by (service) (patroni_primary) > 1
+        for: 20s
+        labels: {rule: S01, severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} has more than one primary"
+          summary_zh: "{{ $labels.service }} 的主库不止一个"
+      - alert: NoSynchronousStandby
+        expr: govcloud_pg_synchronous_standbys{sync="city"} == 0 and govcloud_pg_in_recovery == 0
+        for: 30s
+        labels: {rule: S02, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no synchronous standby"
+          summary_zh: "{{ $labels.instance }} 没有同步副本"
+      - alert: DatabaseDown
+        expr: max by (service, site, instance) (up{job=~"patroni|postgresql"} == 0 or patroni_postgres_running == 0 or pg_up == 0)
+        for: 30s
+        labels: {rule: S03, severity: critical}
+        annotations:
+          summary: "PostgreSQL, Patroni or the exporter on {{ $labels.instance }} does not answer"
+          summary_zh: "{{ $labels.instance }} 上的 PostgreSQL、Patroni 或指标导出器没有应答"
+      - alert: ReplicaBehind
+        expr: (patroni_xlog_replayed_location > 0) < on (service) group_left max by (service) (patroni_xlog_location offset 45s)
+        for: 15s
+        labels: {rule: S04, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than 30 s behind the primary"
+          summary_zh: "{{ $labels.instance }} 落后主库超过 30 秒"
+      - alert: ReplicaNotStreaming
+        expr: patroni_postgres_streaming == 0 and patroni_primary == 0
+        for: 30s
+        labels: {rule: S04, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} receives no WAL"
+          summary_zh: "{{ $labels.instance }} 没有收到日志"
+      - alert: TimelinesDiffer
+        expr: max by (service, cluster) (patroni_postgres_timeline) != min by (service, cluster) (patroni_postgres_timeline > 0)
+        for: 1m
+        labels: {rule: S05, severity: warning}
+        annotations:
+          summary: "The servers of {{ $labels.cluster }} are on different timelines"
+          summary_zh: "{{ $labels.cluster }} 的服务器处于不同时间线"
+      - alert: PatroniTooOld
+        expr: patroni_version < 40100
+        labels: {rule: S06, severity: warning}
+        annotations:
+          summary: "Patroni on {{ $labels.instance }} is older than 4.1"
+          summary_zh: "{{ $labels.instance }} 上的 Patroni 低于 4.1"
+      - alert: FailoverPaused
+        expr: max by (service, cluster) (patroni_is_paused) == 1
+        for: 30s
+        labels: {rule: S07, severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }} will not fail over. Run patronictl resume"
+          summary_zh: "{{ $labels.cluster }} 不会自动切换。请执行 patronictl resume"
+      - alert: SynchronousCommitWeakened
+        expr: govcloud_pg_weak_commit_settings{sync="city"} > 0
+        labels: {rule: S08, severity: critical}
+        annotations:
+          summary: "Commits on {{ $labels.instance }} wait for no standby. govcloud status names the setting"
+          summary_zh: "{{ $labels.instance }} 的提交不等待副本。govcloud status 会指出相应设置"
+      - alert: CommitSettingsUnknown
+        expr: pg_up == 1 unless on (instance) govcloud_pg_weak_commit_settings
+        for: 1m
+        labels: {rule: S08, severity: warning}
+        annotations:
+          summary: "The exporter on {{ $labels.instance }} cannot read the settings of PostgreSQL"
+          summary_zh: "{{ $labels.instance }} 上的指标导出器无法读取 PostgreSQL 的设置"
+      - alert: ArchiveBehind
+        expr: govcloud_pg_archive_wait_seconds > 300 and govcloud_pg_in_recovery == 0
+        labels: {rule: S09, severity: warning}
+        annotations:
+          summary: "WAL on {{ $labels.instance }} has waited five minutes to be archived"
+          summary_zh: "{{ $labels.instance }} 的日志等待归档已超过五分钟"
+      - alert: SlotLosesWal
+        expr: govcloud_pg_endangered_slots > 0
+        labels: {rule: S10, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} no longer keeps WAL that a replica needs"
+          summary_zh: "{{ $labels.instance }} 不再保留副本所需的日志"
+      - alert: DiskNearlyFull
+        expr: node_filesystem_avail_bytes{mountpoint=~"/|/var/lib/.+|/srv.*", fstype!="tmpfs"} < clamp_min(node_filesystem_size_bytes / 20, 2^29)
+        for: 30s
+        labels: {rule: S10, severity: critical}
+        annotations:
+          summary: "{{ $labels.mountpoint }} on {{ $labels.instance }} has less than 5% or 512 MB left"
+          summary_zh: "{{ $labels.instance }} 的 {{ $labels.mountpoint }} 剩余不足 5% 或 512 MB"
+  - name: etcd
+    rules:
+      - alert: EtcdNoQuorum
+        expr: >-
+          (sum by (service, cluster) (etcd_server_has_leader) or 0 * count by (service, cluster) (up{job="etcd"}))
+          <= count by (service, cluster) (up{job="etcd"}) / 2
+        for: 20s
+        labels: {rule: S11, severity: critical}
+        annotations:
+          summary: "No majority of {{ $labels.cluster }} has a leader"
+          summary_zh: "{{ $labels.cluster }} 没有多数成员认同的领导者"
+      - alert: EtcdNoMargin
+        expr: sum by (service, cluster) (etcd_server_has_leader) == floor((count by (service, cluster) (up{job="etcd"}) > 2) / 2) + 1
+        for: 30s
+        labels: {rule: S12, severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }} stops if one more member is lost"
+          summary_zh: "{{ $labels.cluster }} 再失去一个成员即停止"
+      - alert: EtcdMemberDown
+        expr: up{job="etcd"} == 0 or etcd_server_has_leader == 0
+        for: 30s
+        labels: {rule: S13, severity: warning}
+        annotations:
+          summary: "etcd on {{ $labels.instance }} does not answer or has no leader"
+          summary_zh: "{{ $labels.instance }} 上的 etcd 没有应答或没有领导者"
+      - alert: EtcdAlarm
+        expr: max by (service, cluster) (probe_failed_due_to_regex{job="etcd-alarms"}) == 1
+        labels: {rule: S14, severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }} takes no writes (NOSPACE or CORRUPT), so no database can fail over. See govcloud status"
+          summary_zh: "{{ $labels.cluster }} 拒绝写入（NOSPACE 或 CORRUPT），数据库无法切换。请查看 govcloud status"
+      - alert: EtcdNearlyFull
+        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+        labels: {rule: S15, severity: warning}
+        annotations:
+          summary: "etcd on {{ $labels.instance }} uses over 80% of its quota"
+          summary_zh: "{{ $labels.instance }} 上的 etcd 已用配额超过 80%"
+  - name: entrances
+    rules:
+      - alert: NameNotAnswered
+        expr: probe_dns_answer_rrs{job="dns"} == 0
+        for: 30s
+        labels: {rule: S21, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} gives no address for {{ $labels.name }}"
+          summary_zh: "{{ $labels.instance }} 未返回 {{ $labels.name }} 的地址"
+      - alert: NameLeadsToUnready
+        expr: probe_success{job="dns-answer"} == 1 and on (server) probe_http_status_code{job="app"} != 200
+        for: 30s
+        labels: {rule: S22, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sends clients to {{ $labels.server }}, which is not ready"
+          summary_zh: "{{ $labels.instance }} 将客户端指向未就绪的 {{ $labels.server }}"
+      - alert: NameHasOtherTtl
+        expr: probe_success{job="dns"} == 0 and probe_dns_answer_rrs > 0
+        for: 30s
+        labels: {rule: S23, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer {{ $labels.name }} with the declared TTL"
+          summary_zh: "{{ $labels.instance }} 应答 {{ $labels.name }} 的 TTL 与声明不符"
+      - alert: ProxyLeadsNowhere
+        expr: up{job="proxy"} == 0 or haproxy_backend_active_servers{proxy=~".+-write"} == 0
+        for: 30s
+        labels: {rule: S24, severity: critical}
+        annotations:
+          summary: "The proxy on {{ $labels.instance }} is down or has no server for writes"
+          summary_zh: "{{ $labels.instance }} 上的代理已停止或没有可写入的服务器"
+      - alert: ProxiesDisagree
+        expr: count by (proxy) (count by (proxy, server) (haproxy_server_status{proxy=~".+-write", state="UP"} == 1)) > 1
+        for: 30s
+        labels: {rule: S25, severity: critical}
+        annotations:
+          summary: "{{ $labels.proxy }} leads to more than one server"
+          summary_zh: "{{ $labels.proxy }} 指向不止一台服务器"
+      - alert: ProxyLeadsToReplica
+        expr: >-
+          haproxy_server_status{proxy=~".+-write", state="UP"} == 1
+          and on (server) label_replace(patroni_primary == 0, "server", "$1", "instance", "(.+)")
+        for: 30s
+        labels: {rule: S26, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sends writes to the replica {{ $labels.server }}"
+          summary_zh: "{{ $labels.instance }} 将写入指向副本 {{ $labels.server }}"
+      - alert: ApplicationNotReady
+        expr: probe_success{job="app"} == 0
+        for: 30s
+        labels: {rule: S31, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is not ready"
+          summary_zh: "{{ $labels.instance }} 未就绪"
+  - name: backups
+    rules:
+      - alert: BackupMissing
+        expr: >-
+          max by (service, stanza) (patroni_primary{stanza!=""}) == 1
+          unless on (stanza) (govcloud_backup_timestamp_seconds{kind="full"} and on (stanza) govcloud_archive_timestamp_seconds)
+        for: 5m
+        labels: {rule: S51, severity: critical}
+        annotations:
+          summary: "No full backup with WAL is known of {{ $labels.stanza }}"
+          summary_zh: "未发现 {{ $labels.stanza }} 的全量备份及日志"
+      - alert: BackupOld
+        expr: >-
+          max by (service, stanza) (patroni_primary{stanza!=""}) == 1 and on (stanza) (
+          time() - max by (stanza, instance) (govcloud_backup_timestamp_seconds) > 3 * 3600
+          or time() - govcloud_backup_timestamp_seconds{kind="full"} > 8 * 86400)
+        labels: {rule: S52, severity: warning}
+        annotations:
+          summary: "{{ $labels.stanza }} has had no backup for 3 hours, or no full one for 8 days"
+          summary_zh: "{{ $labels.stanza }} 已 3 小时没有备份，或 8 天没有全量备份"
+  - name: hosts
+    rules:
+      - alert: RepositoryDown
+        expr: probe_success{job="repository"} == 0
+        for: 30s
+        labels: {rule: S41, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} serves no packages"
+          summary_zh: "{{ $labels.instance }} 无法提供软件包"
+      - alert: SiteUnreachable
+        expr: count by (site, to) (govcloud_round_trip_seconds) unless on (site, to) govcloud_round_trip_seconds >= 0
+        for: 15s
+        labels: {rule: S61, severity: critical}
+        annotations:
+          summary: "{{ $labels.site }} does not reach {{ $labels.to }}"
+          summary_zh: "{{ $labels.site }} 无法连通 {{ $labels.to }}"
+      - alert: LinkSlow
+        expr: min by (site, to) (govcloud_round_trip_seconds) > 1.5 * max by (site, to) (govcloud_declared_round_trip_seconds) + 0.001
+        for: 1m
+        labels: {rule: S62, severity: warning}
+        annotations:
+          summary: "The round trip from {{ $labels.site }} to {{ $labels.to }} is longer than declared"
+          summary_zh: "{{ $labels.site }} 到 {{ $labels.to }} 的往返时延超过声明"
+      - alert: HostDown
+        expr: up{job="node"} == 0
+        for: 20s
+        labels: {rule: S71, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          summary_zh: "{{ $labels.instance }} 没有应答"
+      - alert: ClockOff
+        expr: abs(node_time_seconds - timestamp(node_time_seconds)) > 5
+        for: 30s
+        labels: {rule: S72, severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is more than 5 s off"
+          summary_zh: "{{ $labels.instance }} 的时钟偏差超过 5 秒"
+      - alert: CertificateExpiring
+        expr: min by (service, site, instance) (probe_ssl_last_chain_expiry_timestamp_seconds) - time() < 60 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} or its CA expires within 60 days. Run govcloud deploy"
+          summary_zh: "{{ $labels.instance }} 的证书或其 CA 将在 60 天内到期。请执行 govcloud deploy"
+  - name: monitoring
+    rules:
+      - alert: Heartbeat
+        expr: vector(1)
+        labels: {severity: none}
+        annotations:
+          summary: "Always fires, to show that alerts reach Alertmanager"
+          summary_zh: "始终触发，用于确认告警能到达 Alertmanager"
+      - alert: PrometheusDown
+        expr: up{job="prometheus"} == 0
+        for: 30s
+        labels: {rule: S81, severity: warning}
+        annotations:
+          summary: "Prometheus on {{ $labels.instance }} does not answer"
+          summary_zh: "{{ $labels.instance }} 上的 Prometheus 没有应答"
+      - alert: ProbesDown
+        expr: max(up{job=~"certificate|app|dns|etcd-alarms|repository"}) == 0
+        for: 30s
+        labels: {rule: S81, severity: warning}
+        annotations:
+          summary: "The blackbox exporter of a monitoring server does not answer"
+          summary_zh: "某台监控服务器的 blackbox 导出器没有应答"
+      - alert: AlertmanagerDown
+        expr: up{job="alertmanager"} == 0
+        for: 30s
+        labels: {rule: S82, severity: warning}
+        annotations:
+          summary: "Alertmanager on {{ $labels.instance }} does not answer"
+          summary_zh: "{{ $labels.instance }} 上的 Alertmanager 没有应答"
+      - alert: WebhookFailing
+        expr: >-
+          sum by (service) (increase(alertmanager_notification_requests_failed_total[2m]))
+          / sum by (service) (increase(alertmanager_notification_requests_total[2m])) > 0.99
+        for: 30s
+        labels: {rule: S83, severity: critical}
+        annotations:
+          summary: "The webhook of {{ $labels.service }} accepts no alerts"
+          summary_zh: "{{ $labels.service }} 的 webhook 不接收告警"
+      - alert: LogsMissing
+        expr: >-
+          up{job="node"} == 1 unless on (instance) label_replace(
+          count by (host) (time() - govcloud_log_timestamp_seconds < 900) >= scalar(sum(up{job="prometheus"})),
+          "instance", "$1", "host", "(.+)")
+        for: 5m
+        labels: {rule: S84, severity: warning}
+        annotations:
+          summary: "A monitoring server has had no logs from {{ $labels.instance }} for 15 minutes"
+          summary_zh: "某台监控服务器已 15 分钟未收到 {{ $labels.instance }} 的日志"

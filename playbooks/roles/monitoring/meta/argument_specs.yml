@@ -1,0 +1,14 @@
+---
+argument_specs:
+  main:
+    short_description: Prometheus, Alertmanager and a store for the logs of all hosts
+    options:
+      monitoring_address: {type: str, required: true, description: The address to listen on.}
+      monitoring_cloud: {type: str, required: true, description: The name of the cloud.}
+      monitoring_peers: {type: list, elements: dict, required: true, description: All servers of this service.}
+      monitoring_webhook: {type: str, required: true, description: Where alerts are posted; empty for nowhere.}
+      monitoring_targets: {type: list, elements: dict, required: true, description: Targets in the format of file discovery.}
+      monitoring_names: {type: list, elements: dict, required: true, description: DNS names with their TTL and servers.}
+      monitoring_links: {type: list, elements: dict, required: true, description: Declared round trips between sites.}
+      monitoring_log_days: {type: int, default: 186, description: How long logs are kept.}
+      monitoring_metric_days: {type: int, default: 30, description: How long metrics are kept.}

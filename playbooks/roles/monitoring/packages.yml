@@ -1,0 +1,3 @@
+---
+only_with: monitoring
+debian: [prometheus, prometheus-alertmanager, prometheus-blackbox-exporter, rsyslog-relp]

@@ -1,0 +1,22 @@
+---
+- name: Install and configure Prometheus, Alertmanager and the log receiver
+  govcloud_host:
+    packages: [prometheus, prometheus-alertmanager, prometheus-blackbox-exporter, rsyslog-relp]
+    folders:
+      - {path: /var/lib/monitoring}
+      - {path: /var/lib/monitoring/metrics, owner: prometheus, group: prometheus, mode: "0750"}
+      - {path: /var/lib/monitoring/alerts, owner: prometheus, group: prometheus, mode: "0750"}
+      - {path: /var/lib/monitoring/logs, group: systemd-journal, mode: "2750"}
+      - {path: /etc/prometheus/rules}
+      - {path: /var/lib/govcloud-log-receiver, mode: "0700"}
+    files: "{{ monitoring_files }}"
+
+- name: Start or restart them, one server at a time
+  govcloud_host:
+    serve:
+      prometheus-blackbox-exporter: [/etc/prometheus/blackbox.yml, /etc/systemd/system/prometheus-blackbox-exporter.service.d]
+      prometheus-alertmanager: [/etc/prometheus/alertmanager, /etc/systemd/system/prometheus-alertmanager.service.d, /etc/govcloud/tls]
+      prometheus: [/etc/prometheus/prometheus.yml, /etc/prometheus/rules, /etc/systemd/system/prometheus.service.d, /etc/govcloud/tls]
+      govcloud-log-receiver: [/etc/govcloud/log-receiver.conf, /etc/systemd/system/govcloud-log-receiver.service, /etc/govcloud/tls]
+      govcloud-log-upkeep.timer: []
+  throttle: 1

@@ -1,0 +1,45 @@
+---
+monitoring_tls: {cert_file: /etc/govcloud/tls/host.crt, key_file: /etc/govcloud/tls/host.key}
+monitoring_tls_client: "{{ monitoring_tls | combine({'ca_file': '/etc/govcloud/tls/ca.crt'}) }}"
+monitoring_tls_mutual: "{{ monitoring_tls | combine({'client_ca_file': '/etc/govcloud/tls/ca.crt', 'client_auth_type': 'RequireAndVerifyClientCert'}) }}"
+monitoring_files:
+  - {path: /etc/prometheus/targets.json, content: "{{ monitoring_targets | to_nice_json }}"}
+  - {path: /etc/prometheus/web.yml, content: "{{ {'tls_server_config': monitoring_tls} | to_nice_yaml }}"}
+  - {path: /etc/prometheus/alertmanager/web.yml, content: "{{ {'tls_server_config': monitoring_tls_mutual} | to_nice_yaml }}"}
+  - path: /etc/prometheus/alertmanager/cluster.yml
+    content: "{{ {'tls_server_config': monitoring_tls_mutual, 'tls_client_config': monitoring_tls_client} | to_nice_yaml }}"
+  - path: /etc/prometheus/rules/alerts.yml
+    content: "{{ lookup('ansible.builtin.file', 'alerts.yml', rstrip=false) }}"
+    check: [promtool, check, rules, "%s"]
+  - path: /etc/prometheus/rules/links.yml
+    content: "{{ lookup('ansible.builtin.template', 'links.yml.j2') }}"
+    check: [promtool, check, rules, "%s"]
+  - path: /etc/prometheus/prometheus.yml
+    content: "{{ lookup('ansible.builtin.template', 'prometheus.yml.j2') }}"
+    check: [promtool, check, config, "%s"]
+  - path: /etc/prometheus/alertmanager/alertmanager.yml
+    content: "{{ lookup('ansible.builtin.template', 'alertmanager.yml.j2') }}"
+    check: [amtool, check-config, "%s"]
+  - path: /etc/prometheus/blackbox.yml
+    content: "{{ lookup('ansible.builtin.template', 'blackbox.yml.j2') }}"
+    check: [prometheus-blackbox-exporter, --config.check, "--config.file=%s"]
+  - {path: /etc/prometheus/amtool-http.yml, content: "{{ {'tls_config': monitoring_tls_client} | to_nice_yaml }}"}
+  - {path: /etc/prometheus/amtool.yml, content: "alertmanager.url: https://{{ monitoring_address }}:9093\nhttp.config.file: /etc/prometheus/amtool-http.yml\n"}
+  - path: /etc/govcloud/log-receiver.conf
+    content: "{{ lookup('ansible.builtin.template', 'log-receiver.conf.j2') }}"
+    check: [/usr/sbin/rsyslogd, -N1, -f, "%s"]
+  - path: /usr/local/sbin/govcloud-log-upkeep
+    content: "{{ lookup('ansible.builtin.file', 'log-upkeep', rstrip=false) }}"
+    mode: "0755"
+  - path: /etc/systemd/system/prometheus.service.d/govcloud.conf
+    content: "{{ lookup('ansible.builtin.template', 'prometheus.conf.j2') }}"
+  - path: /etc/systemd/system/prometheus-alertmanager.service.d/govcloud.conf
+    content: "{{ lookup('ansible.builtin.template', 'alertmanager.conf.j2') }}"
+  - path: /etc/systemd/system/prometheus-blackbox-exporter.service.d/govcloud.conf
+    content: "{{ lookup('ansible.builtin.template', 'blackbox.conf.j2') }}"
+  - path: /etc/systemd/system/govcloud-log-receiver.service
+    content: "{{ lookup('ansible.builtin.file', 'log-receiver.service', rstrip=false) }}"
+  - path: /etc/systemd/system/govcloud-log-upkeep.service
+    content: "{{ lookup('ansible.builtin.template', 'log-upkeep.service.j2') }}"
+  - path: /etc/systemd/system/govcloud-log-upkeep.timer
+    content: "{{ lookup('ansible.builtin.file', 'log-upkeep.timer', rstrip=false) }}"

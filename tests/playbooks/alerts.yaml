@@ -1,0 +1,113 @@
+# The series of each alert: one value, or [healthy, faulty]. a+b starts at a and grows by b every 30 s; _ is absent.
+NoPrimary:
+  up{job="patroni"}: 1
+  patroni_primary: [1, 0]
+  patroni_standby_leader: 0
+SeveralPrimaries:
+  patroni_primary{cluster="city"}: 1
+  patroni_primary{cluster="dr"}: [0, 1]
+NoSynchronousStandby:
+  govcloud_pg_synchronous_standbys{sync="city"}: [1, 0]
+  govcloud_pg_in_recovery{sync="city"}: 0
+DatabaseDown:
+  patroni_postgres_running: [1, 0]
+ReplicaBehind:
+  patroni_xlog_location{instance="a"}: 200+100
+  patroni_xlog_replayed_location{instance="b"}: [150+100, 150+50]
+ReplicaNotStreaming:
+  patroni_postgres_streaming: 0
+  patroni_primary: [1, 0]
+TimelinesDiffer:
+  patroni_postgres_timeline{instance="a"}: 2
+  patroni_postgres_timeline{instance="b"}: [2, 1]
+PatroniTooOld:
+  patroni_version: [40100, 40006]
+FailoverPaused:
+  patroni_is_paused: [0, 1]
+SynchronousCommitWeakened:
+  govcloud_pg_weak_commit_settings{sync="city"}: [0, 1]
+  govcloud_pg_weak_commit_settings{sync="none"}: 1
+CommitSettingsUnknown:
+  pg_up: 1
+  govcloud_pg_weak_commit_settings: [0, _]
+ArchiveBehind:
+  govcloud_pg_archive_wait_seconds: [290, 310]
+  govcloud_pg_in_recovery: 0
+SlotLosesWal:
+  govcloud_pg_endangered_slots: [0, 1]
+DiskNearlyFull:
+  node_filesystem_avail_bytes{mountpoint="/"}: [6e9, 4e9]
+  node_filesystem_size_bytes{mountpoint="/"}: 1e11
+EtcdNoQuorum:
+  up{job="etcd",instance="a"}: 1
+  up{job="etcd",instance="b"}: 1
+  up{job="etcd",instance="c"}: 1
+  etcd_server_has_leader{instance="a"}: [1, _]
+  etcd_server_has_leader{instance="b"}: [1, _]
+EtcdNoMargin:
+  up{job="etcd",instance="a"}: 1
+  up{job="etcd",instance="b"}: 1
+  up{job="etcd",instance="c"}: 1
+  etcd_server_has_leader{instance="a"}: 1
+  etcd_server_has_leader{instance="b"}: 1
+  etcd_server_has_leader{instance="c"}: [1, _]
+EtcdMemberDown:
+  etcd_server_has_leader: [1, 0]
+EtcdAlarm:
+  probe_failed_due_to_regex{job="etcd-alarms"}: [0, 1]
+EtcdNearlyFull:
+  etcd_mvcc_db_total_size_in_bytes: [79, 81]
+  etcd_server_quota_backend_bytes: 100
+NameNotAnswered:
+  probe_dns_answer_rrs{job="dns"}: [1, 0]
+NameLeadsToUnready:
+  probe_success{job="dns-answer",server="a"}: [0, 1]
+  probe_http_status_code{job="app",server="a"}: 503
+NameHasOtherTtl:
+  probe_success{job="dns"}: [1, 0]
+  probe_dns_answer_rrs{job="dns"}: 2
+ProxyLeadsNowhere:
+  haproxy_backend_active_servers{proxy="db-write"}: [1, 0]
+ProxiesDisagree:
+  haproxy_server_status{proxy="db-write",state="UP",server="a"}: 1
+  haproxy_server_status{proxy="db-write",state="UP",server="b"}: [0, 1]
+ProxyLeadsToReplica:
+  haproxy_server_status{proxy="db-write",state="UP",server="a"}: 1
+  patroni_primary{instance="a"}: [1, 0]
+  patroni_primary{instance="b"}: [0, 1]
+ApplicationNotReady:
+  probe_success{job="app"}: [1, 0]
+BackupMissing:
+  patroni_primary{stanza="db"}: 1
+  govcloud_backup_timestamp_seconds{stanza="db",kind="full"}: [1, _]
+  govcloud_archive_timestamp_seconds{stanza="db"}: 1
+BackupOld:
+  patroni_primary{stanza="db"}: 1
+  govcloud_backup_timestamp_seconds{stanza="db",kind="full"}: [-10000, -11000]
+RepositoryDown:
+  probe_success{job="repository"}: [1, 0]
+SiteUnreachable:
+  govcloud_round_trip_seconds{instance="a"}: NaN+0
+  govcloud_round_trip_seconds{instance="b"}: [0.002, _]
+LinkSlow:
+  govcloud_round_trip_seconds: [0.015, 0.017]
+  govcloud_declared_round_trip_seconds: 0.01
+HostDown:
+  up{job="node"}: [1, 0]
+ClockOff:
+  node_time_seconds: [4+30, 6+30]
+CertificateExpiring:
+  probe_ssl_last_chain_expiry_timestamp_seconds: [5300000, 5100000]
+PrometheusDown:
+  up{job="prometheus"}: [1, 0]
+ProbesDown:
+  up{job="certificate"}: [1, 0]
+AlertmanagerDown:
+  up{job="alertmanager"}: [1, 0]
+WebhookFailing:
+  alertmanager_notification_requests_total: 0+2
+  alertmanager_notification_requests_failed_total: [0+1, 0+2]
+LogsMissing:
+  up{job="node",instance="a"}: 1
+  up{job="prometheus"}: 1
+  govcloud_log_timestamp_seconds{host="a"}: [0, -1000]

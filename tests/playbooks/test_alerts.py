@@ -1,0 +1,65 @@
+"""Each rule of `status` has an alert, and each alert fires for its fault and not without it."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from health.status.report import RULES
+from playbooks.order import HOME
+
+FILE = HOME / "roles/monitoring/files/alerts.yml"
+ALERTS = [rule for group in yaml.safe_load(FILE.read_text(encoding="utf-8"))["groups"] for rule in group["rules"]]
+CASES = yaml.safe_load(Path(__file__).with_name("alerts.yaml").read_text(encoding="utf-8"))
+NO_ALERT = dict.fromkeys(("S53", "S54", "S55", "S56"), "the object store exports no metrics")
+"""Rules of `status` that no metric can show, each with the reason."""
+
+
+def test_each_rule_of_status_has_an_alert_or_a_reason() -> None:
+    """And no alert names a rule that does not exist."""
+    alerted = {alert["labels"]["rule"] for alert in ALERTS if "rule" in alert["labels"]}
+
+    assert sorted([*alerted, *NO_ALERT]) == sorted(rule.id for rule in RULES)
+
+
+def test_each_alert_has_a_case_and_both_languages() -> None:
+    """The heartbeat has no fault to fire for."""
+    assert sorted(alert["alert"] for alert in ALERTS) == sorted([*CASES, "Heartbeat"])
+    assert all(alert["annotations"].keys() == {"summary", "summary_zh"} for alert in ALERTS)
+
+
+def case(name: str, *, faulty: bool) -> dict[str, Any]:
+    """Return a test for promtool: seven minutes of a case's series, and whether its alert fires."""
+    values = {series: value[faulty] if isinstance(value, list) else value for series, value in CASES[name].items()}
+    return {
+        "name": f"{name}, {faulty=}",
+        "interval": "30s",
+        "input_series": [{"series": key, "values": f"{value}x14"} for key, value in values.items()],
+        "promql_expr_test": [
+            {
+                "expr": f'group(ALERTS{{alertname="{name}", alertstate="firing"}})',
+                "eval_time": "7m",
+                "exp_samples": [{"labels": "{}", "value": 1}] * faulty,
+            }
+        ],
+    }
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("promtool"), reason="needs promtool, of Debian's package prometheus")
+def test_each_alert_fires_for_its_fault_only(tmp_path: Path) -> None:
+    """Evaluated by Prometheus' own engine."""
+    tests = [case(name, faulty=faulty) for name in CASES for faulty in (False, True)]
+    path = tmp_path / "tests.yml"
+    path.write_text(json.dumps({"rule_files": [str(FILE)], "tests": tests}), encoding="utf-8")
+    ended = subprocess.run(
+        ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=120, check=False
+    )
+
+    assert ended.returncode == 0, ended.stdout + ended.stderr

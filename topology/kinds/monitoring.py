@@ -1,0 +1,51 @@
+"""Monitoring: each server collects the metrics and logs of every host, and sends alerts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from failures import Text
+from topology.check import Flaw
+from topology.kind import MANAGEMENT, SERVICE, TENANTS, Ingress, Kind
+from topology.model import Cloud
+from topology.situation import Situation, doubt
+
+PROMETHEUS, ALERTMANAGER, GOSSIP, LOGS, NODE = 9090, 9093, 9094, 2514, 9100
+PORTS = {
+    "app": (443, 8080),
+    "dns": (7000,),
+    "etcd": (2379,),
+    "monitoring": (PROMETHEUS, ALERTMANAGER, GOSSIP),
+    "postgresql": (2379, 8008, 9187),
+}
+"""What monitoring servers connect to, besides the node exporter that a server of any kind has."""
+
+
+def _scraped(cloud: Cloud, service: str) -> Iterator[Ingress]:
+    for name in cloud.of_kind("monitoring"):
+        for port in (NODE, *PORTS.get(cloud.services[service].kind, ())):
+            yield Ingress("tcp", port, SERVICE + name, "monitoring")
+
+
+def _webhooks(situation: Situation) -> Iterator[Flaw]:
+    for name, service in situation.cloud.services.items():
+        if service.kind == "monitoring" and not service.webhook:
+            message = Text("its alerts are sent to nobody", "其告警不会发送给任何人")
+            yield Flaw(("services", name), message, Text("add webhook: URL", "请添加 webhook: URL"))
+        elif service.kind != "monitoring" and service.webhook:
+            message = Text(f"a service of kind {service.kind} sends no alerts", f"{service.kind} 类型的服务不发送告警")
+            fix = Text("move it to a service of kind monitoring", "请移到 monitoring 类型的服务下")
+            yield Flaw(("services", name, "webhook"), message, fix)
+
+
+KIND = Kind(
+    ingress=(
+        Ingress("tcp", PROMETHEUS, MANAGEMENT, "status, queries and dashboards"),
+        Ingress("tcp", ALERTMANAGER, MANAGEMENT, "status and silences"),
+        Ingress("tcp", LOGS, TENANTS, "logs of every host"),
+    ),
+    ingress_at=_scraped,
+    reviews=(
+        doubt("T591", "Alerts go to the webhook of a monitoring service.", "告警发往监控服务的 webhook。", _webhooks),
+    ),
+)
