@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from inventories.hosts import Host, Register
-from inventories.settings import base, disk, metrics
+from inventories.settings import base, disk, metrics, telemetry
 from topology.kind import module_of
 
 
@@ -55,6 +55,7 @@ def _variables(register: Register, host: Host, volume: str | None) -> dict[str, 
     return {
         **base.variables(register, host),
         **metrics.variables(register, host),
+        **telemetry.variables(register, host),
         **own.variables(register, host),
         **disk.variables(register, host, volume, getattr(own, "DATA", None)),
     }
@@ -67,6 +68,6 @@ def _groups(register: Register, host: Host, variables: Mapping[str, Any]) -> Ite
     yield f"role_{variables['govcloud_site_role']}"
     for duty, parties in (("operate", duties.operate), ("supervise", duties.supervise)):
         yield from (f"duty_{duty}_{party}" for party in parties)
-    for role in (*settings_of(register.service(host).kind).ROLES, "disk"):
+    for role in (*settings_of(register.service(host).kind).ROLES, "disk", "telemetry"):
         if any(name.startswith(f"{role}_") for name in variables):
             yield f"runs_{role}"

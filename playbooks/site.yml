@@ -25,3 +25,7 @@
   hosts: runs_monitoring
   become: true
   roles: [monitoring]
+- name: Logs and metrics for monitoring
+  hosts: runs_telemetry
+  become: true
+  roles: [telemetry]

@@ -1,7 +1,7 @@
 ---
 haproxy_stats_port: 7000
 # Networks that may see the status page.
-haproxy_management: "{{ [base_management] + base_management_here | default([]) }}"
+haproxy_management: "{{ [base_management] + base_management_here | default([]) + telemetry_monitors | default([]) | map(attribute='address') | list }}"
 haproxy_agent_port: 5999
 haproxy_agent_interval_ms: 500
 # How long one member of the store may take to say who leads before the next is asked.

@@ -1,0 +1,14 @@
+"""What every host does for monitoring, if the cloud has any: it ships its logs, and a database exports metrics."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from inventories.hosts import Host, Register
+
+
+def variables(register: Register, host: Host) -> dict[str, Any]:
+    monitors = [monitor.peer for monitor in register.of_kind("monitoring")]
+    if not monitors:
+        return {}
+    return {"telemetry_monitors": monitors, "telemetry_postgresql": register.service(host).kind == "postgresql"}

@@ -1,0 +1,22 @@
+---
+govcloud_pg:
+  master: true
+  query: |
+    SELECT
+      (SELECT count(*) FROM (
+         SELECT current_setting('synchronous_commit') AS value
+         UNION ALL
+         SELECT split_part(own, '=', 2) FROM pg_db_role_setting, unnest(setconfig) AS own
+         WHERE split_part(own, '=', 1) = 'synchronous_commit' AND NOT pg_is_in_recovery()
+       ) AS settings WHERE lower(value) IN ('local', 'off', 'false', 'no', '0')) AS weak_commit_settings,
+      (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')) AS synchronous_standbys,
+      (SELECT count(*) FROM pg_replication_slots WHERE wal_status IN ('unreserved', 'lost')) AS endangered_slots,
+      (SELECT coalesce(extract(epoch FROM now() - min(modification)), 0)::float
+       FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') AS archive_wait_seconds,
+      pg_is_in_recovery()::int AS in_recovery
+  metrics:
+    - weak_commit_settings: {usage: GAUGE, description: Settings of synchronous_commit with which a commit waits for no standby}
+    - synchronous_standbys: {usage: GAUGE, description: Standbys that commits wait for}
+    - endangered_slots: {usage: GAUGE, description: Replication slots whose WAL is removed or about to be}
+    - archive_wait_seconds: {usage: GAUGE, description: Age of the oldest WAL segment that is not archived}
+    - in_recovery: {usage: GAUGE, description: 0 on a primary}

@@ -1,0 +1,3 @@
+---
+only_with: monitoring
+debian: [prometheus-postgres-exporter, rsyslog-relp]
