@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from contextlib import nullcontext
 from pathlib import Path
@@ -18,6 +19,7 @@ from stacks.slices import department_inputs
 from tests.house.sources import ROOT
 from tests.topology.assess.random_clouds import random_city
 from topology.findings import Severity
+from topology.kind import accepted
 from topology.ledger import plan_for
 from topology.load import load_cloud
 from topology.validate import validate
@@ -119,3 +121,18 @@ def test_opening_that_is_missing_is_noticed(tmp_path: Path, monkeypatch: pytest.
 
     with pytest.raises(AssertionError):
         check(several)
+
+
+def test_monitoring_reaches_all_its_targets_and_is_opt_in() -> None:
+    """Every scraped port is open to it; a cloud without monitoring has neither its ports nor its roles."""
+    hosts, inventory, opened = made(ROOT / "tests/lab/serve/many.yaml")
+    for target in inventory.variables["watch-north-1"]["monitoring_targets"]:
+        labels = target["labels"]
+        if port := re.search(r":(\d+)", labels.get("__param_target", target["targets"][0])):
+            sources = {row.source for row in accepted(hosts.cloud, labels["service"]) if row.port == int(port[1])}
+            assert "service:watch" in sources, target
+    assert 9187 in opened["records"]
+
+    _, inventory, opened = made(ROOT / "tests/lab/serve/stage.yaml")
+    assert 9187 not in opened["records"]
+    assert not {"runs_monitoring", "runs_telemetry"} & set(inventory.groups)

@@ -1,0 +1,199 @@
+"""A city with two databases, two applications, five etcd members and monitoring: hurt and changed while it is used."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from typing import Any
+
+import pytest
+import yaml
+
+from dr_drills.clients.attempts import Kind
+from dr_drills.clients.clients import clients_of
+from dr_drills.clients.markers import Markers
+from dr_drills.clients.watch import Watch
+from health.kinds.monitoring import query
+from health.probes import etcd
+from health.probes.patroni import read_patroni
+from lab.down import down
+from tests.lab.serve.cityhall import STAGE, CityHall
+from tests.lab.test_rolling import longest_gap
+from tests.lab.yard import LAB
+from tests.playbooks.test_alerts import ALERTS, FILE
+
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(3600)]
+
+DEPLOY_SECONDS = 2400.0
+ALERT_SECONDS = 75.0
+RECEIVER, RECEIVED = "packages-away-1", "/var/log/alerts.jsonl"
+
+
+@pytest.fixture(scope="module")
+def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
+    """The city, deployed and proven, with a receiver for its alerts on one of its hosts."""
+    made = CityHall(tmp_path_factory.mktemp("many"), STAGE.with_name("many.yaml"))
+    made.lay_out()
+    down(made.cloud.name, made.place)
+    try:
+        made.govcloud.run("lab", "up", made.path, limit=DEPLOY_SECONDS)
+        made.govcloud.run("bundle", made.path, limit=DEPLOY_SECONDS)
+        deploy(made, "--until", "configure")
+        start_receiver(made)
+        deploy(made)
+        yield made
+    finally:
+        down(made.cloud.name, made.place)
+
+
+def deploy(city: CityHall, *words: str) -> None:
+    ended = city.govcloud.run("deploy", city.path, "--yes", *words, limit=DEPLOY_SECONDS)
+    print(f"deployed in {ended.seconds:.0f} s")
+
+
+def on(city: CityHall, host: str, *words: str) -> str:
+    return city.govcloud.run("lab", "shell", city.path, host, "--", *words).out
+
+
+def start_receiver(city: CityHall) -> None:
+    program = STAGE.with_name("receiver.py").read_text(encoding="utf-8")
+    output = ("-p", f"StandardOutput=append:{RECEIVED}", "-p", "StandardError=journal")
+    on(city, RECEIVER, "systemd-run", "--unit=receiver", *output, "python3", "-c", program)
+
+
+def received(city: CityHall, name: str, status: str = "firing") -> list[dict[str, str]]:
+    alerts = map(json.loads, on(city, RECEIVER, "cat", RECEIVED).splitlines())
+    return [alert for alert in alerts if (alert["alertname"], alert["status"]) == (name, status)]
+
+
+def wait(what: str, holds: Callable[[], object], seconds: float = 240.0) -> None:
+    began = time.monotonic()
+    while not holds():
+        assert time.monotonic() - began < seconds, what
+        time.sleep(3)
+    print(f"{what} after {time.monotonic() - began:.0f} s")
+
+
+def status(city: CityHall) -> dict[str, Any]:
+    return city.govcloud.run("status", city.path, "--json", expect=None).document
+
+
+def primary(city: CityHall, database: str) -> str:
+    servers = replace(city).fleet.clusters()[database]
+    return next(one.host for one in servers if read_patroni(city.web, one.address).role == "primary")
+
+
+def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
+    """An alert or a panel on a metric that no exporter has would stay silent for ever."""
+    address = city.fleet.of_kind("monitoring")[0].address
+    expressions = " ".join(alert["expr"] for alert in ALERTS).replace("group_left", "")
+    wanted = set(re.findall(r"\b([a-z]+_\w+)\b(?!\()", expressions))
+    panels = json.loads(FILE.with_name("dashboard.json").read_text(encoding="utf-8"))["panels"]
+    wanted |= {panel["targets"][0]["expr"] for panel in panels}
+
+    wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
+    assert status(city)["things"]["monitoring"]["watch"]["may_lose"] == 2
+    assert received(city, "DeployTest")
+    assert [one for one in sorted(wanted) if not query(city.web, address, one)] == []
+
+
+def test_weakened_commit_reaches_the_webhook_once(city: CityHall) -> None:
+    """Three servers see it; its end is told too."""
+    host, name = primary(city, "archive"), "SynchronousCommitWeakened"
+
+    def alter(words: str) -> None:
+        on(city, host, "runuser", "-u", "postgres", "--", "psql", "-c", words, "-c", "SELECT pg_reload_conf()")
+
+    alter("ALTER SYSTEM SET synchronous_commit = local")
+    try:
+        wait(name, lambda: received(city, name), ALERT_SECONDS)
+    finally:
+        alter("ALTER SYSTEM RESET synchronous_commit")
+    wait("resolved", lambda: received(city, name, "resolved"))
+    assert [alert["instance"] for alert in received(city, name)] == [host]
+
+
+def test_etcd_out_of_space_reaches_the_webhook(city: CityHall) -> None:
+    """The alarm is raised through etcd's own API, as a member does whose quota is used up."""
+    address = city.fleet.stores()["quorum"][0].address
+    alarm = {"alarm": "NOSPACE", "memberID": etcd.read_etcd(city.web, address).member}
+    assert not received(city, "EtcdAlarm")
+
+    etcd.call(city.web, address, "maintenance/alarm", alarm | {"action": "ACTIVATE"})
+    try:
+        wait("EtcdAlarm", lambda: received(city, "EtcdAlarm"), ALERT_SECONDS)
+    finally:
+        etcd.call(city.web, address, "maintenance/alarm", alarm | {"action": "DEACTIVATE"})
+
+
+def test_logs_reach_a_server_that_was_away(city: CityHall) -> None:
+    """The other servers get them in the meantime."""
+    mark, folder = f"marker-{time.time_ns()}", "/var/lib/monitoring/logs/deeds-north-1"
+
+    def stored(host: str) -> str:
+        return on(city, host, "sh", "-c", f"grep -r {mark} {folder} || true")
+
+    on(city, "watch-away-1", "systemctl", "stop", "govcloud-log-receiver")
+    try:
+        on(city, "deeds-north-1", "logger", mark)
+        wait("logged", lambda: stored("watch-south-1"))
+        assert not stored("watch-away-1")
+    finally:
+        on(city, "watch-away-1", "systemctl", "start", "govcloud-log-receiver")
+    wait("caught up", lambda: stored("watch-away-1"))
+
+
+@pytest.mark.parametrize("site", ["north", "south"])
+def test_both_applications_survive_a_lost_site(city: CityHall, site: str) -> None:
+    """No row is lost, and the monitoring servers of the other sites tell of it."""
+    wait("healthy", lambda: status(city)["ok"])
+    before = len(received(city, "HostDown"))
+    print("primaries:", primary(city, "records"), primary(city, "archive"))
+    scenario = city.short("site-network-loss")
+    scenario.write_text(scenario.read_text(encoding="utf-8").replace("hold: 3s", "hold: 45s"), encoding="utf-8")
+
+    drill = city.govcloud.run("drill", "run", city.path, scenario, "--site", site, "--json", limit=900).document
+
+    print(f"{site}: {drill['whole']['seconds']:.1f} s, rows {drill['rows']}")
+    assert drill["rows"]["lost"] == 0 < drill["rows"]["acknowledged"]
+    assert site in {alert["site"] for alert in received(city, "HostDown")[before:]}
+
+
+PLACEMENTS = {
+    "quorum": {"north": 2, "south": 1, "away": 2},  # one member removed, another added
+    "archive": {"north": 2, "south": 1},  # a replica more
+    "records": {"north": 1, "south": 2},  # the copy at the DR site moves to south
+}
+
+
+def test_placement_changes_under_writing_clients(city: CityHall) -> None:
+    """No row is lost, no other server changes its address, and etcd has the declared members."""
+    change = "placement"
+    before, data = replace(city), yaml.safe_load(city.path.read_text(encoding="utf-8"))
+    addresses = {one.host: one.address for one in before.fleet.places}
+    for service, placement in PLACEMENTS.items():
+        data["services"][service]["placement"] = placement
+    city.path.write_text(yaml.safe_dump(data, sort_keys=False, allow_unicode=True), encoding="utf-8")
+    planned = city.govcloud.run("plan", city.path, expect=None)
+    deleted = re.findall(r"--delete '?(urn:[^\s']+)", planned.text)
+    markers = Markers(before.fleet, city.keys, change)
+    markers.prepare()
+    writers = [client for client in clients_of(before.fleet, city.keys, change) if client.kind is Kind.WRITER]
+
+    with Watch(writers, 2.0, city.folder / f"{change}.jsonl") as watch:
+        deploy(city, *(f"--delete={urn}" for urn in deleted))
+
+    rows, after = {one.marker for one in watch.attempts() if one.acknowledged}, replace(city).fleet
+    end = max(one.ended_s for one in watch.attempts())
+    gaps = [longest_gap([end, *(a.ended_s for a in watch.attempts(one.name) if a.acknowledged)]) for one in writers]
+    print(f"{change}: {len(rows)} rows, longest gaps {[round(gap, 1) for gap in gaps]}")
+    assert rows <= markers.present()
+    assert max(gaps) < city.cloud.tiers["critical"].rto
+    assert all(addresses.get(one.host, one.address) == one.address for one in after.places)
+    members = after.stores()["quorum"]
+    listed = etcd.call(city.web, members[0].address, "cluster/member/list", {})["members"]
+    assert {one["name"] for one in listed} == {one.host for one in members}
+    wait("healthy", lambda: status(city)["ok"])
