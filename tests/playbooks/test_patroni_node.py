@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -63,3 +64,19 @@ def test_node_without_anything_to_restart_for_waits_for_nobody(speak: Speak) -> 
     speak("primary", "start failed", pending=False)
 
     assert turn(NODE, "leader", 1, time.time() - 1) == []
+
+
+@pytest.mark.parametrize(("admitted", "changes"), [(1, ["reloaded"]), (2, [])])
+def test_running_node_reloads_early_only_for_a_new_peer(
+    speak: Speak, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, admitted: int, changes: list[str]
+) -> None:
+    """A new replica cannot take its base backup before; other settings wait for the node's turn."""
+    speak("replica")
+    rules = [f"hostssl replication replicator 192.0.2.{n}/32 scram-sha-256\n" for n in (1, 2)]
+    (tmp_path / "patroni.yml").write_text("".join(f"    - {rule}" for rule in rules))
+    (tmp_path / "pg_hba.conf").write_text("".join(rules[:admitted]))
+    monkeypatch.setattr(patroni_node, "DATA", tmp_path)
+    monkeypatch.setattr(patroni_node, "YAML", tmp_path / "patroni.yml")
+    monkeypatch.setattr(patroni_node, "reload", lambda _: ["reloaded"])
+
+    assert patroni_node.settle(NODE, {}, 0, time.time()) == changes

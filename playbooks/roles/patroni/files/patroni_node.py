@@ -71,8 +71,8 @@ def settle(node: Node, wanted: dict[str, Any], standbys: int, deadline: float) -
         deadline: seconds since the epoch.
     """
     changes: list[str] = []
-    if not in_order(node.status()):
-        # What it waits for may be in the settings it has not read yet.
+    if not in_order(node.status()) or lacks_peers():
+        # What it or a new replica waits for may be in the settings it has not read yet.
         changes += reload(began())
     wait(f"{node.name} is not in order: see 'journalctl -u patroni'", lambda: in_order(node.status()), deadline)
     if role(node.status()) not in LEADERS:
@@ -91,6 +91,15 @@ def settle(node: Node, wanted: dict[str, Any], standbys: int, deadline: float) -
     if role(node.status()) == "primary":
         changes += provide(wanted)
     return changes
+
+
+def lacks_peers() -> bool:
+    """Tell whether a declared node may not replicate from this one yet."""
+    rules = DATA / "pg_hba.conf"
+    if not rules.exists() or not YAML.exists():
+        return False
+    declared = re.findall(r"hostssl replication .*", YAML.read_text(encoding="utf-8"))
+    return not set(declared) <= set(rules.read_text(encoding="utf-8").splitlines())
 
 
 def provide(wanted: dict[str, Any]) -> list[str]:
