@@ -13,10 +13,16 @@ govcloud_pg:
       (SELECT count(*) FROM pg_replication_slots WHERE wal_status IN ('unreserved', 'lost')) AS endangered_slots,
       (SELECT coalesce(extract(epoch FROM now() - min(modification)), 0)::float
        FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') AS archive_wait_seconds,
+      (SELECT coalesce(max(sent_lsn - replay_lsn), 0)::float FROM pg_stat_replication) AS replay_lag_bytes,
+      (SELECT sum(xact_commit)::float FROM pg_stat_database) AS commits_total,
+      (SELECT sum(numbackends) FROM pg_stat_database) AS connections,
       pg_is_in_recovery()::int AS in_recovery
   metrics:
     - weak_commit_settings: {usage: GAUGE, description: Settings of synchronous_commit with which a commit waits for no standby}
     - synchronous_standbys: {usage: GAUGE, description: Standbys that commits wait for}
     - endangered_slots: {usage: GAUGE, description: Replication slots whose WAL is removed or about to be}
     - archive_wait_seconds: {usage: GAUGE, description: Age of the oldest WAL segment that is not archived}
+    - replay_lag_bytes: {usage: GAUGE, description: WAL that the slowest standby was sent and has not replayed}
+    - commits_total: {usage: COUNTER, description: Committed transactions}
+    - connections: {usage: GAUGE, description: Open connections}
     - in_recovery: {usage: GAUGE, description: 0 on a primary}
