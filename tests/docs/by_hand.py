@@ -11,12 +11,33 @@ PAGE = ROOT / "docs" / "by-hand.md"
 HEADING = re.compile(r"^## (.+)$", re.MULTILINE)
 BLOCK = re.compile(r"^```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BEGIN = "Begin here"
-NAME = re.compile(r"\b(a|b|dr|db)=([a-z0-9-]+)")
+NAME = re.compile(r"\b(a|b|dr)=([a-z0-9-]+)")
+SITE_LOST = "One site of the city is lost"
+SURVIVOR = "Only one site of the city is left"
+TAKE_BACK = "The other two sites are back"
+CITY_LOST = "The whole city is lost"
+CITY_BACK = "The city is back"
+TO_CITY = "From the DR site to the city"
+TO_DR = "From the city to the DR site"
+STOPPED = "Databases are stopped, and nobody took over"
 WAYS: Mapping[str, tuple[str, ...]] = {
     "nobody-answers": ("Look",),
-    "without-copy": ("One site of the city is lost",),
-    "site-lost": ("One site of the city is lost",),
-    "primary-lost": ("One site of the city is lost",),
+    "dr-leads": (CITY_BACK, TO_CITY),
+    "dr-without-entrance": (CITY_LOST,),
+    "dr-leads-alone": (CITY_BACK,),
+    "survivor-stopped-half-way": (SURVIVOR,),
+    "survivor-leads": (TAKE_BACK,),
+    "survivor-alone": (TAKE_BACK,),
+    "take-over-left": (STOPPED,),
+    "without-copy": (SITE_LOST, "A copy does not start"),
+    "site-lost": (SITE_LOST,),
+    "dr-lost": (STOPPED,),
+    "well": ("Planned switchover", TO_DR),
+    "nobody-leads": (STOPPED, "The store has no space"),
+    "city-lost": (CITY_LOST,),
+    "city-waits": (STOPPED,),
+    "primary-lost": (SITE_LOST,),
+    "majority-lost": (SURVIVOR,),
 }
 """By what is the matter, as the planner tells it, the sections that lead out."""
 

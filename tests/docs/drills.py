@@ -128,7 +128,6 @@ def sections() -> str:
         (
             (f"{_named(row.matter.en)} {_named(row.matter.zh)}", ", or ".join(map(link, WAYS[row.id])))
             for row in SITUATIONS
-            if row.id in WAYS
         ),
     )
 

@@ -9,7 +9,7 @@ import pytest
 from tests.docs.by_hand import BEGIN, NAME, WAYS, begun, blocks, headings
 from topology.planning.recovery import SITUATIONS
 
-NAMES = {"a": "north", "b": "south", "dr": "away", "db": "records"}
+NAMES = {"a": "north", "b": "south", "dr": "away"}
 
 
 def parsed(script: str) -> str:
@@ -19,8 +19,8 @@ def parsed(script: str) -> str:
 
 
 def test_page_knows_the_situations_by_the_names_of_the_planner() -> None:
-    """A row that is renamed there is renamed here, too."""
-    assert set(WAYS) <= {row.id for row in SITUATIONS}
+    """Each of them has a section that leads out."""
+    assert set(WAYS) == {row.id for row in SITUATIONS}
     assert {section for ways in WAYS.values() for section in ways} <= set(headings())
 
 
@@ -36,7 +36,7 @@ def test_block_with_an_open_quote_is_noticed() -> None:
 
 
 def test_names_of_the_page_are_all_replaced_by_those_of_a_city() -> None:
-    """Four names stand in one place, and in no other block."""
+    """Three names stand in one place, and in no other block."""
     first = blocks()[BEGIN][0]
     own = {found[2] for found in NAME.finditer(first)}
 

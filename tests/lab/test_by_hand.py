@@ -14,7 +14,18 @@ import pytest
 
 from health.probes.patroni import read_patroni
 from inventories.fences import MARK
-from tests.docs.by_hand import begun, blocks
+from tests.docs.by_hand import (
+    CITY_BACK,
+    CITY_LOST,
+    SITE_LOST,
+    STOPPED,
+    SURVIVOR,
+    TAKE_BACK,
+    TO_CITY,
+    TO_DR,
+    begun,
+    blocks,
+)
 from tests.lab.serve.citizen import Citizen
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.serve.leftovers import picture
@@ -36,12 +47,15 @@ class Reader:
     a: str
     b: str
 
-    def type(self, section: str, number: int = 0, limit: float = 240.0) -> str:
+    def type(self, section: str, number: int = 0, limit: float = 420.0) -> str:
         """Type one block of a section into a shell that was begun as the page says; return what it printed."""
-        return self.run(blocks()[section][number], limit)
+        block = blocks()[section][number]
+        said = self.run(block, limit)
+        assert "echo done" not in block or said.endswith("\ndone\n"), said
+        return said
 
     def run(self, script: str, limit: float = 60.0) -> str:
-        script = begun({"a": self.a, "b": self.b, "dr": "away", "db": "records"}) + script
+        script = begun({"a": self.a, "b": self.b, "dr": "away"}) + script
         shell = subprocess.Popen(
             ["bash", "-c", script],
             cwd=self.hall.folder,
@@ -131,15 +145,63 @@ def test_lost_site_as_the_page_says_is_taken_over_without_a_lost_row(reader: Rea
     with citizens(hall, "site") as citizen:
         hall.govcloud.run("lab", "cut", hall.path, "--site", reader.a)
         try:
-            reader.type("One site of the city is lost", 0)
-            shut = reader.type("One site of the city is lost", 1)
+            reader.type(SITE_LOST, 0)
+            shut = reader.type(SITE_LOST, 1)
             wait_for_receipts(citizen)
         finally:
             hall.govcloud.run("lab", "heal", hall.path)
-        reader.type("One site of the city is lost", 2)
+        reader.type(SITE_LOST, 2)
 
     assert shut.count("drop") >= len([p for p in hall.fleet.places if p.site != reader.a])
     assert lost(hall, citizen) == []
+
+
+def test_planned_moves_as_the_page_says_lose_no_row(reader: Reader) -> None:
+    """Inside the city, to the DR site, and back."""
+    with citizens(reader.hall, "moves") as citizen:
+        reader.type("Planned switchover")
+        assert begin(reader.hall).a == reader.b
+        reader.type(TO_DR)
+        wait_for_receipts(citizen)
+        reader.type(TO_CITY)
+
+    assert lost(reader.hall, citizen) == []
+
+
+def test_survivor_as_the_page_says_serves_alone_and_takes_the_others_back(reader: Reader) -> None:
+    """The primary's site and the DR site lose their power."""
+    with citizens(reader.hall, "survivor") as citizen:
+        reader.power("off", reader.a, "away")
+        reader.type(SURVIVOR)
+        wait_for_receipts(citizen)
+        reader.power("on", reader.a, "away")
+        reader.type(TAKE_BACK)
+
+    assert lost(reader.hall, citizen) == []
+
+
+def test_lost_city_as_the_page_says_is_served_from_the_dr_site_and_comes_back(reader: Reader) -> None:
+    """All that the DR site acknowledged is in the city afterwards."""
+    reader.power("off", reader.a, reader.b)
+    reader.type(CITY_LOST, 0)
+    reader.type(CITY_LOST, 1)
+    with citizens(reader.hall, "city") as citizen:
+        reader.power("on", reader.a, reader.b)
+        reader.type(CITY_BACK)
+        reader.type(TO_CITY)
+
+    assert lost(reader.hall, citizen) == []
+
+
+def test_city_that_boots_without_its_dr_site_starts_as_the_page_says(reader: Reader) -> None:
+    """Until then its databases wait, and say why."""
+    reader.power("off", reader.a, reader.b, "away")
+    reader.power("on", reader.a, reader.b)
+    reader.run("until ./on $a postgresql 'sudo journalctl -b -u patroni | grep \"waiting: not all\"'; do sleep 2; done")
+    reader.type(STOPPED, 0)
+    with citizens(reader.hall, "restart"):
+        reader.power("on", "away")
+        reader.type(STOPPED, 1)
 
 
 def test_full_store_as_the_page_says_takes_writes_again(reader: Reader) -> None:
