@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from commands.drill_lines import NOT_MEASURED, VERDICTS, lost_of, seconds_of
+from commands.drill_lines import NOT_MEASURED, lost_of, seconds_of
 from commands.drill_states import KINDS, share_a_kind
 from console import Cell, Table
 from failures import NOTHING, Text
+from topology.words import VERDICTS
 
 _OUTAGE = ("seconds", "low_s", "high_s", "resolution_s", "held", "attempts", "failed")
 _COUNTS = ("acknowledged", "lost", "recovered", "unexpected", "indeterminate_present", "indeterminate_absent")
@@ -39,7 +40,7 @@ def closing_table(facts: Mapping[str, Any]) -> Table:
     heads = (Text("what", "项目"), Text("promised", "承诺"), Text("measured", "实测"))
     several = share_a_kind(row["kind"] for row in facts["clients"])
     rows: list[tuple[Cell, ...]] = []
-    rows.append((Text("all clients (RTO)", "全部客户端(RTO)"), _promise(facts), seconds_of(facts["whole"])))
+    rows.append((Text("all clients (RTO)", "全部客户端（RTO）"), _promise(facts), seconds_of(facts["whole"])))
     for row in facts["clients"]:
         name, told = KINDS[row["kind"]], f"{row['service']} " if several else ""
         rows.append((Text(f"  {told}{name.en}", f"  {told}{name.zh}"), "", seconds_of(row)))

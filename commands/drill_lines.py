@@ -6,15 +6,11 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from failures import NOTHING, Text
+from topology.words import TARGETS, VERDICTS
 
 if TYPE_CHECKING:
     from dr_drills.journal.event import Event
 
-VERDICTS: dict[str, Text] = {
-    "pass": Text("pass", "通过"),
-    "fail": Text("FAIL", "未通过"),
-    "unknown": Text("UNKNOWN", "无法判定"),
-}
 NEVER = Text("did not come back", "没有恢复")
 NOT_MEASURED = Text("not measured", "未测得")
 
@@ -33,9 +29,9 @@ def seconds_of(outage: Mapping[str, Any] | None) -> Text:
     if seconds is None:
         return NEVER
     if not outage.get("failed") and not seconds:
-        return Text(f"none ({outage['attempts']} attempts)", f"无感({outage['attempts']} 次尝试)")
+        return Text(f"none ({outage['attempts']} attempts)", f"无感（{outage['attempts']} 次尝试）")
     low, high = outage["low_s"], outage["high_s"]
-    told = Text(f"{seconds:.1f} s ({low:.1f} to {high:.1f})", f"{seconds:.1f} 秒({low:.1f} 至 {high:.1f})")
+    told = Text(f"{seconds:.1f} s ({low:.1f} to {high:.1f})", f"{seconds:.1f} 秒（{low:.1f} 至 {high:.1f}）")
     if outage.get("held", True):
         return told
     return Text(f"{told.en}, not seen to stay", f"{told.zh}，未能确认持续稳定")
@@ -46,7 +42,7 @@ def lost_of(ledger: Mapping[str, Any] | None) -> Text:
     if not ledger:
         return NOT_MEASURED
     lost, told = ledger["lost"], ledger["acknowledged"]
-    return Text(f"{lost} of {told}", f"{lost}(共 {told} 条)")
+    return Text(f"{lost} of {told}", f"{lost}（共 {told} 条）")
 
 
 def _other(event: Event) -> Text:
@@ -86,8 +82,6 @@ def _phase_over(data: Mapping[str, Any]) -> Text:
 
 
 def _aimed(data: Mapping[str, Any]) -> Text:
-    from dr_drills.report.words import TARGETS
-
     kind, name = data["target"]["kind"], data["target"]["name"]
     word = TARGETS[kind]
     return Text(f"{data['fault']} {word.en} {name}", f"{data['fault']} {word.zh} {name}")

@@ -127,7 +127,7 @@ def heal(voice: Voice, path: Path, name: str) -> int:
         voice.note(healed.unasked.failure().say(voice.lang))
     if not code:
         number = len(healed.runs)
-        voice.say(Text(f"nothing is left in force ({number} run(s))", f"没有残留故障({number} 次演练)"))
+        voice.say(Text(f"nothing is left in force ({number} run(s))", f"没有残留故障（{number} 次演练）"))
     return code
 
 

@@ -36,7 +36,7 @@ AsJson = Annotated[
 Spoken = Annotated[
     Lang | None,
     typer.Option(
-        "--lang", help=Text("language of messages (default: from the locale)", "消息语言(默认取自区域设置)").say(LANG)
+        "--lang", help=Text("language of messages (default: from the locale)", "消息语言（默认取自区域设置）").say(LANG)
     ),
 ]
 Debug = Annotated[bool, typer.Option("--debug", help=Text("show tracebacks", "显示程序回溯").say(LANG))]

@@ -53,7 +53,7 @@ StoreAddress = Annotated[
     str,
     typer.Argument(
         metavar="STORE",
-        help=_help("where the clouds are shared (default: GOVCLOUD_STORE)", "共享存储的地址(默认取 GOVCLOUD_STORE)"),
+        help=_help("where the clouds are shared (default: GOVCLOUD_STORE)", "共享存储的地址（默认取 GOVCLOUD_STORE）"),
     ),
 ]
 TopologyFolder = Annotated[
@@ -70,7 +70,7 @@ StateFile = Annotated[
     Path, typer.Argument(metavar="FILE", help=_help("a deployment, or - for stdin", "部署文件，- 表示标准输入"))
 ]
 Sites = Annotated[
-    list[str], typer.Option("--site", metavar="S", help=_help("only this site (repeatable)", "仅此数据中心(可重复)"))
+    list[str], typer.Option("--site", metavar="S", help=_help("only this site (repeatable)", "仅此数据中心（可重复）"))
 ]
 TryOut = Annotated[
     bool,
@@ -83,25 +83,25 @@ TryOut = Annotated[
     ),
 ]
 HitSites = Annotated[
-    list[str], typer.Option("--site", metavar="S", help=_help("this site (repeatable)", "此数据中心(可重复)"))
+    list[str], typer.Option("--site", metavar="S", help=_help("this site (repeatable)", "此数据中心（可重复）"))
 ]
 HitLinks = Annotated[
     list[str],
     typer.Option(
         "--link",
         metavar="L",
-        help=_help("this line, as `lab status` calls it (repeatable)", "此线路，名称见 `lab status`(可重复)"),
+        help=_help("this line, as `lab status` calls it (repeatable)", "此线路，名称见 `lab status`（可重复）"),
     ),
 ]
 HitCarriers = Annotated[
     list[str],
     typer.Option(
-        "--carrier", metavar="C", help=_help("all lines of this carrier (repeatable)", "该运营商的所有线路(可重复)")
+        "--carrier", metavar="C", help=_help("all lines of this carrier (repeatable)", "该运营商的所有线路（可重复）")
     ),
 ]
 HitHosts = Annotated[
     list[str],
-    typer.Option("--host", metavar="H", help=_help("this booted server (repeatable)", "此已启动的服务器(可重复)")),
+    typer.Option("--host", metavar="H", help=_help("this booted server (repeatable)", "此已启动的服务器（可重复）")),
 ]
 OffOrOn = Annotated[
     Literal["off", "on"], typer.Argument(metavar="off|on", help=_help("take it, or give it back", "断电或供电"))
@@ -118,11 +118,11 @@ AddedLatency = Annotated[
     typer.Option("--latency", metavar="MS", min=0, max=10000, help=_help("ms added each way", "单程增加的毫秒数")),
 ]
 Loss = Annotated[
-    float, typer.Option("--loss", metavar="PERCENT", min=0, max=100, help=_help("packets lost", "丢包率(百分比)"))
+    float, typer.Option("--loss", metavar="PERCENT", min=0, max=100, help=_help("packets lost", "丢包率（百分比）"))
 ]
 Ceiling = Annotated[
     float | None,
-    typer.Option("--bandwidth", metavar="MBPS", min=0.1, help=_help("no more than this", "带宽上限(Mbit/s)")),
+    typer.Option("--bandwidth", metavar="MBPS", min=0.1, help=_help("no more than this", "带宽上限（Mbit/s）")),
 ]
 Yes = Annotated[bool, typer.Option("--yes", "-y", help=_help("do not ask", "不再询问"))]
 Shape = Annotated[Format, typer.Option("--format", help=_help("how to print the answer", "结果的输出格式"))]
@@ -133,7 +133,7 @@ AnswerFiles = Annotated[
         metavar="FILE",
         help=_help(
             "write it there, too, in the format of its ending: .json, .sarif, .xml (JUnit), .md (repeatable)",
-            "同时写入此文件，格式由后缀决定：.json、.sarif、.xml(JUnit)、.md(可重复)",
+            "同时写入此文件，格式由后缀决定：.json、.sarif、.xml（JUnit）、.md（可重复）",
         ),
     ),
 ]
@@ -153,7 +153,7 @@ Limit = Annotated[
     typer.Option(
         "--limit",
         metavar="HOST|GROUP",
-        help=_help("configure only this host or group (repeatable)", "只配置此主机或主机组(可重复)"),
+        help=_help("configure only this host or group (repeatable)", "只配置此主机或主机组（可重复）"),
     ),
 ]
 EngineChoice = Annotated[
@@ -201,7 +201,7 @@ OwnKeys = Annotated[
         metavar="FILE",
         help=_help(
             "a private key that servers let in, in the place of lost ones (repeatable)",
-            "服务器接受的私钥，用于代替丢失的私钥(可重复)",
+            "服务器接受的私钥，用于代替丢失的私钥（可重复）",
         ),
     ),
 ]

@@ -85,7 +85,7 @@ def configure_tables(report: ConfigureReport) -> Iterator[Table]:
 def _headline(report: ConfigureReport) -> Text:
     took = span(report.seconds)
     if all(end.verdict == "unchanged" for end in report.hosts):
-        return Text(f"hosts: nothing to configure ({took})", f"主机：无需配置({took})")
+        return Text(f"hosts: nothing to configure ({took})", f"主机：无需配置（{took}）")
     word = Text("configured", "已配置") if report.exit_code == 0 else Text("not complete", "未全部完成")
     return Text(f"hosts: {word.en} ({took})", f"主机：{word.zh}({took})")
 

@@ -9,17 +9,12 @@ from typing import TYPE_CHECKING
 from commands.terminal import terminal
 from console import Cell, Table, Voice
 from failures import Text
+from topology.words import VERDICTS
 
 if TYPE_CHECKING:
     from health.preflight.check import Result
     from health.preflight.report import PreflightReport
 
-_VERDICTS = {
-    "pass": Text("pass", "通过"),
-    "fail": Text("FAIL", "不通过"),
-    "unknown": Text("unknown", "未知"),
-    "not needed": Text("-", "-"),
-}
 LONGEST = 24
 """Of what stands beside a pass."""
 
@@ -46,7 +41,7 @@ def preflight_tables(report: PreflightReport) -> Iterator[Table]:
 
 
 def _cell(result: Result) -> Cell:
-    word = _VERDICTS[result.verdict]
+    word = VERDICTS[result.verdict]
     short = [remark.there for remark in result.remarks if len(remark.there.en) <= LONGEST]
     if result.verdict != "pass" or not short:
         return word

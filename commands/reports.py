@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from commands.drill_lines import VERDICTS
 from console import Table, Voice
 from failures import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, Text
+from topology.words import VERDICTS
 
 if TYPE_CHECKING:
     from dr_drills.journal.verify import Finding
@@ -20,16 +20,16 @@ _RULES = (Text("rule", "规则"), Text("is", "判定"), Text("what must hold", "
 _STEPS = (
     Text("step", "步骤"),
     Text("target", "对象"),
-    Text("predicted s", "预测(秒)"),
-    Text("measured s", "实测(秒)"),
-    Text("budget s", "预算(秒)"),
+    Text("predicted s", "预测（秒）"),
+    Text("measured s", "实测（秒）"),
+    Text("budget s", "预算（秒）"),
     Text("done", "完成"),
 )
 _OUTAGES = (
     Text("client", "客户端"),
     Text("service", "服务"),
-    Text("outage s", "中断(秒)"),
-    Text("bounds s", "上下界(秒)"),
+    Text("outage s", "中断（秒）"),
+    Text("bounds s", "上下界（秒）"),
 )
 _FINDINGS = (Text("rule", "规则"), Text("is", "判定"), Text("line", "行"), Text("what", "问题"))
 

@@ -145,7 +145,7 @@ def run_tables(report: RunReport) -> Iterator[Table]:
 def _headline(report: RunReport) -> Text:
     took = span(report.seconds)
     if not report.ended:
-        return Text(f"{report.cloud}: nothing to change ({took})", f"{report.cloud}：没有需要变更的内容({took})")
+        return Text(f"{report.cloud}: nothing to change ({took})", f"{report.cloud}：没有需要变更的内容（{took}）")
     word = Text("done", "完成") if report.exit_code == 0 else Text("not complete", "未全部完成")
     return Text(f"{report.cloud}: {word.en} ({took})", f"{report.cloud}：{word.zh}({took})")
 

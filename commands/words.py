@@ -26,7 +26,7 @@ GROUPS: dict[str, Words] = {
     "state": Words(
         Text(
             "List, move and verify what was built (Pulumi deployment format).",
-            "列出、迁移和校验部署状态(Pulumi 格式)。",
+            "列出、迁移和校验部署状态（Pulumi 格式）。",
         ),
         (f"govcloud state list {CITY}",),
     ),
@@ -156,7 +156,7 @@ WORDS: dict[str, Words] = {
     "inventory": Words(
         Text(
             "Answer Ansible's dynamic inventory protocol: groups, hosts and their variables as JSON.",
-            "按 Ansible 动态清单协议输出主机组、主机及其变量(JSON)。",
+            "按 Ansible 动态清单协议输出主机组、主机及其变量（JSON）。",
         ),
         (
             f"govcloud inventory {CITY} --list",
@@ -178,7 +178,7 @@ WORDS: dict[str, Words] = {
     "state export": Words(
         Text(
             "Print one stack as a Pulumi deployment, version 3; secrets stay encrypted.",
-            "以 Pulumi 部署格式(第 3 版)输出一个栈；密文保持加密。",
+            "以 Pulumi 部署格式（第 3 版）输出一个栈；密文保持加密。",
         ),
         ("govcloud state export quanzhou.donghai.foundation > foundation.json",),
     ),
@@ -218,7 +218,7 @@ WORDS: dict[str, Words] = {
     "drill plan": Words(
         Text(
             "Show what a drill would do and when; touches nothing (table-top).",
-            "显示演练将执行的步骤与预计时间；不做任何操作(桌面推演)。",
+            "显示演练将执行的步骤与预计时间；不做任何操作（桌面推演）。",
         ),
         (f"govcloud drill plan {CITY} site-network-loss --site donghai",),
     ),
@@ -315,7 +315,7 @@ WORDS: dict[str, Words] = {
     "lab power": Words(
         Text(
             "Take the power from sites, feeds or hosts, at once, or give it back: what ran before runs again.",
-            "切断数据中心、供电或主机的电源(立即生效)，或恢复供电：断电前运行的一切重新运行。",
+            "切断数据中心、供电或主机的电源（立即生效），或恢复供电：断电前运行的一切重新运行。",
         ),
         (
             f"govcloud lab power off {CITY} --feed grid-west",

@@ -38,7 +38,7 @@ STOPS = (
         Text("its kernel found no system to start", "其内核找不到可启动的系统"),
         Text(
             "use an image with the drivers of the site's disks (virtio) and the right root=",
-            "请使用包含该中心磁盘驱动(virtio)且 root= 正确的镜像",
+            "请使用包含该中心磁盘驱动（virtio）且 root= 正确的镜像",
         ),
     ),
     Stop(
@@ -48,7 +48,7 @@ STOPS = (
         Text("it got no address by DHCP", "未能通过 DHCP 获得地址"),
         Text(
             "ask the site's team for Neutron's DHCP agents (openstack network agent list), then reboot the server",
-            "请该中心团队检查 Neutron 的 DHCP 代理(openstack network agent list)，然后重启该服务器",
+            "请该中心团队检查 Neutron 的 DHCP 代理（openstack network agent list），然后重启该服务器",
         ),
         cut_off=True,
     ),

@@ -24,7 +24,7 @@ def runtime_folder(name: str, environ: Mapping[str, str], places: tuple[Path, ..
     raise GateRefused(
         Text(
             "no folder in memory (tmpfs) to lay keys in while they are used",
-            "没有可暂存密钥的内存目录(tmpfs)",
+            "没有可暂存密钥的内存目录（tmpfs）",
         ),
         fix=Text("set XDG_RUNTIME_DIR to a folder on tmpfs", "请把 XDG_RUNTIME_DIR 设为 tmpfs 上的目录"),
     )

@@ -14,13 +14,10 @@ from lab.wan.faults import Fault, Kind, healed, injected
 from lab.wan.settle import read_faults, read_wiring, settle
 from lab.wan.wiring import Wiring
 from topology.model import Cloud
+from topology.words import TARGETS
 
-KINDS: dict[Kind, Text] = {
-    "site": Text("site", "站点"),
-    "link": Text("link", "线路"),
-    "carrier": Text("carrier", "运营商"),
-    "host": Text("host", "主机"),
-}
+KINDS = {kind: Text(kind, TARGETS[kind].zh) for kind in ("site", "link", "carrier", "host")}
+"""In English they are named as their options are."""
 
 
 @dataclass(frozen=True)

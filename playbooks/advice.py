@@ -56,7 +56,7 @@ ADVICE = (
         r"not (?:yet )?valid (?:until|yet|for another)|certificate is not yet valid|certificate has expired|clock",
         Text(
             "set the host's clock (timedatectl), then run the same command again",
-            "请校正该主机时钟(timedatectl)后重新执行",
+            "请校正该主机时钟（timedatectl）后重新执行",
         ),
     ),
     Advice(
@@ -74,7 +74,7 @@ ADVICE = (
         Text(
             "its packages come from the cloud's repositories: is one of them up, and filled? `govcloud bundle PATH`, "
             "then run again",
-            "软件包来自本云软件源：请确认至少一个软件源正常且已填充(`govcloud bundle PATH`)，然后重新执行",
+            "软件包来自本云软件源：请确认至少一个软件源正常且已填充（`govcloud bundle PATH`），然后重新执行",
         ),
     ),
     Advice(

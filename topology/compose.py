@@ -115,7 +115,7 @@ class _Composer:
             what = Text("the top level is not a mapping", "顶层不是映射")
             fix = Text(
                 "start with `cloud: NAME`, then `sites:`, `zones:` and so on",
-                "请以 `cloud: 名称` 开头,再写 `sites:`、`zones:` 等",
+                "请以 `cloud: 名称` 开头，再写 `sites:`、`zones:` 等",
             )
             self._stop(textrules.NOT_MAPPING, start, what, fix)
 
@@ -131,7 +131,7 @@ class _Composer:
         problem = str(getattr(error, "problem", None) or getattr(error, "reason", None) or error)
         if "cannot start any token" in problem:
             problem += " (a tab or a reserved character such as @ or `)"
-        fix = Text("indent with spaces, put text with : # { [ in quotes", "请用空格缩进,含 : # { [ 的文本请加引号")
+        fix = Text("indent with spaces, put text with : # { [ in quotes", "请用空格缩进，含 : # { [ 的文本请加引号")
         what = Text(f"not valid YAML: {problem}", f"不是合法的 YAML:{problem}")
         self.findings.append(textrules.SYNTAX.found(place, (), what, fix))
 
@@ -143,7 +143,7 @@ class _Composer:
         self.documents += 1
         if self.documents > 1:
             what = Text("a second document begins here", "此处开始了第二份文档")
-            fix = Text("remove `---`, or use a folder of files", "请删除 `---`,或改用含多个文件的文件夹")
+            fix = Text("remove `---`, or use a folder of files", "请删除 `---`，或改用含多个文件的文件夹")
             self._stop(textrules.DOCUMENTS, _place(self.file, event.start_mark), what, fix)
 
     def _start(self, event: yaml.MappingStartEvent | yaml.SequenceStartEvent) -> None:
@@ -177,7 +177,7 @@ class _Composer:
                 textrules.ANCHOR,
                 place,
                 what,
-                Text("set the anchor with & first, or write the value out", "请先用 & 设置锚点,或直接写出该值"),
+                Text("set the anchor with & first, or write the value out", "请先用 & 设置锚点，或直接写出该值"),
             )
         if known is None:
             what = Text(
@@ -224,7 +224,7 @@ class _Composer:
             return text
         merges = text == "<<" and self._expects_key()
         if merges:
-            what = Text("merge keys (<<) are not part of this language", "本语言不支持合并键(<<)")
+            what = Text("merge keys (<<) are not part of this language", "本语言不支持合并键（<<）")
             self._add(textrules.MERGE, place, what, Text("write the keys out", "请把各键直接写出"))
         elif doubt:
             self._add(textrules.DOUBT, place, *_doubtful(text, doubt))
@@ -237,7 +237,7 @@ class _Composer:
             textrules.TAG,
             place,
             what,
-            Text("leave the tag out: a topology is plain data", "请去掉标签:拓扑文件只含普通数据"),
+            Text("leave the tag out: a topology is plain data", "请去掉标签：拓扑文件只含普通数据"),
         )
 
     def _check(self, value: str, place: Place) -> None:
@@ -251,7 +251,7 @@ class _Composer:
         if _TEMPLATE.search(value) and not self._in_title():
             what = Text(f"{show(value)} holds template braces", f"{show(value)} 含有模板花括号")
             fix = Text(
-                "only titles may hold {{, {% or {#: write plain text", "只有标题可含 {{、{% 或 {#:请改为普通文本"
+                "only titles may hold {{, {% or {#: write plain text", "只有标题可含 {{、{% 或 {#：请改为普通文本"
             )
             self._add(textrules.BRACES, place, what, fix)
 
@@ -289,7 +289,7 @@ class _Composer:
         what = Text(f"the key {show(value)} is not text", f"键 {show(value)} 不是文本")
         self.pending = "?" if self.pending is None else self.pending
         self._add(
-            textrules.KEY, place, what, Text("put the key in quotes, or choose a name", "请给键加引号,或改用名称")
+            textrules.KEY, place, what, Text("put the key in quotes, or choose a name", "请给键加引号，或改用名称")
         )
         return None
 
@@ -344,7 +344,7 @@ class _Composer:
 def duplicate(path: Path, second: Place, first: Place) -> Finding:
     """Return the finding that a key stands twice, naming both places."""
     key = path[-1]
-    what = Text(f"the key {show(key)} stands twice; first at {first}", f"键 {show(key)} 重复;首次出现于 {first}")
+    what = Text(f"the key {show(key)} stands twice; first at {first}", f"键 {show(key)} 重复；首次出现于 {first}")
     fix = Text("keep one of the two", "请保留其中一个")
     return textrules.DUPLICATE.found(second, path, what, fix)
 
@@ -356,10 +356,10 @@ def _place(file: str, mark: Any) -> Place:
 def _doubtful(text: str, other: Text) -> tuple[Text, Text]:
     what = Text(
         f"{show(text)} without quotes is {other.en} to some YAML readers and text to others",
-        f"不加引号的 {show(text)} 在部分 YAML 解析器中是{other.zh},在另一些中是文本",
+        f"不加引号的 {show(text)} 在部分 YAML 解析器中是{other.zh}，在另一些中是文本",
     )
     fix = Text(
         f'write "{text}" in quotes if you mean the text, else true, false or a plain decimal number',
-        f'若指文本,请写成带引号的 "{text}";否则请写 true、false 或普通十进制数',
+        f'若指文本，请写成带引号的 "{text}"；否则请写 true、false 或普通十进制数',
     )
     return what, fix

@@ -34,11 +34,11 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
         image.parent.mkdir(exist_ok=True)
         return [target] if image.exists() else [target, _create(image, recipe)]
     except FileExistsError as error:
-        what = Text("this is already there; nothing was changed", "目标已存在;未做任何更改")
-        fix = Text("choose another folder, or move it away", "请另选文件夹,或先将其移走")
+        what = Text("this is already there; nothing was changed", "目标已存在；未做任何更改")
+        fix = Text("choose another folder, or move it away", "请另选文件夹，或先将其移走")
         raise InputInvalid(what, where=str(error.filename), fix=fix) from error
     except OSError as error:
-        what = Text(f"cannot be written: {error.strerror}", f"无法写入:{error.strerror}")
+        what = Text(f"cannot be written: {error.strerror}", f"无法写入：{error.strerror}")
         fix = Text("choose a folder you may write to", "请选择可写的文件夹")
         raise OutsideFailed(what, where=str(error.filename or directory), fix=fix) from error
 
@@ -49,7 +49,7 @@ def _name(directory: Path, name: str | None) -> str:
         return folder if re.fullmatch(NAME_PATTERN, folder) else DEFAULT_NAME
     if not re.fullmatch(NAME_PATTERN, name):
         what = Text(f"{name!r} is not a name", f"{name!r} 不是合法的名称")
-        fix = Text("a name is a-z, 0-9 and -, at most 31 characters", "名称只含 a-z、0-9 和 -,最长 31 个字符")
+        fix = Text("a name is a-z, 0-9 and -, at most 31 characters", "名称只含 a-z、0-9 和 -，最长 31 个字符")
         raise InputInvalid(what, fix=fix)
     return name
 

@@ -44,7 +44,7 @@ def write(path: Path, ledger: Ledger) -> bool:
     try:
         _replace(path.resolve(), ledger_text.render(ledger).encode())
     except OSError as error:
-        what = Text(f"the address ledger cannot be written: {error.strerror}", f"无法写入地址台账: {error.strerror}")
+        what = Text(f"the address ledger cannot be written: {error.strerror}", f"无法写入地址台账：{error.strerror}")
         fix = Text("make room or allow writing there, then run again", "请检查磁盘空间和写权限后重试")
         raise OutsideFailed(what, where=str(path), fix=fix) from error
     return True
@@ -63,7 +63,7 @@ def _text(path: Path) -> str | None:
             raise _unreadable(path, Text("not a regular file of at most 4 MiB", "不是 4 MiB 以内的普通文件"))
         return path.read_text(encoding="utf-8")
     except OSError as error:
-        raise _unreadable(path, Text(f"cannot be read: {error.strerror}", f"无法读取: {error.strerror}")) from error
+        raise _unreadable(path, Text(f"cannot be read: {error.strerror}", f"无法读取：{error.strerror}")) from error
     except UnicodeDecodeError as error:
         raise _unreadable(path, Text("not UTF-8 text", "不是 UTF-8 文本")) from error
 

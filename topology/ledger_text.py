@@ -20,7 +20,7 @@ _ROOT = ("ledger",)
 RESTORE = Text("restore the file from version control", "请从版本库恢复该文件")
 _MERGE = Text(
     "if a merge left <<<<<<< marks, keep the lines of both sides and delete the marks (docs/addresses.md)",
-    "若合并留下 <<<<<<< 标记, 请保留双方的行并删除标记 (docs/addresses.md)",
+    "若合并留下 <<<<<<< 标记，请保留双方的行并删除标记（docs/addresses.md）",
 )
 _HEAD = "# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/addresses.md\n"
 _NUMBER = re.compile(r"0|[1-9][0-9]{0,8}")
@@ -104,7 +104,7 @@ class _Reader:
         if said != str(VERSION):
             what = Text(f"version {said!r} is not known, only {VERSION}", f"未知版本 {said!r}, 仅支持 {VERSION}")
             fix = Text(
-                "use the govcloud that wrote it, or restore it", "请使用写入该文件的 govcloud 版本, 或恢复该文件"
+                "use the govcloud that wrote it, or restore it", "请使用写入该文件的 govcloud 版本，或恢复该文件"
             )
             self.report(rules.VERSION, what, "ledger.version", node or root, fix)
 

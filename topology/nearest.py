@@ -44,7 +44,7 @@ def choose(word: object, known: Iterable[str]) -> Text:
     if not words:
         return Text("none is defined yet", "尚未定义任何一个")
     listed = ", ".join(words[:12]) + (", ..." if len(words) > 12 else "")
-    return Text(f"known here: {listed}", f"此处可用:{listed}")
+    return Text(f"known here: {listed}", f"此处可用：{listed}")
 
 
 def alike(one: str, other: str) -> bool:

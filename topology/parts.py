@@ -68,7 +68,7 @@ def gathered(path: Path, data: Collection[str], findings: Sequence[Finding]) -> 
         f"this is a part of a topology: its {section} are in {printable(rest)}",
         f"这是拓扑的一部分：{section} 位于 {printable(rest)}",
     )
-    fix = Text(f"name the folder: {printable(folder)}", f"请指定其所在的文件夹: {printable(folder)}")
+    fix = Text(f"name the folder: {printable(folder)}", f"请指定其所在的文件夹：{printable(folder)}")
     told = PART.found(Place(printable(path), 1, 1), (), message, fix)
     return [told, *(finding for finding in findings if finding.id not in away)]
 

@@ -17,15 +17,15 @@ from topology.values import NAME_PATTERN, Strict
 
 TITLE = "# The topology language 拓扑语言参考"
 INTRO = """\
-Made from the model by `topology/reference.py`; do not edit. 由模型自动生成,请勿手工修改。
+Made from the model by `topology/reference.py`; do not edit. 由模型自动生成，请勿手工修改。
 
 A topology is one YAML file, or a folder of `*.yaml` files whose sections are joined (`departments/*.yaml`, a file per
 department). Unknown keys are errors. Names match `^[a-z][a-z0-9-]{0,30}$`; only titles are free text. In a folder,
 hidden files, the folder `images/`, `clouds.yaml`, `secure.yaml` and the address ledger are not part of the topology.
 One run reports all errors, up to 1,000 of each kind.
 
-拓扑是一个 YAML 文件,或一个文件夹,其中 `*.yaml` 的各部分按键合并。未知的键是错误。
-名称须匹配上述模式;只有标题是自由文本。"""
+拓扑是一个 YAML 文件，或一个文件夹，其中 `*.yaml` 的各部分按键合并。未知的键是错误。
+名称须匹配上述模式；只有标题是自由文本。"""
 HEAD = "| key 键 | type 类型 | default 默认值 | meaning 含义 |\n| --- | --- | --- | --- |"
 FINDINGS = """\
 `govcloud validate` first looks for what keeps a topology from being read or its addresses from being planned. Without
@@ -61,7 +61,7 @@ def _object(name: str, kind: type[Strict], places: list[str]) -> Iterator[str]:
     stands = ", ".join(f"`{place}`" for place in places if place)
     if stands:
         yield ""
-        yield f"At 位于: {stands}"
+        yield f"At 位于：{stands}"
     yield ""
     yield HEAD
     definition = json_schema() if name == "Cloud" else json_schema()["$defs"][name]
@@ -89,7 +89,7 @@ def _type(info: FieldInfo, stated: dict[str, Any]) -> str:
     held = plain(held)
     if kind:
         held_name = _scalar(held, _item(stated))
-        return f"list 列表: {held_name}" if kind == "list" else f"mapping 映射: name → {held_name}"
+        return f"list 列表：{held_name}" if kind == "list" else f"mapping 映射：name → {held_name}"
     return _scalar(held, next(iter(stated.get("anyOf", [])), stated))
 
 

@@ -89,7 +89,7 @@ def _wrong(en: str, zh: str) -> Callable[[Problem], Text]:
     def message(p: Problem) -> Text:
         if p.value is None:
             return Text(f"{en} is expected, and nothing stands here", f"应为{zh}，而此处为空")
-        return Text(f"{en} is expected, not {show(p.value)}", f"应为{zh},而非 {show(p.value)}")
+        return Text(f"{en} is expected, not {show(p.value)}", f"应为{zh}，而非 {show(p.value)}")
 
     return message
 
@@ -114,7 +114,7 @@ def _pattern_fix(p: Problem) -> Text:
     if p.context["pattern"] == NAME_PATTERN:
         return Text(
             "a name starts with a-z and goes on with a-z, 0-9 and -, at most 31 characters",
-            "名称以 a-z 开头,后接 a-z、0-9 和 -,最长 31 个字符",
+            "名称以 a-z 开头，后接 a-z、0-9 和 -，最长 31 个字符",
         )
     return Text(f"it must match {p.context['pattern']}", f"须匹配 {p.context['pattern']}")
 
@@ -125,7 +125,7 @@ def _map_fix(p: Problem) -> Text:
         return Text("write {zh: 标题, en: title}", "请写成 {zh: 标题, en: title}")
     if keys:
         listed = ", ".join(keys[:8])
-        return Text(f"write keys and values: {listed}", f"请写键和值:{listed}")
+        return Text(f"write keys and values: {listed}", f"请写键和值：{listed}")
     return Text("write `name: ...` entries below the key", "请在该键下写 `名称: ...` 条目")
 
 
@@ -148,13 +148,13 @@ _TYPES = Text("A value has the type of its key.", "值的类型由其键决定�
 _LIMITS = Text("A number stays within the limits of its key.", "数字不得超出其键的范围。")
 _LENGTHS = Text("A list or mapping holds as many entries as its key allows.", "列表或映射的条目数由其键决定。")
 _TITLES = Text("A title has 1 to 200 characters.", "标题为 1 至 200 个字符。")
-_QUOTES = ("write it without quotes, as a plain number", "请不加引号,直接写数字")
+_QUOTES = ("write it without quotes, as a plain number", "请不加引号，直接写数字")
 
 SCHEMA_ROWS = (
     _row(
         "extra_forbidden",
         "T101",
-        Text("An unknown key would be ignored by others; here it is an error.", "未知的键在别处会被忽略;在此是错误。"),
+        Text("An unknown key would be ignored by others; here it is an error.", "未知的键在别处会被忽略；在此是错误。"),
         lambda p: Text(f"the key {show(p.name)} is not known here", f"此处没有名为 {show(p.name)} 的键"),
         lambda p: choose(p.name, _known_keys(p.path[:-1])),
         "key",
@@ -174,7 +174,7 @@ SCHEMA_ROWS = (
         "T105",
         _TYPES,
         _wrong("text", "文本"),
-        _say("write text, in quotes if need be", "请写文本,必要时加引号"),
+        _say("write text, in quotes if need be", "请写文本，必要时加引号"),
     ),
     _row(
         "bool_type",
@@ -190,14 +190,14 @@ SCHEMA_ROWS = (
         "T108",
         _TYPES,
         _wrong("a list", "列表"),
-        _say("write [a, b], or one `- item` per line", "请写 [a, b],或每行一个 `- 条目`"),
+        _say("write [a, b], or one `- item` per line", "请写 [a, b]，或每行一个 `- 条目`"),
     ),
     _row(
         "string_pattern_mismatch",
         "T109",
         Text(
             "Names and words end up in machine names and commands, so their characters are few.",
-            "名称会用于机器名与命令,因此字符集很小。",
+            "名称会用于机器名与命令，因此字符集很小。",
         ),
         _pattern,
         _pattern_fix,
@@ -249,7 +249,7 @@ SCHEMA_ROWS = (
         "T115",
         _TITLES,
         _say("the text is empty", "文本为空"),
-        _say("write a title, or leave the key out", "请写标题,或省略该键"),
+        _say("write a title, or leave the key out", "请写标题，或省略该键"),
     ),
     _row(
         "string_too_long",
@@ -263,14 +263,14 @@ SCHEMA_ROWS = (
         "T117",
         Text("A duration names its unit.", "时长须带单位。"),
         _wrong("a duration", "时长"),
-        _say("write a number with a unit: 30s, 15m, 4h or 7d", "请写数字加单位:30s、15m、4h 或 7d"),
+        _say("write a number with a unit: 30s, 15m, 4h or 7d", "请写数字加单位：30s、15m、4h 或 7d"),
     ),
     _row(
         "network",
         "T118",
         Text("A network names its prefix length and has no host bits.", "网段须带前缀长度且无主机位。"),
         _wrong("an IPv4 network", "IPv4 网段"),
-        _say("write the first address and the prefix length: 10.64.0.0/12", "请写首地址与前缀长度:10.64.0.0/12"),
+        _say("write the first address and the prefix length: 10.64.0.0/12", "请写首地址与前缀长度：10.64.0.0/12"),
     ),
     _row(
         "address",
@@ -290,7 +290,7 @@ SCHEMA_ROWS = (
         "value_error",
         "T119",
         Text("Other values the model cannot hold.", "模型无法容纳的其他值。"),
-        lambda p: Text(f"{show(p.value)} is refused: {p.message}", f"{show(p.value)} 不被接受:{p.message}"),
+        lambda p: Text(f"{show(p.value)} is refused: {p.message}", f"{show(p.value)} 不被接受：{p.message}"),
         _say("see the language reference", "请参阅语言参考"),
     ),
     SchemaRow("control", CONTROL, _say("a character does not show", "含有不可见字符"), _say("delete it", "请删除")),

@@ -22,11 +22,11 @@ _BOTH = Text("this name is retired and in use at once", "该名称同时处于�
 _UNDO_MERGE = Text("delete the line under `retired`", "请删除 retired 下的这一行")
 _RENEW = Text(
     "after a merge: delete the line of the one that is not built yet, it then gets a new number (docs/addresses.md)",
-    "合并后出现时: 删除尚未建设者的那一行, 它将得到新编号 (docs/addresses.md)",
+    "合并后出现时：删除尚未建设者的那一行，它将得到新编号（docs/addresses.md）",
 )
 _NARROWED = Text(
     "take back the change that made the zones smaller, or delete the line: its subnets then move",
-    "撤销缩小网络区的修改, 或删除该行 (其子网将改变)",
+    "撤销缩小网络区的修改，或删除该行（其子网将改变）",
 )
 
 
@@ -147,7 +147,7 @@ def _slots(zone: Zone) -> int:
 def _small_zones(cloud: Cloud) -> Iterator[Finding]:
     if not any(zone.kind == "tenant" for zone in cloud.zones.values()):
         what = Text(
-            "no zone is of kind tenant, so departments have no addresses", "没有 tenant 类型的网络区, 部门无地址可用"
+            "no zone is of kind tenant, so departments have no addresses", "没有 tenant 类型的网络区，部门无地址可用"
         )
         yield _error(
             "zone-missing",

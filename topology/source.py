@@ -131,17 +131,17 @@ def _content(file: Path) -> bytes:
 
 def _too_big(limit: int) -> tuple[str, str]:
     size = limit // (1024 * 1024)
-    return f"larger than {size} MiB, the limit for a topology", f"超过 {size} MiB,即拓扑文件的上限"
+    return f"larger than {size} MiB, the limit for a topology", f"超过 {size} MiB，即拓扑文件的上限"
 
 
 def _unreadable(path: Path, error: OSError | ValueError) -> InputInvalid:
     why = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
-    return _refused(path, f"cannot be read: {why}", f"无法读取:{why}")
+    return _refused(path, f"cannot be read: {why}", f"无法读取：{why}")
 
 
 def _refused(path: Path, en: str, zh: str) -> InputInvalid:
     fix = Text(
         "name a topology file (*.yaml) or a folder of such files; `govcloud init` writes a new one",
-        "请给出拓扑文件(*.yaml)或包含此类文件的文件夹;`govcloud init` 可新建一个",
+        "请给出拓扑文件（*.yaml）或包含此类文件的文件夹；`govcloud init` 可新建一个",
     )
     return InputInvalid(Text(en, zh), where=printable(path), fix=fix)

@@ -21,27 +21,29 @@ NOT_MAPPING = Rule(
     "T006", Text("The top of a topology is a mapping of its sections.", "拓扑文件的顶层是各部分的映射。")
 )
 TOO_DEEP = Rule(
-    "T007", Text("Nesting is limited, so that a hostile file costs nothing.", "嵌套层数有限,以防恶意文件。")
+    "T007", Text("Nesting is limited, so that a hostile file costs nothing.", "嵌套层数有限，以防恶意文件。")
 )
 TOO_MANY = Rule(
     "T008",
     Text(
         "The number of values is limited, counting again whatever an alias repeats.",
-        "值的数量有限,别名重复的部分也计入。",
+        "值的数量有限，别名重复的部分也计入。",
     ),
 )
-TAG = Rule("T009", Text("Tags could build objects; a topology is plain data.", "标签可构造对象;拓扑文件只含普通数据。"))
+TAG = Rule(
+    "T009", Text("Tags could build objects; a topology is plain data.", "标签可构造对象；拓扑文件只含普通数据。")
+)
 TAG_VALUE = Rule("T010", Text("A value fits the tag it is written with.", "值必须与其标签相符。"))
 MERGE = Rule(
     "T011",
     Text(
         "Merge keys (<<) hide where a value comes from and are no part of YAML 1.2.",
-        "合并键(<<)掩盖值的来源,也不属于 YAML 1.2。",
+        "合并键（<<）掩盖值的来源，也不属于 YAML 1.2。",
     ),
 )
 DUPLICATE = Rule(
     "T012",
-    Text("A key stands once: readers would silently drop one of two.", "同一个键只写一次:否则其中一个会被静默丢弃。"),
+    Text("A key stands once: readers would silently drop one of two.", "同一个键只写一次：否则其中一个会被静默丢弃。"),
 )
 KEY = Rule("T013", Text("Keys are text.", "键必须是文本。"))
 DOUBT = Rule(
@@ -55,7 +57,7 @@ BRACES = Rule(
     "T015",
     Text(
         "Text that looks like a template could be executed further on; only titles may hold it.",
-        "形似模板的文本可能在后续环节被执行;只有标题可以包含。",
+        "形似模板的文本可能在后续环节被执行；只有标题可以包含。",
     ),
 )
 RECURSIVE = Rule("T016", Text("A value cannot contain itself.", "值不能包含自身。"))

@@ -32,7 +32,7 @@ def act(tools: Tools, place: Place, method: str, path: str, document: dict[str, 
     said = " ".join(page.body.decode(errors="replace").split())[:200]
     what = Text(
         f"{place.host}: {path} is refused ({page.status}): {said}",
-        f"{place.host}：{path} 被拒绝({page.status})：{said}",
+        f"{place.host}：{path} 被拒绝（{page.status}）：{said}",
     )
     # a server that is busy may still do it
     raise NoAnswer(what) if page.status >= 500 else Refused(what)
@@ -68,7 +68,7 @@ def candidate(cluster: Cluster, keys: StoreKeys, site: str, *, promised: bool) -
         raise Refused(
             Text(
                 f"no server there is a synchronous copy of {keys.leader or leader or '?'} (copies: {names})",
-                f"该处没有 {keys.leader or leader or '?'} 的同步副本(副本：{names})",
+                f"该处没有 {keys.leader or leader or '?'} 的同步副本（副本：{names}）",
             ),
             where=site,
         )

@@ -61,7 +61,7 @@ def approvers_file(topology: Path, home: Path) -> Path:
             where=str(own),
             fix=Text(
                 "write one line per person: NAME ssh-ed25519 AAAA... (see ssh-keygen, ALLOWED SIGNERS)",
-                "每人一行：姓名 ssh-ed25519 AAAA...(格式见 ssh-keygen 的 ALLOWED SIGNERS)",
+                "每人一行：姓名 ssh-ed25519 AAAA...（格式见 ssh-keygen 的 ALLOWED SIGNERS）",
             ),
         )
     if path.stat().st_mode & (stat.S_IWGRP | stat.S_IWOTH):

@@ -2,34 +2,17 @@
 
 from __future__ import annotations
 
+from dr_drills.session import phases
 from failures import Text
+from topology import words
 
-VERDICTS: dict[str, Text] = {
-    "pass": Text("PASS", "通过"),
-    "fail": Text("FAIL", "未通过"),
-    "unknown": Text("UNKNOWN", "无法判定"),
-}
+VERDICTS = {name: Text(word.en.upper(), word.zh) for name, word in words.VERDICTS.items()}
+PHASES, TARGETS = phases.TITLES, words.TARGETS
 SIGNS: dict[str, str] = {"pass": "✓", "fail": "✗", "unknown": "?"}
 ANSWERS: dict[str, Text] = {
     "yes": Text("done", "已完成"),
     "no": Text("not done", "未完成"),
     "unknown": Text("unknown", "未知"),
-}
-PHASES: dict[str, Text] = {
-    "gate": Text("gate", "门禁"),
-    "baseline": Text("baseline", "基线"),
-    "inject": Text("inject", "注入"),
-    "detect": Text("detect", "发现"),
-    "decide": Text("decide", "决策"),
-    "fence": Text("fence", "隔离"),
-    "promote": Text("promote", "提升"),
-    "route": Text("route", "切换入口"),
-    "verify": Text("verify", "验证"),
-    "restore": Text("restore", "恢复保护"),
-    "hold": Text("hold", "保持"),
-    "heal": Text("heal", "恢复"),
-    "rejoin": Text("rejoin", "归队"),
-    "count": Text("count", "清点"),
 }
 KINDS: dict[str, Text] = {
     "run-began": Text("run began", "演练开始"),
@@ -57,14 +40,6 @@ CLIENTS: dict[str, Text] = {
 }
 ROLES: dict[str, Text] = {"active": Text("active", "双活"), "dr": Text("DR", "灾备")}
 STATES: dict[str, Text] = {"lost": Text("hit", "受影响"), "hit": Text("a part hit", "部分受影响"), "well": Text("", "")}
-TARGETS: dict[str, Text] = {
-    "site": Text("site", "数据中心"),
-    "link": Text("line", "线路"),
-    "carrier": Text("carrier", "运营商"),
-    "host": Text("host", "主机"),
-    "service": Text("service", "服务"),
-    "feed": Text("power feed", "供电"),
-}
 LEDGER: tuple[tuple[str, Text, Text], ...] = (
     ("acknowledged", Text("acknowledged", "已确认"), Text("the client was told they are safe", "客户端已收到成功确认")),
     ("lost", Text("lost", "丢失"), Text("acknowledged, and gone after the rejoin", "已确认，但归队后不存在")),

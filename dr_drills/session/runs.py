@@ -117,7 +117,7 @@ def refuse_open(folder: Path) -> None:
             where=str(folder / left[-1]),
             fix=Text(
                 f"govcloud drill heal TOPOLOGY {left[-1]} (or drill resume)",
-                f"govcloud drill heal 拓扑文件 {left[-1]}(或 drill resume)",
+                f"govcloud drill heal 拓扑文件 {left[-1]}（或 drill resume）",
             ),
         )
 

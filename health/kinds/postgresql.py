@@ -329,7 +329,7 @@ def _kept(view: DatabaseView) -> Iterator[Remark]:
                 yield failed(
                     host,
                     f"log that a copy needs is {slot.status} (slot {slot.name}): the copy may have to be made anew",
-                    f"副本所需的日志为 {slot.status}(复制槽 {slot.name})：该副本可能需要重建",
+                    f"副本所需的日志为 {slot.status}（复制槽 {slot.name}）：该副本可能需要重建",
                 )
         held, free = max((slot.held or 0 for slot in said.slots), default=0), view.free.get(host)
         if free is not None and free < max(held, LEAST_FREE_BYTES):

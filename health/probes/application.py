@@ -81,5 +81,5 @@ def _receipt(page: Page) -> ReceiptReading:
     if page.status not in {200, 201}:
         reason = said.get("error")
         failure = NoAnswer if reason == MAYBE else NotReceived
-        raise failure(Text(f"refused ({page.status}): {reason}", f"被拒绝({page.status})：{reason}"))
+        raise failure(Text(f"refused ({page.status}): {reason}", f"被拒绝（{page.status}）：{reason}"))
     return ReceiptReading(str(said["receipt"]), str(said["site"]), str(said["answered_by"]))

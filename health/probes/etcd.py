@@ -52,7 +52,7 @@ def read_quota(web: Web, address: str) -> float | None:
     """Return how many bytes the data of a member may take, None when it has no limit. Raises NoAnswer."""
     page = web.get(f"https://{address}:{PORT}/metrics")
     if page.status != 200:
-        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝({page.status})"))
+        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝（{page.status}）"))
     found = samples(page.body.decode(errors="replace"))
     return next((value for name, _, value in found if name == "etcd_server_quota_backend_bytes"), None) or None
 

@@ -61,7 +61,7 @@ def read_host(web: Web, address: str) -> HostReading:
     began = time.time()
     page = web.get(f"http://{address}:{PORT}/metrics")
     if page.status != 200:
-        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝({page.status})"))
+        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝（{page.status}）"))
     return parsed(page.body.decode(errors="replace"), time.time(), began)
 
 

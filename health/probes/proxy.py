@@ -25,7 +25,7 @@ def read_proxy(web: Web, address: str) -> ProxyReading:
     """Return where the proxy at an address leads. Raises NoAnswer."""
     page = web.get(f"http://{address}:{PORT}/;csv")
     if page.status != 200:
-        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝({page.status})"))
+        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝（{page.status}）"))
     return parsed(page.body.decode(errors="replace"))
 
 

@@ -23,5 +23,5 @@ def read_repository(web: Web, address: str) -> RepositoryReading:
     """Return what the index at an address holds. Raises NoAnswer."""
     page = web.get(f"https://{address}/Packages")
     if page.status != 200:
-        raise NoAnswer(Text(f"there is no index ({page.status})", f"没有软件包索引({page.status})"))
+        raise NoAnswer(Text(f"there is no index ({page.status})", f"没有软件包索引（{page.status}）"))
     return RepositoryReading(len(PACKAGE.findall(page.body)))

@@ -40,7 +40,9 @@ class Page:
         try:
             return json.loads(self.body)
         except ValueError as error:
-            raise NoAnswer(Text(f"the answer ({self.status}) is not JSON", f"应答({self.status})不是 JSON")) from error
+            raise NoAnswer(
+                Text(f"the answer ({self.status}) is not JSON", f"应答（{self.status}）不是 JSON")
+            ) from error
 
 
 @dataclass(frozen=True)
@@ -123,7 +125,7 @@ def unanswered(address: str, end: End) -> NoAnswer:
         return NoAnswer(
             Text(
                 f"the jump host does not forward connections (AllowTcpForwarding, PermitOpen): {reason}",
-                f"跳板机不允许端口转发(AllowTcpForwarding、PermitOpen)：{reason}",
+                f"跳板机不允许端口转发（AllowTcpForwarding、PermitOpen）：{reason}",
             )
         )
     said = reason or "the connection was closed"

@@ -111,7 +111,7 @@ class Tools:
                 return None
         message = Text(
             f"applications of this check may remain ({', '.join(keys)}): {reason.en}",
-            f"本次检查写入的申请可能仍在({', '.join(keys)})：{reason.zh}",
+            f"本次检查写入的申请可能仍在（{', '.join(keys)}）：{reason.zh}",
         )
         return Row("V09", Verdict.UNKNOWN, app.service, database, message)
 

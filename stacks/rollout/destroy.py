@@ -90,7 +90,7 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
     count, stacks = len(plan.losses), len(plan.stacks)
     question = Text(
         f"this destroys {count} things in {stacks} stacks for good. Type the cloud's name ({plan.cloud}) to go on:",
-        f"这将永久销毁 {stacks} 个栈中的 {count} 个资源。请输入云的名称({plan.cloud})以继续：",
+        f"这将永久销毁 {stacks} 个栈中的 {count} 个资源。请输入云的名称（{plan.cloud}）以继续：",
     )
     with asking():
         sure = terminal.confirm(question, plan.cloud)

@@ -94,7 +94,7 @@ def stands_unknown(workspace: Workspace, departments: Mapping[str, int]) -> Stat
 def _city(cloud: str, new: Unrecorded) -> Text:
     counts = {shard.site: new.marked(shard.site) for shard in new.standing}
     en = ", ".join(f"{site} ({count} objects marked)" for site, count in counts.items())
-    zh = "、".join(f"{site}(已标记 {count} 个对象)" for site, count in counts.items())
+    zh = "、".join(f"{site}（已标记 {count} 个对象）" for site, count in counts.items())
     return Text(
         f"the city {cloud} stands at {en}, this machine has no state of it", f"{cloud} 已建于 {zh}，本机没有其状态"
     )

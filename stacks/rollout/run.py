@@ -152,7 +152,7 @@ def judged(plan: StackPlan, outcome: Outcome) -> Ended:
     if not outcome.failures:
         return Ended(plan, Verdict.SKIPPED, outcome)
     first, more = (unknown or outcome.failures)[0], len(outcome.failures) - 1
-    tail = Text(f" (and {more} more)", f"(另有 {more} 项)") if more else Text("", "")
+    tail = Text(f" (and {more} more)", f"（另有 {more} 项）") if more else Text("", "")
     why, fix = (first.meaning.what, first.meaning.fix) if first.meaning else (Text(first.error, first.error), NOTHING)
     what = Text(
         f"{first.op} {short(first.urn)}: {why.en}{tail.en}",

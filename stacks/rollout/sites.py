@@ -160,7 +160,7 @@ def refusal(service: str, response: Any) -> OutsideFailed:
                 f"请重试；如仍如此，请查看该中心 {service} 的日志",
             ),
         )
-    what = Text(f"{service} refuses to tell ({status}): {why}", f"{service} 拒绝查询({status})：{why}")
+    what = Text(f"{service} refuses to tell ({status}): {why}", f"{service} 拒绝查询（{status}）：{why}")
     return OutsideFailed(what, fix=Text("an administrator's account", "请使用管理员账户"))
 
 

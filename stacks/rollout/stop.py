@@ -17,7 +17,7 @@ from interrupts import SIGNALS
 
 ASKED = Text(
     "stopping: nothing new is started, running operations are finished (Ctrl-C again stops at once)",
-    "正在停止：不再开始新操作，等待进行中的操作结束(再按 Ctrl-C 立即停止)",
+    "正在停止：不再开始新操作，等待进行中的操作结束（再按 Ctrl-C 立即停止）",
 )
 
 

@@ -237,7 +237,7 @@ def _clashed(paths: tuple[str, ...], aside: Path) -> Text:
 def _set_back(base: Version, last: Version) -> Text:
     return Text(
         f"the store is older than what is here ({last.number}, here {base.number}): it gets what is here",
-        f"存储比本机副本旧(版本 {last.number}，本机 {base.number})：以本机内容补齐",
+        f"存储比本机副本旧（版本 {last.number}，本机 {base.number}）：以本机内容补齐",
     )
 
 

@@ -69,7 +69,7 @@ def test_closing_of_a_run_that_measured_nothing_says_so() -> None:
     nothing: dict[str, Any] = {"outages": [], "whole": None, "ledger": None, "rejoin_s": None}
     rows = shown(facts(nothing, "unknown"), "zh")
 
-    assert ["全部客户端(RTO)", "不超过 60 秒", "未测得"] in rows
+    assert ["全部客户端（RTO）", "不超过 60 秒", "未测得"] in rows
     assert ["丢失的已确认记录", "不得丢失", "未测得"] in rows
     assert ["结论", "无法判定"] in rows
 

@@ -214,6 +214,12 @@ RULES: tuple[Rule, ...] = (
         sample("subprocess.run(line, shell=True, timeout=5)\n"),
     ),
     Rule(
+        "full-width",
+        "Chinese text has full-width punctuation",
+        pattern(r"[\u4e00-\u9fff](?:[,;:][\u4e00-\u9fff]|\()", only=r"\.(py|md)$"),
+        sample('WORDS = "主库,副本"\n'),
+    ),
+    Rule(
         "test-words",
         "a failing test explains itself",
         untold_test,

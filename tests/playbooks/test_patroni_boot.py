@@ -67,6 +67,7 @@ def test_database_may_start_where_nobody_can_have_taken_over(answers: Answers) -
 
 
 def test_database_waits_while_another_cluster_leads(answers: Answers) -> None:
+    """It would be a second primary."""
     answers(dr_config=LED)
     assert "took over from records" in waits_for(CITY)
 
@@ -81,6 +82,7 @@ def test_other_site_that_is_silent_took_over_alone_only_if_the_dr_site_was_off(
 
 
 def test_nobody_answers_is_never_a_pass_in_the_city(answers: Answers) -> None:
+    """Neither a silent DR site nor a silent store lets it start."""
     answers()
     assert waits_for(CITY) == UNHEARD
     answers(members=0, dr_config=FOLLOWS)

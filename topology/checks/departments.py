@@ -51,7 +51,7 @@ def _same_names(cloud: Cloud) -> Iterator[Flaw]:
         if other != path:
             where = ".".join(map(str, other))
             message = Text(
-                f"its servers would be named {stem}, like those of {where}", f"其服务器将命名为 {stem},与 {where} 相同"
+                f"its servers would be named {stem}, like those of {where}", f"其服务器将命名为 {stem}，与 {where} 相同"
             )
             yield Flaw(path, message, Text("rename one of the two", "请将其中之一改名"))
 
@@ -63,7 +63,7 @@ DEPARTMENT_CHECKS = (
             "T332",
             Text(
                 "Servers are named DEPARTMENT-APPLICATION-NUMBER or SERVICE-SITE-NUMBER, in 63 characters.",
-                "服务器命名为 部门-应用-序号 或 服务-中心-序号;主机名至多 63 个字符。",
+                "服务器命名为 部门-应用-序号 或 服务-中心-序号；主机名至多 63 个字符。",
             ),
         ),
         _long_names,

@@ -31,7 +31,7 @@ def _unfit(cloud: Cloud) -> Iterator[Flaw]:
         if drill.level not in known.levels:
             message = Text(f"{drill.scenario} has no level {drill.level}", f"{drill.scenario} 没有 {drill.level} 级别")
             levels = ", ".join(known.levels)
-            yield Flaw(("drills", name), message, Text(f"its levels: {levels}", f"可用级别:{levels}"))
+            yield Flaw(("drills", name), message, Text(f"its levels: {levels}", f"可用级别：{levels}"))
 
 
 def _carriers(cloud: Cloud) -> Iterator[Flaw]:
@@ -48,7 +48,7 @@ DRILL_CHECKS = (
             "T351",
             Text(
                 "A drill is of a scenario that there is (`govcloud drill list`).",
-                "演练须使用已有的场景(见 `govcloud drill list`)。",
+                "演练须使用已有的场景（见 `govcloud drill list`）。",
             ),
         ),
         _unknown,
@@ -58,7 +58,7 @@ DRILL_CHECKS = (
             "T352",
             Text(
                 "A drill names what its scenario needs, and a level that it has.",
-                "演练须给出场景所需的对象,并使用其具有的级别。",
+                "演练须给出场景所需的对象，并使用其具有的级别。",
             ),
         ),
         _unfit,

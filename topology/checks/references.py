@@ -41,7 +41,7 @@ _SINGULAR = {
 def _row(number: str, at: str, to: str, also: tuple[str, ...] = (), *, keys: bool = False) -> Reference:
     word, zh = _SINGULAR[to]
     rest = f", or is one of {', '.join(also)}" if also else ""
-    rest_zh = f",或为 {'、'.join(also)} 之一" if also else ""
+    rest_zh = f"，或为 {'、'.join(also)} 之一" if also else ""
     reason = Text(f"`{at}` names a {word} of `{to}`{rest}.", f"`{at}` 引用 `{to}` 中的{zh}{rest_zh}。")
     return Reference(Rule(number, reason), at, to, also, keys)
 
@@ -88,7 +88,7 @@ def _finding(row: Reference, path: Path, name: str, known: Collection[str], plac
     word, zh = _SINGULAR[row.to]
     message = Text(f"there is no {word} {show(name)}", f"没有名为 {show(name)} 的{zh}")
     advice = choose(name, known)
-    fix = Text(f"{advice.en}; or define it under {row.to}", f"{advice.zh};或在 {row.to} 下定义")
+    fix = Text(f"{advice.en}; or define it under {row.to}", f"{advice.zh}；或在 {row.to} 下定义")
     return row.rule.found(places.key(path) if row.keys else places.value(path), path, message, fix)
 
 

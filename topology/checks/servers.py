@@ -30,7 +30,7 @@ def _small_disks(cloud: Cloud) -> Iterator[Flaw]:
         if flavor.disk_gb < image.min_disk_gb:
             message = Text(
                 f"{flavor.disk_gb} GiB of disk is less than image {name} needs ({image.min_disk_gb})",
-                f"{flavor.disk_gb} GiB 磁盘小于镜像 {name} 的要求({image.min_disk_gb})",
+                f"{flavor.disk_gb} GiB 磁盘小于镜像 {name} 的要求（{image.min_disk_gb}）",
             )
             yield Flaw((*path, "flavor", "disk_gb"), message, _larger("disk_gb"))
 
@@ -40,13 +40,13 @@ def _small_memories(cloud: Cloud) -> Iterator[Flaw]:
         if flavor.ram_gb * 1024 < image.min_ram_mb:
             message = Text(
                 f"{flavor.ram_gb} GiB of memory is less than image {name} needs ({image.min_ram_mb} MiB)",
-                f"{flavor.ram_gb} GiB 内存小于镜像 {name} 的要求({image.min_ram_mb} MiB)",
+                f"{flavor.ram_gb} GiB 内存小于镜像 {name} 的要求（{image.min_ram_mb} MiB）",
             )
             yield Flaw((*path, "flavor", "ram_gb"), message, _larger("ram_gb"))
 
 
 def _larger(key: str) -> Text:
-    return Text(f"raise {key}, or use another image", f"请增大 {key},或改用其他镜像")
+    return Text(f"raise {key}, or use another image", f"请增大 {key}，或改用其他镜像")
 
 
 def _image_files(cloud: Cloud) -> Iterator[Flaw]:
@@ -55,7 +55,7 @@ def _image_files(cloud: Cloud) -> Iterator[Flaw]:
         if file.is_absolute() or ".." in file.parts:
             message = Text(f"{image.file} lies outside the topology's folder", f"{image.file} 位于拓扑文件夹之外")
             fix = Text(
-                "put the image beside the topology, for example in images/", "请将镜像放在拓扑文件旁,例如 images/"
+                "put the image beside the topology, for example in images/", "请将镜像放在拓扑文件旁，例如 images/"
             )
             yield Flaw(("images", name, "file"), message, fix)
 
@@ -88,7 +88,7 @@ SERVER_CHECKS = (
             "T323",
             Text(
                 "An image file is uploaded for all tenants to read, so it cannot be any file of the machine.",
-                "镜像文件会上传供所有租户读取,因此不能是本机的任意文件。",
+                "镜像文件会上传供所有租户读取，因此不能是本机的任意文件。",
             ),
         ),
         _image_files,

@@ -24,7 +24,7 @@ def _unfilled(cloud: Cloud) -> Iterator[Flaw]:
         if not found and not need.optional:
             message = Text(
                 f"there is no service of kind {need.kind}: {need.reason.en}",
-                f"没有 {need.kind} 类型的服务:{need.reason.zh}",
+                f"没有 {need.kind} 类型的服务：{need.reason.zh}",
             )
             fix = Text(f"add a service of kind {need.kind}", f"请添加一个 {need.kind} 类型的服务")
             yield Flaw(("services", name), message, fix)
@@ -36,11 +36,11 @@ def _ambiguous(cloud: Cloud) -> Iterator[Flaw]:
             names, first = ", ".join(found), found[0]
             message = Text(
                 f"it needs one service of kind {need.kind}, and could mean {names}",
-                f"需要一个 {need.kind} 类型的服务,但可能是 {names}",
+                f"需要一个 {need.kind} 类型的服务，但可能是 {names}",
             )
             fix = Text(
                 f"name exactly one of them under uses, for example uses: [{first}]",
-                f"请在 uses 中只写其中一个,例如 uses: [{first}]",
+                f"请在 uses 中只写其中一个，例如 uses: [{first}]",
             )
             yield Flaw(("services", name, "uses"), message, fix)
 
@@ -57,9 +57,9 @@ def _selves(cloud: Cloud) -> Iterator[Flaw]:
 
 _UNFILLED = Text(
     "A database needs etcd, an app a database and an entrance, an entrance an app.",
-    "数据库需要 etcd,应用需要数据库与入口,入口需要应用。",
+    "数据库需要 etcd，应用需要数据库与入口，入口需要应用。",
 )
-_AMBIGUOUS = Text("What a service stands on is one, or is named under uses.", "服务所依赖者须唯一,或在 uses 中写明。")
+_AMBIGUOUS = Text("What a service stands on is one, or is named under uses.", "服务所依赖者须唯一，或在 uses 中写明。")
 _SELVES = Text("A service does not stand on itself.", "服务不得依赖自身。")
 
 SERVICE_CHECKS = (

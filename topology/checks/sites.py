@@ -42,11 +42,11 @@ def _active_sites(cloud: Cloud) -> Iterator[Flaw]:
     if active < needed:
         message = Text(
             f"{needed} active site(s) must always remain, but only {active} exist",
-            f"规则要求始终保有 {needed} 个 active 中心,但只有 {active} 个",
+            f"规则要求始终保有 {needed} 个 active 中心，但只有 {active} 个",
         )
         fix = Text(
             "give a site the role active, or lower rules.min_active_sites",
-            "请将某个中心设为 active,或调低 rules.min_active_sites",
+            "请将某个中心设为 active，或调低 rules.min_active_sites",
         )
         path = ("rules", "min_active_sites") if "min_active_sites" in cloud.rules.model_fields_set else ("sites",)
         yield Flaw(path, message, fix)

@@ -45,7 +45,7 @@ def _unusable(cloud: Cloud) -> Iterator[Flaw]:
             or net.network_address.packed[0] == 0
         ):
             message = Text(f"{net} cannot be given to servers", f"{net} 不能分配给服务器")
-            fix = Text("use a private network such as 10.64.0.0/12", "请使用私有网段,如 10.64.0.0/12")
+            fix = Text("use a private network such as 10.64.0.0/12", "请使用私有网段，如 10.64.0.0/12")
             yield Flaw(path, message, fix)
 
 
@@ -69,7 +69,9 @@ def _floating(cloud: Cloud) -> Iterator[Flaw]:
     for path, floating in wanted:
         if floating:
             message = Text("there is no edge zone to take a floating address from", "没有可提供浮动地址的 edge 网络区")
-            fix = Text("add a zone of kind edge, or leave floating out", "请添加 kind 为 edge 的网络区,或去掉 floating")
+            fix = Text(
+                "add a zone of kind edge, or leave floating out", "请添加 kind 为 edge 的网络区，或去掉 floating"
+            )
             yield Flaw((*path, "floating"), message, fix)
 
 
@@ -101,7 +103,7 @@ ZONE_CHECKS = (
             "T312",
             Text(
                 "A zone has room for 8 site blocks, and each block for a subnet per department and one of its own.",
-                "网络区须容纳 8 个中心地址块,每块须容纳每个部门一个子网及自身一个子网。",
+                "网络区须容纳 8 个中心地址块，每块须容纳每个部门一个子网及自身一个子网。",
             ),
         ),
         _planning("zone-too-small"),

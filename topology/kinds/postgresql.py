@@ -28,7 +28,7 @@ def _lonely(cloud: Cloud) -> Iterator[Flaw]:
         if service.sync == "city" and max(cities.values(), default=0) < 2:
             message = Text(
                 "sync: city needs a copy at a second active site of the city, and there is none",
-                "sync: city 要求同城第二个 active 中心也有副本,但没有",
+                "sync: city 要求同城第二个 active 中心也有副本，但没有",
             )
             fix = Text("place it at two active sites of one city", "请部署到同城的两个 active 中心")
             yield Flaw(("services", name, "sync"), message, fix)

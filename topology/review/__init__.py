@@ -68,14 +68,14 @@ def review(cloud: Cloud, folder: Path, places: Places, now: datetime | None = No
 
 def _unseen(situation: Situation) -> Iterator[Unseen]:
     if situation.schedules is None:
-        what = Text("schedules (no systemd-analyze here)", "演练时间(本机没有 systemd-analyze)")
+        what = Text("schedules (no systemd-analyze here)", "演练时间（本机没有 systemd-analyze）")
         yield Unseen(what, _ids(DRILL_REVIEWS))
     elif sum(drill.schedule is not None for drill in situation.cloud.drills.values()) > MOST:
         yield Unseen(Text(f"schedules after the first {MOST}", f"前 {MOST} 个之后的演练时间"), _ids(DRILL_REVIEWS))
     absent = [name for name, image in situation.cloud.images.items() if image.file and name not in situation.images]
     if absent:
         names = ", ".join(absent)
-        what = Text(f"image files ({names}: their folder is not here)", f"镜像文件({names}：所在文件夹不在本机)")
+        what = Text(f"image files ({names}: their folder is not here)", f"镜像文件（{names}：所在文件夹不在本机）")
         yield Unseen(what, _ids(LIMIT_REVIEWS))
 
 

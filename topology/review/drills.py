@@ -149,7 +149,7 @@ DRILL_REVIEWS = (
     doubt(
         "T601",
         "A schedule is a calendar expression of systemd (`systemd-analyze calendar`).",
-        "schedule 是 systemd 日历表达式(见 `systemd-analyze calendar`)。",
+        "schedule 是 systemd 日历表达式（见 `systemd-analyze calendar`）。",
         _refused,
     ),
     doubt("T602", "A schedule comes again.", "演练的时间须会再次到来。", _never),

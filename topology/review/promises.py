@@ -121,7 +121,7 @@ PROMISE_REVIEWS = (
     doubt(
         "T521",
         "No loss (rpo: 0s) needs a second copy before a write is acknowledged.",
-        "不丢数据(rpo: 0s)要求写入在确认之前已有第二份副本。",
+        "不丢数据（rpo: 0s）要求写入在确认之前已有第二份副本。",
         _not_synchronous,
     ),
     doubt(
@@ -133,7 +133,7 @@ PROMISE_REVIEWS = (
     doubt(
         "T526",
         "GB/T 20988 gives an RPO of 0 for level 6, and of up to 30 minutes for level 5 (informative annex, 2007).",
-        "GB/T 20988 资料性附录(2007 版)：6 级 RPO 为 0，5 级 RPO 不超过 30 分钟。",
+        "GB/T 20988 资料性附录（2007 版）：6 级 RPO 为 0，5 级 RPO 不超过 30 分钟。",
         _levels,
     ),
     doubt(

@@ -174,7 +174,7 @@ def _large_quotas(situation: Situation) -> Iterator[Flaw]:
             if mine > most * unit:
                 message = Text(
                     f"{mine:,} are more than any of its sites has ({most * unit:,})",
-                    f"{mine:,} 超过其任一中心的总量({most * unit:,})",
+                    f"{mine:,} 超过其任一中心的总量（{most * unit:,}）",
                 )
                 path = ("departments", name, "quota", _OF_CAPACITY[key])
                 yield Flaw(path, message, Text("correct the figure or its unit", "请更正数值或单位"))
@@ -201,7 +201,7 @@ def _subnets(situation: Situation) -> Iterator[Flaw]:
 
 
 _WIDER = Text(
-    "use larger subnets (a smaller subnet_prefix), or fewer servers", "请扩大子网(减小 subnet_prefix)，或减少服务器"
+    "use larger subnets (a smaller subnet_prefix), or fewer servers", "请扩大子网（减小 subnet_prefix），或减少服务器"
 )
 _SPREAD = Text("place fewer servers, or give a service to another department", "请减少服务器，或把某个服务划归其他部门")
 
@@ -218,7 +218,7 @@ def _edges(situation: Situation) -> Iterator[Flaw]:
         if room is not None and needed > room:
             message = Text(
                 f"{needed} addresses are needed at {site} ({routers} of routers), and {room} can be given out",
-                f"{site} 需要 {needed} 个地址(其中路由器 {routers} 个)，而可分配 {room} 个",
+                f"{site} 需要 {needed} 个地址（其中路由器 {routers} 个），而可分配 {room} 个",
             )
             fix = Text("ask for a larger range, or for fewer floating addresses", "请申请更大的网段，或减少浮动地址")
             yield Flaw(("sites", site, "external", str(zone)), message, fix)

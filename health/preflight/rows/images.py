@@ -88,7 +88,7 @@ def _told(image: Image, file: ImageFile) -> Text:
     what = words[file.kind]
     return Text(
         f"{image.file}, declared {image.disk_format}, is {what.en}",
-        f"{image.file}(声明为 {image.disk_format})：{what.zh}",
+        f"{image.file}（声明为 {image.disk_format}）：{what.zh}",
     )
 
 
