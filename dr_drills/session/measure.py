@@ -35,9 +35,11 @@ def measured(clients: Iterable[Client], counted: Counted) -> dict[str, Any]:
         before = counted.after if counted.before is None else counted.before
         document["ledger"] = count(attempts, before, counted.after, before_s=counted.before_s).document()
     # a citizen is answered by an application, which says nothing of where its database is
-    writers = {name for name, client in who.items() if client.kind is Kind.WRITER}
+    writers = {name: client.service for name, client in who.items() if client.kind is Kind.WRITER}
     document["attempts_sha256"] = sha256(counted.record.read_bytes()).hexdigest()
-    document["watcher"] = dual(a for a in attempts if a.client in writers)
+    document["watcher"] = dual(
+        *([a for a in attempts if writers.get(a.client) == one] for one in set(writers.values()))
+    )
     return document
 
 
@@ -52,16 +54,19 @@ def _row(client: Client, one: Outage) -> dict[str, Any]:
     return {"client": client.name, "service": client.service, "kind": str(client.kind), **one.document()}
 
 
-def dual(attempts: Iterable[Attempt]) -> Mapping[str, int]:
+def dual(*services: Iterable[Attempt]) -> Mapping[str, int]:
     """Return in how many samples of SAMPLE_MS writes were acknowledged at more than one place in turn.
 
     A single change of place is a take-over; a place that acknowledges again within AROUND_S after another one did is
-    a second side.
+    a second side. Each service is judged by itself: two databases have two primaries.
     """
-    told = sorted((a.ended_s, a.where) for a in attempts if a.acknowledged and a.where)
-    changes = [later for (_, one), (later, other) in pairwise(told) if one != other]
-    both = [later for earlier, later in pairwise(changes) if later - earlier <= AROUND_S]
-    return {"dual_acknowledging": len(set(map(_sample, both))), "samples": len({_sample(at) for at, _ in told})}
+    both, samples = set[int](), set[int]()
+    for attempts in services:
+        told = sorted((a.ended_s, a.where) for a in attempts if a.acknowledged and a.where)
+        changes = [later for (_, one), (later, other) in pairwise(told) if one != other]
+        both |= {_sample(later) for earlier, later in pairwise(changes) if later - earlier <= AROUND_S}
+        samples |= {_sample(at) for at, _ in told}
+    return {"dual_acknowledging": len(both), "samples": len(samples)}
 
 
 def _sample(at_s: float) -> int:

@@ -32,6 +32,13 @@ def test_sides_that_acknowledge_in_turn_are_two() -> None:
     assert found["samples"] == 20
 
 
+def test_two_databases_that_lead_at_different_sites_are_no_two_sides() -> None:
+    """Each has its own primary."""
+    one, other = (told((n / 10, site) for n in range(20)) for site in "ab")
+
+    assert dual(one, other) == {"dual_acknowledging": 0, "samples": 20}
+
+
 def test_sides_without_a_name_say_nothing() -> None:
     """A refusal has no place, and no acknowledgement is no sample."""
     refused = [Attempt("writer", "m", 1.0, 1.1, Outcome.REFUSED, "a")]
