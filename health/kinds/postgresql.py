@@ -229,6 +229,8 @@ def _confirmed(view: DatabaseView) -> Iterator[Remark]:
             "writes count with a single copy: nobody is synchronous",
             "写入只有一份副本即被确认：没有同步副本",
         )
+    elif view.promised and view.leaders and {c.site for c in view.copies if c.synchronous} == {view.leaders[0].site}:
+        yield failed(view.leaders[0].host, "no synchronous copy is at another site", "其他中心没有同步副本")
     elif view.promised and not view.leaders:
         yield unknown("", Text("who is synchronous is not known without the primary", "主库未知，无从得知同步副本"))
 

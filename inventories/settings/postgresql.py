@@ -55,8 +55,11 @@ def _primary(register: Register, host: Host) -> dict[str, Any]:
     service = register.service(host)
     tier = register.cloud.tiers[service.tier] if service.tier else None
     remote = dict.fromkeys(other.site for other in _remote(register, host.service))
+    # Patroni knows no sites: only more copies than the primary has beside it are sure to include another site.
+    most = max(service.placement[other.site] for other in _city(register, host.service))
     return {
         "patroni_synchronous": service.sync == "city",
+        **({"patroni_synchronous_copies": most} if most > 1 else {}),
         "patroni_strict": bool(tier and tier.strict),
         "patroni_standby_of": [],
         "patroni_standby_slot": "",

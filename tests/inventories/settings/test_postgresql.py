@@ -51,6 +51,14 @@ def test_database_without_synchronous_commit_is_told_so() -> None:
     assert strict["citizen-db-far-1"]["patroni_strict"] is False
 
 
+def test_commit_with_two_copies_at_a_site_waits_for_two() -> None:
+    """One could be the primary's neighbour, and be lost with it."""
+    found = variables(citizen_db=clouds.service("postgresql", 2, 1, 1))
+
+    assert found["citizen-db-west-1"]["patroni_synchronous_copies"] == 2
+    assert "patroni_synchronous_copies" not in variables()["citizen-db-west-1"]
+
+
 def test_database_at_no_active_site_is_refused() -> None:
     """Somebody must be primary."""
     with pytest.raises(InputInvalid, match="none could be primary") as caught:

@@ -1,5 +1,6 @@
 ---
 patroni_others: []
+patroni_synchronous_copies: 1
 patroni_max_connections: 200
 # A crashed primary gives way to its synchronous standby at once: recovery in place has no bound in time.
 patroni_primary_start_timeout: "{{ 0 if patroni_synchronous else 300 }}"

@@ -11,6 +11,7 @@ argument_specs:
       patroni_loop_wait: {type: int, required: true, description: Seconds between two looks}
       patroni_retry_timeout: {type: int, required: true, description: Seconds after which the store counts as lost}
       patroni_synchronous: {type: bool, required: true, description: A commit waits for the other site}
+      patroni_synchronous_copies: {type: int, description: How many copies a commit waits for}
       patroni_strict: {type: bool, required: true, description: A commit waits also when no other site is there}
       patroni_standby_of: {type: list, elements: dict, required: true, description: "Nodes of the cluster this one streams from: name and address"}
       patroni_standby_slot: {type: str, required: true, description: Slot that the other cluster keeps for this one}

@@ -21,6 +21,7 @@ patroni_dynamic:
   primary_start_timeout: "{{ patroni_primary_start_timeout }}"
   synchronous_mode: "{{ patroni_synchronous }}"
   synchronous_mode_strict: "{{ patroni_strict }}"
+  synchronous_node_count: "{{ patroni_synchronous_copies }}"
   failsafe_mode: true
   slots: "{{ dict(patroni_slots | zip([{'type': 'physical'}] * (patroni_slots | length))) }}"
   postgresql:
