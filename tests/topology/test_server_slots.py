@@ -5,9 +5,11 @@ from __future__ import annotations
 import pytest
 
 from failures import TopologyInvalid
+from tests.house.sources import ROOT
 from tests.stacks import small
 from topology.addresses import plan
 from topology.ledger_text import parse, render
+from topology.load import load_cloud
 from topology.slots import Ledger
 
 
@@ -41,3 +43,12 @@ def test_two_servers_with_one_address_are_refused() -> None:
         parse(render(Ledger(servers={"d/z/east/a/1": 3, "d/z/east/b/1": 3})), "ledger")
 
     assert "already held" in refused.value.findings[0].message.en
+
+
+def test_ledger_of_the_first_format_gets_its_servers_and_moves_nothing() -> None:
+    """The sample is Quanzhou's of d2d3bf5."""
+    old = parse((ROOT / "tests/golden/format-1.addresses.yaml").read_text(encoding="utf-8"), "ledger")[0]
+    new = plan(load_cloud(ROOT / "topology/quanzhou.yaml"), old).ledger
+
+    assert not old.servers
+    assert render(new) == (ROOT / "topology/quanzhou.addresses.yaml").read_text(encoding="utf-8")

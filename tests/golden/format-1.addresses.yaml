@@ -1,0 +1,54 @@
+# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/addresses.md
+version: 1
+sites:
+  anxi: 1
+  changle: 2
+  donghai: 0
+departments:
+  agriculture: 1219
+  audit: 479
+  city-management: 749
+  civil-affairs: 1477
+  civil-defence: 650
+  commerce: 1227
+  court: 1086
+  culture-tourism: 1372
+  customs-liaison: 1951
+  data-bureau: 843
+  development-reform: 742
+  ecology: 458
+  education: 553
+  emergency: 700
+  ethnic-religious: 607
+  finance: 1464
+  foreign-affairs: 1287
+  forestry: 727
+  government-office: 130
+  government-services: 1142
+  grain-reserves: 609
+  health: 1060
+  healthcare-security: 1506
+  housing: 1702
+  housing-fund: 564
+  human-resources: 413
+  industry: 438
+  justice: 1661
+  market-regulation: 655
+  meteorology: 559
+  natural-resources: 1873
+  ocean-fisheries: 826
+  offices-administration: 1742
+  petitions: 1534
+  procuratorate: 1665
+  public-security: 928
+  science-technology: 380
+  sports: 1583
+  state-assets: 1628
+  statistics: 1127
+  tax: 948
+  transport: 174
+  veterans: 1455
+  water: 912
+retired:
+  sites: {}
+  departments: {}
