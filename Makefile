@@ -54,7 +54,7 @@ guest: install
 	$(BIN)/python -m lab.stock image </dev/null
 
 city: install
-	$(BIN)/pytest -q -s -m city tests/lab/test_drills.py tests/lab/test_serve.py tests/lab/test_restore.py tests/lab/test_rolling.py tests/lab/test_many.py tests/lab/test_by_hand.py tests/lab/test_kill.py tests/lab/test_booting.py </dev/null
+	$(BIN)/pytest -q -s -m city tests/lab/test_drills.py tests/lab/test_serve.py tests/lab/test_restore.py tests/lab/test_rolling.py tests/lab/test_many.py tests/lab/test_objects.py tests/lab/test_recover.py tests/lab/test_by_hand.py tests/lab/test_kill.py tests/lab/test_booting.py </dev/null
 
 bench: install
 	$(BIN)/pytest -q -s -m "not city" tests/bench tests/lab/test_600.py </dev/null

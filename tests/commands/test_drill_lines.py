@@ -64,7 +64,7 @@ def test_outage_in_words_is_never_better_than_what_was_seen(outage: dict[str, An
 def test_rows_lost_that_were_not_counted_are_not_none() -> None:
     """An empty ledger says nothing."""
     assert lost_of(None).en == "not measured"
-    assert lost_of({"lost": 0, "acknowledged": 1105}) == Text("0 of 1105", "0(共 1105 条)")
+    assert lost_of({"lost": 0, "acknowledged": 1105}) == Text("0 of 1105", "0（共 1105 条）")
 
 
 def test_gate_of_a_decision_says_whether_it_was_agreed_and_why() -> None:

@@ -35,7 +35,7 @@
 - {rule: T528, fails: {services.entrance.ttl: 60s}, passes: {services.entrance.ttl: 59s}}
 - rule: T591
   fails: {services.files.webhook: "http://pager.example/alerts"}
-  passes: {services.files.webhook: ~}
+  passes: {}
 - rule: T529
   fails: {services.files.sync: city}
   passes: {services.files.sync: none}

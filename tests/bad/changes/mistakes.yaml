@@ -26,7 +26,7 @@
 - {what: the quorum in another zone than its database, rule: T556, set: {services.quorum.zone: private}}
 # Promises that copies, leases and lines cannot keep.
 - {what: no loss promised and nothing synchronous, rule: T521, set: {services.citizen-db.sync: none}}
-- {what: no loss promised for files copied later, rule: T521, set: {services.files.tier: critical}}
+- {what: no loss promised for files copied later, rule: T521, set: {services.files.tier: critical, services.files.placement.anxi: ~}}
 - {what: an outage shorter than the lease of the leader, rule: T522, set: {tiers.critical.rto: 10s}}
 - {what: strict with two copies only, rule: T524, set: {tiers.critical.strict: true, services.citizen-db.placement.changle: ~}}
 - {what: the database promises less than the application on it, rule: T527, set: {services.citizen-db.tier: standard}}

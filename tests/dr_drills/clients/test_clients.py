@@ -63,7 +63,7 @@ def test_table_of_any_run_is_a_plain_name(run: str) -> None:
 @pytest.mark.parametrize("kind", Kind)
 def test_kind_that_writes_nothing_has_nothing_in_doubt(kind: Kind) -> None:
     """A question that was not answered changed nothing."""
-    writes = kind in {Kind.WRITER, Kind.CITIZEN}
+    writes = kind in {Kind.WRITER, Kind.CITIZEN, Kind.UPLOADER}
 
     assert kind.writes == writes
     assert kind.doubt is (Outcome.INDETERMINATE if writes else Outcome.REFUSED)
