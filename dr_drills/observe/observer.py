@@ -55,7 +55,8 @@ class Observer:
         self.is_missed: Callable[[str], bool] = lambda _: False
         """Tells of a site whether nobody sees it now; it is not waited for then."""
         self._sites = {name: place.site for place in self.fleet.places for name in (place.host, place.address)}
-        self._hosts, self._stores, self._members = (Impatient(is_gone=self._is_gone) for _ in range(3))
+        # Who answered last time gets the whole look: a busy primary must not pass for a silent one.
+        self._hosts, self._stores, self._members = (Impatient(seconds, self._is_gone) for _ in range(3))
         self._database_hosts = {place.host for place in self.fleet.running("patroni_scope")}
         self._serving: set[str] = set()
         self._before: dict[str, Written] = {}

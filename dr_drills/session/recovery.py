@@ -20,7 +20,7 @@ from failures import GateRefused, InputInvalid, Text, WrongUsage
 from health.probes.web import Web
 from topology.planning.recovery import Advice, advise, leader, move_in_order
 from topology.planning.steps import Kind
-from topology.planning.world import NOBODY, Seen, World
+from topology.planning.world import NOBODY, Role, Seen, World
 
 LOOKS, PAUSE_S = 6, 0.5
 """Two looks one after the other have to agree; after so many the last one counts."""
@@ -102,13 +102,19 @@ def _settled(opened: OpenCloud, sleep: Callable[[float], None]) -> Mapping[str, 
     for _ in range(LOOKS):
         worlds = opened.observer.look()
         said = {name: advise(world).situation for name, world in worlds.items()}
-        if said == before:
+        if said == before and not any(map(_holder_is_slow, worlds.values())):
             break
         before = said
         sleep(PAUSE_S)
     if not worlds:
         raise InputInvalid(Text("this cloud has no database service", "该云没有数据库服务"), where=opened.cloud.name)
     return worlds
+
+
+def _holder_is_slow(world: World) -> bool:
+    """Tell whether the lease's site answers and its database has not yet: on a busy host that takes several looks."""
+    site = world.sites.get(world.holder)
+    return site is not None and site.reached is Seen.YES and world.nodes[world.holder].role is Role.UNKNOWN
 
 
 def _planned(opened: OpenCloud, worlds: Mapping[str, World], services: tuple[str, ...], move: Move) -> Planned:
