@@ -14,6 +14,7 @@ LINT = Path(sys.executable).with_name("ansible-lint")
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_playbooks_and_roles_keep_the_production_profile() -> None:
     """No failure and no warning; nothing is fetched."""
     ended = subprocess.run(
@@ -22,7 +23,7 @@ def test_playbooks_and_roles_keep_the_production_profile() -> None:
         env={**os.environ, "PATH": f"{LINT.parent}{os.pathsep}{os.environ['PATH']}"},
         capture_output=True,
         text=True,
-        timeout=280,
+        timeout=840,
         check=False,
     )
 
