@@ -50,7 +50,7 @@ class Drill(NamedTuple):
 
 DRILLS: dict[str, Drill] = {
     "site-network-loss": Drill("anxi", (22.5,), 20),
-    "site-network-loss-fast": Drill("anxi", (4.3,), 20),
+    "site-network-loss-fast": Drill("anxi", (3.9,), 10),
     "site-power-loss": Drill("anxi", (30.4,)),
     "host-crash": Drill("anxi", (22.3, 19.6)),
     "frozen-primary": Drill("anxi", (24.6, 22.2), as_if=(PRIMARY,)),
