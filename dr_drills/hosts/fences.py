@@ -92,12 +92,12 @@ class HostFences:
 
     def _listed(self) -> Fences:
         told = self._ask({place: partial(self._rules, place, LIST, ORDER_S) for place in self._places}, LOOK_S)
-        self._awake = {place.site for place, said in told.items() if not isinstance(said, Unknown)}
+        self._awake = _answering(told)
         return self._fences(told)
 
     def _fences(self, told: Listed) -> Fences:
         rules = {place: None if isinstance(said, Unknown) else said for place, said in told.items()}
-        awake = {place.site for place, found in rules.items() if found is not None}
+        awake = _answering(told)
         return {
             site: {
                 place.host: None if found is None else self._refuses(site, found)
@@ -111,7 +111,7 @@ class HostFences:
         asked = {p: partial(self._rules, p, words, ORDER_S) for p in self._places if p.site != site}
         told = self._ask(asked, ORDER_S)
         self._orders += 1
-        awake = {place.site for place, said in told.items() if not isinstance(said, Unknown)}
+        awake = _answering(told)
         silent = {p: said.reason for p, said in told.items() if isinstance(said, Unknown) and _decides(p)}
         failed = {place.host: reason for place, reason in silent.items() if place.site in awake}
         if failed or not awake:
@@ -148,6 +148,11 @@ def _sources(expressions: Sequence[Mapping[str, Any]]) -> Iterator[IPv4Network]:
             for member in right["set"] if isinstance(right, dict) and "set" in right else [right]:
                 prefix = member["prefix"] if isinstance(member, dict) else {"addr": member, "len": 32}
                 yield IPv4Network(f"{prefix['addr']}/{prefix['len']}")
+
+
+def _answering(told: Listed) -> set[str]:
+    """Return the sites at which any host answered."""
+    return {place.site for place, said in told.items() if not isinstance(said, Unknown)}
 
 
 def _decides(place: Place) -> bool:
