@@ -198,6 +198,10 @@ KEYS: dict[str, dict[str, Text]] = {
         "strict": Text(
             "Whether writes stop while no second copy can be made at once.", "无法同步写入第二份副本时是否停止写入。"
         ),
+        "backup_days": Text(
+            "How many days back its databases can be restored; without it, two weekly full backups are kept.",
+            "其数据库可恢复到多少天之前；未指定时保留两份每周全量备份。",
+        ),
     },
     "FlavorSize": {
         "vcpus": _VCPUS,

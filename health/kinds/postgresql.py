@@ -23,7 +23,7 @@ from topology.timings import MOST_LAG_SECONDS
 LEADERS = frozenset({"primary", "standby_leader"})
 WELL = frozenset({"running", "streaming"})
 SYNCHRONOUS = frozenset({"sync", "quorum"})
-WAITS_FOR_NOBODY = frozenset({"local", "off"})
+WAITS_FOR_NOBODY = frozenset({"local", "off", "false", "no", "0"})
 """Values of synchronous_commit with which a commit counts before any copy has it."""
 LEAST_PATRONI = (4, 1)
 MOST_LAG_BYTES = 16 << 20
@@ -66,6 +66,7 @@ class DatabaseView:
     """One Patroni cluster; `standby` when it follows another one, `promised` when writes must be synchronous.
 
     `servers` are what the databases themselves say, `free` the bytes that are left beside their data, by host.
+    `queued` says for how many seconds WAL has waited, by host and repository.
     """
 
     name: str
@@ -75,6 +76,7 @@ class DatabaseView:
     servers: Mapping[str, ServerReading | Unknown] = field(default_factory=dict)
     free: Mapping[str, float | None] = field(default_factory=dict)
     kind: str = "postgresql"
+    queued: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
 
     @property
     def leaders(self) -> tuple[Copy, ...]:
@@ -160,6 +162,7 @@ def database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
             promised=not follows and any(place.own["patroni_synchronous"] for place in places),
             servers={p.host: servers[p.host] for p in places if p.host in servers},
             free={p.host: host.free_at(DATA) for p in places if (host := known(hosts[p.host]))},
+            queued={p.host: host.queued for p in places if (host := known(hosts[p.host]))},
         )
 
 
@@ -290,7 +293,7 @@ def _waived(view: DatabaseView) -> Iterator[tuple[str, str, str]]:
         if isinstance(said, ServerReading):
             # what belongs to an account or a database is the same in every copy
             mine = (one for one in said.commits if one.owner == "SYSTEM" or host in view.primaries)
-            yield from ((host, one.owner, one.value) for one in mine if one.value in WAITS_FOR_NOBODY)
+            yield from ((host, one.owner, one.value) for one in mine if one.value.lower() in WAITS_FOR_NOBODY)
 
 
 def _waits(view: DatabaseView) -> Iterator[Remark]:
@@ -313,6 +316,14 @@ def _waits(view: DatabaseView) -> Iterator[Remark]:
 
 
 def _archived(view: DatabaseView) -> Iterator[Remark]:
+    for host, queues in view.queued.items():
+        for repository, seconds in queues.items():
+            if seconds > MOST_UNARCHIVED_SECONDS:
+                yield failed(
+                    host,
+                    f"its log has not reached {repository} for {seconds:.0f} s: journalctl -u govcloud-archive",
+                    f"其日志已有 {seconds:.0f} 秒未送达 {repository}：journalctl -u govcloud-archive",
+                )
     for host, said in view.primaries.items():
         waiting, ago, tries = said.unarchived or 0, said.archived or 0.0, said.failures
         late = waiting > MOST_UNARCHIVED_BYTES and (tries or ago > MOST_UNARCHIVED_SECONDS)

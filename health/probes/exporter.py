@@ -13,6 +13,7 @@ from health.probes.budget import NoAnswer
 from health.probes.web import Web
 
 PORT = 9100
+QUEUED = "govcloud_archive_queue_oldest_timestamp_seconds"
 LINE = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$")
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 Sample = tuple[str, dict[str, str], float]
@@ -41,6 +42,7 @@ class HostReading:
 
     `free` are the bytes that are left, by the folder where a disk is mounted.
     `on_root`: its data lie on the root disk although it has a volume for them.
+    `queued` is how many seconds its WAL has waited, by backup repository.
     """
 
     skew: float
@@ -49,6 +51,7 @@ class HostReading:
     backups: Mapping[str, Backup] = field(default_factory=dict)
     free: Mapping[str, float] = field(default_factory=dict)
     on_root: bool = False
+    queued: Mapping[str, float] = field(default_factory=dict)
 
     def free_at(self, path: str) -> float | None:
         """Return the bytes that are left for a file; None when the host does not tell."""
@@ -78,7 +81,8 @@ def parsed(text: str, now: float, began: float | None = None) -> HostReading:
     skew = max(clock - now, 0.0) + min(clock - (now if began is None else began), 0.0)
     free = {row["mountpoint"]: value for name, row, value in found if name == "node_filesystem_avail_bytes"}
     on_root = any(name == "govcloud_data_on_root_disk" and value for name, _, value in found)
-    return HostReading(skew, version, _round_trips(found, clock), _backups(found, clock), free, on_root)
+    queued = {row["repository"]: clock - value for name, row, value in found if name == QUEUED}
+    return HostReading(skew, version, _round_trips(found, clock), _backups(found, clock), free, on_root, queued)
 
 
 def samples(text: str) -> Iterator[Sample]:

@@ -1,4 +1,4 @@
-"""Backups: each database cluster keeps its log and base backups on an object store in another city."""
+"""Backups: each database cluster keeps its log and base backups at two object-store hosts, one in another city."""
 
 from __future__ import annotations
 
@@ -38,10 +38,29 @@ def repository(register: Register, host: Host) -> Host | None:
     return away[0]
 
 
+def repositories(register: Register, host: Host) -> list[Host]:
+    """Return all hosts that keep the backups of a host's cluster: the one in another city, and the nearest other."""
+    store = used_by_choice(register.cloud, host.service, "object-store")
+    if store is None:
+        return []
+    members = [other for other in register.of(host.service) if scope(register, other) == scope(register, host)]
+    remote = [repository(register, member) for member in members]
+    chosen = [other for other in register.of(store) if other in remote]
+    nearest = sorted(
+        (other for other in register.of(store) if other not in chosen),
+        key=lambda other: (
+            other.site not in {member.site for member in members},
+            register.city(other) != register.city(members[0]),
+            other.site == chosen[0].site,
+        ),
+    )
+    return chosen if len(chosen) > 1 else chosen + nearest[:1]
+
+
 def archives(register: Register, service: str) -> list[list[str]]:
     """Return each repository host and stanza with WAL of a service: whichever cluster leads writes to its own."""
     clusters = {scope(register, host): host for host in register.of(service)}
-    return [[place.name, stanza] for stanza, host in clusters.items() if (place := repository(register, host))]
+    return [[place.name, stanza] for stanza, host in clusters.items() for place in repositories(register, host)]
 
 
 def client(register: Register, host: Host) -> dict[str, Any]:
@@ -53,6 +72,8 @@ def client(register: Register, host: Host) -> dict[str, Any]:
         "backup_stanza": scope(register, host),
         "backup_address": host.address,
         "backup_repository": target.peer,
+        "backup_repositories": [place.peer for place in repositories(register, host)],
+        "patroni_archives": archives(register, host.service),
         "backup_keep_full": KEEP_FULL,
         "patroni_archive_command": ARCHIVE_COMMAND,
     }
@@ -60,15 +81,26 @@ def client(register: Register, host: Host) -> dict[str, Any]:
 
 def server(register: Register, host: Host) -> dict[str, Any]:
     """Return what a host that keeps backups is told."""
-    stanzas: dict[str, list[dict[str, Any]]] = {}
+    stanzas: dict[str, list[Host]] = {}
     for client in register.of_kind("postgresql"):
-        if repository(register, client) == host:
-            stanzas.setdefault(scope(register, client), []).append(client.peer)
+        if host in repositories(register, client):
+            stanzas.setdefault(scope(register, client), []).append(client)
     return {
         "backup_server": bool(stanzas),
         "backup_address": host.address,
-        "backup_stanzas": [{"name": name, "hosts": hosts} for name, hosts in stanzas.items()],
+        "backup_stanzas": [_stanza(register, members) for members in stanzas.values()],
         "backup_keep_full": KEEP_FULL,
         "backup_schedule_full": FULL,
         "backup_schedule_incremental": INCREMENTAL,
+    }
+
+
+def _stanza(register: Register, members: list[Host]) -> dict[str, Any]:
+    tier = register.service(members[0]).tier
+    days = register.cloud.tiers[tier].backup_days if tier else None
+    return {
+        "name": scope(register, members[0]),
+        "hosts": [member.peer for member in members],
+        "family": list(dict.fromkeys(scope(register, host) for host in register.of(members[0].service))),
+        **({"days": days} if days else {}),
     }

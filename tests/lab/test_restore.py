@@ -1,4 +1,4 @@
-"""Restores on a deployed city."""
+"""Restores, absent repositories and long absences on a deployed city."""
 
 from __future__ import annotations
 
@@ -89,8 +89,46 @@ def test_overwriting_live_rows_needs_a_second_person(hall: CityHall, primary: st
     assert not scratch(hall)
 
 
-def test_rehearsal_finds_every_table_as_it_was(hall: CityHall, primary: str) -> None:
-    """Also one that is younger than the last backup."""
-    (copy,) = hall.govcloud.run("restore", hall.path, "--rehearse", "--json").document["copies"]
+def test_repository_that_is_away_misses_nothing(hall: CityHall, primary: str) -> None:
+    """The other one restores to the present meanwhile, and the rehearsal passes only with both."""
+    hall.govcloud.run("lab", "cut", hall.path, "--host", STORES[1])
+    try:
+        sql(hall, primary, "DELETE FROM deeds WHERE id > 10")
+        (copy,) = hall.govcloud.run("restore", hall.path, "--rehearse", "--json", expect=5).document["copies"]
+    finally:
+        hall.govcloud.run("lab", "heal", hall.path)
 
-    assert {row["table"]: row["restored_rows"] for row in copy["tables"]}["public.deeds"] == 100000
+    assert {row["state"] for row in copy["tables"]} == {"same"}
+    assert len(hall.govcloud.run("restore", hall.path, "--rehearse", "--json").document["copies"]) == 2
+
+
+@pytest.mark.parametrize("way", ["archive", "new copy"])
+def test_standbys_beyond_their_slots_return_unasked(hall: CityHall, primary: str, way: str) -> None:
+    """The city's and the DR site's, from the archive or, while no repository answers, by a new copy."""
+    standbys, since = [host for host in (*CITY, DR) if host != primary], f"--since=@{time.time():.0f}"
+    silent = STORES if way == "new copy" else ()
+    for host in standbys:
+        shell(hall, host, "systemctl", "stop", "patroni")
+    shell(hall, primary, "systemctl", "stop", "govcloud-catchup.timer")
+    sql(hall, primary, "ALTER SYSTEM SET max_slot_wal_keep_size = 0", "SELECT pg_reload_conf()")
+    sql(hall, primary, *["INSERT INTO deeds (t) VALUES ('')", "SELECT pg_switch_wal()"] * 45)
+    waiting = "find /var/lib/postgresql -name '*.ready' -o -path '*/archive-queue/*/0*'"
+    until("archived", lambda: not shell(hall, primary, "sh", "-c", f"{waiting}; :"))
+    sql(hall, primary, "CHECKPOINT")
+    shell(hall, primary, "systemctl", "start", "govcloud-catchup.timer")
+    try:
+        for host in silent:
+            shell(hall, host, "systemctl", "stop", "pgbackrest")
+        for host in standbys:
+            shell(hall, host, "systemctl", "start", "patroni")
+        streams = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND application_name ~ '^records'"
+        until(f"back by {way}", lambda: sql(hall, primary, f"{streams} AND replay_lsn = sent_lsn") == "2")
+    finally:
+        for host in silent:
+            shell(hall, host, "systemctl", "start", "pgbackrest")
+
+    for host in standbys:
+        said = shell(hall, host, "journalctl", "-u", "govcloud-catchup", since)
+        assert sql(hall, host, COUNT) == "100045"
+        assert "from the archive" in said
+        assert ("new copy is in place" in said) is bool(silent)

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import os
+import time
 from pathlib import Path
 from typing import Any
 
-from backup_report import archived, backups
+import pytest
+
+from backup_report import archived, backups, needs_backup
 
 
 def kept(label: str, kind: str, stop: int, *, error: bool = False) -> dict[str, Any]:
@@ -47,3 +50,25 @@ def test_archived_log_of_nothing_tells_nothing(tmp_path: Path) -> None:
     (tmp_path / "archive/db").mkdir(parents=True)
 
     assert list(archived(tmp_path, {"name": "db", "archive": [{"id": "15-1"}]})) == []
+
+
+@pytest.mark.parametrize(
+    ("segments", "backed_up", "age", "needed"),
+    [
+        ([(1, 255), (1, 256), (2, 257)], True, 0, False),
+        ([(1, 255), (1, 257)], True, 0, True),
+        ([(1, 255), (3, 256)], True, 0, True),
+        ([(2, 9)], False, 0, True),
+        ([(2, 9)], False, 900, False),
+    ],
+)
+def test_wal_that_no_backup_leads_to_asks_for_one(tmp_path: Path, segments, backed_up, age, needed) -> None:
+    """A gap, a failback and a take-over do; a failover, or a cluster that follows again, does not."""
+    names = [f"{timeline:08X}{segment >> 8:08X}{segment & 255:08X}" for timeline, segment in segments]
+    for name in names:
+        file = tmp_path / "archive/db/15-1" / name[:16] / f"{name}-abc.zst"
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.touch()
+    stanza = {"name": "db", "archive": [{"id": "15-1"}], "backup": [{"archive": {"stop": names[0]}}] * backed_up}
+
+    assert needs_backup(tmp_path, stanza, time.time() + age) is needed

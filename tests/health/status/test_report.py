@@ -186,6 +186,10 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         {("S08", "unknown", "citizen-db", PRIMARY)},
     ),
     "archive-fails": (server(PRIMARY, failures=7, unarchived=99 << 20), {("S09", "fail", "citizen-db", PRIMARY)}),
+    "repository-away": (
+        swapped(read_host, {PRIMARY: host(PRIMARY, queued={"files-changle-1": 400.0, "files-donghai-1": 3.0})}),
+        {("S09", "fail", "citizen-db", PRIMARY)},
+    ),
     "archive-never-began": (
         server(PRIMARY, archived=None, unarchived=None, failures=20),
         {("S09", "fail", "citizen-db", PRIMARY)},

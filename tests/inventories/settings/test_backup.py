@@ -15,7 +15,7 @@ def test_backup_of_each_cluster_goes_to_another_city() -> None:
 
     assert found["citizen-db-east-1"]["backup_repository"]["name"] == "files-far-1"
     assert found["citizen-db-far-1"]["backup_repository"]["name"] == "files-east-1"
-    assert [stanza["name"] for stanza in found["files-far-1"]["backup_stanzas"]] == ["citizen-db"]
+    assert [stanza["name"] for stanza in found["files-far-1"]["backup_stanzas"]] == ["citizen-db", "citizen-db-far"]
     assert found["files-west-1"]["backup_server"] is False
 
 
@@ -30,3 +30,22 @@ def test_backup_without_any_store_is_left_out() -> None:
     found = derive(clouds.hosts(files=None))
 
     assert "runs_backup" not in found.groups
+
+
+def test_backup_of_each_cluster_is_at_home_as_well() -> None:
+    """A DR site that took over backs up without the city."""
+    found = derive(clouds.hosts()).variables
+
+    for site in ("east", "west", "far"):
+        places = {place["name"] for place in found[f"citizen-db-{site}-1"]["backup_repositories"]}
+        assert places == {"files-far-1", "files-east-1"}
+
+
+def test_backup_days_of_a_tier_reach_the_repositories() -> None:
+    """Without them, retention is by the number of full backups."""
+    data = clouds.topology()
+    assert "days" not in derive(clouds.hosts(data)).variables["files-far-1"]["backup_stanzas"][0]
+
+    data["tiers"]["critical"]["backup_days"] = 35
+
+    assert derive(clouds.hosts(data)).variables["files-far-1"]["backup_stanzas"][0]["days"] == 35

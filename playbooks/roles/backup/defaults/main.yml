@@ -1,6 +1,7 @@
 ---
 backup_server: false
 backup_stanzas: []
+backup_repositories: "{{ [backup_repository] if backup_repository is defined else [] }}"
 backup_keep_full: 2
 backup_schedule_full: Sun *-*-* 01:30
 backup_schedule_incremental: "*-*-* *:30"

@@ -15,6 +15,7 @@ from pathlib import Path
 
 PROGRAMS = Path("/usr/lib/postgresql/15/bin")
 SEALS = Path("/etc/pgbackrest/conf.d")
+QUEUE = Path("/var/lib/postgresql/archive-queue")
 # what a standby needs at least as much of as its primary had
 KEPT = {
     "max_connections": "max_connections",
@@ -50,7 +51,7 @@ def run(words: list[str | Path], text: str = "", seconds: float = 3600) -> str:
     except subprocess.TimeoutExpired as late:
         raise Failed(f"{words[0]} did not end within {seconds:.0f} s") from late
     if done.returncode:
-        raise Failed(f"{' '.join(map(str, words[:3]))}: {(done.stderr or done.stdout).strip()[-2000:]}")
+        raise Failed(f"{words[0]}: {(done.stderr or done.stdout).strip()[-2000:]}")
     return done.stdout
 
 
@@ -127,9 +128,10 @@ def mark() -> dict[str, object]:
             point = f"restore-check-{begin:.0f}-{number}"
             databases[database] = {"point": point, "tables": read_sums(run([*psql, database], marking(tables, point)))}
     last = run([*psql, "-c", "SELECT pg_walfile_name(pg_switch_wal())", "postgres"]).strip()
-    while run([*psql, "-c", "SELECT last_archived_wal FROM pg_stat_archiver", "postgres"]).strip() < last:
+    archived = [*psql, "-c", "SELECT last_archived_wal FROM pg_stat_archiver", "postgres"]
+    while run(archived).strip() < last or any(QUEUE.glob(f"*/{last}")):
         if time.time() - begin > WAIT:
-            raise Failed(f"the log up to {last} was not archived within {WAIT} s: see pg_stat_archiver and the journal")
+            raise Failed(f"the log up to {last} was not archived within {WAIT} s: journalctl -u govcloud-archive")
         time.sleep(0.5)
     return {"primary": True, "databases": databases}
 

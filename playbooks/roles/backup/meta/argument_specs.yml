@@ -12,6 +12,8 @@ argument_specs:
         description: The clusters whose backups this host keeps.
         options:
           name: {type: str, required: true, description: The cluster's name.}
+          family: {type: list, elements: str, description: "The clusters of its service, whose WAL its servers may fetch."}
+          days: {type: int, description: Days back that can be restored; replaces backup_keep_full.}
           hosts:
             type: list
             elements: dict
@@ -27,6 +29,7 @@ argument_specs:
         options:
           name: {type: str, required: true, description: The host's name.}
           address: {type: str, required: true, description: Its address.}
+      backup_repositories: {type: list, elements: dict, description: "All hosts that keep them: name and address."}
       backup_keep_full: {type: int, default: 2, description: "Full backups to keep, each with its increments and log."}
       backup_schedule_full: {type: str, default: "Sun *-*-* 01:30", description: When full backups are made (systemd calendar).}
       backup_schedule_incremental: {type: str, default: "*-*-* *:30", description: When incremental ones are made.}
@@ -37,7 +40,7 @@ argument_specs:
       backup_queue_max:
         type: str
         default: 16GiB
-        description: Log a database keeps while the repository is away; beyond, the archive has a gap and a full backup is due.
+        description: WAL queued for a repository that is away; beyond it, that archive has a gap.
       backup_metrics_dir:
         type: path
         default: /var/lib/prometheus/node-exporter

@@ -5,7 +5,7 @@
     packages: "{{ ['pgbackrest'] + (['postgresql-15'] if backup_server else []) }}"
     folders: "{{ backup_folders if backup_server else [] }}"
     files: "{{ backup_files + (backup_server_files if backup_server else backup_client_files) }}"
-    serve: {pgbackrest: "{{ backup_reads }}"}
+    serve: "{{ {'pgbackrest': backup_reads} | combine({'govcloud-archive': backup_sender_reads} if backup_client else {}) }}"
 - name: Keep the backups
   when: backup_server
   ansible.builtin.import_tasks: server.yml

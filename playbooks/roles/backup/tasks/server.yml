@@ -14,6 +14,7 @@
   become: true
   become_user: postgres
   loop: "{{ backup_unknown }}"
+  throttle: 1
   changed_when: true
 - name: Prove that the log arrives
   govcloud_run:
@@ -36,7 +37,7 @@
       - "--volume={{ disk_volume }}"
       - "--path={{ disk_path }}"
       - --units=pgbackrest
-      - --stop=systemctl stop pgbackrest govcloud-backup-*
+      - --stop=systemctl stop pgbackrest govcloud-backup-* govcloud-scratch@*
       - --start=systemctl start pgbackrest
   register: backup_moved
   changed_when: "'changed' in backup_moved.stdout"

@@ -33,16 +33,29 @@ backup_files:
   - path: /usr/local/lib/govcloud/restore_tables.py
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'restore_tables.py', rstrip=false) }}"
+backup_sender_reads:
+  - /etc/pgbackrest/repositories
+  - /etc/systemd/system/govcloud-archive.service
+  - /usr/local/lib/govcloud/archive_sender.py
 backup_client_files:
+  - {path: /etc/pgbackrest/repositories, content: "{{ backup_repositories | map(attribute='name') | join(' ') }}\n"}
   - path: /usr/local/lib/govcloud/restore_load.py
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'restore_load.py', rstrip=false) }}"
+  - path: /usr/local/lib/govcloud/archive_sender.py
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', 'archive_sender.py', rstrip=false) }}"
+  - path: /etc/systemd/system/govcloud-archive.service
+    content: "{{ lookup('ansible.builtin.template', 'sender.service.j2') }}"
   - {path: /etc/pgbackrest/stanza, content: "{{ backup_stanza }}\n"}
   - path: /usr/local/lib/govcloud/pgbackrest-archive
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'pgbackrest-archive', rstrip=false) }}"
 backup_server_files: "{{ backup_seal_files + backup_tool_files + backup_report_files + backup_unit_files + backup_following_files }}"
 backup_tool_files:
+  - path: /usr/local/lib/govcloud/pgbackrest-backup
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', 'pgbackrest-backup', rstrip=false) }}"
   - path: /usr/local/lib/govcloud/restore_scratch.py
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'restore_scratch.py', rstrip=false) }}"

@@ -5,8 +5,11 @@ patroni_max_connections: 200
 # A crashed primary gives way to its synchronous standby at once: recovery in place has no bound in time.
 patroni_primary_start_timeout: "{{ 0 if patroni_synchronous else 300 }}"
 patroni_maximum_lag_bytes: 1048576
-# What a standby that is away may hold back on the primary's disk: more, and it is rebuilt instead.
+patroni_archives: []
+patroni_member_slots_ttl: 35d
+# Only until patroni_catchup.py has sized it by the free disk.
 patroni_slot_keep: 8GB
+# Small by choice: pg_rewind copies all WAL of its source. Slots hold what absent copies need.
 patroni_wal_keep: 512MB
 # Empty: nothing is archived.
 patroni_archive_command: ""

@@ -21,6 +21,8 @@ VENV = Path("/opt/govcloud/patroni")
 YAML = Path("/etc/patroni/patroni.yml")
 CERTIFICATE = Path("/etc/govcloud/tls/host.crt")
 UNIT = Path("/etc/systemd/system/patroni.service")
+# Its queue lies beside the data; a cloud without backups has no such unit.
+SENDER = "govcloud-archive"
 # Touched when the running Patroni has read its settings anew.
 LOADED = Path("/run/govcloud-patroni-loaded")
 # How long PostgreSQL may take to start again before another node may take over.
@@ -145,6 +147,7 @@ def stop(node: Node, deadline: float) -> list[str]:
     """Stop this node and its PostgreSQL; a primary hands over first."""
     changes = hand_over(node, deadline)
     systemctl("stop", "patroni")
+    _words(["systemctl", "stop", SENDER])
     if (DATA / "postmaster.pid").exists():
         raise Refused(f"{node.name}: PostgreSQL did not stop: see 'journalctl -u patroni'")
     return [*changes, "stopped"]
@@ -153,6 +156,7 @@ def stop(node: Node, deadline: float) -> list[str]:
 def start(node: Node, deadline: float) -> list[str]:
     """Start this node and wait until it is in order."""
     systemctl("start", "patroni")
+    _words(["systemctl", "start", SENDER])
     wait(f"{node.name} did not come back: see 'journalctl -u patroni'", lambda: in_order(node.status()), deadline)
     return ["started"]
 

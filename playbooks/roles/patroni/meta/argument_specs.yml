@@ -25,7 +25,9 @@ argument_specs:
       patroni_max_connections: {type: int, description: Connections that PostgreSQL accepts}
       patroni_primary_start_timeout: {type: int, description: Seconds a crashed primary may take to recover before another takes over}
       patroni_maximum_lag_bytes: {type: int, description: Lag beyond which an asynchronous node is no candidate}
-      patroni_slot_keep: {type: str, description: WAL that a slot may hold back}
+      patroni_slot_keep: {type: str, description: WAL that a slot may hold back until it is sized by the free disk}
+      patroni_member_slots_ttl: {type: str, description: How long the slot of an absent member is kept}
+      patroni_archives: {type: list, elements: list, description: "Where missed WAL is fetched: pairs of repository host and stanza"}
       patroni_wal_keep: {type: str, description: WAL kept without slots}
       patroni_archive_command: {type: str, description: Archives a WAL file}
       patroni_restore_command: {type: str, description: Fetches a WAL file}

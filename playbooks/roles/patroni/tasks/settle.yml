@@ -1,7 +1,7 @@
 ---
 - name: Start Patroni
   govcloud_host:
-    serve: {patroni: []}
+    serve: {patroni: [], govcloud-catchup.timer: []}
 
 - name: Wait for the cluster, then give it its settings and databases
   govcloud_run:

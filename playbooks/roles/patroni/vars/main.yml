@@ -23,6 +23,7 @@ patroni_dynamic:
   synchronous_mode_strict: "{{ patroni_strict }}"
   synchronous_node_count: "{{ patroni_synchronous_copies }}"
   failsafe_mode: true
+  member_slots_ttl: "{{ patroni_member_slots_ttl }}"
   slots: "{{ dict(patroni_slots | zip([{'type': 'physical'}] * (patroni_slots | length))) }}"
   postgresql:
     use_pg_rewind: true
@@ -98,6 +99,9 @@ patroni_boot_asks:
   store: "{{ patroni_etcd }}"
   others: "{{ patroni_others }}"
 patroni_settings_files:
+  - {path: "{{ patroni_tools }}/patroni_catchup.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_catchup.py', rstrip=false) }}"}
+  - {path: /etc/systemd/system/govcloud-catchup.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.service', rstrip=false) }}"}
+  - {path: /etc/systemd/system/govcloud-catchup.timer, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.timer', rstrip=false) }}"}
   - path: /etc/patroni/patroni.yml
     owner: postgres
     group: postgres

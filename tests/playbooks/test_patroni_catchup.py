@@ -1,0 +1,43 @@
+"""When a standby may be overwritten, which WAL it needs, and how much slots may hold."""
+
+from __future__ import annotations
+
+import pytest
+
+from patroni_catchup import SEGMENT, History, forks_of, number, slot_limit_mb
+
+FORK = 5 * SEGMENT + 16
+UPSTREAM = History("7", 3, 300 * SEGMENT, forks_of("1\t0/5000010\tno target\n\n2\t0/9000000\tno target\n"))
+
+
+@pytest.mark.parametrize(
+    ("standby", "contained"),
+    [
+        (History("7", 1, FORK, {}), True),
+        (History("7", 2, FORK + 8, {1: FORK}), True),
+        (UPSTREAM, True),
+        (History("7", 1, FORK + 1, {}), False),
+        (History("8", 1, FORK, {}), False),
+        (History("7", 2, FORK + 8, {1: FORK + 1}), False),
+        (History("7", 3, UPSTREAM.end + 1, UPSTREAM.forks), False),
+        (History("7", 4, FORK, UPSTREAM.forks), False),
+    ],
+)
+def test_standby_with_wal_of_its_own_is_not_contained(standby: History, contained) -> None:
+    """It may be the only copy of acknowledged rows."""
+    assert UPSTREAM.contains(standby) is contained
+
+
+@pytest.mark.parametrize(("segment", "timeline"), [(4, 1), (5, 2), (8, 2), (9, 3), (257, 3)])
+def test_segment_with_a_fork_comes_from_the_later_timeline(segment: int, timeline: int) -> None:
+    """The earlier one may continue with abandoned records."""
+    name = UPSTREAM.file(segment)
+
+    assert (int(name[:8], 16), number(name)) == (timeline, segment)
+
+
+def test_slot_limit_follows_the_room_on_the_disk() -> None:
+    """WAL that is already held does not shrink it, and small changes are ignored."""
+    assert slot_limit_mb(300 << 30, 0, 8192) == slot_limit_mb(200 << 30, 100 << 30, 8192) == 102400
+    assert slot_limit_mb(290 << 30, 0, 102400) == 102400
+    assert slot_limit_mb(0, 0, 8192) == 512
