@@ -5,7 +5,7 @@ BIN := .venv/bin
 # Images of containers often forbid compiled modules; without them every worker of the tests starts 6 s later.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check browser lint types unit stock site guest city bench rto deaths docs clean install
+.PHONY: demo clouds bundle test check browser lint types unit stock site guest city year bench rto deaths docs clean install
 .DEFAULT_GOAL := check
 
 demo:
@@ -55,6 +55,9 @@ guest: install
 
 city: install
 	$(BIN)/pytest -q -s -m city tests/lab/test_drills.py tests/lab/test_serve.py tests/lab/test_restore.py tests/lab/test_rolling.py tests/lab/test_many.py tests/lab/test_objects.py tests/lab/test_recover.py tests/lab/test_by_hand.py tests/lab/test_kill.py tests/lab/test_booting.py </dev/null
+
+year: install
+	$(BIN)/pytest -q -s tests/lab/test_year.py tests/lab/test_release.py </dev/null
 
 bench: install
 	$(BIN)/pytest -q -s -m "not city" tests/bench tests/lab/test_600.py </dev/null

@@ -5,10 +5,12 @@ from __future__ import annotations
 import gc
 from pathlib import Path
 
+from commands import maintenance_options as m
 from commands import options as o
 from commands.drill_group import drill
 from commands.frame import AsJson, Debug, Spoken, Version, application, command, group, main_of
 from commands.lab_group import lab
+from commands.secrets_group import secrets
 from commands.terminal import terminal
 from commands.words import ABOUT
 from console import Voice
@@ -16,7 +18,7 @@ from failures import Text
 
 app = application(ABOUT)
 state, report = group("state"), group("report")
-for _part in (state, drill, lab, report):
+for _part in (state, secrets, drill, lab, report):
     app.add_typer(_part)
 
 
@@ -93,13 +95,15 @@ def plan(
     parallel: o.Parallel = 4,
 ) -> int:
     from commands.drills import tell_faults
-    from commands.tables import plan_tables
+    from commands.maintenance import Maintenance, WholePlan
+    from commands.plays import play_terminal
     from stacks.rollout.deploy import preview
     from stacks.rollout.options import RunOptions
 
     tell_faults(voice, path)
     options = RunOptions(tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel)
-    return voice.report(preview(path, options, terminal(voice)), plan_tables)
+    stacks = preview(path, options, terminal(voice))
+    return voice.report(Maintenance(path, play_terminal(voice)).planned(stacks, options), WholePlan.tables)
 
 
 @command(app, "preflight")
@@ -130,9 +134,11 @@ def deploy(
     delete: o.Delete = [],
     parallel: o.Parallel = 4,
     move_data: o.MoveData = False,
+    reimage: m.Reimage = False,
+    no_patch: m.NoPatch = False,
 ) -> int:
+    from commands.deployment import HostOptions, deploy_tables
     from commands.deployment import deploy as run
-    from commands.deployment import deploy_tables
     from commands.drills import tell_faults
     from commands.plays import play_terminal
     from stacks.rollout.options import RunOptions
@@ -141,7 +147,8 @@ def deploy(
     options = RunOptions(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes=yes, until=until
     )
-    return voice.report(run(path, options, tuple(limit), play_terminal(voice), move_data=move_data), deploy_tables)
+    hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch)
+    return voice.report(run(path, options, hosts, play_terminal(voice)), deploy_tables)
 
 
 @command(app, "status")
@@ -221,6 +228,21 @@ def restore(
         if schedule:
             return c.schedule(voice, opened, schedule, repository, to or Path())
         return c.rehearse(voice, opened) if rehearse else c.listing(voice, opened)
+
+
+@command(app, "migrate")
+def migrate(
+    voice: Voice,
+    path: o.Topology,
+    name: m.Application,
+    to: m.ToDatabase,
+    cut_over: m.CutOver = False,
+    cancel: m.Cancel = False,
+    yes: o.Yes = False,
+) -> None:
+    from commands import migrate as c
+
+    c.migrate(voice, path, name, to, cut_over=cut_over, cancel=cancel, yes=yes)
 
 
 @command(app, "drift")
@@ -328,6 +350,13 @@ def report_show(voice: Voice, run: o.RunName, html: o.PageFile = None) -> int:
     from commands import reports as c
 
     return c.show(voice, run, html)
+
+
+@command(report, "metrics", "report")
+def report_metrics(voice: Voice, path: o.Topology) -> None:
+    from commands import reports as c
+
+    c.metrics(voice, path)
 
 
 @command(report, "verify", "report")

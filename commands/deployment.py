@@ -1,28 +1,31 @@
-"""The whole way of `deploy`: build, configure, verify."""
+"""The whole way of `deploy`: build, configure, rebuild, patch, verify."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from functools import cache
+from dataclasses import dataclass, replace
 from pathlib import Path
-from threading import Event
 from typing import TYPE_CHECKING, Any
 
+from commands.maintenance import Maintenance, rollout_tables
 from commands.plays import PlayTerminal, configure_tables
 from commands.tables import run_tables
 from console import Table
 from failures import GovcloudError, Interrupted, Text
 
 if TYPE_CHECKING:
+    from dr_drills.maintenance.rollout import Rollout
     from health.proofs.verify import VerifyReport
     from playbooks.report import ConfigureReport
     from stacks.rollout.options import RunOptions
     from stacks.rollout.report import RunReport
-    from stacks.rollout.rolling import Turn
 
 _PROOFS = (Text("service", "服务"), Text("proof", "验证"), Text("where", "位置"), Text("result", "结果"), Text("", ""))
+_TIMER = Text(
+    "certificates end within 180 days; `govcloud secrets schedule PATH` writes a timer that renews them",
+    "证书将在 180 天内到期；`govcloud secrets schedule PATH` 可生成自动续期的定时器",
+)
 
 
 @dataclass(frozen=True)
@@ -33,11 +36,16 @@ class DeployReport:
     configure: ConfigureReport | None = None
     verify: VerifyReport | None = None
     halted: GovcloudError | None = None
-    """why configuring did not begin, where building has left something to say as well"""
+    """why a phase did not begin, where an earlier one has something to say as well"""
+    reimage: Rollout | None = None
+    patch: Rollout | None = None
+    removed: Sequence[dict[str, str]] = ()
 
     @property
-    def _phases(self) -> tuple[RunReport | ConfigureReport | VerifyReport, ...]:
-        return tuple(phase for phase in (self.build, self.configure, self.verify) if phase is not None)
+    def _phases(self) -> tuple[RunReport | ConfigureReport | Rollout | VerifyReport, ...]:
+        return tuple(
+            phase for phase in (self.build, self.configure, self.reimage, self.patch, self.verify) if phase is not None
+        )
 
     @property
     def exit_code(self) -> int:
@@ -60,53 +68,64 @@ class DeployReport:
             "ok": self.exit_code == 0,
             "exit_code": self.exit_code,
             "configure": self.configure.document() if self.configure else None,
+            "removed": list(self.removed),
+            "reimage": self.reimage.document() if self.reimage else None,
+            "patch": self.patch.document() if self.patch else None,
             "verify": self.verify.document() if self.verify else None,
         }
 
 
-def deploy(
-    path: Path, build: RunOptions, limit: tuple[str, ...], terminal: PlayTerminal, *, move_data: bool = False
-) -> DeployReport:
+@dataclass(frozen=True)
+class HostOptions:
+    """What `deploy` was asked to do on hosts."""
+
+    limit: tuple[str, ...] = ()
+    move_data: bool = False
+    reimage: bool = False
+    patch: bool = True
+
+
+def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: PlayTerminal) -> DeployReport:
     """Go the whole way, or as far as `build.until` says; what one phase could not do does not hold up the rest.
 
-    Hosts are configured also where a site is dead; services prove themselves where configuring left nothing open.
+    Hosts are configured also where a site is dead; they are rebuilt and patched, and services prove themselves, where
+    configuring left nothing open.
     """
     from health.preflight.preflight import refuse_unbuildable
     from playbooks.configure import configure
     from playbooks.selection import Options
     from stacks.rollout.deploy import deploy as build_cloud
 
-    @cache
-    def turns() -> Turn:
-        from dr_drills.session.turns import Turns  # only where servers stop
-
-        return Turns(path, terminal.note)
-
-    def turn(service: str, servers: Sequence[str], stop: Event) -> str:
-        return turns()(service, servers, stop)
-
-    built = build_cloud(path, build, terminal, gate=refuse_unbuildable, turn=turn)
+    work = Maintenance(path, terminal, yes=build.yes)
+    removed = work.prune(build)
+    built = build_cloud(path, build, terminal, gate=refuse_unbuildable, turn=work.turn, prepare=work.prepare)
+    report = DeployReport(built, removed=removed)
     if build.until == "build" or built.exit_code == Interrupted.exit_code:
-        return DeployReport(built)
+        return report
     if built.ended:
         terminal.tell(run_tables(built))
-    options = Options(
-        limit,
-        build.sites,
-        build.refresh,
-        yes=build.yes or bool(built.ended),
-        move_data=move_data,
-        again=built.waiting,
-    )
+    yes = build.yes or bool(built.ended)
+    options = Options(hosts.limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
     try:
-        configured = configure(path, options, terminal)
+        work.reclaim(built.cloud)
+        skip = work.other_release() if hosts.reimage else frozenset()
+        configured = configure(path, replace(options, skip=skip), terminal)
+        report = replace(report, configure=configured)
+        if configured.exit_code or not (configured.hosts or skip):
+            return report
+        if hosts.reimage and not report.exit_code:
+            report = replace(report, reimage=work.reimage(options))
+        if hosts.patch and not report.exit_code:
+            report = replace(report, patch=work.patch(options))
     except GovcloudError as error:
-        if isinstance(error, Interrupted) or not built.messages:
+        if isinstance(error, Interrupted) or not (built.messages or report.configure):
             raise
-        return DeployReport(built, halted=error)
-    if build.until == "configure" or configured.exit_code or not configured.hosts:
-        return DeployReport(built, configured)
-    return DeployReport(built, configured, prove(path, terminal))
+        return replace(report, halted=error)
+    if configured.plays:
+        terminal.note(_TIMER)
+    if build.until == "configure" or any(one and one.exit_code for one in (report.reimage, report.patch)):
+        return report
+    return replace(report, verify=prove(path, terminal))
 
 
 def prove(path: Path, terminal: PlayTerminal) -> VerifyReport | None:
@@ -131,6 +150,7 @@ def deploy_tables(report: DeployReport) -> Iterator[Table]:
     yield from run_tables(report.build)
     if report.configure:
         yield from configure_tables(report.configure)
+    yield from rollout_tables(report.reimage, report.patch)
     if report.verify:
         yield verify_table(report.verify)
 

@@ -76,3 +76,15 @@ def _await_approvals(voice: Voice, drills: list[str], home: Home, folder: Path) 
             f"govcloud drill plan，再 govcloud drill approve ... --to {folder}",
         )
     )
+
+
+def write_timer(voice: Voice, texts: Mapping[str, str], folder: Path) -> None:
+    """Write a service and its timer, and say how to enable them."""
+    folder.mkdir(parents=True, exist_ok=True)
+    unit, timer = files = [folder.absolute() / name for name in texts]
+    for file in files:
+        file.write_text(texts[file.name], encoding="utf-8")
+        voice.say(Text(f"written: {file}", f"已生成：{file}"))
+    enable = f"systemctl link {unit} && systemctl enable --now {timer}"
+    voice.note(Text(f"to use them: {enable}", f"启用：{enable}"))
+    voice.document({"ok": True, "exit_code": 0, "written": list(map(str, files))})

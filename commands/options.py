@@ -168,7 +168,10 @@ RefreshAll = Annotated[
     bool,
     typer.Option(
         "--refresh",
-        help=_help("look at sites and hosts even where nothing changed", "未变更的部分也到现网和主机核对"),
+        help=_help(
+            "look at sites and hosts even where nothing changed; remove additions",
+            "未变更的部分也到现网和主机核对，并删除未声明的内容",
+        ),
     ),
 ]
 MoveData = Annotated[

@@ -189,3 +189,16 @@ def _step(row: Mapping[str, Any]) -> tuple[str, ...]:
 
 def _number(value: float | None) -> str:
     return "-" if value is None else f"{value:.2f}"
+
+
+def metrics(voice: Voice, path: Path) -> None:
+    from dr_drills.report.kept import drilled, kept_reports
+    from dr_drills.report.metrics import metric_lines
+    from stacks.rollout.home import home_of
+    from topology.load import load_cloud
+
+    text = "".join(metric_lines(drilled(kept_reports(home_of(load_cloud(path).name, os.environ)))))
+    if voice.as_json:
+        voice.document({"ok": True, "exit_code": 0, "metrics": text})
+    else:
+        voice.raw(text)

@@ -115,7 +115,7 @@ def rehearse(voice: Voice, service: Service) -> int:
 
 
 def schedule(voice: Voice, service: Service, calendar: str, repository: str, folder: Path) -> int:
-    from commands.drill_timers import places, program
+    from commands.drill_timers import places, program, write_timer
     from dr_drills.approvals.people import operator_name
     from dr_drills.restore.timer import units
 
@@ -123,14 +123,7 @@ def schedule(voice: Voice, service: Service, calendar: str, repository: str, fol
     line += ["--from", repository] if repository else []
     environ = {**places(os.environ), "LOGNAME": operator_name()}
     texts = units(f"{service.cloud.name}-{service.name}", calendar, line, environ)
-    folder.mkdir(parents=True, exist_ok=True)
-    unit, timer = files = [folder.absolute() / name for name in texts]
-    for file in files:
-        file.write_text(texts[file.name], encoding="utf-8")
-        voice.say(Text(f"written: {file}", f"已生成：{file}"))
-    enable = f"systemctl link {unit} && systemctl enable --now {timer}"
-    voice.note(Text(f"to use them: {enable}", f"启用：{enable}"))
-    voice.document({"ok": True, "exit_code": 0, "written": list(map(str, files))})
+    write_timer(voice, texts, folder)
     return 0
 
 

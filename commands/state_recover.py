@@ -24,7 +24,7 @@ _LEFT = (Text("site", "数据中心"), Text("in no stack, left as it is", "不�
 
 def recover(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Terminal) -> RecoverReport:
     """Rebuild what can be, and say what has to come from a copy."""
-    from inventories.keys import SECRETS
+    from inventories.vault import SECRETS
     from stacks.rollout.home import home_of
     from stacks.rollout.private_keys import read_key
     from stacks.rollout.recover import RecoverInputs

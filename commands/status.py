@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -86,9 +87,10 @@ def _services(workspace: Workspace) -> tuple[HealthReport | None, GovcloudError 
     from inventories.hosts import register
     from inventories.keys import operator_keys
     from inventories.opening import use_ways
+    from playbooks.stock import find_bundle
     from stacks.budget import budget_of
 
-    keys, trouble = None, None
+    keys, trouble, bundle = None, None, None
     hosts = register(workspace.cloud, workspace.addresses)
     try:
         found = operator_keys(workspace.home, os.environ, lambda _: None)
@@ -96,9 +98,11 @@ def _services(workspace: Workspace) -> tuple[HealthReport | None, GovcloudError 
             return None, None
         keys = Keys.of(found)
         use_ways(hosts, workspace.source, os.environ, lambda _: None)
+        with suppress(OSError):  # a machine that joined may lack the images
+            bundle = find_bundle(workspace.cloud, workspace.folder)
     except GovcloudError as error:
         trouble = error
-    return health_of(workspace.cloud, derive(hosts).variables, keys, budget_of(workspace.cloud)), trouble
+    return health_of(workspace.cloud, derive(hosts, bundle).variables, keys, budget_of(workspace.cloud)), trouble
 
 
 def cloud_tables(report: CloudStatus) -> Iterator[Table]:

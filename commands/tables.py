@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
@@ -50,11 +50,11 @@ def plan_tables(report: PlanReport) -> Iterator[Table]:
         (_STACK, Text("standing", "状态"), *_OP_HEADS),
         tuple((stack.stack, _STANDINGS[stack.standing], *_numbers(stack.counts)) for stack in changing),
     )
-    yield touched_table(report)
+    yield touched_table(report.document()["servers"])
     yield losses_table(report)
 
 
-def touched_table(report: PlanReport) -> Table:
+def touched_table(touched: Iterable[dict[str, Any]]) -> Table:
     """Return what happens to servers that stand."""
     heads = (Text("servers of", "所属"), Text("servers", "服务器"), Text("are", "将"))
     rows = (
@@ -63,7 +63,7 @@ def touched_table(report: PlanReport) -> Table:
             ", ".join(one["servers"]),
             paused(Text(**one["reason"]), one["writes_stop_s"], stop=one["writes_stop"]),
         )
-        for one in report.document()["servers"]
+        for one in touched
     )
     return Table(heads, tuple(rows))
 
@@ -107,7 +107,7 @@ def _all_of(lost: list[Loss]) -> Text:
 def confirm_tables(report: PlanReport) -> Iterator[Table]:
     """Yield what a person must see before saying yes."""
     yield from islice(plan_tables(report), 1)
-    yield touched_table(report)
+    yield touched_table(report.document()["servers"])
     yield losses_table(report)
 
 
@@ -214,8 +214,18 @@ _WORDS = {
 
 def drift_tables(report: DriftReport) -> Iterator[Table]:
     """Yield every difference, then one word per site."""
-    heads = (_SITE, Text("how", "差异"), Text("what", "对象"), Text("detail", "详情"))
-    yield Table(heads, tuple((row.site, _DRIFTS[row.kind], row.what, row.detail) for row in report.rows))
+    heads = (_SITE, Text("how", "差异"), Text("what", "对象"), Text("detail", "详情"), Text("made", "创建"))
+    rows = (
+        (
+            row.site,
+            _DRIFTS[row.kind],
+            row.what,
+            row.detail if row.id in row.detail else f"{row.detail} {row.id}",
+            row.made,
+        )
+        for row in report.rows
+    )
+    yield Table(heads, tuple(rows))
     words = report.document()["sites"]
     yield Table((_SITE, Text("world", "现网")), tuple((site, _WORDS[word]) for site, word in words.items()))
 

@@ -30,6 +30,10 @@ GROUPS: dict[str, Words] = {
         ),
         (f"govcloud state list {CITY}",),
     ),
+    "secrets": Words(
+        Text("List and renew certificates, passwords and keys.", "查看并轮换证书、口令与密钥。"),
+        (f"govcloud secrets list {CITY}",),
+    ),
     "drill": Words(
         Text(
             "Rehearse failures: measured from outside, healed whatever happens, proven by a report.",
@@ -142,6 +146,13 @@ WORDS: dict[str, Words] = {
             f"govcloud restore {CITY} --rehearse",
         ),
     ),
+    "migrate": Words(
+        Text(
+            "Move an application's data to another database service, such as the next major version.",
+            "将应用的数据迁移到另一个数据库服务，例如下一个主版本。",
+        ),
+        (f"govcloud migrate {CITY} certificates --to citizen-db-17",),
+    ),
     "drift": Words(
         Text(
             "Compare the world with the topology, and the departments of the sites with each other.",
@@ -170,6 +181,21 @@ WORDS: dict[str, Words] = {
             "列出各部门子网及其下一跳，供网络管理方配置路由。",
         ),
         (f"govcloud routes {CITY}", f"govcloud routes {CITY} --site donghai --json"),
+    ),
+    "secrets list": Words(
+        Text("List when the certificates end.", "列出各证书的到期日。"), (f"govcloud secrets list {CITY}",)
+    ),
+    "secrets authority": Words(
+        Text("Print the CA certificates that clients must trust.", "输出客户端须信任的 CA 证书。"),
+        (f"govcloud secrets authority {CITY} > ca.crt",),
+    ),
+    "secrets renew": Words(
+        Text("Replace secrets while the services run.", "在服务运行期间轮换密钥。"),
+        (f"govcloud secrets renew {CITY}", f"govcloud secrets renew {CITY} all"),
+    ),
+    "secrets schedule": Words(
+        Text("Write a daily timer that renews what is due.", "生成每日续期到期证书的定时器。"),
+        (f"govcloud secrets schedule {CITY} --to timers",),
     ),
     "state list": Words(
         Text("List the stacks of a cloud, or of every cloud.", "列出某个云或所有云的栈。"),
@@ -341,6 +367,10 @@ WORDS: dict[str, Words] = {
             "govcloud report show site-network-loss-20261122T020000Z",
             "govcloud report show site-network-loss-20261122T020000Z --html report.html",
         ),
+    ),
+    "report metrics": Words(
+        Text("Print the last drill of each scenario for Prometheus.", "以 Prometheus 格式输出各场景最近一次演练。"),
+        (f"govcloud report metrics {CITY} > drills.prom",),
     ),
     "report verify": Words(
         Text(

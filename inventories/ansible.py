@@ -28,6 +28,8 @@ class Door:
     server: str | None = None
     user: str = USER
     way: Way | None = None
+    renewed_key: Path | None = None
+    """opens configured hosts after `secrets renew ssh-key`; `key` still opens new servers"""
 
 
 def document(inventory: Inventory, doors: Mapping[str, Door]) -> dict[str, Any]:
@@ -73,6 +75,8 @@ def ssh_options(door: Door, address: str) -> list[str]:
         "StrictHostKeyChecking=yes",
         "IdentitiesOnly=yes",
     ]
+    if door.renewed_key:
+        settings.append(f"IdentityFile={door.renewed_key}")
     if door.way and door.way.address != address:
         settings.append(f"HostKeyAlias={address}")
     through = door.way.jump.options if door.way and door.way.jump else ()

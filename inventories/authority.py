@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from ipaddress import ip_address
+from secrets import token_hex
 
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature
@@ -14,9 +15,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 CA_DAYS = 3650
-HOST_DAYS = 825
-RENEW_DAYS = 90
-"""A certificate with fewer days left is made anew; so is the authority's, with every certificate below it."""
+HOST_DAYS = 180
+RENEW_DAYS = 60
+"""A host certificate with fewer days left is issued anew."""
+NO_ETCD = "no-etcd.invalid"
+"""A name in the certificates of hosts that are no clients of etcd."""
 _EARLIER = timedelta(days=1)
 
 
@@ -34,7 +37,8 @@ class Pair:
 def new_authority(cloud: str, now: datetime) -> Pair:
     """Return a self-signed authority of the cloud."""
     key = ec.generate_private_key(ec.SECP256R1())
-    name = _name(f"{cloud} internal CA")
+    # Two authorities are trusted during a renewal, and some TLS libraries tell them apart by name only.
+    name = _name(f"{cloud[:40]} internal CA {token_hex(4)}")
     usage = x509.KeyUsage(
         digital_signature=True, key_cert_sign=True, crl_sign=True, content_commitment=False, key_encipherment=False,
         data_encipherment=False, key_agreement=False, encipher_only=False, decipher_only=False,
@@ -51,10 +55,7 @@ def new_authority(cloud: str, now: datetime) -> Pair:
 
 def new_certificate(authority: Pair, holder: str, names: Iterable[str], now: datetime, days: int = HOST_DAYS) -> Pair:
     """Return a certificate for client and server use; `names` are host names and addresses."""
-    signer = serialization.load_pem_private_key(authority.key.encode(), None)
-    issuer = x509.load_pem_x509_certificate(authority.certificate.encode())
-    if not isinstance(signer, ec.EllipticCurvePrivateKey):
-        raise TypeError("the authority's key is not of the kind it is made with")
+    signer, issuer = _signer(authority), x509.load_pem_x509_certificate(authority.certificate.encode())
     key = ec.generate_private_key(ec.SECP256R1())
     uses = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
     made = (
@@ -66,6 +67,20 @@ def new_certificate(authority: Pair, holder: str, names: Iterable[str], now: dat
         .sign(signer, hashes.SHA256())
     )
     return _pair(made, key)
+
+
+def etcd_anchor(authority: Pair) -> str:
+    """Return the authority as etcd trusts it: with a name constraint that refuses certificates with NO_ETCD.
+
+    etcd's own means, accounts by certificate and allowed host names, break the JSON gateway that Patroni uses.
+    The result is the same each time, as etcd restarts when it changes.
+    """
+    own, signer = x509.load_pem_x509_certificate(authority.certificate.encode()), _signer(authority)
+    made = _builder(own.subject, own.subject, signer.public_key(), own.not_valid_before_utc + _EARLIER, CA_DAYS, 1)
+    for extension in own.extensions:
+        made = made.add_extension(extension.value, extension.critical)
+    made = made.add_extension(x509.NameConstraints(None, [x509.DNSName(NO_ETCD)]), critical=True)
+    return _pair(made.sign(signer, hashes.SHA256(), ecdsa_deterministic=True), signer).certificate
 
 
 def days_left(certificate: str, now: datetime) -> float:
@@ -90,8 +105,15 @@ def is_below(certificate: str, authority: str) -> bool:
     return True
 
 
+def _signer(authority: Pair) -> ec.EllipticCurvePrivateKey:
+    signer = serialization.load_pem_private_key(authority.key.encode(), None)
+    if not isinstance(signer, ec.EllipticCurvePrivateKey):
+        raise TypeError("the authority's key is not of the kind it is made with")
+    return signer
+
+
 def _builder(
-    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, now: datetime, days: int
+    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, now: datetime, days: int, serial: int = 0
 ) -> x509.CertificateBuilder:
     # Valid from a day before: a host whose clock is a little behind must not refuse it.
     return (
@@ -99,7 +121,7 @@ def _builder(
         .subject_name(subject)
         .issuer_name(issuer)
         .public_key(key)
-        .serial_number(x509.random_serial_number())
+        .serial_number(serial or x509.random_serial_number())
         .not_valid_before(now - _EARLIER)
         .not_valid_after(now + timedelta(days=days))
     )

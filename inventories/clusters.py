@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from inventories.hosts import Host, Register
 from inventories.uses import used
+from topology.kind import module_of
 from topology.model import SiteRole
 
 
@@ -23,6 +24,11 @@ def store(register: Register, host: Host) -> tuple[Host, ...]:
     if register.role(host) is SiteRole.DR:
         return tuple(odd(register.of(host.service, host.site)))
     return register.of(used(register.cloud, host.service, "etcd"))
+
+
+def is_etcd_client(register: Register, host: Host) -> bool:
+    """Tell whether a host may speak to etcd: the settings module of its kind says `ETCD_CLIENT = True`."""
+    return bool(getattr(module_of("inventories.settings", register.service(host).kind), "ETCD_CLIENT", False))
 
 
 def odd(hosts: Sequence[Host]) -> Sequence[Host]:

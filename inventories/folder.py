@@ -56,7 +56,8 @@ def write_folder(opened: Opened, folder: Path) -> tuple[str, ...]:
         ) from error
     doors = {name: _moved(door) for name, door in opened.doors.items()}
     for host in hosts:
-        write_private(folder / doors[host.name].key, opened.doors[host.name].key.read_text(encoding="utf-8"))
+        for key in filter(None, (opened.doors[host.name].key, opened.doors[host.name].renewed_key)):
+            write_private(folder / "keys" / key.name, key.read_text(encoding="utf-8"))
     write_private(folder / KNOWN_HOSTS, known.read_text(encoding="utf-8"))
     write_private(folder / CONFIG, "\n".join(_settings(hosts, doors)))
     write_private(folder / "hosts.txt", "\n".join(_listed(opened, hosts)))
@@ -69,7 +70,8 @@ def write_folder(opened: Opened, folder: Path) -> tuple[str, ...]:
 def _moved(door: Door) -> Door:
     """Return how a host is entered from within the folder."""
     way = door.way and replace(door.way, jump=door.way.jump and Jump(door.way.jump.hosts, CONFIG))
-    return replace(door, key=Path("keys") / door.key.name, known_hosts=Path(KNOWN_HOSTS), way=way)
+    renewed = door.renewed_key and Path("keys") / door.renewed_key.name
+    return replace(door, renewed_key=renewed, key=Path("keys") / door.key.name, known_hosts=Path(KNOWN_HOSTS), way=way)
 
 
 def _settings(hosts: list[Host], doors: Mapping[str, Door]) -> Iterator[str]:

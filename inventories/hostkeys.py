@@ -85,6 +85,10 @@ class KnownHosts:
         if moved:
             self.keep(moved)
 
+    def forget(self, host: str) -> None:
+        """Drop the keys of a host whose disk was replaced."""
+        self.keep([HostKeys(host, "", "", ())])
+
     def keep(self, fresh: Iterable[HostKeys]) -> None:
         """Put these keys in the place of what was known of their hosts and addresses."""
         new = {keys.host: keys for keys in fresh}

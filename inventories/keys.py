@@ -8,14 +8,13 @@ from datetime import UTC, datetime
 
 from failures import Text
 from inventories.authority import Pair, new_certificate
+from inventories.credentials import Credentials
 from inventories.opening import Opened
-from inventories.vault import Vault
+from inventories.vault import SECRETS, Vault
 from stacks.rollout.home import Home
 from stacks.rollout.sealing import open_secrets
 from stacks.store.sharing import look
 
-SECRETS = "secrets.json"
-"""The file in the cloud's folder that keeps its credentials."""
 OPERATOR = "operator"
 OPERATOR_DAYS = 1
 
@@ -27,6 +26,8 @@ class OperatorKeys:
     authority: str
     operator: Pair
     passwords: Mapping[str, str] = field(repr=False)
+    other_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """during a renewal, what a host may have instead"""
 
 
 def vault_of(opened: Opened, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:
@@ -39,14 +40,17 @@ def operator_keys(home: Home, environ: Mapping[str, str], note: Callable[[Text],
 
     Raises InputInvalid when the passphrase does not open them.
     """
-    look(home, note)
-    if not (home.folder / SECRETS).exists():
-        return None
-    kept = _vault(home, environ, note).read(())
+    kept = read_credentials(home, environ, note)
     if kept is None:
         return None
     operator = new_certificate(kept.authority, OPERATOR, (OPERATOR,), datetime.now(UTC), OPERATOR_DAYS)
-    return OperatorKeys(kept.authority.certificate, operator, kept.passwords)
+    return OperatorKeys(kept.trusted, operator, kept.passwords, kept.other_passwords)
+
+
+def read_credentials(home: Home, environ: Mapping[str, str], note: Callable[[Text], None]) -> Credentials | None:
+    """Return what is kept, None while the cloud has no credentials."""
+    look(home, note)
+    return _vault(home, environ, note).read(()) if (home.folder / SECRETS).exists() else None
 
 
 def _vault(home: Home, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:

@@ -18,6 +18,7 @@ from inventories.jumps import Jump, write_config
 from inventories.outputs import Built, Outputs, built
 from inventories.owned import folder_of, own_folder
 from inventories.runtime import runtime_folder, write_private
+from inventories.vault import SECRETS, Vault
 from stacks.rollout.engines import PULUMI
 from stacks.rollout.home import Home, home_of
 from stacks.rollout.sealing import open_secrets
@@ -91,7 +92,21 @@ def open_hosts(
     inventory = derive(hosts, find_bundle(hosts.cloud, beside), found.volumes)
     folder = runtime_folder(runtime_name(home), environ)
     keys = own_folder(folder) if owner is None else folder_of(folder, owner)
-    return Opened(hosts, inventory, found, _doors(hosts, found, home, keys), home, folder)
+    doors = _doors(hosts, found, home, keys, _renewed_key(home, keys, environ, note))
+    return Opened(hosts, inventory, found, doors, home, folder)
+
+
+def _renewed_key(home: Home, folder: Path, environ: Mapping[str, str], note: Callable[[Text], None]) -> Path | None:
+    """Write the cloud's own SSH key into a folder in memory; None where it has none."""
+    path = home.folder / SECRETS
+    # Without such a key, hosts can be entered even when this file is damaged.
+    if not path.exists() or b'"ssh_key"' not in path.read_bytes():
+        return None
+    kept = Vault(path, open_secrets(home, environ, note)).read(())
+    if not kept or not kept.ssh_key:
+        return None
+    write_private(folder / "renewed.key", kept.ssh_key)
+    return folder / "renewed.key"
 
 
 def use_doors(opened: Opened) -> None:
@@ -151,7 +166,7 @@ def outputs_of(home: Home, source: Path, environ: Mapping[str, str], note: Calla
     return outputs
 
 
-def _doors(hosts: Register, found: Built, home: Home, folder: Path) -> dict[str, Door]:
+def _doors(hosts: Register, found: Built, home: Home, folder: Path, renewed_key: Path | None) -> dict[str, Door]:
     """Write each department's key into a folder in memory and return how each host is entered."""
     _refuse_odd(folder)
     _refuse_odd(home.folder)
@@ -165,6 +180,7 @@ def _doors(hosts: Register, found: Built, home: Home, folder: Path) -> dict[str,
             server=found.servers.get(host.name),
             user=hosts.cloud.images[hosts.service(host).image].user,
             way=ways.get(host.name),
+            renewed_key=renewed_key,
         )
         for host in hosts.hosts
     }

@@ -9,11 +9,13 @@ from typing import Any
 
 from failures import GateRefused, InputInvalid, Text
 from inventories.authority import Pair
-from inventories.credentials import Credentials
+from inventories.credentials import Credentials, Renewal, Stage
 from stacks.engine.secrets import Secrets
 from stacks.engine.values import reveal, wrap
 from stacks.rollout.home import write_durably
 
+SECRETS = "secrets.json"
+"""The file in the cloud's folder."""
 VERSION = 1
 
 
@@ -79,6 +81,18 @@ def _document(credentials: Credentials) -> dict[str, Any]:
         "authority": _pair_document(credentials.authority),
         "hosts": {name: _pair_document(pair) for name, pair in credentials.hosts.items()},
         "passwords": {name: wrap(password) for name, password in credentials.passwords.items()},
+        **({"ssh_key": wrap(credentials.ssh_key)} if credentials.ssh_key else {}),
+        **({"renewal": _renewal_document(credentials.renewal)} if credentials.renewal else {}),
+    }
+
+
+def _renewal_document(renewal: Renewal) -> dict[str, Any]:
+    return {
+        "stage": str(renewal.stage),
+        "authority": renewal.authority and _pair_document(renewal.authority),
+        "passwords": {name: wrap(password) for name, password in renewal.passwords.items()},
+        "ssh_key": renewal.ssh_key and wrap(renewal.ssh_key),
+        "end_sessions": renewal.end_sessions,
     }
 
 
@@ -89,7 +103,13 @@ def _pair_document(pair: Pair) -> dict[str, Any]:
 def _parsed(data: dict[str, Any]) -> Credentials:
     hosts = {name: _pair(pair) for name, pair in data["hosts"].items()}
     passwords = {name: str(password) for name, password in data["passwords"].items()}
-    return Credentials(_pair(data["authority"]), hosts, passwords)
+    renewal = _renewal(data["renewal"]) if "renewal" in data else None
+    return Credentials(_pair(data["authority"]), hosts, passwords, data.get("ssh_key", ""), renewal)
+
+
+def _renewal(data: dict[str, Any]) -> Renewal:
+    authority = data["authority"] and _pair(data["authority"])
+    return Renewal(Stage(data["stage"]), authority, data["passwords"], data["ssh_key"], data["end_sessions"])
 
 
 def _pair(data: dict[str, Any]) -> Pair:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 from collections.abc import Mapping
 from pathlib import Path
@@ -10,7 +11,15 @@ from pathlib import Path
 from failures import OutsideFailed, Text
 
 TAIL = 800
+_INHERITED = re.compile(
+    r"PATH|HOME|LANG|TZ|TMPDIR|APT_CONFIG|\w+_CA_BUNDLE|(?i:\w+_proxy)|(LC_|XDG_|PIP_|UV_|SSL_CERT_|PYTHON)\w+"
+)
 QUICK_S = 30.0
+
+
+def inherited() -> dict[str, str]:
+    """Return what builds and daemons get of the environment: no passphrase, and no access to a cloud or a store."""
+    return {name: value for name, value in os.environ.items() if _INHERITED.fullmatch(name)}
 
 
 def run(
@@ -29,7 +38,7 @@ def run(
             text=True,
             timeout=seconds,
             check=False,
-            env={**os.environ, **(environ or {})},
+            env={**inherited(), **(environ or {})},
         )
     except subprocess.TimeoutExpired as late:
         raise OutsideFailed(

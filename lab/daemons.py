@@ -8,6 +8,7 @@ import subprocess
 from pathlib import Path
 
 from failures import OutsideFailed, Text
+from lab.commands import inherited
 from lab.openstack.install import PYTHON
 from lab.processes import holder
 
@@ -35,7 +36,7 @@ def start(module: str, spec: Path, lock: Path, log: Path) -> bool:
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
                 stderr=output,
-                env={**os.environ, "PYTHONPATH": str(TREE)},
+                env={**inherited(), "PYTHONPATH": str(TREE)},
                 timeout=READY_S,
                 check=True,
             )

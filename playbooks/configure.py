@@ -6,19 +6,23 @@ import os
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from functools import cached_property
 from pathlib import Path
 from threading import Event as Flag
 from typing import Protocol
 
 from failures import GateRefused, Text
+from inventories import renewal
 from inventories.ansible import playbook_document
-from inventories.credentials import Credentials, extra_variables, renewed, secret_texts
+from inventories.credentials import Credentials, Stage, extra_variables, secret_texts
 from inventories.keys import vault_of
 from inventories.opening import Opened, open_inventory
+from inventories.ssh_keys import ssh_variables
+from inventories.vault import Vault
 from playbooks.board import PlayBoard
-from playbooks.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
+from playbooks.configured import CONFIGURED, ConfiguredHosts, Entry, Standing, changed_parts
 from playbooks.ends import Ran, ends_of
 from playbooks.entry import Ways, enter_all
 from playbooks.leftovers import clear_leftovers
@@ -61,14 +65,25 @@ def configure(source: Path, options: Options, terminal: Terminal, world: World |
         TopologyInvalid, InputInvalid: the topology, the passphrase or the secrets file; no bundle is there.
         GateRefused: another command is at work; the secrets of a running cloud are missing; nobody confirmed.
     """
-    began = time.monotonic()
     home = home_of(load_cloud(source).name, os.environ)
     with alone(home, "govcloud deploy", terminal.note) as (stop, share):
-        opened = open_inventory(source, os.environ, terminal.note, find_bundle)
+        return configure_held(source, options, terminal, stop, share, world)
+
+
+def configure_held(
+    source: Path, options: Options, terminal: Terminal, stop: Flag, share: Share, world: World | None = None
+) -> ConfigureReport:
+    """The same for a caller that holds the cloud's lock; each stage of a renewal is one pass over the hosts."""
+    began = time.monotonic()
+    while True:
+        opened = open_inventory(source, os.environ, terminal.note, find_bundle)  # a stage may change the SSH key
         clear_leftovers(opened.folder)
         run = _Configuring(opened, options, terminal, world or World(), stop, share)
-        ends = run.run(source)
-        return ConfigureReport(opened.cloud.name, ends, run.board.plays(), time.monotonic() - began, stop.is_set())
+        ends, plays = run.run(source), run.board.plays()
+        options = replace(options, renew=(), refresh=False, stages=options.stages - bool(plays))
+        if stop.is_set() or not run.next_stage(asked=options.stages > 0):
+            return ConfigureReport(opened.cloud.name, ends, plays, time.monotonic() - began, stop.is_set())
+        options = replace(options, yes=options.yes or bool(plays))
 
 
 class _Configuring:
@@ -81,6 +96,7 @@ class _Configuring:
         self._world, self._stop, self._share = world, stop, share
         self._store = ConfiguredHosts(opened.home.folder / CONFIGURED)
         self._plays = read_plays()
+        self._kept: Credentials | None = None
         self.board = PlayBoard((), ())
 
     def run(self, source: Path) -> tuple[HostEnd, ...]:
@@ -100,15 +116,42 @@ class _Configuring:
         ran = Ran(barred, self.board.hosts(), frozenset(done), secret_texts(credentials), self._stop.is_set())
         return ends_of(self._opened, chosen, ran)
 
+    def next_stage(self, *, asked: bool) -> bool:
+        """Store the next stage of a renewal once every host has the present one; tell whether hosts are to get it."""
+        kept, now = self._kept, datetime.now(UTC)
+        if kept is None or kept.renewal is None:
+            return False
+        waiting = select(self._opened, kept, self._plays, self._store.read(), Options()).changed
+        last = kept.renewal.stage is Stage.RETIRE
+        if waiting or not (asked or last or renewal.is_urgent(kept, now)):
+            return False
+        self._keep(renewal.advance(self._opened.register, kept, now))
+        return not last
+
+    @cached_property
+    def _vault(self) -> Vault:
+        return vault_of(self._opened, os.environ, self._terminal.note)
+
     def _credentials(self, entries: Mapping[str, Entry]) -> Credentials:
         """Return the secrets of the cloud, made or renewed where they have to be; durable before they are used."""
-        vault = vault_of(self._opened, os.environ, self._terminal.note)
-        before = vault.read(entries)
-        credentials = renewed(self._opened.register, before, datetime.now(UTC))
-        if credentials != before:
-            vault.write(credentials)
-            self._share()
+        register, now = self._opened.register, datetime.now(UTC)
+        self._kept = self._vault.read(entries)
+        credentials = renewal.due(register, self._kept, now)
+        if self._options.secrets_only:
+            _refuse_other_changes(select(self._opened, credentials, self._plays, entries, Options()), entries)
+        if self._options.renew:
+            credentials = renewal.begin(register, credentials, self._options.renew, now)
+        self._keep(credentials)
+        if credentials.renewal:
+            stage = credentials.renewal.stage
+            self._terminal.note(Text(f"renewal of secrets, stage: {stage}", f"密钥轮换，阶段：{stage}"))
         return credentials
+
+    def _keep(self, credentials: Credentials) -> None:
+        if credentials != self._kept:
+            self._vault.write(credentials)
+            self._share()
+            self._kept = credentials
 
     def _refuse_no_bundle(self, source: Path) -> None:
         repositories = self._opened.register.of_kind("repository")
@@ -140,7 +183,11 @@ class _Configuring:
         passes = Passes(
             [play for play, _ in plays],
             playbook_document(self._opened.inventory, self._opened.doors),
-            {**extra_variables(self._opened.register, credentials), "disk_move": self._options.move_data},
+            {
+                **extra_variables(self._opened.register, credentials),
+                **ssh_variables(credentials.ssh_keys, self._opened.built.keys.values()),
+                "disk_move": self._options.move_data,
+            },
             self._opened.folder,
             self.board,
             lambda host: self._store.put([self._entry(host, chosen, Standing.DONE)]),
@@ -155,3 +202,19 @@ class _Configuring:
         now = datetime.now().astimezone().isoformat(timespec="seconds")
         digest = "" if host in self._options.again else chosen.digests[host]
         return Entry(host, self._opened.built.servers[host], digest, standing, now)
+
+
+def _refuse_other_changes(chosen: Selection, entries: Mapping[str, Entry]) -> None:
+    """A renewal may run unattended, and must not bring hosts settings that nobody has deployed."""
+    waiting = [
+        h for h, new in chosen.digests.items() if h not in entries or "settings" in changed_parts(entries[h], new)
+    ]
+    if waiting:
+        raise GateRefused(
+            Text(
+                f"{len(waiting)} host(s) have changes that are not deployed; no secret was renewed",
+                f"{len(waiting)} 台主机有尚未部署的变更；未轮换任何密钥",
+            ),
+            where=waiting[0],
+            fix=Text("run `govcloud deploy PATH` first", "请先执行 `govcloud deploy PATH`"),
+        )

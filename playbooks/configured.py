@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass
 from enum import StrEnum
 from hashlib import sha256
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,8 @@ from stacks.rollout.home import write_durably
 
 CONFIGURED = "configured.json"
 """The file in the cloud's folder."""
+PARTS = ("settings", "secrets", "bundle")
+"""What a host is made from."""
 
 
 class Standing(StrEnum):
@@ -57,9 +60,15 @@ class ConfiguredHosts:
 
 
 def host_digest(variables: Mapping[str, Any], plays: Iterable[str], certificate: str, bundle: str) -> str:
-    """Return a hash over what a host is made from: variables, digests of its plays, certificate, name of the bundle."""
-    whole = json.dumps([variables, list(plays), certificate, bundle], sort_keys=True, ensure_ascii=False)
-    return sha256(whole.encode()).hexdigest()
+    """Return a hash for each of PARTS, joined by dots."""
+    settings = json.dumps([variables, list(plays)], sort_keys=True, ensure_ascii=False)
+    return ".".join(sha256(part.encode()).hexdigest()[:20] for part in (settings, certificate, bundle))
+
+
+def changed_parts(entry: Entry, digest: str) -> tuple[str, ...]:
+    """Return which of PARTS differ from what a host was last given."""
+    pairs = zip_longest(PARTS, entry.digest.split("."), digest.split("."))
+    return tuple(part for part, old, new in pairs if old != new)
 
 
 def complete_services(opened: Opened) -> tuple[str, ...]:

@@ -21,6 +21,8 @@ class Options:
 
     `move_data` takes what lies on root disks to the volumes of the hosts that have one.
     Hosts of `again` are configured the next time, too: they are to get another size by then.
+    Hosts of `skip` are left out. With `secrets_only`, other changes that wait for a deployment are refused.
+    `renew` names the secrets to replace, `stages` how many stages of a renewal may be rolled out.
     """
 
     limit: tuple[str, ...] = ()
@@ -29,6 +31,10 @@ class Options:
     yes: bool = False
     move_data: bool = False
     again: frozenset[str] = frozenset()
+    skip: frozenset[str] = frozenset()
+    secrets_only: bool = False
+    renew: tuple[str, ...] = ()
+    stages: int = 0
 
 
 @dataclass(frozen=True)
@@ -55,7 +61,7 @@ def select(
 
     Raises WrongUsage for a limit that names no host and no group.
     """
-    chosen = _chosen(opened, options)
+    chosen = chosen_hosts(opened, options)
     missing = {host: _not_built(host) for host in chosen if host not in opened.built.servers}
     digests = {} if credentials is None else _digests(opened, credentials, plays)
     built = [host for host in chosen if host not in missing]
@@ -65,7 +71,7 @@ def select(
     return Selection(changed, tuple(host for host in built if host not in changed), missing, digests)
 
 
-def _chosen(opened: Opened, options: Options) -> tuple[str, ...]:
+def chosen_hosts(opened: Opened, options: Options) -> tuple[str, ...]:
     known = _names(opened)
     # A group is written as Ansible wants it, or with the hyphens that names have everywhere else.
     limit = [name if name in known else name.replace("-", "_") for name in options.limit]
@@ -81,6 +87,7 @@ def _chosen(opened: Opened, options: Options) -> tuple[str, ...]:
         host.name
         for host in opened.register.hosts
         if (not options.limit or host.name in wanted) and (not options.sites or host.site in options.sites)
+        if host.name not in options.skip
     )
 
 

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+import re
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from failures import InputInvalid, Text
 from playbooks.bundle.recipe import read_recipe
+from stacks.rollout.home import Home, write_durably
 from topology.model import Cloud
 
+INSTALLED = "installed-packages.txt"
 DEFAULT_CACHE = "/var/cache/govcloud"
 
 
@@ -22,6 +25,21 @@ def find_bundle(cloud: Cloud, folder: Path) -> Path | None:
     """Return the bundle that `govcloud bundle` made for a cloud as it is now, whose topology lies in `folder`."""
     found = read_recipe(cloud, folder).folder(cache_folder(os.environ))
     return found if found.is_dir() else None
+
+
+def note_installed(home: Home, installed: Iterable[tuple[str, str, str]]) -> None:
+    """Write down what hosts have, for the next bundle; names that were noted before stay, as a host may be away."""
+    rows = set(installed)
+    seen = {row[:2] for row in rows}
+    rows |= {row for row in read_installed(home) if row[:2] not in seen}
+    write_durably(home.folder / INSTALLED, "".join(f"{' '.join(row)}\n" for row in sorted(rows)).encode())
+
+
+def read_installed(home: Home) -> list[tuple[str, str, str]]:
+    """Return release, name and version of the packages that hosts had at the last deployment."""
+    path = home.folder / INSTALLED
+    text = path.read_text(encoding="utf-8", errors="replace") if path.exists() else ""
+    return re.findall(r"^(\S+) (\S+) (\S+)$", text, re.MULTILINE)
 
 
 def no_bundle(source: Path) -> InputInvalid:

@@ -40,6 +40,7 @@ OBJECTS: dict[str, Text] = {
     "Rules": Text("Safety rules that every plan is checked against.", "每个计划都须遵守的安全规则。"),
     "Drill": Text("A rehearsal of a failure.", "一次故障演练。"),
     "Accepted": Text("A warning that is accepted until a day.", "在某日之前予以接受的警告。"),
+    "AcceptedDrift": Text("Something made by hand that may stay until a day.", "在某日之前允许保留的手工添加项。"),
     "Titles": Text("Free text for people, in one or both languages.", "给人看的自由文本，可中英双语。"),
 }
 
@@ -72,6 +73,7 @@ KEYS: dict[str, dict[str, Text]] = {
         "rules": Text("The safety rules.", "安全规则。"),
         "duties": Text("Who supervises, operates, uses.", "管、运、用职责。"),
         "drills": Text("The rehearsals.", "演练。"),
+        "accepted_drift": Text("What was made by hand and may stay.", "允许保留的手工添加项。"),
         "accepted": Text(
             "Warnings of `govcloud validate` that somebody answers for.",
             "已有人负责并予以接受的 `govcloud validate` 警告。",
@@ -287,6 +289,9 @@ KEYS: dict[str, dict[str, Text]] = {
         "applications": Text("What it runs.", "所运行的应用。"),
     },
     "Image": {
+        "release": Text(
+            "Its Debian release, which decides the versions of services.", "其 Debian 版本，决定各服务的版本。"
+        ),
         "file": Text(
             "Path relative to the topology, inside its folder; left out where every site has the image.",
             "相对于拓扑文件的路径，须在其文件夹之内；各中心均已有该镜像时可省略。",
@@ -325,6 +330,11 @@ KEYS: dict[str, dict[str, Text]] = {
         "schedule": Text("When it runs, as a systemd calendar expression.", "执行时间，systemd 日历表达式。"),
         "window": Text("How long it may take.", "允许的时长。"),
         "level": Text("How far it goes.", "演练深度。"),
+    },
+    "AcceptedDrift": {
+        "id": Text("Its id, as `govcloud drift` shows it.", "`govcloud drift` 所显示的 id。"),
+        "reason": Text("Why it may stay.", "保留的理由。"),
+        "until": Text("Its last day.", "保留的最后一天。"),
     },
     "Accepted": {
         "finding": Text("Its id.", "警告编号。"),

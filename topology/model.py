@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 from pydantic import Field, StringConstraints
 
 from topology.kinds import NAMES
+from topology.releases import DEFAULT, RELEASES, Suite
 from topology.values import (
     Address,
     Count,
@@ -271,6 +272,7 @@ class Image(Strict):
     min_disk_gb: Count = 1
     min_ram_mb: Size = 64
     user: Login = "debian"
+    release: Suite = DEFAULT
 
     def path_in(self, folder: Path) -> Path | None:
         """Return the path of its file below the topology's folder, None for an image that sites have already."""
@@ -326,6 +328,14 @@ class Accepted(Strict):
     until: Day
 
 
+class AcceptedDrift(Strict):
+    """An addition that `govcloud drift` names, and that may stay until a day."""
+
+    id: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9/:._-]{1,250}$")]
+    reason: Titles
+    until: Day
+
+
 class Cloud(Strict):
     """The whole cloud, as one topology describes it; operators reach its servers from `management`."""
 
@@ -344,10 +354,21 @@ class Cloud(Strict):
     duties: Duties = Duties()
     drills: Mapping[Name, Drill] = {}
     accepted: tuple[Accepted, ...] = ()
+    accepted_drift: tuple[AcceptedDrift, ...] = ()
 
     @property
     def name(self) -> str:
         return self.cloud
+
+    @property
+    def releases(self) -> tuple[Suite, ...]:
+        """The Debian releases of its images, oldest first."""
+        declared = {image.release for image in self.images.values()} or {DEFAULT}
+        return tuple(suite for suite in RELEASES if suite in declared)
+
+    def release_of(self, service: str) -> Suite:
+        image = self.images.get(self.services[service].image)
+        return image.release if image else DEFAULT
 
     def sites_of(self, department: str) -> tuple[str, ...]:
         """Return the sites a department lives in, in the order of the file."""

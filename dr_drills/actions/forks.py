@@ -10,6 +10,7 @@ from functools import partial
 
 from dr_drills.actions.lease import same_revision, transact
 from dr_drills.actions.tools import CALL_SECONDS, Tools
+from dr_drills.hosts.postgresql import PATHS
 from dr_drills.observe.keys import path_of, read_first
 from dr_drills.observe.services import Cluster
 from failures import Text
@@ -20,9 +21,9 @@ from topology.planning.world import World
 
 SECONDS = 20.0
 READ = (
-    "cd /var/lib/postgresql/15/main/pg_wal 2>/dev/null || exit 0; "
+    f"{PATHS}cd $data/pg_wal 2>/dev/null || exit 0; "
     'for f in *.history; do if [ -e "$f" ]; then echo "## $f"; cat "$f"; echo; fi; done; '
-    "/usr/lib/postgresql/15/bin/pg_controldata /var/lib/postgresql/15/main"
+    "$bin/pg_controldata $data"
 )
 FILE = re.compile(r"^## ([0-9A-F]{8})\.history$")
 FORK = re.compile(r"^(\d+)\s+([0-9A-F]+/[0-9A-F]+)(?:\s|$)")

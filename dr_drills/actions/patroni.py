@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from http import HTTPStatus
 from typing import Any
 
 from dr_drills.actions.refused import Refused
@@ -25,8 +26,10 @@ POSTGRESQL_PORT = 5432
 
 def act(tools: Tools, place: Place, method: str, path: str, document: dict[str, Any], seconds: float) -> None:
     """Ask the Patroni of a server for a change. Raises Refused with its words; NoAnswer when it may have been done."""
-    account = (ACCOUNT, tools.keys.passwords.get(PASSWORD, ""))
-    page = tools.web(seconds).send(method, f"https://{place.address}:{PORT}{path}", document, account)
+    for password in tools.keys.passwords_of(PASSWORD):
+        page = tools.web(seconds).send(method, f"https://{place.address}:{PORT}{path}", document, (ACCOUNT, password))
+        if page.status != HTTPStatus.UNAUTHORIZED:
+            break
     if page.status in DONE:
         return
     said = " ".join(page.body.decode(errors="replace").split())[:200]

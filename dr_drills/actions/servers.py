@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from functools import partial
 
 from dr_drills.actions.tools import Tools
+from dr_drills.hosts.postgresql import PATHS
 from dr_drills.observe.evidence import Proof, ProofKind
 from dr_drills.observe.keys import path_of, read_first
 from failures import NOTHING, OutcomeUnknown, OutsideFailed, Text
@@ -29,11 +30,11 @@ STOP = (
     "printf '# kept down by a plan, until the plan that takes it back starts it\\n[Unit]\\nAssertPathExists=!%s\\n' "
     f"{KEPT_DOWN} > {KEPT_DOWN} && systemctl daemon-reload || exit 1; "
     "systemctl disable --now patroni; "
-    "if [ -e /var/lib/postgresql/15/main/postmaster.pid ]; then runuser -u postgres -- "
-    "/usr/lib/postgresql/15/bin/pg_ctl -D /var/lib/postgresql/15/main -m fast -w -t 30 stop; fi; "
+    f"{PATHS}if [ -e $data/postmaster.pid ]; then runuser -u postgres -- "
+    "$bin/pg_ctl -D $data -m fast -w -t 30 stop; fi; "
     f"{NOTHING_RUNS}"
 )
-WIPE = f"{NOTHING_RUNS} && rm -rf -- /var/lib/postgresql/15/main"
+WIPE = f"{PATHS}{NOTHING_RUNS} && rm -rf -- $data"
 # The plan has seen who leads: the host need not ask for it again, as after a boot.
 START = (
     f"rm -f {KEPT_DOWN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "

@@ -9,14 +9,13 @@ from functools import partial
 from math import ceil
 
 from dr_drills.actions.tools import Hosts
+from dr_drills.hosts.postgresql import PATHS
 from health.probes.budget import Unknown, ask
 from health.probes.fleet import Place
 from health.probes.patroni import read_patroni
 from health.probes.web import Web
 
 ASK_S = 3.0
-WAL = "/var/lib/postgresql/15/main/pg_wal"
-WALDUMP = "/usr/lib/postgresql/15/bin/pg_waldump"
 COUNT = r"""
 cd "$1" || exit 1
 for file in $(ls -t | grep -E '^[0-9A-F]{24}$' | head -2 | sort); do TZ=UTC "$2" "$file" 2>/dev/null; done |
@@ -54,7 +53,7 @@ def possible_loss(places: Sequence[Place], web: Web, hosts: Hosts | None) -> Los
         return None
     if hosts is None:
         return Loss(min(times))
-    words = ("sh", "-c", COUNT, "count", WAL, WALDUMP)
+    words = ("sh", "-c", f"{PATHS}set -- $data/pg_wal $bin/pg_waldump; {COUNT}")
     counts = ask({place.service: partial(hosts.run, place.host, words, ASK_S) for place in places}, ASK_S)
     rates = [None if isinstance(said, Unknown) else rate_of(said) for said in counts.values()]
     return Loss(min(times), None if None in rates else sum(filter(None, rates)))

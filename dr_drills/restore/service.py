@@ -91,7 +91,7 @@ def open_service(path: Path, name: str, repository: str, note: Note) -> Iterator
     names, hosts = list(cloud.of_kind("postgresql")), register(cloud, plan_for(cloud, path))
     name = name or (names[0] if len(names) == 1 else "")
     if name not in names:
-        raise _choose("--service", names)
+        raise choose("--service", names)
     stanzas: dict[str, list[str]] = {}
     for host, stanza in sorted(archives(hosts, name), key=lambda pair: pair[1] == name):
         stanzas.setdefault(host, []).append(stanza)
@@ -100,14 +100,14 @@ def open_service(path: Path, name: str, repository: str, note: Note) -> Iterator
         raise InputInvalid(Text("this database has no backups", "该数据库没有备份"), where=name, fix=fix)
     named = {host.name for host in hosts.hosts if repository in {"", host.name, host.site}}
     if not (chosen := {host: own for host, own in stanzas.items() if host in named}):
-        raise _choose("--from", list(stanzas))
+        raise choose("--from", list(stanzas))
     inventory = open_hosts(hosts, path, os.environ, note)
     use_doors(inventory)
     with closing(hosts_of(inventory)) as ssh:
         yield Service(name, path, cloud, reading.digest, home_of(cloud.name, os.environ), inventory, ssh, chosen, note)
 
 
-def _choose(option: str, names: list[str]) -> WrongUsage:
+def choose(option: str, names: list[str]) -> WrongUsage:
     listed = ", ".join(names) or "-"
     return WrongUsage(Text(f"name one of: {listed}", f"请指定其中之一：{listed}"), where=option)
 

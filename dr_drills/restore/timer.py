@@ -31,5 +31,5 @@ def units(name: str, calendar: str, line: list[str], environ: Mapping[str, str])
         raise wrong from error
     return {
         f"govcloud-restore-{name}.service": service_unit(f"restore of {name}", line, environ, NOTE),
-        f"govcloud-restore-{name}.timer": timer_unit(f"the restore of {name}", calendar, NOTE),
+        f"govcloud-restore-{name}.timer": timer_unit(f"restore of {name}", calendar, NOTE),
     }

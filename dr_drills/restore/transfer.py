@@ -27,7 +27,7 @@ def transfer(dump: Sequence[str], load: Sequence[str], order: Mapping[str, Any],
         OutcomeUnknown: contact was lost after the whole dump was sent.
     """
     where, whole = order["database"], False
-    with _running(dump) as source, _running(load) as target:
+    with running(dump) as source, running(load) as target:
         assert target.stdin
         try:
             with suppress(BrokenPipeError):  # the loader gave up, and says why below
@@ -50,7 +50,7 @@ def transfer(dump: Sequence[str], load: Sequence[str], order: Mapping[str, Any],
 
 
 @contextmanager
-def _running(words: Sequence[str]) -> Iterator[Popen[bytes]]:
+def running(words: Sequence[str]) -> Iterator[Popen[bytes]]:
     process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, env=environment(), start_new_session=True)
     limit = Timer(WORK_SECONDS, process.kill)
     try:

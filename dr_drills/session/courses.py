@@ -13,7 +13,7 @@ from dr_drills.session.phases import PHASE_OF
 from dr_drills.session.script import Move
 from failures import GateRefused, OutcomeUnknown, Text
 from topology.planning.plan import plan, position
-from topology.planning.steps import Consent, Plan, Refusal, Step
+from topology.planning.steps import Action, Consent, Plan, Refusal, Step
 from topology.planning.world import Seen
 
 REFUSED_S = 60.0
@@ -21,6 +21,7 @@ REFUSED_S = 60.0
 LOOK_S = 0.1
 TURNS = 3
 """How often one step may be tried before the plan is given up."""
+SHARED = frozenset({Action.UNFENCE, Action.FORCE_STORE, Action.WIPE_MEMBER, Action.ADD_MEMBER, Action.ROUTE})
 
 
 class Courses:
@@ -38,7 +39,7 @@ class Courses:
             self._carry_out(move, services, only_phase)
 
     def _carry_out(self, move: Move, services: Sequence[str], only_phase: str) -> None:
-        """Take each step for all services before the next one; a service that is refused does not hold up the others.
+        """Take each step for all services before the next one; one that is refused holds up the shared steps only.
 
         They share fences, the consensus store and the route: lifting a fence for one would let in the databases of
         another that are not stopped yet.
@@ -50,6 +51,8 @@ class Courses:
             plans = {service: plan(move.kind, worlds[service], move.case) for service in services}
             due = {name: one.steps[0] for name, one in plans.items() if isinstance(one, Plan) and one.steps}
             refused = [(name, one) for name, one in plans.items() if isinstance(one, Refusal)]
+            if refused:
+                due = {name: step for name, step in due.items() if step.rule.action not in SHARED}
             if due:
                 service, step = min(due.items(), key=lambda row: position(move.kind, row[1]))
                 refused_since = None

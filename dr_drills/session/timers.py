@@ -45,8 +45,8 @@ def units(cloud: Cloud, topology: Path, caller: Caller, losing: Collection[str])
         if drill.schedule:
             unit = f"govcloud-drill-{cloud.name}-{name}"
             line = words(drill, topology, caller, loses=name in losing)
-            found[f"{unit}.service"] = service_unit(f"{name} of {cloud.name}", line, caller.environ)
-            found[f"{unit}.timer"] = timer_unit(f"{name} of {cloud.name}", drill.schedule)
+            found[f"{unit}.service"] = service_unit(f"drill {name} of {cloud.name}", line, caller.environ)
+            found[f"{unit}.timer"] = timer_unit(f"drill {name} of {cloud.name}", drill.schedule)
     return found
 
 
@@ -65,7 +65,7 @@ def service_unit(title: str, line: list[str], environ: Mapping[str, str], note: 
     # systemd expands $ in a command line, whatever quotes it has
     command = _plain(shlex.join(line)).replace("$", "$$")
     return (
-        f"{note}[Unit]\nDescription=govcloud drill {title}\nAfter=network-online.target\n"
+        f"{note}[Unit]\nDescription=govcloud {title}\nAfter=network-online.target\n"
         f"Wants=network-online.target\n\n[Service]\nType=oneshot\n{variables}ExecStart={command}\n"
         f"KillSignal=SIGINT\nTimeoutStopSec=10min\n"
     )
@@ -73,7 +73,7 @@ def service_unit(title: str, line: list[str], environ: Mapping[str, str], note: 
 
 def timer_unit(title: str, calendar: str, note: str = NOTE) -> str:
     return (
-        f"{note}[Unit]\nDescription=when to rehearse {title}\n\n"
+        f"{note}[Unit]\nDescription=govcloud {title}\n\n"
         f"[Timer]\nOnCalendar={calendar}\nPersistent=true\nAccuracySec=1min\n\n[Install]\nWantedBy=timers.target\n"
     )
 

@@ -10,10 +10,12 @@ from typing import Any
 
 from failures import Text
 from health.kind import Kind, Question, Rule, Subject
-from health.kinds.postgresql import SYNCHRONOUS
+from health.kinds.postgresql import SYNCHRONOUS, WAITS_FOR_NOBODY
 from health.probes.application import HealthReading, fetch_scan, look_up, read_health
 from health.probes.budget import Unknown
+from health.probes.database import Login
 from health.probes.fleet import Fleet, Place
+from health.probes.postgresql import read_server
 from health.probes.web import Web
 from health.proofs.proof import Disproved, Proof
 from health.proofs.tools import Tools
@@ -90,6 +92,7 @@ def _receipts(tools: Tools) -> Iterator[Proof]:
 
 def _write_here_read_there(tools: Tools, writer: Place, reader: Place, key: str) -> Text:
     _refuse_alone(tools, writer)
+    _refuse_weak_commit(tools, writer)
     given = tools.receipt(writer, key)
     _refuse_alone(tools, writer)
     seen = look_up(tools.web, reader.address, given.number, int(reader.own["app_port"]))
@@ -135,6 +138,18 @@ def _refuse_alone(tools: Tools, app: Place) -> None:
             f"writes at {place.host} are not synchronous: no copy is confirmed before they count",
             f"{place.host} 的写入未同步：确认前没有第二份副本",
         )
+
+
+def _refuse_weak_commit(tools: Tools, app: Place) -> None:
+    place, _ = tools.primary(app)
+    if place.own["patroni_synchronous"]:
+        login = Login(place.address, app.own["app_database"], app.own["app_database_user"])
+        for owner, value in read_server(tools.web, login).commits:
+            if value.lower() in WAITS_FOR_NOBODY:
+                raise Disproved(
+                    f"synchronous_commit of {owner} is {value} at {place.host}: see `govcloud status`",
+                    f"{place.host} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
+                )
 
 
 RULES = (Rule("S31", Text("Active copies are ready, those at DR wait.", "active 中心就绪，灾备中心待命。"), _serves),)

@@ -35,7 +35,7 @@ MOST_FAILURES = 12
 """Of a server that has archived nothing yet: three tries a minute."""
 LEAST_FREE_BYTES = 512 << 20
 """What is always kept of the log."""
-DATA = "/var/lib/postgresql/15/main"
+DATA = "/var/lib/postgresql"
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, LiteralString
 
 import psycopg
@@ -43,6 +43,9 @@ def query(
                 row = connection.execute(statement, parameters).fetchone()
         except psycopg.Error as error:
             detail = " ".join(str(error).split())
+            if "password authentication failed" in detail and login.user in keys.other_passwords:
+                other = replace(keys, passwords=keys.other_passwords, other_passwords={})
+                return query(login, other, statement, parameters, seconds, writes=writes)
             raise NoAnswer(Text(f"the database does not answer: {detail}", f"数据库没有应答：{detail}")) from error
     if row is None:
         raise NoAnswer(Text("the database answers nothing", "数据库应答为空"))

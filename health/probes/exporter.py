@@ -37,6 +37,21 @@ class Backup:
 
 
 @dataclass(frozen=True)
+class System:
+    """A host's release and package versions; `days_left` is by certificate, `host` and `ca`.
+
+    `time_source` is None where chrony does not run; `time_declared` says that the topology names time servers for it.
+    """
+
+    release: str = ""
+    packages: Mapping[str, str] = field(default_factory=dict)
+    patch_unfinished: bool = False
+    days_left: Mapping[str, float] = field(default_factory=dict)
+    time_source: bool | None = None
+    time_declared: bool = False
+
+
+@dataclass(frozen=True)
 class HostReading:
     """`skew` is how far the host's clock is ahead of ours, in seconds; round trips by site, backups by stanza.
 
@@ -52,6 +67,7 @@ class HostReading:
     free: Mapping[str, float] = field(default_factory=dict)
     on_root: bool = False
     queued: Mapping[str, float] = field(default_factory=dict)
+    system: System = field(default_factory=System)
 
     def free_at(self, path: str) -> float | None:
         """Return the bytes that are left for a file; None when the host does not tell."""
@@ -82,7 +98,9 @@ def parsed(text: str, now: float, began: float | None = None) -> HostReading:
     free = {row["mountpoint"]: value for name, row, value in found if name == "node_filesystem_avail_bytes"}
     on_root = any(name == "govcloud_data_on_root_disk" and value for name, _, value in found)
     queued = {row["repository"]: clock - value for name, row, value in found if name == QUEUED}
-    return HostReading(skew, version, _round_trips(found, clock), _backups(found, clock), free, on_root, queued)
+    return HostReading(
+        skew, version, _round_trips(found, clock), _backups(found, clock), free, on_root, queued, _system(found, clock)
+    )
 
 
 def samples(text: str) -> Iterator[Sample]:
@@ -94,6 +112,20 @@ def samples(text: str) -> Iterator[Sample]:
                 yield found[1], dict(LABEL.findall(found[2] or "")), float(found[3])
             except ValueError:
                 continue
+
+
+def _system(found: list[Sample], clock: float) -> System:
+    def rows(metric: str) -> list[tuple[dict[str, str], float]]:
+        return [(labels, value) for name, labels, value in found if name == f"govcloud_{metric}"]
+
+    return System(
+        next((row["release"] for row, _ in rows("release_info")), ""),
+        {row["package"]: row["version"] for row, _ in rows("package_info")},
+        bool(rows("patch_unfinished")),
+        {row["certificate"]: (end - clock) / 86400 for row, end in rows("certificate_expiry_timestamp_seconds")},
+        next((bool(value) for _, value in rows("time_source")), None),
+        any(row["declared"] == "1" for row, _ in rows("time_source")),
+    )
 
 
 def _round_trips(found: list[Sample], clock: float) -> dict[str, RoundTrip]:

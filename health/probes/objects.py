@@ -81,8 +81,10 @@ def _request(
     """Only the signature is obstore's: `web` knows the cloud's authority and the way through jump hosts."""
     if web.keys is None:
         raise NoAnswer(UNTRUSTED)
-    bucket = _bucket(_endpoint(place), web.keys.passwords[secret_name(place.service, OPERATOR)])
-    page = web.request(method, sign(bucket, method, name, VALID), body, headers)
+    for secret in web.keys.passwords_of(secret_name(place.service, OPERATOR)):
+        page = web.request(method, sign(_bucket(_endpoint(place), secret), method, name, VALID), body, headers)
+        if page.status != 403:
+            break
     if page.status not in expected:
         why = " ".join([str(page.status), *re.findall(r"<Code>(\w+)", page.body.decode(errors="replace"))])
         raise NoAnswer(Text(f"{place.host} refused {method} ({why})", f"{place.host} 拒绝 {method}（{why}）"))

@@ -20,11 +20,19 @@ class Keys:
     certificate: str = field(default="", repr=False)
     key: str = field(default="", repr=False)
     passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
+    other_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
 
     @classmethod
     def of(cls, found: OperatorKeys) -> Self:
         """Return what an operator's command proves itself with."""
-        return cls(found.authority, found.operator.certificate, found.operator.key, found.passwords)
+        return cls(
+            found.authority, found.operator.certificate, found.operator.key, found.passwords, found.other_passwords
+        )
+
+    def passwords_of(self, account: str) -> tuple[str, ...]:
+        """Return the passwords to try: a renewal that was cut short leaves hosts with either of two."""
+        own, other = self.passwords.get(account, ""), self.other_passwords.get(account)
+        return (own, other) if other else (own,)
 
 
 def context(keys: Keys) -> ssl.SSLContext:

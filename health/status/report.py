@@ -12,6 +12,7 @@ from health.probes.trust import Keys
 from health.probes.web import Web
 from health.status.lines import HOSTS_RULES, LINE_RULES, hosts_views, line_views
 from health.status.readings import Readings, read_all
+from health.status.upkeep import UPKEEP_RULES, upkeep_of
 from health.status.view import View
 from health.verdicts import Row, Verdict, exit_code
 from stacks.budget import REACH_SECONDS, Budget
@@ -19,7 +20,7 @@ from topology.links import link_names
 from topology.model import Cloud, Link
 
 SUBJECTS = tuple(sorted((one for kind in kinds() for one in kind.subjects), key=lambda one: one.rules[0].id))
-RULES: tuple[Rule, ...] = (*(rule for one in SUBJECTS for rule in one.rules), *LINE_RULES, *HOSTS_RULES)
+RULES: tuple[Rule, ...] = (*(rule for one in SUBJECTS for rule in one.rules), *LINE_RULES, *HOSTS_RULES, *UPKEEP_RULES)
 
 
 @dataclass(frozen=True)
@@ -75,7 +76,7 @@ def health_of(cloud: Cloud, hosts: Variables, keys: Keys | None, budget: Budget)
 
 
 def assess(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> HealthReport:
-    """Return what the rules make of readings; pure."""
+    """Return what the rules make of readings; asks no host."""
     return HealthReport(tuple(_seen(view, rules) for view, rules in _views(fleet, readings, links)))
 
 
@@ -84,6 +85,8 @@ def _views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Itera
         yield from ((view, rules) for view in views(fleet, readings))
     yield from ((view, LINE_RULES) for view in line_views(fleet, readings, links))
     yield from ((view, HOSTS_RULES) for view in hosts_views(readings))
+    if (upkeep := upkeep_of(fleet, readings)).systems:
+        yield upkeep, UPKEEP_RULES
 
 
 def _seen(view: View, rules: tuple[Rule, ...]) -> Seen:

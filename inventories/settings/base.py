@@ -7,6 +7,7 @@ from typing import Any
 from inventories.fences import networks_of, rules_of, table_of
 from inventories.hosts import Host, Register
 from topology.model import SiteRole
+from topology.releases import RELEASES
 from topology.review.parties import TAKEN
 
 
@@ -31,7 +32,10 @@ def _identity(register: Register, host: Host) -> dict[str, Any]:
 
 def _base(register: Register, host: Host) -> dict[str, Any]:
     cloud, site = register.cloud, register.cloud.sites[host.site]
+    suite = cloud.release_of(host.service)
+    folder = "" if suite == cloud.releases[0] else f"/{suite}"
     return {
+        "base_release": {"suite": suite, "postgresql": RELEASES[suite].postgresql, "folder": folder},
         "base_host": host.name,
         "base_address": host.address,
         "base_hosts": [other.peer for other in register.hosts],

@@ -12,6 +12,7 @@ from topology.model import Cloud, SiteRole
 from topology.timings import DNS_CHECK_SECONDS
 
 ROLES = ("dns", "haproxy")
+ETCD_CLIENT = True
 
 
 def variables(register: Register, host: Host) -> dict[str, Any]:

@@ -6,11 +6,13 @@ from collections.abc import Sequence
 from typing import Any
 
 from failures import InputInvalid, Text
+from inventories.clusters import is_etcd_client
 from inventories.hosts import Host, Register
 from topology.distances import longest_round_trip
 from topology.timings import MOST_ELECTION_MS, store_timings
 
 ROLES = ("etcd",)
+ETCD_CLIENT = True
 
 
 def variables(register: Register, host: Host) -> dict[str, Any]:
@@ -25,6 +27,7 @@ def member(register: Register, host: Host, cluster: str, members: Sequence[Host]
         "etcd_address": host.address,
         "etcd_cluster": cluster,
         "etcd_members": [other.peer for other in members],
+        "etcd_clients": [other.address for other in register.hosts if is_etcd_client(register, other)],
         "etcd_heartbeat_ms": heartbeat,
         "etcd_election_ms": election,
     }

@@ -15,9 +15,11 @@ from inventories.settings.dns import domain
 from inventories.uses import users
 from topology.kinds.dns import databases
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
+from topology.kinds.object_store import PORT as S3_PORT
 from topology.model import SiteRole
 
 ROLES = ("monitoring",)
+ETCD_CLIENT = True
 DATA = Data("/var/lib/monitoring", ("prometheus", "prometheus-alertmanager", "govcloud-log-receiver"))
 Targets = Iterator[dict[str, Any]]
 
@@ -64,6 +66,8 @@ def _targets(register: Register, host: Host) -> Targets:
             module = "ready" if register.role(host) is SiteRole.ACTIVE else "standby"
             yield _probe(host, "app", module, f"http://{host.address}:{HEALTH_PORT}{HEALTH_PATH}", server=host.name)
             yield _probe(host, "certificate", "tls", f"{host.address}:443")
+        case "object-store":
+            yield _scrape(host, "objects", "https", S3_PORT, __metrics_path__="/_status", __param_format="prometheus")
         case "repository":
             yield _probe(host, "repository", "packages", f"https://{host.address}/Packages")
         case "monitoring":

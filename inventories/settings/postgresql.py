@@ -14,6 +14,7 @@ from topology.model import SiteRole
 from topology.timings import timings
 
 ROLES = ("patroni", "etcd", "backup")
+ETCD_CLIENT = True
 DATA = Data("/var/lib/postgresql", ("patroni",))
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import subprocess
 import time
 from collections.abc import Collection, Sequence
@@ -11,6 +10,7 @@ from pathlib import Path
 
 from failures import OutsideFailed, Text
 from lab import namespaces
+from lab.commands import inherited
 from lab.openstack.probe import ask, ask_all
 from lab.openstack.template import INSIDE, inside_environment
 from lab.processes import holder, kill
@@ -64,7 +64,7 @@ def _zygote(service: Service, sites: Sequence[LabSite], venv: Path, log: Path) -
             stderr=output,
             start_new_session=True,
             text=True,
-            env={**os.environ, **inside_environment(venv)},
+            env={**inherited(), **inside_environment(venv)},
         )
     assert zygote.stdin
     with zygote.stdin as pipe:

@@ -22,6 +22,7 @@ class ActionModule(ActionBase):
         answer: dict[str, Any] = super().run(tmp, task_vars)
         _, wanted = self.validate_argument_spec(
             {
+                "release": {"type": "str", "default": ""},
                 "packages": {"type": "list", "elements": "str", "default": []},
                 "folders": {"type": "list", "elements": "dict", "default": []},
                 "files": {"type": "list", "elements": "dict", "default": []},

@@ -7,14 +7,17 @@ import re
 import subprocess
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 from failures import InputInvalid, OutsideFailed, Text
 from playbooks.bundle.stanzas import Stanza, parse
+from topology.releases import RELEASES
 
 SECONDS = 900
 ETC = Path("/etc/apt")
 _INSTALLS = re.compile(r"^Inst (\S+)(?: \[[^]]*\])? \((\S+) ", re.MULTILINE)
+_SUITE = re.compile(rf"(?<= )(?:{'|'.join(RELEASES)})\b")
 _COMPLAINT = re.compile(r"^[EW]: (.+)$", re.MULTILINE)
 # Packages of other makers on the machine's list must never get into the cloud.
 _PREFERENCES = "".join(
@@ -63,7 +66,7 @@ class Apt:
             (self.root / name).mkdir(parents=True, exist_ok=True)
         settings = _SETTINGS.format(root=self.root, etc=self.etc, architecture=self.architecture)
         lent = "\n".join(_LENT.findall(_run(["apt-config", "dump"]).stdout))
-        (self.root / "apt.conf").write_text(f"{lent}\n{settings}", encoding="utf-8")
+        (self.root / "apt.conf").write_text(f"{lent}\n{settings}{self._sources()}", encoding="utf-8")
         (self.root / "preferences").write_text(_PREFERENCES.format(suite=self.suite) + _OTHERS, encoding="utf-8")
         self.pretend_installed([])
         updated = self._apt("apt-get", "-q", "update")
@@ -72,13 +75,32 @@ class Apt:
             raise _no_suite(self.suite, complaints)
         return complaints
 
+    def _sources(self) -> str:
+        """Return settings for the machine's sources with our suite in the place of its own, where that is another."""
+        files = (*self.etc.glob("sources.list"), *self.etc.glob("sources.list.d/*.*"))
+        texts = {file.name: file.read_text(encoding="utf-8", errors="replace") for file in files}
+        if any(self.suite in _SUITE.findall(text) for text in texts.values()):
+            return ""
+        (self.root / "sources").mkdir(exist_ok=True)
+        for name, text in texts.items():
+            (self.root / "sources" / name).write_text(_SUITE.sub(self.suite, text), encoding="utf-8")
+        return f'Dir::Etc::sourcelist "/dev/null";\nDir::Etc::sourceparts "{self.root}/sources";\n'
+
+    def offered(self) -> set[str]:
+        """Return the names of the packages that can be installed."""
+        return set(re.findall(r"^Package: (\S+)$", self._available, re.MULTILINE))
+
+    @cached_property
+    def _available(self) -> str:
+        return self._apt("apt-cache", "dumpavail").stdout
+
     def pretend_installed(self, stanzas: Iterable[Stanza]) -> None:
         """Let apt plan for a host that has exactly these packages."""
         (self.root / "status").write_text("\n".join(s.installed() for s in stanzas), encoding="utf-8")
 
     def required(self) -> list[str]:
         """Return the packages that every Debian has: essential, required, and apt itself."""
-        every = self._apt("apt-cache", "dumpavail").stdout.split("\n\n")
+        every = self._available.split("\n\n")
         always = (part for part in every if "\nEssential: yes\n" in part or "\nPriority: required\n" in part)
         return sorted({"apt", *(stanza.name for stanza in parse("\n\n".join(always)))})
 

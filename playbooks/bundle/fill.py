@@ -6,9 +6,9 @@ import fcntl
 import json
 import os
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -17,10 +17,14 @@ from playbooks.bundle import locks, sums
 from playbooks.bundle.apt import ETC, Apt
 from playbooks.bundle.recipe import Recipe
 from playbooks.bundle.stanzas import Stanza, index_files
+from playbooks.bundle.updates import Update, updates
+from playbooks.bundle.versions import index_of, is_newer, newest
 from playbooks.bundle.wheels import Pip, wheel_pins
 
 BATCH_BYTES = 12_000_000
 TOOLS = "tools"  # of the filling, never part of the bundle
+Installed = tuple[str, str, str]
+"""The release of a host, and the name and version of a package on it."""
 Listen = Callable[[Text], None]
 
 
@@ -33,15 +37,33 @@ class Bundle:
     packages: int
     wheels: int
     size: int
+    updates: tuple[Update, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the bundle as JSON values."""
         numbers = {"packages": self.packages, "wheels": self.wheels, "bytes": self.size, "fetched": self.fetched}
-        return {"ok": True, "exit_code": 0, "folder": str(self.folder), "changed": bool(self.fetched), **numbers}
+        return {
+            "ok": True,
+            "exit_code": 0,
+            "folder": str(self.folder),
+            "changed": bool(self.fetched or self.updates),
+            **numbers,
+            "updates": [asdict(update) for update in self.updates],
+        }
 
 
-def bundle(recipe: Recipe, cache: Path, listen: Listen, *, refresh: bool = False, etc: Path = ETC) -> Bundle:
+def bundle(
+    recipe: Recipe,
+    cache: Path,
+    listen: Listen,
+    *,
+    refresh: bool = False,
+    etc: Path = ETC,
+    installed: Collection[Installed] = (),
+) -> Bundle:
     """Return the bundle of `recipe` below `cache`, fetched now if it is not there.
+
+    It covers what is `installed` on hosts too. The versions that it supersedes stay in it, to undo a patch with.
 
     Raises:
         InputInvalid: the bundle that is there is damaged.
@@ -56,11 +78,16 @@ def bundle(recipe: Recipe, cache: Path, listen: Listen, *, refresh: bool = False
             return _report(folder, check(folder), 0)
     with _held(lock, fcntl.LOCK_EX):
         stage = cache / f"{folder.name}.part"
-        fetched = _Filling(recipe, stage, listen, etc).fill()
-        shutil.rmtree(stage / TOOLS)
+        fetched, newer = 0, list[Update]()
+        for one in (recipe, *recipe.newer):
+            place, before = stage if one is recipe else stage / one.suite, index_of(folder, one.suite)
+            on_hosts = {(name, version) for suite, name, version in installed if suite == one.suite}
+            fetched += _Filling(one, place, listen, etc, cache, before, on_hosts).fill()
+            shutil.rmtree(place / TOOLS)
+            newer += updates(one.suite, before, index_of(stage, one.suite), place / "debs")
         sums.write(stage)
         _swap(stage, folder)
-        return _report(folder, check(folder), fetched)
+        return replace(_report(folder, check(folder), fetched), updates=tuple(newer))
 
 
 def check(folder: Path) -> dict[str, str]:
@@ -90,6 +117,9 @@ class _Filling:
     stage: Path
     listen: Listen
     etc: Path
+    cache: Path
+    before: list[Stanza]
+    installed: set[tuple[str, str]]
 
     def fill(self) -> int:
         """Fill the stage and return how many files had to be fetched."""
@@ -97,6 +127,7 @@ class _Filling:
             (self.stage / name).mkdir(parents=True, exist_ok=True)
         by_role, stanzas = self._planned()
         fetched = self._debs(stanzas) + self._wheels()
+        stanzas += self._superseded(stanzas)
         for name, data in index_files(stanzas, self.recipe.suite, self.recipe.architecture).items():
             (self.stage / name).write_bytes(data)
         note = {"made_from": self.recipe.fingerprint, "suite": self.recipe.suite, "debian": by_role}
@@ -114,10 +145,28 @@ class _Filling:
         apt.pretend_installed(brought)
         plans = {role: apt.plan(role, names) for role, names in self.recipe.debian.items()}
         new = apt.stanzas(item for plan in plans.values() for item in plan)
-        # An image may be older than the index; what must have the very version of a new package comes along.
-        bound = frozenset[str]().union(*(stanza.bound_to() for stanza in new))
-        stanzas = {(s.name, s.version): s for s in [*new, *(s for s in brought if s.name in bound)]}
+        stanzas = {(s.name, s.version): s for s in [*new, *brought]}
+        others = {name for name, _ in self.installed} & apt.offered() - {name for name, _ in stanzas}
+        stanzas |= {(s.name, s.version): s for s in apt.stanzas(self._others(sorted(others)))}
         return {role: [f"{n}={v}" for n, v in plan] for role, plan in plans.items()}, list(stanzas.values())
+
+    def _others(self, names: list[str]) -> list[tuple[str, str]]:
+        """Plan what else hosts have; in halves where it does not go together, as hosts differ from each other."""
+        try:
+            return self._apt.plan("base", names) if names else []
+        except OutsideFailed as error:
+            if len(names) == 1:
+                self.listen(error.what)
+                return []
+            return self._others(names[::2]) + self._others(names[1::2])
+
+    def _superseded(self, stanzas: list[Stanza]) -> list[Stanza]:
+        """Take over the older versions that hosts have, and the last one before each new version."""
+        now = newest(stanzas)
+        older = [old for old in self.before if old.name in now and is_newer(now[old.name].version, old.version)]
+        last = newest(older)
+        wanted = (old for old in older if old is last[old.name] or (old.name, old.version) in self.installed)
+        return [old for old in wanted if self._there(f"debs/{old.file}", {old.field("SHA256")})]
 
     @property
     def _apt(self) -> Apt:
@@ -165,7 +214,7 @@ class _Filling:
     def _there(self, name: str, hashes: set[str]) -> bool:
         """Return whether the stage has the file, taken from another bundle of this machine if one has it."""
         path = self.stage / name
-        for found in (path, *sorted(self.stage.parent.glob(f"bundle-*/{name}"))):
+        for found in (path, *self.cache.glob(f"bundle-*/{name}"), *self.cache.glob(f"bundle-*/*/{name}")):
             if found.is_file() and sums.digest(found) in hashes:
                 if found != path:
                     path.unlink(missing_ok=True)

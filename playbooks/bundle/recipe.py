@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -14,16 +14,20 @@ from packaging.requirements import Requirement
 from failures import InputInvalid, Text
 from playbooks.bundle.locks import Pin, canonical, pins, requirements
 from topology.model import Cloud
+from topology.releases import RELEASES
 
 HOME = Path(__file__).resolve().parent.parent
-FORMAT = 3  # of the folder; a new one makes every bundle a new one
+FORMAT = 4  # of the folder; a new one makes every bundle a new one
 # Of an image that is no recipe only this much is known: it boots, and Ansible works on it.
 LEAST = frozenset({"openssh-server", "python3", "sudo", "systemd-sysv"})
 
 
 @dataclass(frozen=True)
 class Recipe:
-    """`debian` and `locks` are by role; `base` is what every image brings besides Debian's required packages."""
+    """`debian` and `locks` are by role; `base` is what every image brings besides Debian's required packages.
+
+    `newer` are the recipes of further releases, each for a subfolder that is named as its suite.
+    """
 
     suite: str
     architecture: str
@@ -32,6 +36,7 @@ class Recipe:
     debian: dict[str, tuple[str, ...]]
     locks: dict[str, tuple[Pin, ...]]
     base: frozenset[str]
+    newer: tuple[Recipe, ...] = ()
 
     @property
     def fingerprint(self) -> str:
@@ -45,6 +50,7 @@ class Recipe:
             sorted(self.debian.items()),
             sorted((role, requirements(found)) for role, found in self.locks.items()),
             sorted(self.base),
+            [one.fingerprint for one in self.newer],
         ]
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 
@@ -64,15 +70,22 @@ def read_recipe(cloud: Cloud, folder: Path, home: Path = HOME) -> Recipe:
     asked = {name: role["python"] for name, role in roles.items() if role.get("python")}
     locks = {name: _lock(home / "locks" / f"{name}.txt", needs) for name, needs in {"build": [], **asked}.items()}
     _agree({role: found for role, found in locks.items() if role != "build"}, home / "locks")
-    return Recipe(
-        suite=document["suite"],
-        architecture=document["architecture"],
-        python_version=document["python_version"],
-        build=frozenset(document["build"]),
-        debian={name: tuple(role.get("debian", ())) for name, role in roles.items()},
-        locks=locks,
-        base=_brought(cloud, folder),
+    oldest, *newer = (
+        Recipe(
+            suite=suite,
+            architecture=document["architecture"],
+            python_version=RELEASES[suite].python,
+            build=frozenset(document["build"]),
+            debian={
+                name: tuple(package.format_map(RELEASES[suite]._asdict()) for package in role.get("debian", ()))
+                for name, role in roles.items()
+            },
+            locks=locks,
+            base=_brought(cloud, folder, suite),
+        )
+        for suite in cloud.releases
     )
+    return replace(oldest, newer=tuple(newer))
 
 
 def _roles(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
@@ -83,9 +96,9 @@ def _roles(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
     }
 
 
-def _brought(cloud: Cloud, folder: Path) -> frozenset[str]:
-    """Return what every image of the cloud has."""
-    found = [_packages(image.path_in(folder)) for image in cloud.images.values()]
+def _brought(cloud: Cloud, folder: Path, suite: str) -> frozenset[str]:
+    """Return what every image of a release has."""
+    found = [_packages(image.path_in(folder)) for image in cloud.images.values() if image.release == suite]
     return frozenset.intersection(*found) if found else LEAST
 
 

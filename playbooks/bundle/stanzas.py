@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-_STRICT = re.compile(r"([a-z0-9][a-z0-9+.-]*)(?::\w+)?\s*\(=")
 _STATUS = "Status: install ok installed"
 
 
@@ -45,10 +44,11 @@ class Stanza:
         """Return the name under which `apt-get download` leaves the file; the colon of an epoch is %3a there."""
         return f"{self.name}_{self.version.replace(':', '%3a')}_{self.field('Architecture')}.deb"
 
-    def bound_to(self) -> frozenset[str]:
-        """Return the packages that must have exactly one version for this one to be installed."""
-        needs = f"{self.field('Depends')}, {self.field('Pre-Depends')}"
-        return frozenset(_STRICT.findall(needs))
+    @property
+    def source(self) -> tuple[str, str]:
+        """Return the name and the version of its source package."""
+        name, _, version = self.field("Source").partition(" ")
+        return name or self.name, version.strip("()") or self.version
 
     def installed(self) -> str:
         """Return the stanza as the dpkg of a host that has the package writes it."""

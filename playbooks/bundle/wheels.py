@@ -19,6 +19,8 @@ SECONDS = 900
 # pip takes each name literally: what Debian 12's glibc 2.36 carries, by the names that wheels are marked with.
 PLATFORMS = ("2_36", "2_35", "2_34", "2_31", "2_28", "2_27", "2_26", "2_24", "2_17", "2_12", "2_5")
 _FILE = re.compile(r"^([A-Za-z0-9_.]+?)-([^-]+)-(?:\d[^-]*-)?[^-]+-[^-]+-[^-]+\.whl$")
+# Building a wheel runs its code, which must see no passphrase.
+_LENT = re.compile(r"PATH|HOME|LANG|TMPDIR|NETRC|\w+_CA_BUNDLE|(?i:\w+_proxy)|(LC_|XDG_|PIP_|SSL_CERT_)\w+")
 _ERROR = re.compile(r"^ *ERROR: (.+)$", re.MULTILINE)
 
 
@@ -75,8 +77,9 @@ def wheel_pins(folder: Path) -> dict[str, Pin]:
 
 
 def _run(words: list[str]) -> None:
+    lent = {name: value for name, value in os.environ.items() if _LENT.fullmatch(name)}
     # A wheel that is built gets this as the time of its files: the same bytes on every machine.
-    told = {**os.environ, "SOURCE_DATE_EPOCH": "315532800"}
+    told = {**lent, "SOURCE_DATE_EPOCH": "315532800"}
     try:
         ended = subprocess.run(words, env=told, capture_output=True, text=True, timeout=SECONDS, check=False)
     except subprocess.TimeoutExpired as error:

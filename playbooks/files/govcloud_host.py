@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import platform
 import shutil
 import subprocess
 import sys
@@ -43,7 +44,10 @@ def install(packages: list[str], *, dry: bool) -> list[str]:
 
 
 def make(folders: list[dict[str, Any]], *, dry: bool) -> list[str]:
-    """Return the folders that were missing or not as wanted; each is {path, owner?, group?, mode?}."""
+    """Return the folders that were missing or not as wanted; each is {path, owner?, group?, mode?, whole?}.
+
+    With `whole` its content gets the owner too: on a new image an account may have another number than on the volume.
+    """
     changed = []
     for folder in ({"mode": "0755"} | folder for folder in folders):
         path = Path(folder["path"])
@@ -52,6 +56,10 @@ def make(folders: list[dict[str, Any]], *, dry: bool) -> list[str]:
         changed.append(folder["path"])
         if not dry:
             path.mkdir(parents=True, exist_ok=True)
+            if folder.get("whole") and standing(path)[:2] != wanted(folder)[:2]:
+                for inside in path.rglob("*"):
+                    if not inside.is_symlink():
+                        shutil.chown(inside, *wanted(folder)[:2])
             own(path, folder)
     return changed
 
@@ -219,9 +227,16 @@ def carry_out(words: list[str]) -> subprocess.CompletedProcess[str]:
     return subprocess.run(words, capture_output=True, text=True, timeout=seconds, check=False, env=environ)
 
 
+def refuse_other_release(declared: str) -> None:
+    """Packages of another release would upgrade the host halfway."""
+    if declared and (found := platform.freedesktop_os_release().get("VERSION_CODENAME")) != declared:
+        sys.exit(f"this host runs {found}, its image is declared as {declared}: see `deploy --reimage`")
+
+
 def main(asked: dict[str, Any]) -> None:
     """Do what is asked and print what was changed; `dry` only tells."""
     files, dry = asked["files"], asked["dry"]
+    refuse_other_release(asked.get("release", ""))
     try:
         changed = install(asked["packages"], dry=dry) + make(asked["folders"], dry=dry) + put(files, dry=dry)
         changed += clear(asked["exact"], files, dry=dry) + serve(asked["serve"], dry=dry)

@@ -60,8 +60,11 @@ def deploy(
     make: MakeBackends = backends_of,
     gate: Gate = lambda _: None,
     turn: Turn = first_of,
+    prepare: Callable[[str], None] = lambda _: None,
 ) -> RunReport:
     """Build everything that changed and return what was done; servers that stop for it do so one by one, by `turn`.
+
+    `prepare` is told the cloud's name after the plan was confirmed, before anything is built.
 
     Raises:
         TopologyInvalid: the topology has errors.
@@ -89,6 +92,7 @@ def deploy(
         _refuse_race(workspace)
         ledger.write(ledger.path_for(source), workspace.addresses.ledger)
         keep_topology(workspace)
+        prepare(plan.cloud)
         began = time.monotonic()
         board, rolling = Board(expected(plan, jobs)), Rolling(plan, turn, terminal.note)
         building = Building(workspace, plan, options, backends, board, rolling.held)

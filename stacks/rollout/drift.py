@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
+from datetime import datetime
 from enum import StrEnum
 from pathlib import Path
 from threading import Event
@@ -28,7 +29,7 @@ from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.working import alone, tell_unverified
 from stacks.rollout.workspace import Workspace, open_workspace
-from stacks.rollout.world import SiteWorld
+from stacks.rollout.world import SiteWorld, Thing
 from stacks.shards import Shard
 
 
@@ -42,12 +43,19 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True, order=True)
 class Drifted:
-    """One difference; `what` names the thing, `detail` what of it differs."""
+    """One difference; `what` names the thing, `detail` what of it differs. An addition has an `id`."""
 
     site: str
     kind: Kind
     what: str
     detail: str = ""
+    id: str = ""
+    made: str = ""
+
+    @classmethod
+    def added(cls, site: str, thing: Thing) -> Drifted:
+        detail = f"- -> {thing.role}" if thing.role else f"{thing.project} {thing.id}"
+        return cls(site, Kind.EXTRA, f"{thing.kind} {thing.name or thing.id}", detail, thing.id, thing.made)
 
 
 @dataclass(frozen=True)
@@ -80,9 +88,7 @@ class DriftReport:
             "exit_code": self.exit_code,
             "cloud": self.cloud,
             "sites": {site: self._word(site, dark) for site in self.sites},
-            "drift": [
-                {"site": row.site, "kind": str(row.kind), "what": row.what, "detail": row.detail} for row in self.rows
-            ],
+            "drift": [{**asdict(row), "kind": str(row.kind)} for row in self.rows],
             "errors": [error_document(error) for error in self.messages],
         }
 
@@ -156,8 +162,11 @@ def _kind(change: Change, pending: frozenset[str]) -> Kind:
 
 
 def _parity_rows(built: tuple[Shard, ...], site: str, world: SiteWorld) -> Iterator[Drifted]:
+    grants = {(thing.name, thing.role) for thing in world.things if thing.role}
     for found in compare(site, expected_summary(built, site), world.summary):
         kind = Kind.EXTRA if not found.expected else Kind.MISSING if not found.actual else Kind.CHANGED
+        if kind is Kind.EXTRA and (found.name, found.actual) in grants:
+            continue  # told as an addition, with its id
         detail = f"{found.expected or '-'} -> {found.actual or '-'}"
         yield Drifted(site, kind, f"{found.aspect} {found.name}", detail)
 
@@ -172,10 +181,14 @@ def extra_rows(
     expected = {shard.department for shard in workspace.shards if shard.site == site}
     for name in sorted(set(world.summary.departments) - expected):
         yield Drifted(site, Kind.EXTRA, f"{Aspect.DEPARTMENT} {name}")
-    for thing in world.things:
-        strange = thing.inside and thing.inside not in held  # a part of something that is told of itself
-        if thing.id not in held and thing.project not in unseen and not strange:
-            yield Drifted(site, Kind.EXTRA, f"{thing.kind} {thing.name or thing.id}", f"{thing.project} {thing.id}")
+    yield from (Drifted.added(site, one) for one in additions(workspace, world, held) if one.project not in unseen)
+
+
+def additions(workspace: Workspace, world: SiteWorld, held: frozenset[str]) -> Iterator[Thing]:
+    """Yield what is in no stack and not accepted, without the parts of something that is in no stack itself."""
+    today = datetime.now().astimezone().date()
+    known = held | {one.id for one in workspace.cloud.accepted_drift if one.until >= today}
+    return (one for one in world.things if one.id not in known and (not one.inside or one.inside in held))
 
 
 def held_ids(site: str, records: Mapping[str, Record], backends: Backends) -> frozenset[str]:

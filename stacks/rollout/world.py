@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import cache, partial
 from typing import Any
 
 from failures import GovcloudError
@@ -29,7 +30,8 @@ _NETWORK_QUOTA = {
 class Thing:
     """One object of a department, or one with the cloud's mark in another project; then `project` is empty.
 
-    `inside` is the id of the object that it is a part of.
+    `inside` is the id of the object that it is a part of, and `remove` takes it out of that; None where it may hold
+    data or be in use. `made` says when and by whom, as far as OpenStack records it.
     """
 
     kind: str
@@ -37,6 +39,9 @@ class Thing:
     name: str
     project: str
     inside: str = ""
+    made: str = ""
+    remove: Callable[[], object] | None = field(default=None, compare=False)
+    role: str = ""
 
 
 @dataclass(frozen=True)
@@ -112,11 +117,19 @@ Reader = Callable[[Connection, str, Mapping[str, str]], Iterator[Thing]]
 
 def _kind(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Reader:
     def things(connection: Connection, cloud: str, projects: Mapping[str, str]) -> Iterator[Thing]:
+        user = cache(partial(_user_name, connection))
         for item in read(connection):
             if item.project_id in projects or owner(str(item.description or "")).partition(".")[0] == cloud:
-                yield Thing(kind, item.id, item.name or "", projects.get(item.project_id, ""))
+                by = user(item.user_id) if getattr(item, "user_id", None) else ""
+                made = f"{item.created_at or ''} {by}".strip()
+                yield Thing(kind, item.id, item.name or "", projects.get(item.project_id, ""), made=made)
 
     return things
+
+
+def _user_name(connection: Connection, id_: str) -> str:
+    answer = connection.identity.get(f"/users/{id_}", raise_exc=False)
+    return str(answer.json()["user"]["name"]) if answer.ok else id_
 
 
 def _images(connection: Connection, cloud: str, _: Mapping[str, str]) -> Iterator[Thing]:
@@ -133,7 +146,62 @@ def _rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Itera
         told = [rule.protocol, "-".join(ports), rule.remote_ip_prefix or rule.remote_group_id]
         if rule.direction == "ingress" or any(told):
             name = " ".join([rule.direction, *(word for word in told if word)])
-            yield Thing("rule", rule.id, name, projects.get(rule.project_id, ""), rule.security_group_id)
+            remove = partial(connection.network.delete_security_group_rule, rule.id)
+            project = projects.get(rule.project_id, "")
+            yield Thing("rule", rule.id, name, project, rule.security_group_id, rule.created_at or "", remove)
+
+
+def _ports(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[Thing]:
+    """Yield the departments' ports without Neutron's own, and what lets a port past its address and its groups."""
+    network = connection.network
+    for port in network.ports():
+        if (project := projects.get(port.project_id)) is None or port.device_owner.startswith("network:"):
+            continue
+        name = port.name or " ".join(fixed["ip_address"] for fixed in port.fixed_ips)
+        remove = None if port.device_owner or port.device_id else partial(network.delete_port, port.id)
+        yield Thing("port", port.id, name, project, port.network_id, port.created_at or "", remove)
+        for pair in port.allowed_address_pairs or ():
+            drop = partial(_drop, network.get_port, network.update_port, port.id, "allowed_address_pairs", pair)
+            address = pair["ip_address"]
+            yield Thing("address", f"{port.id}/{address}", f"{address} of {name}", project, port.id, remove=drop)
+        if port.is_port_security_enabled is False:
+            secure = partial(network.update_port, port.id, is_port_security_enabled=True)
+            yield Thing("disabled port security", f"{port.id}/security", name, project, port.id, remove=secure)
+
+
+def _routes(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[Thing]:
+    """Yield subnets, and the routes that they and routers have besides the default one."""
+    network = connection.network
+    subnets = list(network.subnets())
+    for one in subnets:
+        yield Thing("subnet", one.id, one.cidr, projects.get(one.project_id, ""), one.network_id, one.created_at or "")
+    for holders, key, get, update in (
+        (network.routers(), "routes", network.get_router, network.update_router),
+        (subnets, "host_routes", network.get_subnet, network.update_subnet),
+    ):
+        for one in holders:
+            for route in one[key] or ():
+                to, via, drop = route["destination"], route["nexthop"], partial(_drop, get, update, one.id, key, route)
+                name, project = f"{to} via {via} of {one.name}", projects.get(one.project_id, "")
+                yield Thing("route", f"{one.id}/{to}/{via}", name, project, one.id, remove=drop)
+
+
+def _drop(get: Callable[[str], Any], update: Callable[..., Any], id_: str, key: str, entry: object) -> None:
+    update(id_, **{key: [one for one in get(id_)[key] if one != entry]})
+
+
+def _grants(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[Thing]:
+    """Yield the roles of users and groups in the departments' projects, with ids as stacks keep them."""
+    for row in connection.identity.role_assignments(include_names=True):
+        project = (row.scope or {}).get("project", {}).get("id")
+        if project in projects:
+            who, role = row.group or row.user, row.role
+            id_ = f"/{project}/{who['id']}//{role['id']}" if row.group else f"/{project}//{who['id']}/{role['id']}"
+            path = f"/projects/{project}/{'groups' if row.group else 'users'}/{who['id']}/roles/{role['id']}"
+            inherited = "OS-INHERIT:inherited_to" in row.scope
+            remove = None if inherited else partial(connection.identity.delete, path, raise_exc=True)
+            name = f"{projects[project]}.{who['name']}"
+            yield Thing("access", id_, name, projects[project], project, remove=remove, role=role["name"])
 
 
 _READERS = (
@@ -145,6 +213,9 @@ _READERS = (
     _kind("security group", lambda c: (g for g in c.network.security_groups() if g.name != "default")),
     _images,
     _rules,
+    _ports,
+    _routes,
+    _grants,
 )
 
 

@@ -15,7 +15,7 @@ from stacks.store.history import TOGETHER
 Files = Mapping[str, str]
 """Names of contents by path in the folder."""
 Stamp = tuple[int, int, int]
-OWN = frozenset({"lock", "shared.json", "replaced"})
+OWN = frozenset({"lock", "shared.json", "replaced", "installed-packages.txt"})
 """What belongs to this machine alone, wherever it lies in the folder."""
 _UNFINISHED = (".new", ".tmp")
 _SEALED = ("salt", "secrets.json")

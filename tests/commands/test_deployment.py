@@ -9,9 +9,10 @@ from typing import Any
 import pytest
 
 from commands import deployment
-from commands.deployment import DeployReport, deploy
+from commands.deployment import DeployReport, HostOptions, deploy
 from commands.plays import PlayTerminal
 from console import Voice
+from dr_drills.maintenance.rollout import Rollout
 from failures import InputInvalid, OutsideFailed, Text
 from playbooks.report import ConfigureReport, HostEnd, Verdict
 from stacks.rollout.options import RunOptions
@@ -43,6 +44,7 @@ def phases(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     monkeypatch.setattr("stacks.rollout.deploy.deploy", answer("build"))
     monkeypatch.setattr("playbooks.configure.configure", answer("configure"))
     monkeypatch.setattr(deployment, "prove", answer("verify"))
+    monkeypatch.setattr(deployment.Maintenance, "patch", answer("patch"))
     return answers
 
 
@@ -67,15 +69,15 @@ def test_deploy_whose_configuring_cannot_begin_says_what_building_met_too(
 
 
 def go(until: str = "verify") -> DeployReport:
-    return deploy(Path("city.yaml"), RunOptions(until=until, yes=True), (), PlayTerminal(Voice()))
+    return deploy(Path("city.yaml"), RunOptions(until=until, yes=True), HostOptions(), PlayTerminal(Voice()))
 
 
 @pytest.mark.parametrize(
     ("until", "asked"),
     [
         ("build", ["build"]),
-        ("configure", ["build", "configure"]),
-        ("verify", ["build", "configure", "verify"]),
+        ("configure", ["build", "configure", "patch"]),
+        ("verify", ["build", "configure", "patch", "verify"]),
     ],
 )
 def test_deploy_goes_as_far_as_it_is_told(phases: dict[str, Any], until: str, asked: list[str]) -> None:
@@ -123,3 +125,11 @@ def test_deploy_tells_of_the_sites_while_it_configures(
     out, err = capsys.readouterr()
     assert out == ""
     assert [line.split()[0] for line in err.splitlines()] == ["city:", "site", "east"]
+
+
+def test_deploy_after_a_failed_patch_names_who_waits(phases: dict[str, Any]) -> None:
+    """And proves nothing."""
+    phases["patch"] = Rollout(["a"], messages=(OutsideFailed(Text("undone", "已回退")),))
+
+    found = go().document()
+    assert (found["exit_code"], found["patch"]["waiting"], phases["asked"][-1]) == (5, ["a"], "patch")

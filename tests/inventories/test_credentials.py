@@ -9,7 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from inventories.ansible import unsafe
-from inventories.authority import HOST_DAYS, days_left, is_below, names_in, new_authority
+from inventories.authority import HOST_DAYS, days_left, is_below, names_in, new_authority, new_certificate
 from inventories.credentials import ACCOUNTS, BACKUPS, OPERATOR, Credentials, extra_variables, renewed, secret_texts
 from tests.inventories import clouds
 
@@ -43,19 +43,19 @@ def test_certificate_of_a_host_is_for_its_names_and_below_the_authority() -> Non
 
 
 def test_certificate_of_a_host_is_for_servers_and_clients() -> None:
-    """825 days, both uses, no authority of its own."""
+    """Half a year, both uses, no authority of its own."""
     found = x509.load_pem_x509_certificate(fresh().hosts["quorum-east-1"].certificate.encode())
 
     uses = found.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
     assert {use.dotted_string for use in uses} == {"1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"}
     assert not found.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
-    assert found.not_valid_after_utc - NOW == timedelta(days=HOST_DAYS)
+    assert HOST_DAYS - 7 < (found.not_valid_after_utc - NOW).days <= HOST_DAYS
 
 
 def test_renewed_near_the_end_makes_that_certificate_anew() -> None:
-    """Ninety days before its end a certificate is replaced, passwords are not."""
+    """Sixty days before its end a certificate is replaced, passwords are not."""
     first = fresh()
-    later = renewed(HOSTS, first, NOW + timedelta(days=HOST_DAYS - 89))
+    later = renewed(HOSTS, first, NOW + timedelta(days=HOST_DAYS - 59))
 
     assert later.passwords == first.passwords
     assert later.authority == first.authority
@@ -72,11 +72,14 @@ def test_renewed_for_a_host_that_moved_makes_only_its_certificate_anew() -> None
     assert [name for name in first.hosts if later.hosts[name] != first.hosts[name]] == [moved.name]
 
 
-def test_renewed_authority_near_its_end_replaces_every_certificate() -> None:
-    """What an expired authority signed is worth nothing."""
-    later = renewed(HOSTS, fresh(), NOW + timedelta(days=3600))
+def test_certificates_of_different_sites_end_days_apart() -> None:
+    """Those of earlier versions, which all ended on one day, are replaced."""
+    first = fresh()
+    old = {h: new_certificate(first.authority, h, names_in(p.certificate), NOW, 825) for h, p in first.hosts.items()}
+    made = renewed(HOSTS, replace(first, hosts=old), NOW)
+    ends = [(host.site, days_left(made.hosts[host.name].certificate, NOW)) for host in HOSTS.hosts]
 
-    assert all(is_below(pair.certificate, later.authority.certificate) for pair in later.hosts.values())
+    assert min(abs(one - other) for site, one in ends for there, other in ends if site != there) >= 4
 
 
 def test_renewed_for_a_new_application_adds_its_password_alone() -> None:

@@ -11,6 +11,7 @@ from tests.lab.conftest import TestCity
 from tests.lab.fault_proxy import Call
 from tests.lab.twin import Twin, raised
 from tests.lab.yard import LAB
+from topology.load import load_cloud
 
 pytestmark = [*LAB, pytest.mark.timeout(600)]
 
@@ -145,3 +146,48 @@ def test_changes_by_hand_are_named_by_drift_and_mended_by_refresh(twin: Twin) ->
     after, _ = twin.census()
     assert census.differences(before, after) == []
     twin.govcloud.run("drift", twin.path)
+
+
+def test_additions_are_named_then_removed_unless_accepted(twin: Twin) -> None:
+    """A volume is named with its maker and never removed; without a yes nothing is."""
+    site, text = twin.near_connection, twin.path.read_text(encoding="utf-8")
+    network, project = site.network, site.identity.find_project("o-archive")
+    ours = next(port for port in network.ports(project_id=project.id) if port.device_owner.startswith("compute:"))
+    (fixed,), router = ours.fixed_ips, next(network.routers(project_id=project.id))
+    rule = network.create_security_group_rule(security_group_id=ours.security_group_ids[0], direction="ingress")
+    network.create_port(network_id=ours.network_id, project_id=project.id, name="forgotten")
+    network.update_port(ours, allowed_address_pairs=[{"ip_address": "192.0.2.1"}])
+    route = [{"destination": "192.0.2.0/24", "nexthop": fixed["ip_address"]}]
+    network.update_router(router, routes=route)
+    network.update_subnet(fixed["subnet_id"], host_routes=route)
+    site.identity.assign_project_role_to_user(project, site.current_user_id, site.identity.find_role("member"))
+    volume = site.block_storage.create_volume(
+        size=1, name="stray", description=f"govcloud {load_cloud(twin.path).name}"
+    )
+
+    def drift() -> list[dict[str, str]]:
+        return twin.govcloud.run("drift", twin.path, "--json", expect=None).document["drift"]
+
+    twin.govcloud.run("deploy", twin.path, "--refresh", expect=4)
+    found = [row for row in drift() if row["kind"] == "extra"]
+    assert [row["what"].split()[0] for row in found] == [
+        "access",
+        "address",
+        "port",
+        "route",
+        "route",
+        "rule",
+        "volume",
+    ]
+    assert found[-1]["made"].endswith(" admin")
+    accepted = f"accepted_drift: [{{id: {rule.id}, reason: {{en: audit}}, until: 2099-01-01}}]\n"
+    twin.path.write_text(text + accepted, encoding="utf-8")
+    twin.deploy("--refresh")
+    assert [row["what"] for row in drift()] == ["volume stray"]
+    assert network.get_security_group_rule(rule.id)
+
+    twin.path.write_text(text, encoding="utf-8")
+    site.block_storage.delete_volume(volume)
+    network.update_port(ours.id, is_port_security_enabled=False, security_group_ids=[])
+    twin.deploy("--refresh")
+    assert drift() == []

@@ -94,6 +94,8 @@ def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
     panels = json.loads(FILE.with_name("dashboard.json").read_text(encoding="utf-8"))["panels"]
     wanted |= {panel["targets"][0]["expr"] for panel in panels}
 
+    wanted.remove("govcloud_time_source")  # chrony does not run in a container
+
     wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
     assert status(city)["things"]["monitoring"]["watch"]["may_lose"] == 2
     assert received(city, "DeployTest")
@@ -143,6 +145,7 @@ def test_logs_reach_a_server_that_was_away(city: CityHall) -> None:
         assert not stored("watch-away-1")
     finally:
         on(city, "watch-away-1", "systemctl", "start", "govcloud-log-receiver")
+    on(city, "deeds-north-1", "logger", "a sender notices a broken connection with its next line")
     wait("caught up", lambda: stored("watch-away-1"))
 
 

@@ -97,7 +97,23 @@ HostDown:
 ClockOff:
   node_time_seconds: [4+30, 6+30]
 CertificateExpiring:
-  probe_ssl_last_chain_expiry_timestamp_seconds: [5300000, 5100000]
+  probe_ssl_last_chain_expiry_timestamp_seconds: [2700000, 2500000]
+NoTimeSource:
+  govcloud_time_source{declared="1"}: [1, 0]
+  govcloud_time_source{declared="0"}: 0
+ObjectServerApart:
+  govcloud_objects_unreachable_servers: [0, 1]
+ObjectsLackCopies:
+  govcloud_objects_in_sync: [1, 0]
+ObjectStoreFull:
+  govcloud_objects_free_bytes: [2e7, 1e7]
+ObjectsWrittenAlone:
+  govcloud_objects_alone: [0, 1]
+ArchiveQueueOld:
+  govcloud_archive_queue_oldest_timestamp_seconds: [0+30, 0]
+ConnectionsNearlyUsed:
+  govcloud_pg_connections: [170, 193]
+  govcloud_pg_max_connections: 200
 PrometheusDown:
   up{job="prometheus"}: [1, 0]
 ProbesDown:

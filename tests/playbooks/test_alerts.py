@@ -17,20 +17,18 @@ from playbooks.order import HOME
 FILE = HOME / "roles/monitoring/files/alerts.yml"
 ALERTS = [rule for group in yaml.safe_load(FILE.read_text(encoding="utf-8"))["groups"] for rule in group["rules"]]
 CASES = yaml.safe_load(Path(__file__).with_name("alerts.yaml").read_text(encoding="utf-8"))
-NO_ALERT = dict.fromkeys(("S53", "S54", "S55", "S56"), "the object store exports no metrics")
-"""Rules of `status` that no metric can show, each with the reason."""
 
 
-def test_each_rule_of_status_has_an_alert_or_a_reason() -> None:
+def test_each_rule_of_status_has_an_alert() -> None:
     """And no alert names a rule that does not exist."""
     alerted = {alert["labels"]["rule"] for alert in ALERTS if "rule" in alert["labels"]}
 
-    assert sorted([*alerted, *NO_ALERT]) == sorted(rule.id for rule in RULES)
+    assert sorted(alerted) == sorted(rule.id for rule in RULES)
 
 
 def test_each_alert_has_a_case_and_both_languages() -> None:
-    """The heartbeat has no fault to fire for."""
-    assert sorted(alert["alert"] for alert in ALERTS) == sorted([*CASES, "Heartbeat"])
+    """The heartbeat has no fault to fire for, and a filling disk needs weeks."""
+    assert sorted(alert["alert"] for alert in ALERTS) == sorted([*CASES, "Heartbeat", "DiskFillsUp"])
     assert all(alert["annotations"].keys() == {"summary", "summary_zh"} for alert in ALERTS)
 
 
@@ -51,6 +49,22 @@ def case(name: str, *, faulty: bool) -> dict[str, Any]:
     }
 
 
+def filling_disk() -> dict[str, Any]:
+    """Return a disk that is full after six weeks: it is told twelve days before, and not yet sixteen."""
+    (expr,) = (alert["expr"] for alert in ALERTS if alert["alert"] == "DiskFillsUp")
+    series = {"avail": "1008-1x1000", "size": "1008x1000"}
+    return {
+        "interval": "1h",
+        "input_series": [
+            {"series": f'node_filesystem_{n}_bytes{{mountpoint="/"}}', "values": v} for n, v in series.items()
+        ],
+        "promql_expr_test": [
+            {"expr": f"group({expr})", "eval_time": day, "exp_samples": [{"labels": "{}", "value": 1}] * told}
+            for day, told in (("26d", False), ("30d", True))
+        ],
+    }
+
+
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("promtool"), reason="needs promtool, of Debian's package prometheus")
 def test_each_alert_fires_for_its_fault_only(tmp_path: Path) -> None:
@@ -58,6 +72,20 @@ def test_each_alert_fires_for_its_fault_only(tmp_path: Path) -> None:
     tests = [case(name, faulty=faulty) for name in CASES for faulty in (False, True)]
     path = tmp_path / "tests.yml"
     path.write_text(json.dumps({"rule_files": [str(FILE)], "tests": tests}), encoding="utf-8")
+    ended = subprocess.run(
+        ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=120, check=False
+    )
+
+    assert ended.returncode == 0, ended.stdout + ended.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("promtool"), reason="needs promtool, of Debian's package prometheus")
+def test_disk_that_fills_over_weeks_is_told_early(tmp_path: Path) -> None:
+    """Long before it has only 5% left."""
+    path = tmp_path / "tests.yml"
+    path.write_text(json.dumps({"evaluation_interval": "1h", "tests": [filling_disk()]}), encoding="utf-8")
+
     ended = subprocess.run(
         ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=120, check=False
     )

@@ -16,8 +16,13 @@ import pytest
 from jinja2 import Environment
 
 import etcd_member
+from dr_drills.maintenance.etcd_space import reclaim
 from etcd_member import Gateway, Member, Settings, Unanswered
-from inventories.authority import new_authority, new_certificate
+from health.probes import etcd
+from health.probes.budget import NoAnswer
+from health.probes.trust import Keys
+from health.probes.web import Web
+from inventories.authority import NO_ETCD, etcd_anchor, new_authority, new_certificate
 from lab.place import DEFAULT_CACHE
 from tests.house.sources import ROOT
 
@@ -32,8 +37,10 @@ class Store:
     def __init__(self, folder: Path, program: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.folder, self.program, self._patch = folder, program, monkeypatch
         self.running: dict[str, subprocess.Popen[bytes]] = {}
-        authority = new_authority("town", datetime.now(UTC))
+        self.authority = authority = new_authority("town", datetime.now(UTC))
         (folder / "ca.crt").write_text(authority.certificate, encoding="utf-8")
+        (folder / "etcd-ca.crt").write_text(etcd_anchor(authority), encoding="utf-8")
+        self.quota = 2**30
         for member in MEMBERS:
             (folder / member.name).mkdir()
             # peers come from 127.0.0.1; without a name in it, etcd asks no resolver
@@ -67,9 +74,9 @@ class Store:
         words = {"name": member.name, "address": member.address, "members": declared, "data_dir": own / "data"}
         ports = {"client_port": 2379, "peer_port": 2380, "metrics_port": 24000 + MEMBERS.index(member)}
         rest = {"cluster": "quorum", "heartbeat_ms": 100, "election_ms": 1000, "compaction_retention": "1h"}
-        values = {f"etcd_{key}": value for key, value in {**words, **ports, **rest, "quota_bytes": 2**30}.items()}
+        values = {f"etcd_{key}": value for key, value in {**words, **ports, **rest, "quota_bytes": self.quota}.items()}
         text = Environment(trim_blocks=True).from_string(TEMPLATE.read_text(encoding="utf-8")).render(values)
-        text = text.replace("/etc/govcloud/tls/ca.crt", str(self.folder / "ca.crt"))
+        text = text.replace("/etc/govcloud/etcd-ca.crt", str(self.folder / "etcd-ca.crt"))
         text = text.replace("/etc/govcloud/tls", str(own)).replace(",https://127.0.0.1:2379", "")
         (own / "env").write_text(text, encoding="utf-8")
         return Settings(member.name, "quorum", tuple(declared), own / "data", 2379, 2380)
@@ -156,3 +163,33 @@ def test_store_of_three_grows_to_five_and_back_while_a_client_writes(store: Stor
     ]
     assert len(acknowledged) > 10
     assert found == ["1"] * len(acknowledged)
+
+
+def client(store: Store, *names: str) -> Web:
+    pair = new_certificate(store.authority, "host", ("host", *names), datetime.now(UTC))
+    return Web(Keys(store.authority.certificate, pair.certificate, pair.key), 20)
+
+
+@pytest.mark.slow
+def test_host_that_is_no_client_cannot_write(store: Store) -> None:
+    """Although the same authority signed its certificate."""
+    store.play(MEMBERS[:1])
+
+    etcd.put(client(store), MEMBERS[0].address, "key", "value")
+    with pytest.raises(NoAnswer):
+        etcd.put(client(store, NO_ETCD), MEMBERS[0].address, "key", "value")
+    assert etcd_anchor(store.authority) == (store.folder / "etcd-ca.crt").read_text(encoding="utf-8")
+
+
+@pytest.mark.slow
+def test_full_store_takes_writes_after_reclaiming(store: Store) -> None:
+    """It is filled for real, with old versions of one key."""
+    store.quota, web, member = 4 << 20, client(store), MEMBERS[0].address
+    store.play(MEMBERS[:1])
+    with pytest.raises(NoAnswer, match="space exceeded"):
+        _ = [etcd.put(web, member, "key", "x" * 200_000) for _ in range(200)]
+
+    reclaim(web, [member])
+
+    etcd.put(web, member, "key", "value")
+    assert not etcd.read_etcd(web, member).alarms

@@ -16,6 +16,7 @@ PORTS = {
     "dns": (7000,),
     "etcd": (2379,),
     "monitoring": (PROMETHEUS, ALERTMANAGER, GOSSIP),
+    "object-store": (8080,),
     "postgresql": (2379, 8008, 9187),
 }
 """What monitoring servers connect to, besides the node exporter that a server of any kind has."""

@@ -152,6 +152,17 @@ def shape(cloud: Cloud, name: str) -> tuple[Database, Mapping[Post, Hosts]]:
     return found, rests_on
 
 
+def _other_release(situation: Situation) -> Iterator[Flaw]:
+    cloud = situation.cloud
+    for user, _, store in situation.needs:
+        kinds = cloud.services[user].kind, cloud.services[store].kind
+        own, other = cloud.release_of(user), cloud.release_of(store)
+        if kinds == ("postgresql", "object-store") and own != other:
+            message = Text(f"it runs {own}, and {store} runs {other}", f"它运行 {own}，而 {store} 运行 {other}")
+            fix = Text(f"name an object store on {own} in `uses`", f"请在 `uses` 中指定运行 {own} 的对象存储")
+            yield Flaw(("services", user), message, fix)
+
+
 KIND = Kind(
     needs=(
         Need("etcd", Text("who leads is kept in etcd", "主库租约保存在 etcd 中")),
@@ -222,6 +233,12 @@ KIND = Kind(
             "A database has one DR site: who takes over from the city is no choice.",
             "一个数据库只有一个灾备中心：由谁接管不存在选择。",
             _several_dr_sites,
+        ),
+        flaw(
+            "T589",
+            "A database and the store of its backups run one Debian release: pgBackRest needs one version on both.",
+            "数据库与其备份存储须运行同一 Debian 版本：pgBackRest 要求两端版本一致。",
+            _other_release,
         ),
     ),
 )

@@ -1,2 +1,2 @@
 ---
-debian: [pgbackrest, postgresql-15]
+debian: [pgbackrest, "postgresql-{postgresql}"]

@@ -114,6 +114,9 @@
 - rule: T582
   fails: {services.citizen-db.uses: [quorum], services.citizen-db-changle: &store {kind: etcd, department: data-bureau, placement: {donghai: 1, anxi: 1, changle: 1}}}
   passes: {services.citizen-db.uses: [quorum], services.citizen-db-donghai: *store}
+- rule: T589
+  fails: {images.next: {file: images/debian-13.yaml, release: trixie}, services.citizen-db.image: next}
+  passes: {images.next: {file: images/debian-13.yaml, release: trixie}, services.citizen-db.image: next, services.files.image: next}
 - rule: T583
   fails: {sites.anxi.role: dr, services.citizen-db.sync: none}
   passes: {sites.anxi.role: dr, services.citizen-db.sync: none, services.citizen-db.placement.anxi: ~}
@@ -140,4 +143,4 @@
 - {rule: T607, fails: {drills.weekly-site-loss.site: changle}, passes: {drills.weekly-site-loss.site: donghai}}
 - {rule: T608, fails: {drills: ~}, passes: {drills: {first: {scenario: clock-step}}}}
 - {rule: T609, fails: {drills.weekly-site-loss.schedule: "Fri 16:59"}, passes: {drills.weekly-site-loss.schedule: "Fri 17:00"}}
-- {rule: T611, fails: {images.debian-12.file: images/debian-13.yaml}, passes: {images.debian-12.file: elsewhere/debian-13.yaml}}
+- {rule: T611, fails: {images.debian-12.file: images/debian-99.yaml}, passes: {images.debian-12.file: elsewhere/debian-99.yaml}}

@@ -104,7 +104,7 @@
 - {what: a drill that runs into itself, rule: T603, set: {drills.monthly-switchover.schedule: "*-*-* *:00"}}
 - {what: 1s for 1h, rule: T605, set: {drills.monthly-switchover.window: 1s}}
 # Files and slips.
-- {what: an image file that is not there, rule: T611, set: {images.debian-12.file: images/debian-13.yaml}}
+- {what: an image file that is not there, rule: T611, set: {images.debian-12.file: images/debian-99.yaml}}
 - {what: 5s for 5m, rule: T572, set: {sites.donghai.limits: {boot: 5s}}}
 - {what: a site that is not there, rule: T209, set: {services.files.placement.changel: 1}}
 - {what: overlapping zones, rule: T311, set: {zones.private.cidr: 10.64.0.0/12}}

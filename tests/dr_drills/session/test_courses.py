@@ -12,7 +12,7 @@ from dr_drills.session.log import Log
 from dr_drills.session.script import Move
 from failures import GateRefused
 from tests.dr_drills.session.stand import A_LOST, FAST, SERVICE, Done, Stand
-from topology.planning.steps import Kind
+from topology.planning.steps import Action, Kind
 from topology.planning.world import Seen
 
 
@@ -50,3 +50,13 @@ def test_database_that_is_refused_does_not_hold_up_another(tmp_path):
         fail_over(tmp_path, done, copies=frozenset())
 
     assert done == [("fence", "two"), ("release-lease", "two"), ("verify-write", "two")]
+
+
+def test_database_that_is_refused_holds_up_a_shared_step(tmp_path, monkeypatch):
+    """The same plans, with a step of them counted as shared."""
+    monkeypatch.setattr("dr_drills.session.courses.SHARED", {Action.RELEASE_LEASE})
+    done = []
+    with pytest.raises(GateRefused):
+        fail_over(tmp_path, done, copies=frozenset())
+
+    assert done == [("fence", "two")]

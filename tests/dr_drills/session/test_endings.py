@@ -124,8 +124,12 @@ def test_drill_whose_terminal_is_closed_leaves_nothing_in_force(tmp_path: Path, 
             told.append(Timeline(Voice("en", err=os.fdopen(theirs, "w")), lambda: None))
         told[0].tell(event)
         if event.data.get("phase") == phase:
+            signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})  # or it could come before it is waited for
             os.kill(os.getppid(), signal.SIGUSR1)
-            signal.pause()
+            came = signal.sigtimedwait({signal.SIGHUP}, 10)
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGHUP})
+            if came:
+                signal.raise_signal(signal.SIGHUP)
 
     ours_again = ours
     before = signal.signal(signal.SIGUSR1, lambda *_: os.close(ours))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -97,6 +98,7 @@ def cloud(town: Town, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any
     monkeypatch.setattr(copies, "COPY_SECONDS", 0.3)
     monkeypatch.setattr(copies, "FOLLOW_SECONDS", 0.3)
     monkeypatch.setattr(tools, "query", town.query)
+    monkeypatch.setattr("health.kinds.app.read_server", lambda *_: SimpleNamespace(commits=[("SYSTEM", "on")]))
     with ExitStack() as stack:
 
         def serve(handle: Any, address: str, port: int = 0) -> int:

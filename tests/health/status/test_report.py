@@ -345,7 +345,8 @@ def test_line_is_judged_by_what_was_measured_last() -> None:
 
 def test_backup_of_a_cluster_that_follows_is_asked_for_once_it_leads() -> None:
     """The DR cluster's content is in the city's backups; after a promotion it must have its own."""
-    none = swapped(read_host, {"files-donghai-1": host("files-donghai-1", backups={})})
+    own = {"citizen-db": host("files-donghai-1").backups["citizen-db"]}
+    none = swapped(read_host, {"files-donghai-1": host("files-donghai-1", backups=own)})
     leads = swapped(read_patroni, {REMOTE: patroni(REMOTE, role="primary", written=1000)}, none)
 
     assert found(none) == set()
@@ -366,6 +367,7 @@ def test_rules_have_ids_of_their_own_and_are_all_shown_to_find() -> None:
     ids = [rule.id for rule in RULES]
     shown = {rule for _, rows in CASES.values() for rule, *_ in rows} | {"S61", "S62", "S71"}
     shown |= {"S53", "S54", "S55", "S56"}  # in kinds/test_object_store.py
+    shown |= {"S73", "S74"}  # in test_upkeep.py
 
     assert len(set(ids)) == len(ids)
     assert shown == set(ids) - {rule.id for rule in monitoring.RULES}  # Quanzhou has none: see test_monitoring.py

@@ -36,7 +36,7 @@ def test_password_in_its_file_is_read_without_its_line_end(tmp_path: Path) -> No
     """The secret stands in a file of its own, never in the settings."""
     (tmp_path / "password").write_text("s3cret\n")
 
-    assert replace(SETTINGS, password_file=str(tmp_path / "password")).password() == "s3cret"
+    assert replace(SETTINGS, password_file=str(tmp_path / "password")).passwords() == ["s3cret"]
 
 
 def test_connection_to_the_entrances_is_checked_and_writable() -> None:
@@ -51,7 +51,7 @@ def test_connection_to_the_entrances_is_checked_and_writable() -> None:
     assert words["connect_timeout"] == 2
     assert "-c statement_timeout=3000 " in words["options"]
     assert "-c synchronous_commit=on" in words["options"]
-    assert psycopg.conninfo.make_conninfo(**words)
+    assert psycopg.conninfo.make_conninfo(password=words.pop("passwords")[0], **words)
 
 
 def test_schema_steps_count_from_one_without_a_gap() -> None:

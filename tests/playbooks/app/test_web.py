@@ -2,6 +2,7 @@
 
 import json
 import time
+from collections.abc import AsyncIterator
 from typing import Any
 
 import httpx
@@ -231,3 +232,29 @@ def test_json_answer_to_a_program_is_utf8() -> None:
     """Chinese is sent as it is."""
     assert "已受理".encode() in get(Shelf(), "/api/states").content
     assert json.loads(get(Shelf(), "/api/states").content)
+
+
+def test_public_port_is_not_told_the_primary() -> None:
+    """The port of the entrances is."""
+    readiness = Readiness(serves=True, fresh=60)
+    readiness.saw(Primary("10.2.0.1", 2), time.monotonic())
+
+    told = [get(Shelf(), "/health", readiness=readiness, scheme=one).json()["primary"] for one in ("https", "http")]
+    assert told == [None, "10.2.0.1"]
+
+
+def test_address_with_too_many_open_requests_must_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It is served again once they have ended."""
+    monkeypatch.setattr("certificates.web.MOST_UNFINISHED", 1)
+
+    async def talk(client: httpx.AsyncClient) -> list[int]:
+        codes = []
+
+        async def unfinished() -> AsyncIterator[bytes]:
+            codes.append((await client.get("/")).status_code)
+            yield b"{}"
+
+        await client.post("/api/applications", content=unfinished())
+        return [*codes, (await client.get("/")).status_code]
+
+    assert visit(Shelf(), talk) == [429, 200]

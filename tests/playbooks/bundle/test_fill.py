@@ -42,12 +42,12 @@ def debs(made: Bundle) -> set[str]:
     return {path.name for path in (made.folder / "debs").iterdir()}
 
 
-def test_bundle_has_what_the_image_lacks_and_what_is_bound_to_it(stocked: Archive, tmp_path: Path) -> None:
-    """The image's own packages stay out, but for one that must have the very version of a new package."""
+def test_bundle_has_the_roles_and_the_base_system(stocked: Archive, tmp_path: Path) -> None:
+    """The image's own packages are in it, or they could never be patched."""
     made = fill(stocked, tmp_path / "cache")
-    assert debs(made) == {"web_1_amd64.deb", "library_2.0_amd64.deb", "shell-base_1_amd64.deb"}
+    assert {name.split("_")[0] for name in debs(made)} == {"web", "library", "shell", "shell-base", "apt", "base-files"}
     assert json.loads((made.folder / "bundle.json").read_text())["debian"] == {"web": ["library=1:2.0", "web=1"]}
-    assert (made.fetched, made.packages, made.wheels) == (3, 3, 0)
+    assert (made.fetched, made.packages, made.wheels) == (6, 6, 0)
     assert not list((tmp_path / "cache").glob("*.part"))
 
 
@@ -125,3 +125,16 @@ def test_batches_keep_order_and_end_at_their_size() -> None:
     """A batch closes with the package that fills it."""
     stanzas = [Stanza(f"Package: p{n}\nSize: {size}\n") for n, size in enumerate((11_000_000, 2_000_000, 5))]
     assert [[s.name for s in batch] for batch in batches(stanzas)] == [["p0", "p1"], ["p2"]]
+
+
+def test_refresh_covers_what_hosts_have_and_keeps_their_versions(stocked: Archive, tmp_path: Path) -> None:
+    """Of the versions in between only the last stays; a package that Debian lacks is passed over."""
+    stocked.add("kernel")
+    installed = [("bookworm", name, "1") for name in ("web", "kernel", "agent")]
+    for version in "1234":
+        stocked.add("web", version)
+        made = bundle(RECIPE, tmp_path, lambda _: None, refresh=True, etc=stocked.etc, installed=installed)
+
+    assert {name.split("_")[1] for name in debs(made) if name.startswith("web")} == {"1", "3", "4"}
+    assert "kernel_1_amd64.deb" in debs(made)
+    assert [(one.source, one.old, one.new, one.advisories) for one in made.updates] == [("web", "3", "4", None)]

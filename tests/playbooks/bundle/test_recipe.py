@@ -74,7 +74,7 @@ def test_recipe_of_an_unknown_image_counts_on_the_least(cloud: Cloud, home: Path
         ("roles/app/packages.yml", '"jinja2>=3.1.6"', "nothing-such", "the lock has nothing"),
         ("locks/app.txt", "typing-extensions==4", "typing-extensions==3", "app has typing-extensions 3"),
         ("locks/app.txt", "sha256:", "md5:", "not a pin with hashes"),
-        ("bundle.yaml", "suite:", "suite: {", "cannot be used"),
+        ("bundle.yaml", "architecture:", "architecture: {", "cannot be used"),
     ],
 )
 def test_recipe_that_contradicts_itself_is_refused(

@@ -109,7 +109,7 @@ def test_drift_shows_what_was_made_by_hand_in_a_department(tmp_path: Path, world
     """An object in a department's project that no stack holds is extra; one that a stack holds is not."""
     things = (Thing("server", "77", "by-hand", "roads"), Thing("network", "1", "ours", "roads"))
     code, rows = find(tmp_path, world, Hands(things={"west": things}))
-    assert (code, rows) == (1, [Drifted("west", Kind.EXTRA, "server by-hand", "roads 77")])
+    assert (code, rows) == (1, [Drifted("west", Kind.EXTRA, "server by-hand", "roads 77", "77")])
 
 
 def test_drift_shows_what_was_added_inside_a_managed_group(tmp_path: Path, world: World) -> None:
@@ -119,7 +119,7 @@ def test_drift_shows_what_was_added_inside_a_managed_group(tmp_path: Path, world
         Thing("rule", "78", "ingress", "", inside="9"),
     )
     code, rows = find(tmp_path, world, Hands(things={"west": things}))
-    assert (code, rows) == (1, [Drifted("west", Kind.EXTRA, "rule ingress tcp 22", "roads 77")])
+    assert (code, rows) == (1, [Drifted("west", Kind.EXTRA, "rule ingress tcp 22", "roads 77", "77")])
 
 
 def test_drift_shows_departments_that_are_not_alike(tmp_path: Path, world: World) -> None:

@@ -7,5 +7,5 @@ galaxy_info:
   min_ansible_version: "2.19"
   platforms:
     - name: Debian
-      versions: [bookworm]
+      versions: [all]
 dependencies: []

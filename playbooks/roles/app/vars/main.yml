@@ -17,8 +17,11 @@ app_written_files:
   - path: /etc/govcloud/app/database.password
     group: govcloud-app
     mode: "0640"
-    content: "{{ app_database_password }}"
-  - {path: /etc/govcloud/app/scans.secret, group: govcloud-app, mode: "0640", content: "{{ app_scans_secret }}"}
+    content: "{{ app_database_password }}\n{{ app_other_secrets[app_service].database | default('') }}"
+  - path: /etc/govcloud/app/scans.secret
+    group: govcloud-app
+    mode: "0640"
+    content: "{{ app_scans_secret }}\n{{ app_other_secrets[app_service].scans | default('') }}"
   - path: /etc/govcloud/app/settings.json
     group: govcloud-app
     mode: "0640"

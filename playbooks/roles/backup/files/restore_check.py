@@ -13,7 +13,7 @@ import sys
 import time
 from pathlib import Path
 
-PROGRAMS = Path("/usr/lib/postgresql/15/bin")
+PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
 SEALS = Path("/etc/pgbackrest/conf.d")
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 # what a standby needs at least as much of as its primary had

@@ -14,7 +14,7 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -172,7 +172,9 @@ def load(socket: str = LIVE) -> list[str]:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise Failed("another restore is loading into this cluster") from None
-        return ACTIONS[order["action"]](server, order, stream)
+        # PostgreSQL before 17 does not know this line at the head of a newer version's dump.
+        head = (chunk.replace(b"\nSET transaction_timeout = 0;\n", b"\n", 1) for chunk in islice(stream, 1))
+        return ACTIONS[order["action"]](server, order, chain(head, stream))
 
 
 if __name__ == "__main__":

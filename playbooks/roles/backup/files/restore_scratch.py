@@ -23,11 +23,12 @@ RESERVE = 1 << 30
 ARRIVAL_SECONDS = 60
 # What pg_dump --create would write, for a database of another name. List settings are stored already quoted.
 DEFINITION = """
-WITH d AS (SELECT *, {staging}::text AS new FROM pg_database WHERE datname = current_database())
+WITH d AS (SELECT *, {staging}::text AS new, coalesce(to_json(p) ->> 'datlocale', to_json(p) ->> 'daticulocale') AS icu
+    FROM pg_database p WHERE datname = current_database())
 SELECT line FROM (
 SELECT 1, format('CREATE DATABASE %I TEMPLATE template0 OWNER %s ENCODING %L LC_COLLATE %L LC_CTYPE %L %s
     CONNECTION LIMIT %s; REVOKE ALL ON DATABASE %1$I FROM PUBLIC;', new, datdba::regrole, pg_encoding_to_char(encoding),
-    datcollate, datctype, 'LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(daticulocale), datconnlimit) FROM d
+    datcollate, datctype, 'LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(icu), datconnlimit) FROM d
 UNION ALL SELECT 2, format('GRANT %s ON DATABASE %I TO %s %s;', privilege_type, new,
     CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
     CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) FROM d, aclexplode(coalesce(datacl, acldefault('d', datdba)))

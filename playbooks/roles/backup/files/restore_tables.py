@@ -70,7 +70,9 @@ class Server:
     def databases(self) -> list[str]:
         return list(json.loads(self.ask(DATABASES)))
 
-    def tables(self, database: str, table: str = "", *, mark: bool = False) -> tuple[str, dict[str, Any]]:
+    def tables(
+        self, database: str, table: str = "", *, mark: bool = False, snapshot: str = ""
+    ) -> tuple[str, dict[str, Any]]:
         """Return the time and, from one snapshot, all tables or one with its partitions.
 
         With `mark`, writers wait while the snapshot is taken, so that it is exactly the state at that time.
@@ -81,7 +83,9 @@ class Server:
             query += f"AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
         found = json.loads(self.ask(query, database))
         script = [
-            "BEGIN ISOLATION LEVEL REPEATABLE READ; SAVEPOINT held; SET LOCAL lock_timeout = '500ms'",
+            "BEGIN ISOLATION LEVEL REPEATABLE READ",
+            f"SET TRANSACTION SNAPSHOT {literal(snapshot)}" if snapshot else "",
+            "SAVEPOINT held; SET LOCAL lock_timeout = '500ms'",
             f"LOCK TABLE {', '.join(found)} IN SHARE MODE" if mark and found else "",
             "SELECT to_json(clock_timestamp()); ROLLBACK TO held",
             *map(CHECKSUM.format, found),

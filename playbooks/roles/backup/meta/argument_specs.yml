@@ -34,7 +34,7 @@ argument_specs:
       backup_schedule_full: {type: str, default: "Sun *-*-* 01:30", description: When full backups are made (systemd calendar).}
       backup_schedule_incremental: {type: str, default: "*-*-* *:30", description: When incremental ones are made.}
       backup_port: {type: int, default: 8432, description: The port of pgBackRest's server.}
-      backup_data_dir: {type: path, default: /var/lib/postgresql/15/main, description: The data directory of the databases.}
+      backup_data_dir: {type: path, description: The data directory of the databases.}
       backup_home: {type: path, default: /var/lib/pgbackrest/sealed, description: Where backups are kept.}
       backup_passphrase: {type: str, no_log: true, description: What seals them; required where they are kept.}
       backup_queue_max:

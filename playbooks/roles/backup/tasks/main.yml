@@ -2,7 +2,7 @@
 - name: Install pgBackRest, and answer the other side
   when: backup_client or backup_server
   govcloud_host:
-    packages: "{{ ['pgbackrest'] + (['postgresql-15'] if backup_server else []) }}"
+    packages: "{{ ['pgbackrest'] + (['postgresql-' ~ base_release.postgresql] if backup_server else []) }}"
     folders: "{{ backup_folders if backup_server else [] }}"
     files: "{{ backup_files + (backup_server_files if backup_server else backup_client_files) }}"
     serve: "{{ {'pgbackrest': backup_reads} | combine({'govcloud-archive': backup_sender_reads} if backup_client else {}) }}"

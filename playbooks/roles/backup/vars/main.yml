@@ -6,6 +6,8 @@ backup_following: "{{ backup_stanzas | selectattr('hosts.0.name', 'in', backup_f
 backup_followers: >-
   {{ backup_parties | map('extract', hostvars) | selectattr('patroni_standby_of', 'defined')
   | selectattr('patroni_standby_of') | map(attribute='inventory_hostname') }}
+backup_delay_seconds: >-
+  {{ 15 * (hostvars[backup_parties[0]].backup_repositories | map(attribute='name') | list).index(inventory_hostname) }}
 backup_settings: /etc/pgbackrest/pgbackrest.conf
 # read with the settings; a database learns from the repository how to seal what it sends
 backup_seal: /etc/pgbackrest/conf.d/seal.conf
@@ -13,9 +15,9 @@ backup_seal: /etc/pgbackrest/conf.d/seal.conf
 backup_account: /etc/sysusers.d/govcloud-postgres.conf
 backup_reads: ["{{ backup_settings }}", "{{ backup_seal }}", "{{ backup_account }}"]
 backup_folders:
-  - {path: "{{ backup_home }}", owner: postgres, group: postgres, mode: "0750"}
-  - {path: "{{ backup_scratch }}", owner: postgres, group: postgres, mode: "0750"}
-  - {path: /var/lib/pgbackrest/scratch, owner: postgres, group: postgres, mode: "0700"}
+  - {path: "{{ backup_home }}", owner: postgres, group: postgres, mode: "0750", whole: true}
+  - {path: "{{ backup_scratch }}", owner: postgres, group: postgres, mode: "0750", whole: true}
+  - {path: /var/lib/pgbackrest/scratch, owner: postgres, group: postgres, mode: "0700", whole: true}
 backup_seal_files:
   - path: "{{ backup_seal }}"
     group: postgres
@@ -33,11 +35,17 @@ backup_files:
   - path: /usr/local/lib/govcloud/restore_tables.py
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'restore_tables.py', rstrip=false) }}"
+  - path: /usr/local/lib/govcloud/restore_scratch.py
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', 'restore_scratch.py', rstrip=false) }}"
 backup_sender_reads:
   - /etc/pgbackrest/repositories
   - /etc/systemd/system/govcloud-archive.service
   - /usr/local/lib/govcloud/archive_sender.py
 backup_client_files:
+  - path: /usr/local/lib/govcloud/restore_migrate.py
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', 'restore_migrate.py', rstrip=false) }}"
   - {path: /etc/pgbackrest/repositories, content: "{{ backup_repositories | map(attribute='name') | join(' ') }}\n"}
   - path: /usr/local/lib/govcloud/restore_load.py
     mode: "0755"
@@ -56,9 +64,6 @@ backup_tool_files:
   - path: /usr/local/lib/govcloud/pgbackrest-backup
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'pgbackrest-backup', rstrip=false) }}"
-  - path: /usr/local/lib/govcloud/restore_scratch.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'restore_scratch.py', rstrip=false) }}"
   - path: /etc/systemd/system/govcloud-scratch@.service
     content: "{{ lookup('ansible.builtin.template', 'scratch.service.j2') }}"
   # what a power cut leaves of a scratch copy

@@ -8,3 +8,5 @@ base_journal_max: 200M
 base_targets: []
 base_targets_every_seconds: 30
 base_pings: 3
+base_ssh_keys: []
+base_ssh_revoked: []

@@ -13,6 +13,7 @@ import urllib.request
 from pathlib import Path
 
 SETTINGS = Path("/etc/govcloud/repositories.json")
+SUMS = Path("/etc/govcloud/requirements.sums")
 CA = "/etc/govcloud/tls/ca.crt"
 SECONDS = 5
 WHEELS = Path("/usr/share/python-wheels")
@@ -44,7 +45,10 @@ def requirements(url: str, role: str) -> bytes:
     context = ssl.create_default_context(cafile=CA)
     page = f"{url}/requirements/{role}.txt"
     with urllib.request.urlopen(page, timeout=SECONDS, context=context) as answer:  # noqa: S310 - of the cloud's list
-        return bytes(answer.read())
+        pinned = bytes(answer.read())
+    if hashlib.sha256(pinned).hexdigest() not in SUMS.read_text(encoding="ascii").split():
+        raise OSError(f"{page} is not the file that the controller has")
+    return pinned
 
 
 def bring(folder: Path, wanted: bytes, url: str) -> bool:

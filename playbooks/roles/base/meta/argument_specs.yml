@@ -51,6 +51,9 @@ argument_specs:
           declared_ms: {type: float, required: true, description: The best round trip the links allow.}
       base_targets_every_seconds: {type: int, default: 30, description: How often round trips are measured.}
       base_pings: {type: int, default: 3, description: Of so many the shortest counts.}
+      base_ssh_keys: {type: list, elements: str, description: Public keys that open the host besides that of the server}
+      base_ssh_revoked: {type: list, elements: str, description: Public keys that are refused}
+      base_release: {type: dict, required: true, description: "Debian's suite, the version of its PostgreSQL, and its folder in the bundle"}
   identity:
     short_description: Only names and certificates, which a repository needs before it can serve
     options: *options

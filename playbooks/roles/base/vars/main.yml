@@ -20,11 +20,22 @@ base_identity_files:
   - {path: /etc/govcloud/tls/host.key, content: "{{ base_tls[base_host].key }}", mode: "0640", group: govcloud-tls}
 # What the first task writes; a repository's host has only the names and certificates before it can serve.
 base_first_files: "{{ base_identity_files }}"
+base_bundle: "{{ hostvars[base_repositories[0].name].repository_bundle }}{{ base_release.folder }}"
+base_index_files:
+  - path: /etc/govcloud/requirements.sums
+    content: >-
+      {% for file in query('ansible.builtin.fileglob', base_bundle ~ '/requirements/*.txt') | sort -%}
+      {{ lookup('ansible.builtin.file', file, rstrip=false) | hash('sha256') }} {% endfor %}
+  - path: /var/lib/govcloud/index/Packages
+    content: "{{ lookup('ansible.builtin.file', base_bundle ~ '/Packages', rstrip=false) }}"
+    run: [sh, -c, "rm -f /var/lib/apt/lists/*govcloud*; apt-get -q update"]
 base_source_files:
+  - {path: /usr/local/sbin/govcloud-patch, content: "{{ lookup('ansible.builtin.file', 'govcloud_patch.py') }}\n", mode: "0755"}
   - {path: /etc/apt/govcloud-mirrors.list, content: "{{ lookup('ansible.builtin.template', 'mirrors.list.j2') }}"}
   - {path: /etc/apt/govcloud.list, content: "{{ lookup('ansible.builtin.template', 'sources.list.j2') }}"}
   - {path: /etc/apt/apt.conf.d/90govcloud, content: "{{ lookup('ansible.builtin.template', 'apt.conf.j2') }}"}
-  - {path: /etc/govcloud/repositories.json, content: "{{ base_repositories | map(attribute='url') | to_json }}\n"}
+  - path: /etc/govcloud/repositories.json
+    content: "{{ base_repositories | map(attribute='url') | product([base_release.folder]) | map('join') | to_json }}\n"
   - {path: /usr/local/sbin/govcloud-venv, content: "{{ lookup('ansible.builtin.file', 'govcloud_venv.py') }}\n", mode: "0755"}
 base_system_files:
   - path: /etc/sudoers.d/govcloud
@@ -37,6 +48,8 @@ base_system_files:
   - path: /etc/sysctl.d/60-govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'sysctl.conf.j2') }}"
     restart: systemd-sysctl
+  - {path: "/etc/ssh/govcloud/{{ ansible_user }}.keys", content: "{{ base_ssh_keys | join('\n') }}\n"}
+  - {path: /etc/ssh/govcloud/revoked, content: "{{ base_ssh_revoked | join('\n') }}\n"}
   - path: /etc/ssh/sshd_config.d/10-govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'sshd.conf.j2') }}"
     check: [/usr/sbin/sshd, -t, -f, "%s"]
@@ -53,6 +66,7 @@ base_fence_files: >-
   {{ dict(base_fences | map('regex_replace', '^', '/etc/govcloud/fences/') | zip(base_fences.values()))
      | dict2items(key_name='path', value_name='content') }}
 base_metrics_files:
+  - {path: /usr/local/sbin/govcloud-host-metrics, content: "{{ lookup('ansible.builtin.file', 'host-metrics') }}\n", mode: "0755"}
   - path: /etc/default/prometheus-node-exporter
     content: "{{ lookup('ansible.builtin.template', 'exporter.j2') }}"
     restart: prometheus-node-exporter.service

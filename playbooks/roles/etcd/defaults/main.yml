@@ -9,3 +9,4 @@ etcd_metrics_port: 2381
 etcd_compaction_retention: 1h
 etcd_quota_bytes: 2147483648
 etcd_wait_seconds: 60
+etcd_ca: "{{ base_ca }}"

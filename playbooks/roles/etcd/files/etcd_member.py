@@ -21,9 +21,15 @@ SETTINGS = Path("/etc/govcloud/etcd.json")
 FIRST_START = Path("/var/lib/govcloud/etcd-first-start")
 TLS = Path("/etc/govcloud/tls")
 # What etcd reads when it starts, and a digest of that from when it last did: a play may die between the two.
-READ = (SETTINGS, Path("/etc/default/etcd"), Path("/etc/systemd/system/etcd.service.d/govcloud.conf"))
+READ = (
+    SETTINGS,
+    Path("/etc/govcloud/etcd-ca.crt"),
+    Path("/etc/default/etcd"),
+    Path("/etc/systemd/system/etcd.service.d/govcloud.conf"),
+)
 RUNS_WITH = Path("/var/lib/govcloud/etcd-runs-with")
 CALL_SECONDS = 3.0
+ELECTION_SECONDS = 5.0
 # The store refuses a change of members for some seconds after the last one.
 PAUSE_SECONDS = 1.0
 
@@ -211,11 +217,16 @@ def first(state: str, members: str = "") -> str:
 def restart(settings: Settings, gateway: Gateway, deadline: float) -> str:
     """Restart this member if the others are a majority without it; single members just restart."""
     needed = min(len(settings.members) // 2 + 1, len(settings.others))
-    serving = sum(gateway.serves(settings.client(m)) for m in settings.others)
+    # The member before this one may just have restarted, and an election may be under way.
+    until = min(deadline, time.time() + ELECTION_SECONDS)
+    while (
+        serving := sum(gateway.serves(settings.client(m)) for m in settings.others)
+    ) < needed and time.time() < until:
+        time.sleep(PAUSE_SECONDS)
     if serving < needed:
         raise Refused(
             f"{settings.name} was not restarted: only {serving} of the {needed} others needed serve. Its new settings "
-            "wait; bring the other members up, then run 'systemctl restart etcd' here"
+            "wait; bring the other members up, then run the command again"
         )
     system("daemon-reload")
     system("restart", "--no-block", "etcd")

@@ -23,3 +23,5 @@ argument_specs:
       etcd_compaction_retention: {type: str, description: Age of revisions that are dropped}
       etcd_quota_bytes: {type: int, description: Size at which the store refuses writes}
       etcd_wait_seconds: {type: int, description: How long a member may take to answer}
+      etcd_ca: {type: str, description: The authorities that clients and peers are checked against}
+      etcd_clients: {type: list, elements: str, description: Addresses of the hosts that may reach its ports}

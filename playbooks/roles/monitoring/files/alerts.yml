@@ -99,6 +99,26 @@ groups:
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.instance }} has less than 5% or 512 MB left"
           summary_zh: "{{ $labels.instance }} 的 {{ $labels.mountpoint }} 剩余不足 5% 或 512 MB"
+      - alert: DiskFillsUp
+        expr: >-
+          predict_linear(node_filesystem_avail_bytes{mountpoint=~"/|/var/lib/.+|/srv.*", fstype!="tmpfs"}[2d:1h], 14 * 86400) < 0
+          and node_filesystem_avail_bytes < node_filesystem_size_bytes / 2
+        labels: {rule: S10, severity: warning}
+        annotations:
+          summary: "At this rate, {{ $labels.mountpoint }} on {{ $labels.instance }} is full within two weeks"
+          summary_zh: "按当前速度，{{ $labels.instance }} 的 {{ $labels.mountpoint }} 将在两周内写满"
+      - alert: ArchiveQueueOld
+        expr: time() - govcloud_archive_queue_oldest_timestamp_seconds > 300
+        labels: {rule: S09, severity: warning}
+        annotations:
+          summary: "WAL of {{ $labels.instance }} has not reached {{ $labels.repository }} for five minutes"
+          summary_zh: "{{ $labels.instance }} 的日志已五分钟未送达 {{ $labels.repository }}"
+      - alert: ConnectionsNearlyUsed
+        expr: govcloud_pg_connections / govcloud_pg_max_connections > 0.9
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of max_connections"
+          summary_zh: "{{ $labels.instance }} 的连接数已超过 max_connections 的 90%"
   - name: etcd
     rules:
       - alert: EtcdNoQuorum
@@ -247,11 +267,48 @@ groups:
           summary: "The clock of {{ $labels.instance }} is more than 5 s off"
           summary_zh: "{{ $labels.instance }} 的时钟偏差超过 5 秒"
       - alert: CertificateExpiring
-        expr: min by (service, site, instance) (probe_ssl_last_chain_expiry_timestamp_seconds) - time() < 60 * 86400
-        labels: {severity: warning}
+        expr: >-
+          min by (service, site, instance) (probe_ssl_last_chain_expiry_timestamp_seconds or govcloud_certificate_expiry_timestamp_seconds)
+          - time() < 30 * 86400
+        labels: {rule: S73, severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} or its CA expires within 60 days. Run govcloud deploy"
-          summary_zh: "{{ $labels.instance }} 的证书或其 CA 将在 60 天内到期。请执行 govcloud deploy"
+          summary: "The certificate of {{ $labels.instance }} or its CA expires within 30 days. Run govcloud secrets renew"
+          summary_zh: "{{ $labels.instance }} 的证书或其 CA 将在 30 天内到期。请执行 govcloud secrets renew"
+      - alert: NoTimeSource
+        expr: govcloud_time_source{declared="1"} == 0
+        for: 15s
+        labels: {rule: S74, severity: warning}
+        annotations:
+          summary: "No time server sets the clock of {{ $labels.instance }}"
+          summary_zh: "没有时间服务器为 {{ $labels.instance }} 校时"
+  - name: objects
+    rules:
+      - alert: ObjectServerApart
+        expr: up{job="objects"} == 0 or govcloud_objects_unreachable_servers > 0
+        for: 30s
+        labels: {rule: S53, severity: warning}
+        annotations:
+          summary: "The object store on {{ $labels.instance }} is down or does not reach another server"
+          summary_zh: "{{ $labels.instance }} 上的对象存储已停止或无法连接其他服务器"
+      - alert: ObjectsLackCopies
+        expr: govcloud_objects_in_sync == 0
+        for: 5m
+        labels: {rule: S54, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been copying objects to the other servers for five minutes"
+          summary_zh: "{{ $labels.instance }} 向其他服务器复制对象已持续五分钟"
+      - alert: ObjectStoreFull
+        expr: govcloud_objects_free_bytes < 2^24
+        labels: {rule: S55, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} takes no new objects. Raise volume_gb"
+          summary_zh: "{{ $labels.instance }} 不再接收新对象。请调大 volume_gb"
+      - alert: ObjectsWrittenAlone
+        expr: govcloud_objects_alone == 1
+        labels: {rule: S56, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} acknowledges objects with one copy"
+          summary_zh: "{{ $labels.instance }} 仅凭一份副本即确认写入"
   - name: monitoring
     rules:
       - alert: Heartbeat

@@ -4,9 +4,9 @@
     packages: [prometheus, prometheus-alertmanager, prometheus-blackbox-exporter, rsyslog-relp]
     folders:
       - {path: /var/lib/monitoring}
-      - {path: /var/lib/monitoring/metrics, owner: prometheus, group: prometheus, mode: "0750"}
-      - {path: /var/lib/monitoring/alerts, owner: prometheus, group: prometheus, mode: "0750"}
-      - {path: /var/lib/monitoring/logs, group: systemd-journal, mode: "2750"}
+      - {path: /var/lib/monitoring/metrics, owner: prometheus, group: prometheus, mode: "0750", whole: true}
+      - {path: /var/lib/monitoring/alerts, owner: prometheus, group: prometheus, mode: "0750", whole: true}
+      - {path: /var/lib/monitoring/logs, group: systemd-journal, mode: "2750", whole: true}
       - {path: /etc/prometheus/rules}
       - {path: /var/lib/govcloud-log-receiver, mode: "0700"}
     files: "{{ monitoring_files }}"

@@ -5,7 +5,7 @@ object_store_first: "{{ ansible_play_hosts_all | select('in', object_store_serve
 object_store_ports: "{{ object_store_peer_ports | combine({'proxy': 6205, 'site-proxy': 6206}) }}"
 object_store_program: /opt/govcloud/object-store-program
 object_store_folders:
-  - {path: "{{ object_store_path }}", owner: swift, group: swift, mode: "0700"}
+  - {path: "{{ object_store_path }}", owner: swift, group: swift, mode: "0700", whole: true}
 object_store_account_files:
   - {path: /etc/sysusers.d/govcloud-objects.conf, content: "u swift - - /nonexistent\n", run: [systemd-sysusers]}
 object_store_program_files: >-

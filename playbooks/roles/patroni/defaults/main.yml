@@ -17,3 +17,4 @@ patroni_archive_command: ""
 patroni_restore_command: ""
 patroni_archive_timeout: 60
 patroni_wait_seconds: 180
+patroni_end_sessions: ""

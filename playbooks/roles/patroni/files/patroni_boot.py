@@ -21,10 +21,9 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from patroni_rest import ASK_SECONDS, ask, tls
+from patroni_rest import ASK_SECONDS, DATA, ask, tls
 
 REST_PORT, STORE_PORT = 8008, 2379
-DATA = Path("/var/lib/postgresql/15/main")
 STARTED = Path("/run/patroni/started")
 """Gone after a boot. Who knows that nobody took over touches it: this host starts then."""
 UNHEARD = f"not all who may have taken over answer. Nobody did? Let this one start: touch {STARTED}"
@@ -60,8 +59,11 @@ def waits_for(cluster: Cluster) -> str:
 def follows(cluster: Cluster, member: str) -> bool:
     """Tell whether the settings of this cluster say that it follows another one."""
     key = base64.b64encode(f"/service/{cluster.scope}/config".encode()).decode()
-    held = store(member, "kv/range", {"key": key}).get("kvs")
-    return bool(held) and "standby_cluster" in json.loads(base64.b64decode(held[0]["value"]))
+    said, saved = store(member, "kv/range", {"key": key}), DATA / "patroni.dynamic.json"
+    if held := said.get("kvs"):
+        return "standby_cluster" in json.loads(base64.b64decode(held[0]["value"]))
+    # A store that was lost with the root disk is empty; Patroni fills it from its copy beside the data.
+    return "header" in said and saved.exists() and "standby_cluster" in json.loads(saved.read_bytes())
 
 
 def is_forced(cluster: Cluster, member: str) -> bool:

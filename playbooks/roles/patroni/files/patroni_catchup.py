@@ -16,10 +16,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from patroni_node import DATA
-from patroni_rest import SETTINGS, Node, Refused, in_order, systemctl
+from patroni_rest import DATA, PROGRAMS, SETTINGS, Node, Refused, in_order, systemctl
 
-PROGRAMS = Path("/usr/lib/postgresql/15/bin")
 SPARE = DATA.with_name("catchup")
 """The new copy while it is made, and the old one after the exchange."""
 STOPPED = Path("/run/govcloud-catchup-stopped")

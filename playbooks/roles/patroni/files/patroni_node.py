@@ -13,10 +13,9 @@ from pathlib import Path
 from typing import Any
 
 from patroni_dynamic import patch_of
-from patroni_rest import SETTINGS, Node, Refused, ask, in_order, role, systemctl, tls, wait
+from patroni_rest import DATA, SETTINGS, Node, Refused, ask, in_order, role, systemctl, tls, wait
 
 REST_PORT = 8008
-DATA = Path("/var/lib/postgresql/15/main")
 VENV = Path("/opt/govcloud/patroni")
 YAML = Path("/etc/patroni/patroni.yml")
 CERTIFICATE = Path("/etc/govcloud/tls/host.crt")
@@ -83,6 +82,7 @@ def settle(node: Node, wanted: dict[str, Any], standbys: int, deadline: float) -
     wait(f"{node.scope} has no settings in its store: see /config", lambda: bool(node.get("/config")), deadline)
     patch = patch_of(node.get("/config"), wanted["dynamic"], wanted["standby"])
     if patch:
+        changes += reload(began())  # the REST password may be new
         node.act("PATCH", "/config", patch)
         # Nodes say which settings wait for a restart when they have looked once more.
         time.sleep(wanted["dynamic"]["loop_wait"] + 1)
@@ -128,7 +128,7 @@ def turn(node: Node, wanted_role: str, standbys: int, deadline: float) -> list[s
     since = began()
     if newest(UNIT, VENV / "requirements.sha256") > since:
         others_in_step(node, standbys, deadline)
-        changes += hand_over(node, deadline)
+        changes += reload(since) + hand_over(node, deadline)
         systemctl("restart", "patroni")
         changes.append("restarted Patroni")
     else:

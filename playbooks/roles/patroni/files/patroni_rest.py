@@ -15,6 +15,8 @@ from pathlib import Path
 from typing import Any
 
 SETTINGS = Path("/etc/govcloud/patroni.json")
+PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
+DATA = Path("/var/lib/postgresql", PROGRAMS.parent.name, "main")
 TLS = Path("/etc/govcloud/tls")
 ASK_SECONDS = 3.0
 # Patroni answers a switchover or a restart when it is done.

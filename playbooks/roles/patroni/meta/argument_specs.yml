@@ -33,3 +33,4 @@ argument_specs:
       patroni_restore_command: {type: str, description: Fetches a WAL file}
       patroni_archive_timeout: {type: int, description: Seconds after which a WAL file is archived half full}
       patroni_wait_seconds: {type: int, description: How long a node may take to be in order}
+      patroni_end_sessions: {type: str, description: Sessions from the network that began before this time are ended}

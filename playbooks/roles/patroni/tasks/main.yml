@@ -16,8 +16,12 @@
 
 - name: Install PostgreSQL and the tools, and let it read the host's key
   govcloud_host:
-    packages: [postgresql-15, postgresql-client-15, pgbackrest, python3-venv]
-    folders: [{path: /etc/patroni}, {path: /opt/govcloud}]
+    packages: ["postgresql-{{ base_release.postgresql }}", pgbackrest, python3-venv]
+    folders:
+      - {path: /etc/patroni}
+      - {path: /opt/govcloud}
+      - {path: "{{ patroni_data_dir | dirname }}", owner: postgres, group: postgres, whole: true}
+      - {path: /var/lib/postgresql/archive-queue, owner: postgres, group: postgres, mode: "0700", whole: true}
     files: "{{ patroni_first_files }}"
 
 - name: Install Patroni
@@ -99,6 +103,17 @@
   register: patroni_turned_again
   changed_when: "'changed' in patroni_turned_again.stdout"
   when: ansible_play_hosts | map('extract', hostvars, 'patroni_turned') | selectattr('changed') | length > 0
+
+- name: End the sessions that may have logged in with a retired password
+  govcloud_run:
+    argv:
+      - psql
+      - -Xc
+      - SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE client_addr IS NOT NULL AND backend_start < '{{ patroni_end_sessions }}'
+  become: true
+  become_user: postgres
+  changed_when: true
+  when: patroni_end_sessions | length > 0
 
 - name: Take the replicas' data from the root disk to their volumes
   govcloud_run: {argv: "{{ patroni_moving }}"}

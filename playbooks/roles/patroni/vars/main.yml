@@ -1,6 +1,6 @@
 ---
 # Fixed: Debian's layout, the openings of the topology, and the tools all know them.
-patroni_data_dir: /var/lib/postgresql/15/main
+patroni_data_dir: /var/lib/postgresql/{{ base_release.postgresql }}/main
 patroni_rest_port: 8008
 patroni_postgresql_port: 5432
 patroni_look: "{{ patroni_found.stdout | from_json }}"
@@ -108,5 +108,8 @@ patroni_settings_files:
     mode: "0600"
     content: "{{ lookup('ansible.builtin.template', 'patroni.yml.j2') }}"
   - {path: /etc/govcloud/patroni.json, mode: "0600", content: "{{ lookup('ansible.builtin.template', 'patroni.json.j2') }}"}
-  - {path: /etc/systemd/system/patroni.service, content: "{{ lookup('ansible.builtin.template', 'patroni.service.j2') }}"}
+  - path: /etc/systemd/system/patroni.service
+    content: "{{ lookup('ansible.builtin.template', 'patroni.service.j2') }}"
+    # The volume may come from a server on which postgres had another number.
+    run: [find, /var/lib/postgresql, -maxdepth, "1", -exec, chown, -h, "postgres:", "{}", +]
   - {path: /etc/systemd/system/patroni.service.d/boot.conf, content: "{{ patroni_boot }}"}

@@ -58,4 +58,4 @@
 - name: Install nginx from the copy, and serve
   govcloud_host:
     packages: [nginx-light]
-    serve: {nginx: [/etc/nginx/nginx.conf]}
+    serve: {nginx: [/etc/nginx/nginx.conf, /etc/govcloud/tls]}

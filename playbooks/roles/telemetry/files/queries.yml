@@ -16,6 +16,7 @@ govcloud_pg:
       (SELECT coalesce(max(sent_lsn - replay_lsn), 0)::float FROM pg_stat_replication) AS replay_lag_bytes,
       (SELECT sum(xact_commit)::float FROM pg_stat_database) AS commits_total,
       (SELECT sum(numbackends) FROM pg_stat_database) AS connections,
+      current_setting('max_connections')::int AS max_connections,
       pg_is_in_recovery()::int AS in_recovery
   metrics:
     - weak_commit_settings: {usage: GAUGE, description: Settings of synchronous_commit with which a commit waits for no standby}
@@ -25,4 +26,5 @@ govcloud_pg:
     - replay_lag_bytes: {usage: GAUGE, description: WAL that the slowest standby was sent and has not replayed}
     - commits_total: {usage: COUNTER, description: Committed transactions}
     - connections: {usage: GAUGE, description: Open connections}
+    - max_connections: {usage: GAUGE, description: The most connections}
     - in_recovery: {usage: GAUGE, description: 0 on a primary}

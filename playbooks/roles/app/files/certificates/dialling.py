@@ -66,13 +66,19 @@ class Dialled(psycopg.AsyncConnection[Any]):
 
     @classmethod
     async def connect(  # type: ignore[override]  # the pool passes on what it was given
-        cls, conninfo: str = "", *, entrances: Sequence[Entrance], seconds: float, **words: Any
+        cls,
+        conninfo: str = "",
+        *,
+        entrances: Sequence[Entrance],
+        seconds: float,
+        passwords: Sequence[str],
+        **words: Any,
     ) -> psycopg.AsyncConnection[Any]:
         """Return a connection; `seconds` limits it in all. Raises psycopg.OperationalError."""
         dial = super().connect
 
-        def way(entrance: Entrance) -> Way[psycopg.AsyncConnection[Any]]:
+        def way(entrance: Entrance, password: str) -> Way[psycopg.AsyncConnection[Any]]:
             to = {"host": entrance.name, "hostaddr": entrance.address, "port": entrance.port}
-            return lambda: dial(conninfo, **words, **to)
+            return lambda: dial(conninfo, password=password, **words, **to)
 
-        return await first_of([way(entrance) for entrance in entrances], seconds)
+        return await first_of([way(entrance, password) for entrance in entrances for password in passwords], seconds)

@@ -56,7 +56,7 @@ def connection_words(settings: Settings) -> dict[str, Any]:
     return {
         "dbname": settings.database,
         "user": settings.user,
-        "password": settings.password(),
+        "passwords": settings.passwords(),
         "application_name": f"certificates@{settings.host}",
         "sslmode": "verify-ca",
         "sslrootcert": settings.authority,

@@ -73,10 +73,10 @@ class Scans:
 
 def open_scans(bucket: Bucket) -> Scans:
     """Return the client; nothing is connected before the first scan. The host trusts its cloud's authority alone."""
-    secret = Path(bucket.secret_file).read_text(encoding="utf-8").strip()
+    secrets = Path(bucket.secret_file).read_text(encoding="utf-8").split()  # two during a renewal
     return Scans(
         {
-            endpoint: S3Store(
+            f"{endpoint} (key {number})": S3Store(
                 bucket.name,
                 endpoint=endpoint,
                 region="us-east-1",
@@ -85,6 +85,7 @@ def open_scans(bucket: Bucket) -> Scans:
                 client_options={"connect_timeout": timedelta(seconds=2), "timeout": timedelta(seconds=15)},
                 retry_config={"max_retries": 0},
             )
+            for number, secret in enumerate(secrets, 1)
             for endpoint in bucket.endpoints
         }
     )

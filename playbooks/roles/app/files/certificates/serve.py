@@ -37,6 +37,7 @@ def listeners(settings: Settings) -> Config:
     config.insecure_bind = [f"{settings.address}:{settings.health_port}"]
     config.certfile, config.keyfile = settings.certificate, settings.key
     config.graceful_timeout = settings.request_seconds + 1
+    config.ssl_handshake_timeout = 10
     config.include_server_header = False
     config.errorlog = logging.getLogger("hypercorn")
     return config

@@ -51,8 +51,9 @@ class Settings:
     connections: int = 8
     scans: Bucket | None = None
 
-    def password(self) -> str:
-        return Path(self.password_file).read_text(encoding="utf-8").strip()
+    def passwords(self) -> list[str]:
+        """Return the password, and during a renewal a second one."""
+        return Path(self.password_file).read_text(encoding="utf-8").strip().split("\n")
 
 
 def load_settings(path: Path) -> Settings:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import time
+from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -38,6 +39,8 @@ from certificates.uploads import is_upload, read_upload
 from certificates.words import REFUSALS, Language
 
 LARGEST = 16 * 1024
+MOST_UNFINISHED = 512
+"""Requests of one address at a time; a whole office may share one."""
 BODY_SECONDS = 10.0
 """Who sends half of a request and waits would keep a connection of the few that there are."""
 HEADERS = {
@@ -58,6 +61,7 @@ class Guard:
     def __init__(self, app: ASGIApp, site: str) -> None:
         self.app = app
         self.headers = [*HEADERS.items(), (b"x-site", site.encode())]
+        self.unfinished = Counter[str]()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         async def send_with_headers(message: Message) -> None:
@@ -67,7 +71,16 @@ class Guard:
 
         plain = scope["type"] == "http" and scope["scheme"] != "https" and scope["path"] != "/health"
         answer = PlainTextResponse("this port answers /health only\n", HTTPStatus.NOT_FOUND) if plain else self.app
-        await answer(scope, receive, send_with_headers)
+        client = (scope.get("client") or [""])[0]
+        if self.unfinished[client] >= MOST_UNFINISHED:
+            answer = PlainTextResponse("too many open requests 未完成的请求过多\n", HTTPStatus.TOO_MANY_REQUESTS, AGAIN)
+        self.unfinished[client] += 1
+        try:
+            await answer(scope, receive, send_with_headers)
+        finally:
+            self.unfinished[client] -= 1
+            if not self.unfinished[client]:
+                del self.unfinished[client]
 
 
 async def read_body(request: Request) -> bytes:
@@ -154,11 +167,12 @@ class Service:
         headers = {"Content-Disposition": f'attachment; filename="{name}"'}
         return Response(await self.scans.get(receipt.scan), headers=headers, media_type=guess_type(name)[0])
 
-    async def health(self, _: Request) -> Response:
+    async def health(self, request: Request) -> Response:
         state, primary = self.readiness.state(time.monotonic()), self.readiness.primary
         fields: dict[str, object] = {"state": state, "site": self.settings.site, "host": self.settings.host}
         if primary and state == "ready":
-            fields |= {"primary": primary.address, "schema": primary.step}
+            inside = request.scope["scheme"] != "https"  # the public port is told no address
+            fields |= {"primary": primary.address if inside else None, "schema": primary.step}
         return JSONResponse(fields, HTTPStatus.OK if state == "ready" else HTTPStatus.SERVICE_UNAVAILABLE)
 
     async def receive(self, request: Request) -> Response:

@@ -58,7 +58,7 @@ class Replicator(ObjectReplicator):
         finally:
             connection.close()
 
-    def _status(self, _: object, respond: Callable[..., object]) -> list[bytes]:
+    def _status(self, request: dict[str, str], respond: Callable[..., object]) -> list[bytes]:
         disk = shutil.disk_usage(DEVICE)
         state = {
             "version": swift.__version__,
@@ -68,5 +68,10 @@ class Replicator(ObjectReplicator):
             "free_bytes": max(0, disk.free - disk.total * self.settings.reserve_percent // 100),
             "alone": self.settings.alone,
         }
+        if request.get("QUERY_STRING") == "format=prometheus":
+            values = {name: state[name] for name in ("in_sync", "free_bytes", "alone")}
+            values["unreachable_servers"] = list(self.peers.values()).count(None)
+            respond("200 OK", [("Content-Type", "text/plain; version=0.0.4")])
+            return [f"govcloud_objects_{name} {int(value)}\n".encode() for name, value in values.items()]
         respond("200 OK", [("Content-Type", "application/json")])
         return [json.dumps(state).encode()]

@@ -8,8 +8,9 @@ from threading import Event
 
 import pytest
 
-from dr_drills.session import turns
-from dr_drills.session.turns import Now, Turns, ailing, choose, read
+from dr_drills.maintenance import turns
+from dr_drills.maintenance.running import Running
+from dr_drills.maintenance.turns import Now, Turns, ailing, choose, read
 from failures import GateRefused, OutsideFailed
 from health.probes.etcd import read_etcd
 from health.probes.patroni import read_patroni
@@ -71,13 +72,13 @@ class Scripted(Turns):
     """Looks at what a test says, one after the other, the last again and again."""
 
     def __init__(self, *seen: Now) -> None:
-        super().__init__(Path("city.yaml"), lambda _: None, lambda *_: None)
+        super().__init__(Running(Path("city.yaml"), lambda _: None), lambda *_: None, 0.05)
         self.seen, self.handed = list(seen), list[str]()
 
     def _runs(self, service: str) -> bool:
         return True
 
-    def _look(self, service: str) -> Now:
+    def look(self, service: str) -> Now:
         return self.seen.pop(0) if len(self.seen) > 1 else self.seen[0]
 
     def _hand_over(self, service: str, primary: str) -> None:
@@ -87,8 +88,7 @@ class Scripted(Turns):
 @pytest.fixture(autouse=True)
 def hurried(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let every limit of time be over soon."""
-    for name in ("WELL_S", "BACK_S"):
-        monkeypatch.setattr(turns, name, 0.05)
+    monkeypatch.setattr(turns, "WELL_S", 0.05)
 
 
 def test_primary_hands_over_before_it_goes() -> None:

@@ -2,36 +2,31 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
-from pathlib import Path
 from threading import Event as Flag
 
 from dr_drills.actions.patroni import act
 from dr_drills.actions.tools import Tools
+from dr_drills.maintenance.running import LOOK_S, Running
 from failures import GateRefused, OutsideFailed, Text
 from health.kinds.etcd import QuorumView
 from health.kinds.postgresql import DatabaseView
 from health.probes.budget import NoAnswer
 from health.probes.fleet import Fleet
-from health.probes.trust import Keys
-from health.status.report import HealthReport, health_of
+from health.probes.patroni import PORT
+from health.probes.web import Web
+from health.status.report import HealthReport
 from health.verdicts import Row
-from inventories.keys import operator_keys
-from inventories.opening import Opened, open_inventory, use_doors
-from playbooks.configured import CONFIGURED, ConfiguredHosts
-from stacks.budget import alike
 
-LOOK_S, PAUSE_S = 3.0, 1.0
+PAUSE_S = 1.0
 WELL_S = 120.0
 """How long a service may take to be well before its first server stops: an earlier run may have been killed."""
 BACK_S = 600.0
 """How long a server may take to boot and be in step: an emulated one needs minutes."""
-NO_HURDLE = frozenset({"S06", "S09", "S10", "S51", "S52", "S55"})
-"""Rules on versions, archives and room: they say nothing of who is in step, and a larger server may help."""
+NO_HURDLE = frozenset({"S06", "S09", "S10", "S51", "S52", "S55", "S73", "S74"})
+"""Rules on versions, archives, room and upkeep: they say nothing of who is in step, and a larger server may help."""
 SWITCH_S = 60.0
 HANDOVERS = 3
 
@@ -82,9 +77,9 @@ def ailing(servers: Sequence[str], now: Now) -> str:
 class Turns:
     """Implements stacks.rollout.rolling.Turn on the running cloud of a topology."""
 
-    source: Path
-    note: Callable[[Text], None]
+    cloud: Running
     sleep: Callable[[Flag, float], object] = Flag.wait
+    back_s: float = BACK_S
     _begun: set[str] = field(default_factory=set)
     _waited: str = ""
 
@@ -92,9 +87,9 @@ class Turns:
         """Return who may stop now. Raises GateRefused or OutsideFailed when the service is not well in time."""
         if not self._runs(service):
             return servers[0] if servers else ""
-        until, handed = time.monotonic() + (BACK_S if service in self._begun else WELL_S), 0
+        until, handed = time.monotonic() + (self.back_s if service in self._begun else WELL_S), 0
         while not stop.is_set():
-            now = self._look(service)
+            now = self.look(service)
             if now.wrong and time.monotonic() < until:
                 self._tell(service, now)
                 self.sleep(stop, PAUSE_S)
@@ -105,7 +100,7 @@ class Turns:
             if chosen and chosen == now.primary and now.heirs:
                 if handed == HANDOVERS:
                     raise _stuck(chosen)
-                handed, until = handed + 1, time.monotonic() + BACK_S
+                handed, until = handed + 1, time.monotonic() + self.back_s
                 self._hand_over(service, chosen)
                 continue
             self._begun.add(service)
@@ -116,7 +111,7 @@ class Turns:
         """Say once of each server that it is waited for."""
         if (where := now.wrong[0].where or service) != self._waited:
             self._waited = where
-            self.note(Text(f"{service}: waiting until {where} is in step", f"{service}：等待 {where} 恢复同步"))
+            self.cloud.note(Text(f"{service}: waiting until {where} is in step", f"{service}：等待 {where} 恢复同步"))
 
     def _unwell(self, service: str, now: Now) -> GateRefused | OutsideFailed:
         first = now.wrong[0]
@@ -124,8 +119,8 @@ class Turns:
         if service in self._begun:
             return OutsideFailed(
                 Text(
-                    f"{where} is not back in step after {BACK_S:.0f} s: {first.message.en}",
-                    f"{where} 在 {BACK_S:.0f} 秒后仍未恢复同步：{first.message.zh}",
+                    f"{where} is not back in step after {self.back_s:.0f} s: {first.message.en}",
+                    f"{where} 在 {self.back_s:.0f} 秒后仍未恢复同步：{first.message.zh}",
                 ),
                 where=service,
             )
@@ -139,41 +134,46 @@ class Turns:
 
     def _hand_over(self, service: str, primary: str) -> None:
         """Let Patroni choose among the copies that have every acknowledged write; what became of it is looked at."""
-        self.note(Text(f"{service}: switchover, {primary} restarts last", f"{service}：主备切换，{primary} 最后重启"))
-        assert self._keys is not None
-        tools = Tools.of(self._fleet, service, self._keys)
+        self.cloud.note(
+            Text(f"{service}: switchover, {primary} restarts last", f"{service}：主备切换，{primary} 最后重启")
+        )
+        assert self.cloud.keys is not None
+        tools = Tools.of(self.cloud.fleet, service, self.cloud.keys)
         place = next(place for place in tools.database.places if place.host == primary)
         try:
             act(tools, place, "POST", "/switchover", {"leader": place.own["patroni_name"]}, SWITCH_S)
         except NoAnswer as lost:
-            self.note(lost.what)
-
-    @cached_property
-    def _opened(self) -> Opened:
-        opened = open_inventory(self.source, os.environ, self.note)
-        use_doors(opened)
-        return opened
-
-    @cached_property
-    def _keys(self) -> Keys | None:
-        found = operator_keys(self._opened.home, os.environ, self.note)
-        return Keys.of(found) if found else None
-
-    @cached_property
-    def _fleet(self) -> Fleet:
-        return Fleet.of(self._opened.inventory.variables)
+            self.cloud.note(lost.what)
 
     def _runs(self, service: str) -> bool:
         """Return whether any host of a service was ever configured: before that nothing runs that could suffer."""
-        known = ConfiguredHosts(self._opened.home.folder / CONFIGURED).read()
-        return self._keys is not None and any(host.name in known for host in self._opened.register.of(service))
+        return self.cloud.keys is not None and any(place.service == service for place in self.cloud.fleet.places)
 
-    def _look(self, service: str) -> Now:
-        cloud = self._opened.cloud
-        report = health_of(cloud, self._opened.inventory.variables, self._keys, alike(cloud.sites, LOOK_S))
-        return read(report, self._fleet, service)
+    def look(self, service: str) -> Now:
+        return read(self.cloud.health(), self.cloud.fleet, service)
 
 
 def _stuck(primary: str) -> OutsideFailed:
     what = Text(f"{primary} still leads after {HANDOVERS} switchovers", f"{HANDOVERS} 次切换后 {primary} 仍为主库")
     return OutsideFailed(what, where=primary)
+
+
+def hand_over_removed(cloud: Running) -> None:
+    """Switch over from each primary that is no longer declared, before its server is deleted."""
+    if cloud.keys is None:
+        return
+    web, removed = Web(cloud.keys, LOOK_S), cloud.configured.read().keys() - cloud.variables.keys()
+    for scope, places in cloud.fleet.clusters().items():
+        declared = {place.host for place in places}
+        if not any(host.startswith(f"{scope}-") for host in removed):
+            continue
+        try:
+            members = web.get(f"https://{places[0].address}:{PORT}/cluster").document().get("members", ())
+            leader = next((one["name"] for one in members if one["role"] == "leader"), "")
+            heirs = sorted((one["role"] != "sync_standby", one["name"]) for one in members if one["name"] in declared)
+            if leader and leader not in declared and heirs:
+                cloud.note(Text(f"{scope}: switchover, {leader} is removed", f"{scope}：主备切换，{leader} 将被移除"))
+                tools = Tools.of(cloud.fleet, places[0].service, cloud.keys)
+                act(tools, places[0], "POST", "/switchover", {"leader": leader, "candidate": heirs[0][1]}, SWITCH_S)
+        except NoAnswer as silent:
+            cloud.note(silent.what)

@@ -1,0 +1,163 @@
+"""What `plan` and `deploy` do about a cloud that runs already; little is imported for one without hosts."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass
+from functools import cached_property
+from pathlib import Path
+from threading import Event
+from typing import TYPE_CHECKING, Any
+
+from commands.durations import span
+from commands.plays import PlayTerminal
+from commands.tables import plan_tables, touched_table
+from console import Table
+from failures import GateRefused, GovcloudError, Text
+
+if TYPE_CHECKING:
+    from dr_drills.maintenance.rollout import Rollout
+    from dr_drills.maintenance.running import Running
+    from dr_drills.maintenance.turns import Turns
+    from playbooks.selection import Options
+    from stacks.rollout.options import RunOptions
+    from stacks.rollout.plan import PlanReport
+
+_TOOK, _REBOOTED = Text("took", "用时"), Text("the whole host", "整台主机")
+
+
+@dataclass
+class Maintenance:
+    path: Path
+    terminal: PlayTerminal
+    yes: bool = False
+
+    def turn(self, service: str, servers: Sequence[str], stop: Event) -> str:
+        return self._turns(service, servers, stop)
+
+    def prepare(self, cloud: str) -> None:
+        """Do what has to be done before servers are stopped or deleted."""
+        if _has_hosts(cloud):
+            from dr_drills.maintenance.turns import hand_over_removed
+
+            self.reclaim(cloud)
+            hand_over_removed(self._open())
+
+    def reclaim(self, cloud: str) -> None:
+        if _has_hosts(cloud):
+            from dr_drills.maintenance.etcd_space import reclaim_all
+
+            reclaim_all(self._open())
+
+    def other_release(self) -> frozenset[str]:
+        from dr_drills.maintenance.reimage import other_release
+
+        return other_release(self._open())
+
+    def reimage(self, options: Options) -> Rollout:
+        from dr_drills.maintenance.reimage import reimage
+        from playbooks.selection import chosen_hosts
+
+        cloud = self._open()
+        return reimage(cloud, chosen_hosts(cloud.opened, options), self.terminal, self.confirm)
+
+    def patch(self, options: Options) -> Rollout | None:
+        from dr_drills.maintenance.patches import patch
+        from playbooks.selection import chosen_hosts
+
+        cloud = self._open()
+        return patch(cloud, chosen_hosts(cloud.opened, options), self.confirm)
+
+    def prune(self, options: RunOptions, *, dry: bool = False) -> list[dict[str, str]]:
+        """Return the additions that a refresh removes."""
+        if not options.refresh:
+            return []
+        from stacks.rollout.prune import prune
+
+        return [asdict(row) for row in prune(self.path, options, self.terminal, None if dry else self.confirm)]
+
+    def planned(self, stacks: PlanReport, options: RunOptions) -> WholePlan:
+        return WholePlan(stacks, self._outlook(stacks.cloud, options.sites), self.prune(options, dry=True))
+
+    def _outlook(self, cloud: str, sites: tuple[str, ...]) -> list[dict[str, Any]] | None:
+        if not _has_hosts(cloud):
+            return []
+        from dr_drills.maintenance.outlook import outlook
+
+        try:
+            return [effect.document() for effect in outlook(self._open(), sites)]
+        except GovcloudError as error:
+            self.terminal.note(Text(f"hosts were not planned: {error.what.en}", f"未能规划主机：{error.what.zh}"))
+            return None
+
+    def confirm(self, what: Text) -> None:
+        """Raise GateRefused unless the user agrees."""
+        if self.yes:
+            self.terminal.note(what)
+        elif not self.terminal.confirm(Text(f"{what.en}. Type yes to go on:", f"{what.zh}。输入 yes 继续："), "yes"):
+            raise GateRefused(Text(f"not confirmed: {what.en}", f"未确认：{what.zh}"))
+
+    @cached_property
+    def _turns(self) -> Turns:
+        from dr_drills.maintenance.turns import Turns
+
+        return Turns(self._open())
+
+    def _open(self) -> Running:
+        """Open the cloud anew: each phase changes what is built and configured."""
+        from dr_drills.maintenance.running import Running
+
+        return Running(self.path, self.terminal.note)
+
+
+def _has_hosts(cloud: str) -> bool:
+    from inventories.vault import SECRETS
+    from stacks.rollout.home import home_of
+
+    return (home_of(cloud, os.environ).folder / SECRETS).exists()
+
+
+@dataclass(frozen=True)
+class WholePlan:
+    """The plan of the stacks, and what would happen on hosts; None where that could not be found out."""
+
+    stacks: PlanReport
+    hosts: list[dict[str, Any]] | None
+    removed: list[dict[str, str]]
+
+    @property
+    def exit_code(self) -> int:
+        return self.stacks.exit_code
+
+    @property
+    def messages(self) -> tuple[GovcloudError, ...]:
+        return self.stacks.messages
+
+    def document(self) -> dict[str, Any]:
+        return {**self.stacks.document(), "hosts": self.hosts, "removed": self.removed}
+
+    def tables(self) -> Iterator[Table]:
+        yield from plan_tables(self.stacks)
+        yield touched_table(self.hosts or ())
+
+
+def rollout_tables(rebuilt: Rollout | None, patched: Rollout | None) -> Iterator[Table]:
+    if rebuilt:
+        heads = (Text("rebuilt", "已重建"), _TOOK)
+        yield Table(heads, tuple((host, span(one["seconds"])) for host, one in rebuilt.done.items()))
+    if patched:
+        rows = (
+            (host, str(len(one.get("packages", ()))), _restarted(one), span(one["seconds"]))
+            for host, one in patched.done.items()
+        )
+        yield Table(
+            (Text("patched", "已更新"), Text("packages", "软件包"), Text("restarted", "已重启"), _TOOK), tuple(rows)
+        )
+    waiting = tuple((host,) for one in (rebuilt, patched) if one for host in one.waiting)
+    yield Table((Text("still waiting", "尚未变更"),), waiting)
+
+
+def _restarted(done: dict[str, Any]) -> str | Text:
+    units = ", ".join(unit.removesuffix(".service") for unit in done.get("restarted", ()))
+    return _REBOOTED if done.get("reboot") else units or "-"

@@ -1,0 +1,113 @@
+"""What ages on hosts: packages, certificates, and a clock without a source."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from failures import Text
+from health.kind import Rule
+from health.probes.exporter import HostReading, System, read_host
+from health.probes.fleet import Fleet
+from health.status.readings import Readings
+from health.status.view import Remark, failed
+from playbooks.bundle.versions import behind, index_of, newest
+
+LEAST_DAYS = 30
+
+
+@dataclass(frozen=True)
+class UpkeepView:
+    """`offered` are the newest versions in this machine's bundle, by release and package.
+
+    A patch that waits is no failure: the cloud serves, and can be drilled.
+    """
+
+    systems: Mapping[str, System]
+    offered: Mapping[str, Mapping[str, str]]
+    name: str = "upkeep"
+    kind: str = "upkeep"
+    may_lose: int | None = None
+
+    @property
+    def versions(self) -> tuple[str, ...]:
+        return tuple(sorted({f"Debian {system.release}" for system in self.systems.values()}))
+
+    def behind(self, host: str) -> dict[str, tuple[str, str]]:
+        return behind(self.systems[host].packages, self.offered[self.systems[host].release])
+
+    def not_in_bundle(self, host: str) -> list[str]:
+        return sorted(self.systems[host].packages.keys() - self.offered[self.systems[host].release].keys())
+
+    @property
+    def to_patch(self) -> list[str]:
+        return [host for host, system in self.systems.items() if system.patch_unfinished or self.behind(host)]
+
+    def summary(self) -> Text:
+        en, zh = zip(*self._said(), strict=True)
+        return Text("; ".join(en), "；".join(zh))
+
+    def _said(self) -> Iterator[Text]:
+        if not all(self.offered.values()):
+            yield Text("no bundle here to compare packages with", "本机没有可供比对的软件包目录")
+        else:
+            hosts, names = len(self.to_patch), sorted({name for host in self.systems for name in self.behind(host)})
+            some = f" ({', '.join(names[:3])}{f', +{len(names) - 3}' * (len(names) > 3)})" * bool(names)
+            yield Text(f"{hosts} hosts to patch{some}", f"{hosts} 台主机待更新{some}")
+            if count := len({name for host in self.systems for name in self.not_in_bundle(host)}):
+                yield Text(f"{count} packages are not in the bundle", f"{count} 个软件包不在软件包目录中")
+        if days := [left for system in self.systems.values() for left in system.days_left.values()]:
+            yield Text(f"first certificate ends in {min(days):.0f} days", f"最早的证书 {min(days):.0f} 天后到期")
+        if count := sum(system.time_source is False for system in self.systems.values()):
+            yield Text(f"{count} clocks have no outside source", f"{count} 台主机的时钟没有外部时间源")
+
+    def document(self) -> dict[str, Any]:
+        return {
+            host: {
+                "release": system.release,
+                "behind": self.behind(host) if self.offered[system.release] else None,
+                "not_in_bundle": self.not_in_bundle(host) if self.offered[system.release] else None,
+                "patch_unfinished": system.patch_unfinished,
+                "certificate_days": {name: int(left) for name, left in system.days_left.items()},
+                "time_source": system.time_source,
+            }
+            for host, system in self.systems.items()
+        }
+
+
+def upkeep_of(fleet: Fleet, readings: Readings) -> UpkeepView:
+    """Return the view of the hosts that answered; reads the index of the bundle, where the inventory names one."""
+    told = readings.of(read_host).items()
+    systems = {host: one.system for host, one in told if isinstance(one, HostReading) and one.system.release}
+    bundle = next((Path(place.own["repository_bundle"]) for place in fleet.running("repository_bundle")), None)
+    offered = {
+        suite: {name: stanza.version for name, stanza in newest(index_of(bundle, suite) if bundle else ()).items()}
+        for suite in {system.release for system in systems.values()}
+    }
+    return UpkeepView(systems, offered)
+
+
+def _certificates(view: UpkeepView) -> Iterator[Remark]:
+    for host, system in view.systems.items():
+        if (left := min(system.days_left.values(), default=LEAST_DAYS)) < LEAST_DAYS:
+            yield failed(
+                host,
+                f"its certificate has {max(left, 0):.0f} days left: govcloud secrets renew",
+                f"其证书剩余 {max(left, 0):.0f} 天：govcloud secrets renew",
+            )
+
+
+def _time_sources(view: UpkeepView) -> Iterator[Remark]:
+    for host, system in view.systems.items():
+        if system.time_declared and not system.time_source:
+            yield failed(
+                host, "no time server sets its clock: chronyc sources", "没有时间服务器为其校时：chronyc sources"
+            )
+
+
+UPKEEP_RULES = (
+    Rule("S73", Text("Certificates have 30 days left.", "证书剩余有效期不少于 30 天。"), _certificates),
+    Rule("S74", Text("Declared time servers set the clocks.", "所声明的时间服务器在校时。"), _time_sources),
+)

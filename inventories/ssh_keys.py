@@ -1,0 +1,28 @@
+"""The SSH key that takes the place of Nova's on service hosts once it has been renewed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from cryptography.hazmat.primitives import serialization as formats
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+
+def new_ssh_key() -> str:
+    key = Ed25519PrivateKey.generate()
+    return key.private_bytes(formats.Encoding.PEM, formats.PrivateFormat.OpenSSH, formats.NoEncryption()).decode()
+
+
+def public_key(private: str) -> str:
+    """Return the line for authorized_keys of a private key in OpenSSH or PEM form."""
+    load = formats.load_ssh_private_key if "OPENSSH" in private else formats.load_pem_private_key
+    public = load(private.encode(), None).public_key()
+    return public.public_bytes(formats.Encoding.OpenSSH, formats.PublicFormat.OpenSSH).decode()
+
+
+def ssh_variables(accepted: Collection[str], from_nova: Iterable[str]) -> dict[str, list[str]]:
+    """Return the public keys that hosts accept and refuse; an empty accepted key stands for all of Nova's."""
+    return {
+        "base_ssh_keys": [public_key(key) for key in accepted if key],
+        "base_ssh_revoked": [] if "" in accepted else sorted(map(public_key, from_nova)),
+    }

@@ -1,0 +1,70 @@
+#!/usr/bin/python3
+"""Reads, closes and opens a live database for `govcloud migrate`. A closed one lets in superusers only."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+
+from restore_check import PROGRAMS
+from restore_scratch import definition
+from restore_tables import LIVE, SESSION, STAGING, Server, answer, identifier, literal
+
+REHEARSAL = "'govcloud rehearsal'"
+STATE = """
+SELECT CASE WHEN datconnlimit <> 0 THEN 'open' WHEN shobj_description(oid, 'pg_database') = {} THEN 'rehearsal'
+ELSE 'closed' END FROM pg_database WHERE datname = {}
+"""
+ROLES = """
+SELECT DISTINCT format('SELECT %L WHERE to_regrole(%L) IS NULL \\gexec', 'CREATE ROLE ' || refobjid::regrole,
+    refobjid::regrole)
+FROM pg_shdepend, pg_database d
+WHERE datname = current_database() AND d.oid IN (dbid, objid) AND refclassid = 'pg_authid'::regclass
+"""
+END_SESSIONS = "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = {}"
+
+
+def state(database: str) -> str:
+    return Server().ask(STATE.format(REHEARSAL, literal(database))) or "absent"
+
+
+def close(database: str) -> None:
+    # The pause lets a login that passed the old limit show up among the sessions.
+    limit = f"ALTER DATABASE {identifier(database)} CONNECTION LIMIT 0; SELECT pg_sleep(1);"
+    Server().ask(limit + END_SESSIONS.format(literal(database)))
+
+
+def reopen(database: str) -> None:
+    name = identifier(database)
+    Server().ask(f"BEGIN; COMMENT ON DATABASE {name} IS NULL; ALTER DATABASE {name} CONNECTION LIMIT -1; COMMIT")
+
+
+def drop_rehearsal(database: str) -> None:
+    if state(database) == "rehearsal":
+        Server().ask(f"DROP DATABASE {identifier(database)} WITH (FORCE)")
+
+
+def hold(database: str) -> None:
+    """Print a snapshot, its tables, and the SQL that makes a closed copy; keep the snapshot until the input ends."""
+    server = Server()
+    with subprocess.Popen(server.psql(database), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as psql:
+        assert psql.stdout
+        script = f"{SESSION} BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot();"
+        print(script, file=psql.stdin, flush=True)
+        snapshot = psql.stdout.readline().strip()
+        closed = f"ALTER DATABASE {STAGING} CONNECTION LIMIT 0; COMMENT ON DATABASE {STAGING} IS {REHEARSAL};"
+        made = "\n".join((server.ask(ROLES, database), definition(LIVE, database), closed))
+        tables = server.tables(database, snapshot=snapshot)[1]
+        print(json.dumps({"snapshot": snapshot, "tables": tables, "definition": made}), flush=True)
+        sys.stdin.read()
+
+
+def dump(database: str, snapshot: str) -> None:
+    words = ["pg_dump", *Server().address(database), "--no-subscriptions", "--encoding=UTF8", f"--snapshot={snapshot}"]
+    os.execv(PROGRAMS / "pg_dump", words)  # noqa: S606 - no shell
+
+
+if __name__ == "__main__":
+    sys.exit(answer(state, close, reopen, drop_rehearsal, hold, dump))

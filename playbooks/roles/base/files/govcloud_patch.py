@@ -1,0 +1,146 @@
+#!/usr/bin/python3
+"""Upgrades this host to the bundle and restarts what runs replaced code; until `done`, `undo` goes back."""
+
+from __future__ import annotations
+
+import argparse
+import fcntl
+import json
+import os
+import re
+import subprocess
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+# The versions from before, and when the patch began. It is there until the host is known to be healthy.
+JOURNAL = Path("/var/lib/govcloud/patch.json")
+LOCK = Path("/run/govcloud-patch.lock")
+REBOOT = Path("/run/reboot-required")
+SECONDS = 1800
+KEEP = ("--force-confdef", "--force-confold")
+APT = ("apt-get", "-y", "-q", "-o", "DPkg::Lock::Timeout=120", *(f"-oDpkg::Options::={option}" for option in KEEP))
+UPGRADE = (*APT, "upgrade", "--with-new-pkgs")
+# Sessions and the message bus do not survive a restart; they get new code at the next boot.
+LEFT_RUNNING = re.compile(r"@|getty|^dbus")
+
+
+class Failed(Exception):
+    """What went wrong, for the operator."""
+
+
+def run(*words: str) -> str:
+    environ = {**os.environ, "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
+    try:
+        ended = subprocess.run(words, capture_output=True, text=True, timeout=SECONDS, check=False, env=environ)
+    except subprocess.TimeoutExpired as late:
+        raise Failed(f"{words[0]} did not end within {SECONDS} s") from late
+    if ended.returncode:
+        raise Failed(f"{words[0]}: {(ended.stderr or ended.stdout).strip()[-600:]}")
+    return ended.stdout
+
+
+def stale_units(since: float, proc: Path = Path("/proc")) -> set[str]:
+    """Return the services with a process that maps a program or library that was replaced since a time."""
+    found = set()
+    for process in proc.glob("[0-9]*"):
+        with suppress(FileNotFoundError, ProcessLookupError):
+            unit = re.search(r"/system\.slice/([^/\n]+\.service)", (process / "cgroup").read_text())
+            if unit and not LEFT_RUNNING.search(unit[1]) and is_stale(process, since):
+                found.add(unit[1])
+    return found
+
+
+def is_stale(process: Path, since: float) -> bool:
+    try:
+        files = set(re.findall(r" r-xp .*? (/(?!memfd:).*)$", (process / "maps").read_text(), re.MULTILINE))
+    except PermissionError:
+        return True
+    # An overlay file system does not mark a replaced file as deleted.
+    return any(not file.exists() or file.stat().st_ctime >= since for file in map(Path, files))
+
+
+def restart(journal: dict) -> None:
+    """Restart stale services. They are journaled first: one that fails to start has no process to be found by."""
+    stale = stale_units(journal["began"])
+    running = {unit for unit in stale if run("systemctl", "show", "--value", "-p", "SubState", unit) == "running\n"}
+    journal["units"] = sorted({*journal["units"], *running})
+    write(journal)
+    run("systemctl", "daemon-reexec")
+    if journal["units"]:
+        run("systemctl", "reset-failed", *journal["units"])
+        run("systemctl", "restart", *journal["units"])
+
+
+def write(journal: dict) -> None:
+    fresh = JOURNAL.with_suffix(".new")
+    with fresh.open("w") as file:
+        json.dump(journal, file)
+        file.flush()
+        os.fsync(file.fileno())
+    fresh.replace(JOURNAL)
+
+
+def apply() -> None:
+    """Print the packages, the restarted services, and whether the host needs a reboot; nothing if all is up to date."""
+    journal = json.loads(JOURNAL.read_text()) if JOURNAL.exists() else {"began": time.time(), "was": {}, "units": []}
+    if JOURNAL.exists():
+        with suppress(Failed):
+            run("dpkg", "--configure", "-a", *KEEP)
+        run(*APT, "install", "--fix-broken", "--no-remove")
+    old = dict(re.findall(r"^Inst (\S+) \[(\S+)\]", run(*UPGRADE, "--simulate"), re.MULTILINE))
+    if not (old or JOURNAL.exists() or REBOOT.exists()):
+        return
+    run(*UPGRADE, "--download-only")
+    journal["was"] = old | journal["was"]
+    write(journal)
+    run(*UPGRADE)
+    if any(name.startswith("linux-image-") for name in journal["was"]):
+        REBOOT.touch()
+    restart(journal)
+    print(json.dumps({"packages": sorted(journal["was"]), "restarted": journal["units"], "reboot": REBOOT.exists()}))
+
+
+def undo() -> None:
+    """Go back to the versions from before, where the bundle still has them; print the packages for which it has not."""
+    if JOURNAL.exists():
+        journal = json.loads(JOURNAL.read_text())
+        listed = set(re.findall(r"(\S+) \| +(\S+) \|", run("apt-cache", "madison", "apt", *journal["was"])))
+        back = [f"{name}={version}" for name, version in journal["was"].items() if (name, version) in listed]
+        run(*APT, "install", "--allow-downgrades", "--no-remove", *back)
+        restart(journal)
+        print(*(name for name, version in journal["was"].items() if (name, version) not in listed))
+    done()
+
+
+def done() -> None:
+    if JOURNAL.exists():
+        run("apt-get", "clean")
+        JOURNAL.unlink()
+
+
+VERBS = {"apply": (apply,), "undo": (undo,), "done": (done,), "first": (apply, done), "report": ()}
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("verb", choices=VERBS)
+    steps = VERBS[parser.parse_args().verb]
+    try:
+        with LOCK.open("w") as lock:
+            # A run whose operator was cut off goes on; each of its commands has a time limit.
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            try:
+                for step in steps:
+                    step()
+            finally:
+                run("/usr/local/sbin/govcloud-host-metrics")
+    except (Failed, OSError) as error:
+        print(error, file=sys.stderr)
+        return 2
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

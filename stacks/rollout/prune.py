@@ -1,0 +1,68 @@
+"""Removes what was added by hand inside the cloud's own objects: rules, unused ports, grants, routes, addresses."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from failures import GovcloudError, Text
+from stacks.rollout.backends import backends_of
+from stacks.rollout.deploy import MakeBackends, refuse_stopped
+from stacks.rollout.drift import Drifted, additions, held_ids
+from stacks.rollout.options import RunOptions
+from stacks.rollout.preview import Backends
+from stacks.rollout.records import Result
+from stacks.rollout.sites import understood
+from stacks.rollout.stack_index import known_stacks
+from stacks.rollout.stop import asking
+from stacks.rollout.terminal import Terminal
+from stacks.rollout.working import alone
+from stacks.rollout.workspace import Workspace, open_workspace
+
+
+def prune(
+    source: Path,
+    options: RunOptions,
+    terminal: Terminal,
+    confirm: Callable[[Text], None] | None,
+    make: MakeBackends = backends_of,
+) -> list[Drifted]:
+    """Name the additions, remove them, and return them; without `confirm` they are only named.
+
+    Raises GateRefused when it is not confirmed, and what a site raises that refuses a removal.
+    """
+    workspace = open_workspace(source, os.environ, options.sites)
+    with alone(workspace.home, "govcloud deploy", terminal.note, needed=bool(confirm)) as (stop, _):
+        found = dict(_removable(workspace, make(workspace, options, terminal), terminal.note))
+        refuse_stopped(stop)
+        for row in found:
+            named = f"{row.site}: {row.what} ({row.id})"
+            terminal.note(Text(f"not declared, to be removed: {named}", f"未声明，将被删除：{named}"))
+        if found and confirm:
+            with asking():
+                confirm(Text(f"remove {len(found)} addition(s)", f"删除 {len(found)} 项未声明的内容"))
+            for row, remove in found.items():
+                if isinstance(error := understood(row.site, remove), GovcloudError):
+                    error.where = f"{row.site}: {row.what}"
+                    raise error
+        return list(found)
+
+
+def _removable(
+    workspace: Workspace, backends: Backends, note: Callable[[Text], None]
+) -> Iterator[tuple[Drifted, Callable[[], object]]]:
+    """Leave out a site with a stack that is unrecorded or was cut short: its objects would look like additions."""
+    records = known_stacks(workspace.home)
+    unsure = {shard.site for shard in workspace.shards if shard.stack not in records}
+    unsure |= {record.site for record in records.values() if record.result not in {Result.DONE, Result.FAILED}}
+    sure = workspace.entries(site for site in workspace.sites if site not in unsure)
+    worlds = backends.worlds(sure, workspace.cloud.name) if sure else {}
+    for site in workspace.sites:
+        world = worlds.get(site)
+        if world is None or isinstance(world, GovcloudError):
+            note(Text(f"{site}: not checked for additions this time", f"{site}：本次未检查未声明的内容"))
+            continue
+        for thing in additions(workspace, world, held_ids(site, records, backends)):
+            if thing.remove:
+                yield Drifted.added(site, thing), thing.remove

@@ -1,0 +1,134 @@
+"""A city that starts without Debian's security updates, and what a year of running it is made of."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+from unittest.mock import patch
+
+import yaml
+
+from health.kinds.monitoring import query
+from health.probes.patroni import read_patroni
+from inventories.authority import days_left, names_in, new_certificate
+from inventories.vault import SECRETS, Vault
+from lab.hosts import base
+from playbooks.bundle.fill import bundle
+from playbooks.bundle.recipe import read_recipe
+from stacks.rollout.home import home_of
+from stacks.rollout.sealing import open_secrets
+from tests.lab.command import Ended
+from tests.lab.serve.citizen import Citizen
+from tests.lab.serve.cityhall import STAGE, CityHall
+from tests.lab.serve.people import enlist
+
+YEAR = STAGE.with_name("year.yaml")
+SECONDS = 2400.0
+
+
+class YearCity(CityHall):
+    def lay_out(self) -> None:
+        """Build image and bundle from Debian's point release alone; `file` keeps them apart from all others."""
+        super().lay_out()
+        enlist(self.folder, self.path, ["second"])
+        image, etc = self.folder / "images/debian-12.yaml", self.folder / "apt"
+        image.write_text(image.read_text(encoding="utf-8") + "  - file\n", encoding="utf-8")
+        text = image.read_text(encoding="utf-8")
+        sources = [line for line in base._sources(base.parse(text)) if " bookworm " in line]
+        with patch.object(base, "_sources", return_value=sources):
+            base.make_base(self.place.cache, text)
+        (etc / "sources.list.d").mkdir(parents=True)
+        (etc / "sources.list").write_text("\n".join(sources), encoding="utf-8")
+        bundle(read_recipe(self.cloud, self.folder), self.place.cache, lambda _: None, refresh=True, etc=etc)
+
+    def run(self, command: str, *words: str | Path, expect: int | None = 0) -> Ended:
+        return self.govcloud.run(*command.split(), self.path, *words, expect=expect, limit=SECONDS)
+
+    def deploy(self, *words: str, expect: int = 0) -> dict[str, Any]:
+        return self.run("deploy", "--yes", "--json", *words, expect=expect).document
+
+    def on(self, host: str, script: str) -> str:
+        return self.run("lab shell", host, "--", "sh", "-c", script).out.strip()
+
+    def sql(self, host: str, statement: str) -> str:
+        words = ("runuser", "-u", "postgres", "--", "psql", "-qAtX", "permits", "-c", statement)
+        return self.run("lab shell", host, "--", *words).out.strip()
+
+    def status(self) -> dict[str, Any]:
+        return self.run("status", "--json", expect=None).document
+
+    def told(self) -> set[str]:
+        """Return the rules of `status` that fail."""
+        return {row["rule"] for row in self.status()["remarks"] if row["verdict"] == "fail"}
+
+    def fires(self, alert: str) -> bool:
+        now = replace(self)
+        address = now.fleet.of_kind("monitoring")[0].address
+        return bool(query(now.web, address, f'ALERTS{{alertname="{alert}",alertstate="firing"}}'))
+
+    def well(self) -> None:
+        until = time.monotonic() + 240
+        while not (found := self.status())["ok"]:
+            assert time.monotonic() < until, found["remarks"]
+            time.sleep(2)
+
+    def primary(self, service: str = "records") -> str:
+        now = replace(self)
+        places = (place for place in now.fleet.places if place.service == service)
+        return next(place.host for place in places if read_patroni(now.web, place.address).role == "primary")
+
+    @contextmanager
+    def edit(self) -> Iterator[dict[str, Any]]:
+        data = yaml.safe_load(self.path.read_text(encoding="utf-8"))
+        yield data
+        self.path.write_text(yaml.safe_dump(data, sort_keys=False, allow_unicode=True), encoding="utf-8")
+
+    def age_certificates(self, days: int) -> None:
+        """Hosts share this machine's clock, so their certificates are signed anew with earlier ends instead."""
+        home = home_of(self.cloud.name, self.govcloud.environ)
+        vault = Vault(home.folder / SECRETS, open_secrets(home, self.govcloud.environ, lambda _: None))
+        kept, now = vault.read(()), datetime.now(UTC)
+        left = {host: round(days_left(pair.certificate, now)) - days for host, pair in kept.hosts.items()}
+        assert min(left.values()) > 0, "a certificate has expired"
+        aged = {
+            host: new_certificate(kept.authority, host, names_in(pair.certificate), now, left[host])
+            for host, pair in kept.hosts.items()
+        }
+        vault.write(replace(kept, hosts=aged))
+
+    def drill(self, scenario: str) -> dict[str, Any]:
+        self.well()
+        targets = {"site": self.primary().split("-")[-2], "link": "north-south-one"}
+        words = [
+            f"--{need}={targets[need]}" for need in yaml.safe_load(self.short(scenario).read_text()).get("needs", ())
+        ]
+        ended = self.run("drill run", self.short(scenario), *words, "--json", expect=None)
+        found = ended.document
+        assert found.get("rows"), ended.text
+        print(
+            f"  drill {scenario} {' '.join(words)}: {found['verdict']}, {found['whole']['seconds']} s, {found['rows']}"
+        )
+        assert (ended.code, found["rows"]["lost"]) == (0, 0), ended.text
+        return found
+
+    @contextmanager
+    def used(self, change: str, most_gap: float = 15.0) -> Iterator[None]:
+        """Let a citizen apply at both active sites in turn, as DNS answers; no receipt may be lost."""
+        self.well()
+        now, began = replace(self), time.monotonic()
+        with Citizen(now.fleet, now.keys, f"year-{time.time_ns()}") as citizen:
+            yield
+            time.sleep(2)
+        ended, now = time.monotonic(), replace(self)
+        gap = max(citizen.longest_gap(), ended - citizen.acknowledged[-1][0])
+        database = next((name for name in now.cloud.services["permits"].uses if name.startswith("records")), "records")
+        stored = set(self.sql(self.primary(database), "SELECT number FROM applications").split())
+        lost = {number for _, number in citizen.acknowledged} - stored
+        print(f"  {change}: {ended - began:.0f} s, gap {gap:.1f} s, {len(lost)} of {len(citizen.acknowledged)} lost")
+        assert not lost
+        assert gap < most_gap, citizen.errors[-5:]

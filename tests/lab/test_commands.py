@@ -1,0 +1,13 @@
+"""Programs that the lab runs."""
+
+from __future__ import annotations
+
+from lab.commands import run
+
+
+def test_programs_get_proxies_and_no_secrets(monkeypatch):
+    """A daemon would keep them in /proc for as long as the lab runs."""
+    for name in ("PULUMI_CONFIG_PASSPHRASE", "OS_PASSWORD", "GOVCLOUD_STORE", "https_proxy"):
+        monkeypatch.setenv(name, "marked")
+
+    assert [line for line in run("env").splitlines() if line.endswith("=marked")] == ["https_proxy=marked"]
