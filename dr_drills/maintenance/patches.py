@@ -16,7 +16,7 @@ from dr_drills.maintenance.running import Running
 from dr_drills.maintenance.turns import BACK_S, PAUSE_S, Turns, ailing
 from dr_drills.session.cloud import hosts_of
 from failures import GovcloudError, OutsideFailed, Text
-from health.probes.budget import NoAnswer
+from health.probes.budget import NoAnswer, ask
 from health.probes.exporter import read_host
 from health.status.upkeep import upkeep_of
 from playbooks.stock import note_installed
@@ -39,10 +39,16 @@ def patch(cloud: Running, chosen: Collection[str], confirm: Callable[[Text], Non
     hosts = sorted((h for h in view.to_patch if h in chosen), key=lambda h: not view.systems[h].patch_unfinished)
     if not hosts:
         return None
-    confirm(Text(f"patch {len(hosts)} host(s), one at a time", f"逐台更新 {len(hosts)} 台主机"))
-    with alone(home, "govcloud deploy", cloud.note) as (stop, _), closing(hosts_of(cloud.opened)) as ssh:
-        turns = Turns(cloud, back_s=RESTARTED_S)
-        return roll(turns, hosts, partial(patch_host, turns, ssh, stop), stop)
+    with closing(hosts_of(cloud.opened)) as ssh:
+        pending = ask({host: partial(ssh.run, host, (TOOL, "pending"), ASK_S) for host in hosts}, ASK_S)
+        if held := ", ".join(host for host in hosts if pending[host] == ""):
+            cloud.note(Text(f"apt holds newer packages back on {held}", f"apt 暂缓了以下主机的软件包升级：{held}"))
+        if not (hosts := [host for host in hosts if pending[host] != ""]):
+            return None
+        confirm(Text(f"patch {len(hosts)} host(s), one at a time", f"逐台更新 {len(hosts)} 台主机"))
+        with alone(home, "govcloud deploy", cloud.note) as (stop, _):
+            turns = Turns(cloud, back_s=RESTARTED_S)
+            return roll(turns, hosts, partial(patch_host, turns, ssh, stop), stop)
 
 
 def patch_host(turns: Turns, ssh: Hosts, stop: Flag, host: str) -> dict[str, Any]:
@@ -64,8 +70,6 @@ def patch_host(turns: Turns, ssh: Hosts, stop: Flag, host: str) -> dict[str, Any
         raise
     refuse_stopped(stop)
     ssh.run(host, (TOOL, "done"), ASK_S)
-    if not told:
-        turns.cloud.note(Text(f"{host}: apt holds its packages back", f"{host}：apt 暂缓了软件包的升级"))
     return told
 
 

@@ -91,3 +91,12 @@ def test_vault_after_a_second_write_holds_the_second(tmp_path: Path) -> None:
 
     assert vault(tmp_path).read(()) == later
     assert [path.name for path in tmp_path.iterdir()] == ["secrets.json"]
+
+
+def test_secrets_of_the_first_release_open_whole() -> None:
+    """The sample was written by d2d3bf5; its authority and passwords go on being used."""
+    kept = Vault(Path(__file__).parents[1] / "golden/inventories/secrets-d2d3bf5.json", SEALED).read(())
+    later = renewed(clouds.hosts(), kept, datetime(2026, 2, 1, tzinfo=UTC))
+
+    assert (list(kept.hosts), kept.renewal, kept.ssh_key) == (["quorum-east-1"], None, "")
+    assert (later.authority, later.passwords["superuser"]) == (kept.authority, "sample")

@@ -196,7 +196,7 @@ def site_dark_for_long(city: YearCity) -> None:
     city.run("lab cut", "--site", "away")
     try:
         outrun_slots(city, primary)
-        assert "S10" in city.told()
+        until("S61", lambda: "S61" in city.told())
     finally:
         city.run("lab heal")
     until("the site is back", lambda: city.status()["ok"])

@@ -111,7 +111,7 @@ class YearCity(CityHall):
         found = ended.document
         assert found.get("rows"), ended.text
         print(
-            f"  drill {scenario} {' '.join(words)}: {found['verdict']}, {found['whole']['seconds']} s, {found['rows']}"
+            f"  drill {scenario} {' '.join(words)}: {found['verdict']}, {found['whole']['seconds']} s, {found['rows']['acknowledged']} rows"
         )
         assert (ended.code, found["rows"]["lost"]) == (0, 0), ended.text
         return found

@@ -18,6 +18,7 @@ from pathlib import Path
 JOURNAL = Path("/var/lib/govcloud/patch.json")
 LOCK = Path("/run/govcloud-patch.lock")
 REBOOT = Path("/run/reboot-required")
+SERVICES = (Path("/opt/govcloud"), Path("/usr/local/lib/govcloud"))
 SECONDS = 1800
 KEEP = ("--force-confdef", "--force-confold")
 APT = ("apt-get", "-y", "-q", "-o", "DPkg::Lock::Timeout=120", *(f"-oDpkg::Options::={option}" for option in KEEP))
@@ -82,6 +83,16 @@ def write(journal: dict) -> None:
     fresh.replace(JOURNAL)
 
 
+def upgradable() -> dict[str, str]:
+    """Return the installed version of each package that apt would upgrade."""
+    return dict(re.findall(r"^Inst (\S+) \[(\S+)\]", run(*UPGRADE, "--simulate"), re.MULTILINE))
+
+
+def pending() -> None:
+    if JOURNAL.exists() or REBOOT.exists() or upgradable():
+        print("pending")
+
+
 def apply() -> None:
     """Print the packages, the restarted services, and whether the host needs a reboot; nothing if all is up to date."""
     journal = json.loads(JOURNAL.read_text()) if JOURNAL.exists() else {"began": time.time(), "was": {}, "units": []}
@@ -89,7 +100,7 @@ def apply() -> None:
         with suppress(Failed):
             run("dpkg", "--configure", "-a", *KEEP)
         run(*APT, "install", "--fix-broken", "--no-remove")
-    old = dict(re.findall(r"^Inst (\S+) \[(\S+)\]", run(*UPGRADE, "--simulate"), re.MULTILINE))
+    old = upgradable()
     if not (old or JOURNAL.exists() or REBOOT.exists()):
         return
     run(*UPGRADE, "--download-only")
@@ -120,20 +131,26 @@ def done() -> None:
         JOURNAL.unlink()
 
 
-VERBS = {"apply": (apply,), "undo": (undo,), "done": (done,), "first": (apply, done), "report": ()}
+def first() -> None:
+    """Patch a host on which no service was installed yet."""
+    if not any(folder.exists() for folder in SERVICES):
+        apply()
+        done()
+
+
+VERBS = {"pending": pending, "apply": apply, "undo": undo, "done": done, "first": first, "report": lambda: None}
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("verb", choices=VERBS)
-    steps = VERBS[parser.parse_args().verb]
+    verb = VERBS[parser.parse_args().verb]
     try:
         with LOCK.open("w") as lock:
             # A run whose operator was cut off goes on; each of its commands has a time limit.
             fcntl.flock(lock, fcntl.LOCK_EX)
             try:
-                for step in steps:
-                    step()
+                verb()
             finally:
                 run("/usr/local/sbin/govcloud-host-metrics")
     except (Failed, OSError) as error:

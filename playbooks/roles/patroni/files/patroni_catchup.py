@@ -24,6 +24,7 @@ STOPPED = Path("/run/govcloud-catchup-stopped")
 SEGMENT = 16 << 20
 LEAST_KEEP_MB = 512
 BATCH = 64
+STUCK_SECONDS = 30
 RESERVE = 1 << 30
 WEEK = 7 * 86400
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
@@ -178,13 +179,34 @@ def replay_archive(upstream: Upstream, first: int, archives: list[list[str]]) ->
             if not fetch(history.file(segment), archives):
                 print(f"no repository delivers {history.file(segment)}")
                 return False
-        until = time.monotonic() + 600
-        while (awaited() or end) < end - 1:
-            if time.monotonic() > until:
-                raise Refused("the fetched WAL is not being replayed: see 'journalctl -u patroni'")
-            time.sleep(0.5)
+        while (at := awaited() or end) < end - 1:
+            if not moves_on(at):
+                print("the fetched WAL is not being replayed")
+                return False
         first = end
     return True
+
+
+def moves_on(segment: int) -> bool:
+    """Tell whether recovery gets beyond a segment in time."""
+    until = time.monotonic() + STUCK_SECONDS
+    while (awaited() or segment + 1) <= segment:
+        if time.monotonic() > until:
+            return False
+        time.sleep(0.5)
+    return True
+
+
+def is_stuck() -> bool:
+    """Tell whether recovery stands still before it is consistent.
+
+    After pg_rewind from a source that no longer has the segment of the fork, PostgreSQL replays the old timeline's
+    segment instead. No later WAL fits that, so only a new copy helps.
+    """
+    with suppress(Refused):
+        sql("SELECT 1")
+        return False
+    return (at := awaited()) is not None and not moves_on(at)
 
 
 def rebuild(upstream: Upstream, node: Node) -> None:
@@ -238,7 +260,7 @@ def catch_up(node: Node) -> None:
             return
     settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
     upstream = Upstream(settings["superuser_password"])
-    if not replay_archive(upstream, first, settings["archives"]):
+    if not replay_archive(upstream, first, settings["archives"]) or is_stuck():
         rebuild(upstream, node)
 
 
