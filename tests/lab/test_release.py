@@ -12,14 +12,19 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(5400)]
 
 
 def beside(city: YearCity) -> None:
-    with city.edit() as data:
-        data["images"]["debian-13"] = {"file": "images/debian-13.yaml", "release": "trixie"}
-        services = data["services"]
-        services["files-13"] = services["files"] | {"image": "debian-13", "placement": {"away": 1}}
-        services["records-17"] = services["records"] | {"image": "debian-13", "uses": ["files-13"]}
-        services["records"]["uses"], services["permits"]["uses"] = ["files"], ["records", "files"]
-    city.run("bundle")
     with city.used("the new release beside the old"):
+        with city.edit() as data:
+            data["images"]["debian-13"] = {"file": "images/debian-13.yaml", "release": "trixie"}
+            data["departments"]["operations"] = {"quota": {"vcpus": 8, "ram_gb": 8, "disk_gb": 99}}
+            services = data["services"]
+            services["files-13"] = services["files"] | {
+                "image": "debian-13",
+                "placement": {"north": 1, "away": 1},
+                "department": "operations",
+            }
+            services["records-17"] = services["records"] | {"image": "debian-13", "uses": ["files-13"]}
+            services["records"]["uses"], services["permits"]["uses"] = ["files"], ["records", "files"]
+        city.run("bundle")
         city.deploy("--no-patch")
 
 

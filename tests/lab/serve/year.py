@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -74,6 +75,7 @@ class YearCity(CityHall):
     def well(self) -> None:
         until = time.monotonic() + 240
         while not (found := self.status())["ok"]:
+            assert "remarks" in found, found
             assert time.monotonic() < until, found["remarks"]
             time.sleep(2)
 
@@ -86,7 +88,9 @@ class YearCity(CityHall):
     def edit(self) -> Iterator[dict[str, Any]]:
         data = yaml.safe_load(self.path.read_text(encoding="utf-8"))
         yield data
-        self.path.write_text(yaml.safe_dump(data, sort_keys=False, allow_unicode=True), encoding="utf-8")
+        self.path.write_text(
+            yaml.safe_dump(json.loads(json.dumps(data)), sort_keys=False, allow_unicode=True), encoding="utf-8"
+        )
 
     def age_certificates(self, days: int) -> None:
         """Hosts share this machine's clock, so their certificates are signed anew with earlier ends instead."""

@@ -137,6 +137,6 @@ def test_connection_is_dialled_at_each_entrance_the_own_first(monkeypatch: pytes
 
     monkeypatch.setattr(psycopg.AsyncConnection, "connect", refuse)
     with pytest.raises(psycopg.OperationalError, match="refused"):
-        asyncio.run(Dialled.connect("", entrances=SETTINGS.entrances, seconds=0.4, dbname="d"))
+        asyncio.run(Dialled.connect("", entrances=SETTINGS.entrances, seconds=0.4, passwords=["p"], dbname="d"))
 
     assert list(dict.fromkeys(dialled)) == [("", "near", "10.0.0.1", 5000, "d"), ("", "far", "10.1.0.1", 5001, "d")]
