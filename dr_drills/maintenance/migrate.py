@@ -17,7 +17,7 @@ from typing import Any
 
 from dr_drills.restore.service import WORK_SECONDS, Note, Service, choose, open_service
 from dr_drills.restore.transfer import running, transfer
-from failures import GateRefused, GovcloudError, OutsideFailed, Text
+from failures import GateRefused, GovcloudError, OutsideFailed, Text, WrongUsage
 from inventories.clusters import sql
 from inventories.uses import used
 from stacks.rollout.locks import hold
@@ -58,7 +58,10 @@ def open_databases(path: Path, app: str, to: str, note: Note) -> Iterator[tuple[
     cloud = load_cloud(path)
     _one_of(app, list(cloud.of_kind("app")), "APP")
     present = used(cloud, app, "postgresql")
-    _one_of(to, [name for name in cloud.of_kind("postgresql") if name != present], "--to")
+    if not (others := [name for name in cloud.of_kind("postgresql") if name != present]):
+        fix = Text("declare and deploy one first: docs/maintenance.md", "请先声明并部署：docs/maintenance.md")
+        raise WrongUsage(Text("the cloud has no other database", "该云没有其他数据库"), where="--to", fix=fix)
+    _one_of(to, others, "--to")
     with open_service(path, present, "", note) as old, open_service(path, to, "", note) as new:
         pair = _on_primary(old, sql(app)), _on_primary(new, sql(app))
         with hold(old.home.lock, "govcloud migrate"):

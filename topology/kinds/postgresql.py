@@ -154,10 +154,12 @@ def shape(cloud: Cloud, name: str) -> tuple[Database, Mapping[Post, Hosts]]:
 
 def _other_release(situation: Situation) -> Iterator[Flaw]:
     cloud = situation.cloud
-    for user, _, store in situation.needs:
-        kinds = cloud.services[user].kind, cloud.services[store].kind
+    if len(cloud.releases) == 1:
+        return
+    stores = ((name, one) for name in cloud.of_kind("postgresql") for one in candidates(cloud, name, "object-store"))
+    for user, store in stores:
         own, other = cloud.release_of(user), cloud.release_of(store)
-        if kinds == ("postgresql", "object-store") and own != other:
+        if own != other:
             message = Text(f"it runs {own}, and {store} runs {other}", f"它运行 {own}，而 {store} 运行 {other}")
             fix = Text(f"name an object store on {own} in `uses`", f"请在 `uses` 中指定运行 {own} 的对象存储")
             yield Flaw(("services", user), message, fix)

@@ -54,7 +54,9 @@ def hosts(monkeypatch: pytest.MonkeyPatch) -> Iterator[Networks]:
 
 @pytest.fixture
 def fences(hosts: Networks) -> HostFences:
-    return HostFences(city.everyone(), hosts, networks_of(city.hosts()))
+    made = HostFences(city.everyone(), hosts, networks_of(city.hosts()))
+    made.fenced()  # as in a drill: only hosts that answered an earlier look are waited for
+    return made
 
 
 def answers(fences: HostFences, site: str) -> set[bool | None]:
