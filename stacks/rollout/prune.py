@@ -52,10 +52,10 @@ def prune(
 def _removable(
     workspace: Workspace, backends: Backends, note: Callable[[Text], None]
 ) -> Iterator[tuple[Drifted, Callable[[], object]]]:
-    """Leave out a site with a stack that is unrecorded or was cut short: its objects would look like additions."""
+    """Leave out a site with a declared stack that is unrecorded or cut short: its objects would look like additions."""
     records = known_stacks(workspace.home)
-    unsure = {shard.site for shard in workspace.shards if shard.stack not in records}
-    unsure |= {record.site for record in records.values() if record.result not in {Result.DONE, Result.FAILED}}
+    ended = {record.stack for record in records.values() if record.result in {Result.DONE, Result.FAILED}}
+    unsure = {shard.site for shard in workspace.shards if shard.stack not in ended}
     sure = workspace.entries(site for site in workspace.sites if site not in unsure)
     worlds = backends.worlds(sure, workspace.cloud.name) if sure else {}
     for site in workspace.sites:

@@ -104,7 +104,12 @@ def test_removed_department_stays_until_named_and_then_goes_with_its_default_gro
     assert "r-gone" in kept["projects"]
     assert "r-gone/default" in kept["security groups"]
 
-    twin.deploy(*named)
+    site = twin.near_connection
+    project = next(site.identity.projects(name="r-gone")).id
+    site.network.create_port(
+        network_id=next(site.network.networks(project_id=project)).id, project_id=project, name="left"
+    )
+    twin.deploy(*named, "--refresh")
 
     after, _ = twin.census()
     assert census.differences(before, after) == []
@@ -151,7 +156,7 @@ def test_changes_by_hand_are_named_by_drift_and_mended_by_refresh(twin: Twin) ->
 def test_additions_are_named_then_removed_unless_accepted(twin: Twin) -> None:
     """A volume is named with its maker and never removed; without a yes nothing is."""
     site, text = twin.near_connection, twin.path.read_text(encoding="utf-8")
-    network, project = site.network, site.identity.find_project("o-archive")
+    network, project = site.network, next(site.identity.projects(name="o-archive"))
     ours = next(port for port in network.ports(project_id=project.id) if port.device_owner.startswith("compute:"))
     (fixed,), router = ours.fixed_ips, next(network.routers(project_id=project.id))
     rule = network.create_security_group_rule(security_group_id=ours.security_group_ids[0], direction="ingress")
@@ -160,7 +165,7 @@ def test_additions_are_named_then_removed_unless_accepted(twin: Twin) -> None:
     route = [{"destination": "192.0.2.0/24", "nexthop": fixed["ip_address"]}]
     network.update_router(router, routes=route)
     network.update_subnet(fixed["subnet_id"], host_routes=route)
-    site.identity.assign_project_role_to_user(project, site.current_user_id, site.identity.find_role("member"))
+    site.identity.assign_project_role_to_user(project, site.current_user_id, next(site.identity.roles(name="member")))
     volume = site.block_storage.create_volume(
         size=1, name="stray", description=f"govcloud {load_cloud(twin.path).name}"
     )
@@ -180,7 +185,7 @@ def test_additions_are_named_then_removed_unless_accepted(twin: Twin) -> None:
         "volume",
     ]
     assert found[-1]["made"].endswith(" admin")
-    accepted = f"accepted_drift: [{{id: {rule.id}, reason: {{en: audit}}, until: 2099-01-01}}]\n"
+    accepted = f"accepted_drift: [{{id: {rule.id}, reason: {{en: audit}}, until: '2099-01-01'}}]\n"
     twin.path.write_text(text + accepted, encoding="utf-8")
     twin.deploy("--refresh")
     assert [row["what"] for row in drift()] == ["volume stray"]
