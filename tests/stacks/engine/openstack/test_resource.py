@@ -136,7 +136,7 @@ def test_delete_is_repeated_while_something_uses_it(site: FakeSite, provider: Op
     """Ports of a server go away a little later."""
     site.on("DELETE", f"{NETS}/n1", answer(409, {}), answer(409, {}), answer(204))
     provider.delete(NETWORK, "n1", ASKED, {}, 10)
-    assert len(site.seen) == 3
+    assert [seen.method for seen in site.seen].count("DELETE") == 3
 
 
 @pytest.mark.slow
