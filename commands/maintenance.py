@@ -39,10 +39,12 @@ class Maintenance:
     def prepare(self, cloud: str) -> None:
         """Do what has to be done before servers are stopped or deleted."""
         if _has_hosts(cloud):
+            from dr_drills.maintenance.etcd_space import reclaim_all
             from dr_drills.maintenance.turns import hand_over_removed
 
-            self.reclaim(cloud)
-            hand_over_removed(self._open())
+            running = self._open()
+            reclaim_all(running)
+            hand_over_removed(running)
 
     def reclaim(self, cloud: str) -> None:
         if _has_hosts(cloud):
@@ -52,8 +54,10 @@ class Maintenance:
 
     def other_release(self) -> frozenset[str]:
         from dr_drills.maintenance.reimage import other_release
+        from health.probes.exporter import read_host
 
-        return other_release(self._open())
+        cloud = self._open()
+        return frozenset(other_release(cloud.opened.register, cloud.read(read_host)))
 
     def reimage(self, options: Options) -> Rollout:
         from dr_drills.maintenance.reimage import reimage

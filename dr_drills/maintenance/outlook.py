@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
+from dr_drills.maintenance.reimage import other_release
 from dr_drills.maintenance.running import Running
 from failures import Text
 from health.probes.exporter import read_host
@@ -59,9 +60,8 @@ def _rules(cloud: Running) -> Iterator[tuple[str, str]]:
     for host in (host for host in chosen.changed if host in entries):
         parts = changed_parts(entries[host], chosen.digests[host]) or ("settings",)
         yield from ((host, part) for part in parts if part in REASONS)
-    view = upkeep_of(cloud.fleet, cloud.read(read_host))
+    readings = cloud.read(read_host)
+    view = upkeep_of(cloud.fleet, readings)
     for host in view.to_patch:
         yield host, "reboot" if any(name.startswith(REBOOTING) for name in view.behind(host)) else "patch"
-    for host, system in view.systems.items():
-        if system.release != opened.cloud.release_of(opened.register.by_name[host].service):
-            yield host, "release"
+    yield from ((host, "release") for host in other_release(opened.register, readings))

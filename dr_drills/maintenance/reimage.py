@@ -15,6 +15,7 @@ from dr_drills.maintenance.running import Running
 from dr_drills.maintenance.turns import PAUSE_S, Turns
 from failures import GateRefused, GovcloudError, OutsideFailed, Text
 from health.probes.exporter import HostReading, read_host
+from health.status.readings import Readings
 from inventories.derive import settings_of
 from inventories.hostkeys import KnownHosts
 from inventories.hosts import Host, Register
@@ -35,7 +36,7 @@ _connection = cache(connect)
 def outdated(cloud: Running, chosen: Collection[str]) -> dict[str, str]:
     """Return the id of the declared image for each host that has another. Raises what a silent site raises."""
     opened, source = cloud.opened, cloud.source
-    outputs = outputs_of(opened.home, source if source.is_dir() else source.parent, os.environ, cloud.note)
+    outputs = cache(outputs_of(opened.home, source if source.is_dir() else source.parent, os.environ, cloud.note))
     found = {}
     for host in (host for host in opened.register.hosts if host.name in chosen and host.name in cloud.variables):
         images = outputs(names.stack_name(opened.cloud.name, host.site, names.FOUNDATION))["images"]
@@ -46,12 +47,11 @@ def outdated(cloud: Running, chosen: Collection[str]) -> dict[str, str]:
     return found
 
 
-def other_release(cloud: Running) -> frozenset[str]:
+def other_release(register: Register, readings: Readings) -> tuple[str, ...]:
     """Return the hosts that run another release than is declared: they cannot be configured before they are rebuilt."""
-    register = cloud.opened.register
-    return frozenset(
+    return tuple(
         host
-        for host, told in cloud.read(read_host).of(read_host).items()
+        for host, told in readings.of(read_host).items()
         if isinstance(told, HostReading)
         and told.system.release not in {"", register.cloud.release_of(register.by_name[host].service)}
     )

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from failures import GovcloudError, Text
 from stacks.rollout.backends import backends_of
-from stacks.rollout.deploy import MakeBackends, refuse_stopped
+from stacks.rollout.deploy import refuse_stopped
 from stacks.rollout.drift import Drifted, additions, held_ids
 from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import Backends
@@ -26,7 +26,6 @@ def prune(
     options: RunOptions,
     terminal: Terminal,
     confirm: Callable[[Text], None] | None,
-    make: MakeBackends = backends_of,
 ) -> list[Drifted]:
     """Name the additions, remove them, and return them; without `confirm` they are only named.
 
@@ -34,7 +33,7 @@ def prune(
     """
     workspace = open_workspace(source, os.environ, options.sites)
     with alone(workspace.home, "govcloud deploy", terminal.note, needed=bool(confirm)) as (stop, _):
-        found = dict(_removable(workspace, make(workspace, options, terminal), terminal.note))
+        found = dict(_removable(workspace, backends_of(workspace, options, terminal), terminal.note))
         refuse_stopped(stop)
         for row in found:
             named = f"{row.site}: {row.what} ({row.id})"

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
-from failures import GovcloudError, OutsideFailed, Text
+from failures import GovcloudError
 from stacks.engine.openstack.answers import Ask
 from stacks.engine.openstack.client import Client
 from stacks.engine.openstack.quotas import exceeded
@@ -95,7 +95,7 @@ class Api:
         try:
             answer = self._client.call(ask, self._until)
         except RefusedByApi as refused:
-            refused.meaning = self._exceeded(ask, refused) or self._in_use(ask, refused) or refused.meaning
+            refused.meaning = self._exceeded(ask, refused) or refused.meaning
             raise
         if upload:
             self._until += time.monotonic() - began
@@ -108,25 +108,6 @@ class Api:
             return self._client.call(Ask("GET", service, path, query), time.monotonic() + _USAGE_SECONDS)
 
         return exceeded(self.site, ask, str(refused), self.project_id, read) if refused.status else None
-
-    def _in_use(self, ask: Ask, refused: RefusedByApi) -> GovcloudError | None:
-        """Return which ports keep a subnet or a network from being deleted; Neutron does not say."""
-        kind, _, id_ = ask.path.rpartition("/")
-        filters = {"subnets": {"fixed_ips": f"subnet_id={id_}"}, "networks": {"network_id": id_}}
-        root, _, kind = kind.rpartition("/")
-        if (ask.method, refused.status) != ("DELETE", 409) or kind not in filters:
-            return None
-        try:
-            ports = self.get(ask.service, f"{root}/ports", filters[kind])["ports"]
-        except (RefusedByApi, AnswerLost):
-            return None
-        named = ", ".join(f"{p['name']} ({p['id']})" for p in ports if not p["device_owner"].startswith("network:"))
-        fix = Text(
-            "`govcloud deploy PATH --refresh` removes unused ports; delete the servers of the others",
-            "`govcloud deploy PATH --refresh` 会删除闲置端口；其余端口请先删除其服务器",
-        )
-        what = Text(f"ports are still in it: {named}", f"其中仍有端口：{named}")
-        return OutsideFailed(what, where=self.site, fix=fix) if named else None
 
     def get_or_none(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
         """Return the answer, None for a 404."""

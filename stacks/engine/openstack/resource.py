@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 from urllib.parse import quote
 
+from failures import OutsideFailed, Text
 from stacks.engine.openstack.answers import NotReached
 from stacks.engine.openstack.api import Api
 from stacks.engine.openstack.clocks import outside
@@ -51,9 +52,33 @@ def delete(kind: Kind, api: Api, id_: str, inputs: Inputs) -> None:
         kind.special.delete(api, id_, inputs)
         return
     path = one(kind, id_)
-    there = api.insist(lambda: api.delete(kind.service, path, kind.version), CONFLICT_SECONDS)
+    try:
+        there = api.insist(lambda: api.delete(kind.service, path, kind.version), CONFLICT_SECONDS)
+    except RefusedByApi as refused:
+        if refused.status == 409:
+            refused.meaning = _in_use(kind, api, id_) or refused.meaning
+        raise
     if there and kind.special.gone:
         kind.special.gone(api, id_)
+
+
+def _in_use(kind: Kind, api: Api, id_: str) -> OutsideFailed | None:
+    """Return which ports keep a subnet or a network from being deleted; Neutron does not say."""
+    root, _, collection = kind.path.rpartition("/")
+    filters = {"subnets": {"fixed_ips": f"subnet_id={id_}"}, "networks": {"network_id": id_}}
+    if collection not in filters:
+        return None
+    try:
+        ports = api.get(kind.service, f"{root}/ports", filters[collection])["ports"]
+    except (RefusedByApi, AnswerLost):
+        return None
+    named = ", ".join(f"{p['name']} ({p['id']})" for p in ports if not p["device_owner"].startswith("network:"))
+    fix = Text(
+        "`govcloud deploy PATH --refresh` removes unused ports; delete the servers of the others",
+        "`govcloud deploy PATH --refresh` 会删除闲置端口；其余端口请先删除其服务器",
+    )
+    what = Text(f"ports are still in it: {named}", f"其中仍有端口：{named}")
+    return OutsideFailed(what, where=api.site, fix=fix) if named else None
 
 
 def find(kind: Kind, api: Api, inputs: Inputs, known: frozenset[str], window: Window | None = None) -> list[Found]:

@@ -136,7 +136,7 @@ def test_delete_is_repeated_while_something_uses_it(site: FakeSite, provider: Op
     """Ports of a server go away a little later."""
     site.on("DELETE", f"{NETS}/n1", answer(409, {}), answer(409, {}), answer(204))
     provider.delete(NETWORK, "n1", ASKED, {}, 10)
-    assert [seen.method for seen in site.seen].count("DELETE") == 3
+    assert len(site.seen) == 3
 
 
 @pytest.mark.slow
@@ -146,10 +146,13 @@ def test_delete_in_use_for_ever_is_refused(
     """With the API's own reason, after a bounded time."""
     monkeypatch.setattr(resource, "CONFLICT_SECONDS", 1.0)
     site.on("DELETE", f"{NETS}/n1", answer(409, {"NeutronError": {"message": "one or more ports in use"}}))
+    site.on("GET", "/network/v2.0/ports", answer(200, {"ports": [{"id": "p1", "name": "left", "device_owner": ""}]}))
     with pytest.raises(RefusedByApi, match="ports in use") as caught:
         provider.delete(NETWORK, "n1", ASKED, {}, 30)
     assert caught.value.status == 409
-    assert len(site.seen) >= 2
+    assert len(site.seen) >= 3
+    assert [seen.method for seen in site.seen].count("GET") == 1
+    assert caught.value.meaning.what.en == "ports are still in it: left (p1)"
 
 
 def test_find_wants_the_whole_natural_key_and_skips_known_ids(site: FakeSite, provider: OpenStackProvider) -> None:
