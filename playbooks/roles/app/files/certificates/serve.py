@@ -15,12 +15,16 @@ from typing import cast
 from hypercorn.asyncio import serve
 from hypercorn.config import Config
 from hypercorn.typing import ASGIFramework
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from certificates.postgres import Database
 from certificates.readiness import Readiness, watch
 from certificates.scans import open_scans
 from certificates.settings import Settings, load_settings
 from certificates.web import build_app
+
+FLUSH_SECONDS = 1.0
+"""How long the last answers get to leave the process."""
 
 
 def tell_systemd(word: str) -> None:
@@ -52,6 +56,37 @@ async def drain(stop: asyncio.Event, readiness: Readiness, seconds: float, stopp
     stopped.set()
 
 
+async def serve_until(stopped: asyncio.Event, app: ASGIApp, config: Config) -> None:
+    """Serve; once stopped, wait for requests under way, but not for idle clients to acknowledge the end of TLS."""
+    under_way = set[int]()
+
+    async def counted(scope: Scope, receive: Receive, send: Send) -> None:
+        async def answer(message: Message) -> None:
+            # The end of an answer also waits for the connection to close, so the body is sent ahead of it.
+            if message["type"] == "http.response.body" and not message.get("more_body"):
+                await send({**message, "more_body": True})
+                under_way.discard(id(scope))
+                message = {**message, "body": b""}
+            await send(message)
+
+        if scope["type"] == "http":
+            under_way.add(id(scope))
+        try:
+            await app(scope, receive, answer)
+        finally:
+            under_way.discard(id(scope))
+
+    serving = asyncio.create_task(serve(cast("ASGIFramework", counted), config, shutdown_trigger=stopped.wait))
+    serving.add_done_callback(lambda _: stopped.set())
+    await stopped.wait()
+    until = time.monotonic() + config.graceful_timeout
+    while under_way and not serving.done() and time.monotonic() < until:
+        await asyncio.wait([serving], timeout=0.05)
+    await asyncio.wait([serving], timeout=FLUSH_SECONDS)
+    if serving.done():
+        serving.result()
+
+
 async def run(settings: Settings) -> None:
     database = Database(settings)
     readiness = Readiness(settings.serves, fresh=settings.probe_seconds * 3)
@@ -66,13 +101,9 @@ async def run(settings: Settings) -> None:
 
     watching = asyncio.create_task(watch(database, readiness, settings.probe_seconds, time.monotonic, looked))
     draining = asyncio.create_task(drain(stop, readiness, settings.drain_seconds, stopped))
-
-    async def shutdown() -> None:
-        await asyncio.wait([asyncio.create_task(stopped.wait()), watching], return_when=asyncio.FIRST_COMPLETED)
-
+    watching.add_done_callback(lambda _: stopped.set())
     scans = open_scans(settings.scans) if settings.scans else None
-    app = cast("ASGIFramework", build_app(database, readiness, settings, scans))
-    await serve(app, listeners(settings), shutdown_trigger=shutdown)
+    await serve_until(stopped, build_app(database, readiness, settings, scans), listeners(settings))
     failed = watching.done() and watching.exception()
     watching.cancel()
     draining.cancel()
@@ -84,4 +115,11 @@ async def run(settings: Settings) -> None:
 def main() -> None:
     logging.basicConfig(level=logging.WARNING, format="%(name)s: %(message)s")
     logging.getLogger("psycopg.pool").setLevel(logging.ERROR)  # readiness says the same once, not once a second
-    asyncio.run(run(load_settings(Path(sys.argv[1]))))
+    # asyncio.run would wait up to 30 s for the connections of idle clients.
+    loop = asyncio.new_event_loop()
+    try:
+        loop.run_until_complete(run(load_settings(Path(sys.argv[1]))))
+    except Exception:
+        logging.getLogger(__name__).exception("stopped by an error")
+        os._exit(1)
+    os._exit(0)
