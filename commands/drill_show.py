@@ -89,7 +89,7 @@ def foreseen_table(steps: Sequence[Foreseen]) -> Table:
             f"{one.predicted_s:.1f} s",
             f"{one.step.rule.timeout_s:.0f} s",
             Text("yes", "是") if one.needs_second_person else NOTHING,
-            str(one.refused) if one.refused else "",
+            one.refused.unmet if one.refused else "",
             one.step.rule.reason,
         )
         for one in steps

@@ -164,11 +164,8 @@ def _why_not(advice: Advice) -> Iterator[Text]:
     elif not advice.refused:
         yield Text("  no plan helps before what is missing is back", "  须待失联部分恢复后方可执行方案")
     for one in advice.refused:
-        reason = one.step.rule.reason
-        yield Text(
-            f"  {one.step.id} must not be done ({one.answer}): {reason.en}",
-            f"  不得执行 {one.step.id}（{one.answer}）：{reason.zh}",
-        )
+        step, why = one.step.id, one.unmet
+        yield Text(f"  {step} must not be done: {why.en}", f"  不得执行 {step}：{why.zh}")
 
 
 def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:

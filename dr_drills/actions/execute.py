@@ -12,6 +12,7 @@ from dr_drills.actions.table import ROWS
 from dr_drills.actions.tools import Tools
 from failures import GovcloudError, OutcomeUnknown, Text
 from health.probes.budget import ask
+from topology.planning.conditions import unmet
 from topology.planning.steps import Case, Step
 from topology.planning.world import Seen, World
 
@@ -72,7 +73,8 @@ def run_step(step: Step, case: Case, tools: Tools, observe: Observe, world: Worl
     if run.done(world):
         return run.result(Seen.YES, DONE_BEFORE, world, acted=False)
     if run.guard(world) is not Seen.YES:
-        what = Text(f"its guard does not hold: {run.guard(world)}", f"前提不成立：{run.guard(world)}")
+        why = unmet(step, world, case)
+        what = Text(f"its guard does not hold: {why.en}", f"前提不成立：{why.zh}")
         return run.result(Seen.NO, what, world, acted=False)
     if broken := violations(world, case, step, before=True):
         return run.result(Seen.NO, _told(broken), world, acted=False)

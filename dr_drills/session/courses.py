@@ -91,14 +91,14 @@ class Courses:
 
 
 def _shut(service: str, refusal: Refusal) -> GateRefused:
-    step, answer = refusal.step, str(refusal.answer)
+    step, why = refusal.step, refusal.unmet
     return GateRefused(
         Text(
-            f"step {step.id} must not be done: its condition is {answer} for {REFUSED_S:.0f} s",
-            f"步骤 {step.id} 不得执行：其条件 {REFUSED_S:.0f} 秒内一直为 {answer}",
+            f"step {step.id} must not be done: after {REFUSED_S:.0f} s, {why.en}",
+            f"步骤 {step.id} 不得执行：等待 {REFUSED_S:.0f} 秒后，{why.zh}",
         ),
         where=service,
-        fix=step.rule.reason,
+        fix=LOOK,
     )
 
 

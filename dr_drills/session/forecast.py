@@ -23,7 +23,7 @@ class Foreseen:
     phase: str
     step: Step
     predicted_s: float
-    refused: Seen | None = None
+    refused: Refusal | None = None
 
     @property
     def needs_second_person(self) -> bool:
@@ -42,7 +42,7 @@ class Foreseen:
             "timeout_s": rule.timeout_s,
             "consent": str(rule.consent),
             "reason": rule.reason._asdict(),
-            "refused": str(self.refused) if self.refused else None,
+            "refused": str(self.refused.answer) if self.refused else None,
         }
 
 
@@ -86,7 +86,7 @@ def _walk(
         for service in tuple(services):
             planned = plan(move.kind, worlds[service], move.case)
             if isinstance(planned, Refusal):
-                steps.append(_foreseen(service, planned.step, phase, learned, planned.answer))
+                steps.append(_foreseen(service, planned.step, phase, learned, planned))
                 services.remove(service)
                 continue
             for step in planned.steps:
@@ -96,7 +96,7 @@ def _walk(
     return found, worlds
 
 
-def _foreseen(service: str, step: Step, phase: str, learned: Mapping[str, float], refused: Seen | None) -> Foreseen:
+def _foreseen(service: str, step: Step, phase: str, learned: Mapping[str, float], refused: Refusal | None) -> Foreseen:
     rule = step.rule
     return Foreseen(service, phase or PHASE_OF[rule.action], step, learned.get(rule.id, rule.predicted_s), refused)
 

@@ -20,13 +20,17 @@ def refuse_plan(planned: Planned, named: str) -> None:
     if planned.script.scenario.mends and not planned.steps:
         raise GateRefused(Text("there is nothing to put right", "没有需要恢复的内容"), where=planned.opened.cloud.name)
     refuse_lacking(planned.opened, planned.steps)
-    refused = next((one for one in planned.steps if one.refused), None)
-    if refused:
-        raise GateRefused(
-            Text(f"step {refused.step.id} would be refused", f"步骤 {refused.step.id} 的条件不成立"),
-            where=refused.service,
-            fix=refused.step.rule.reason,
-        )
+    for one in planned.steps:
+        if one.refused:
+            step, why, status = one.step.id, one.refused.unmet, f"govcloud status {planned.opened.path}"
+            raise GateRefused(
+                Text(f"step {step} would be refused: {why.en}", f"步骤 {step} 将被拒绝：{why.zh}"),
+                where=one.service,
+                fix=Text(
+                    f"see `{status}`, and repeat when that holds; copies need a moment after a fault",
+                    f"请查看 `{status}`，待条件成立后重试；故障之后副本需要片刻才能恢复",
+                ),
+            )
 
 
 def refuse_foreign(planned: Planned) -> None:

@@ -2,13 +2,25 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from topology.planning.steps import Case, Look
 from topology.planning.world import NOBODY, WHO_KNOWS, Member, Role, Seen, Side, World, all_seen, negated, seen
 
 
+@dataclass(frozen=True)
+class AllOf:
+    """Keeps its parts, so that a refusal can name those that do not hold."""
+
+    looks: tuple[Look, ...]
+
+    def __call__(self, world: World, case: Case, target: str) -> Seen:
+        return all_seen(look(world, case, target) for look in self.looks)
+
+
 def both(*looks: Look) -> Look:
     """Return a look that is yes when all are."""
-    return lambda world, case, target: all_seen(look(world, case, target) for look in looks)
+    return AllOf(looks)
 
 
 def either(*looks: Look) -> Look:
@@ -27,6 +39,14 @@ def always(_world: World, _case: Case, _target: str) -> Seen:
 
 def is_reached(world: World, _case: Case, target: str) -> Seen:
     return world.sites[target].reached
+
+
+def new_is_reached(world: World, case: Case, _target: str) -> Seen:
+    return world.sites[case.to].reached
+
+
+def is_not_fenced(world: World, _case: Case, target: str) -> Seen:
+    return negated(world.sites[target].fenced)
 
 
 def is_fenced(world: World, _case: Case, target: str) -> Seen:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from topology.planning import rows_city, rows_dr
+from topology.planning.conditions import unmet
 from topology.planning.steps import Case, Kind, Plan, Refusal, Rule, Step
 from topology.planning.world import Seen, World
 
@@ -37,7 +38,7 @@ def plan(kind: Kind, world: World, case: Case) -> Plan | Refusal:
             continue
         answer = step.rule.guard(world, case, step.target)
         if answer is not Seen.YES:
-            return Refusal(step, answer)
+            return Refusal(step, answer, unmet(step, world, case))
         steps.append(step)
         world = step.rule.expect(world, case, step.target)
     return Plan(kind, case, tuple(steps))

@@ -150,7 +150,7 @@ ADD_MEMBER = Rule(
     id="add-member",
     action=Action.ADD_MEMBER,
     targets=the_lost,
-    guard=looks.both(looks.store_answers, looks.leads, looks.opposite(looks.is_fenced)),
+    guard=looks.both(looks.store_answers, looks.leads, looks.is_not_fenced),
     done=looks.is_member,
     expect=lambda world, _case, target: world.with_member(target, Member.IN),
     undo=Undo.PERSON,
@@ -166,7 +166,7 @@ START = Rule(
     id="start",
     action=Action.START,
     targets=the_lost,
-    guard=looks.both(looks.leads, looks.is_member, looks.opposite(looks.is_fenced)),
+    guard=looks.both(looks.leads, looks.is_member, looks.is_not_fenced),
     done=looks.opposite(looks.is_off),
     expect=lambda world, _case, target: world.with_site(target, off=Seen.NO),
     undo=Undo.PERSON,
@@ -195,7 +195,7 @@ UNFENCE_STANDING = replace(
 START_STOPPED = replace(
     START,
     id="start-stopped",
-    guard=looks.both(looks.nobody_took_over, looks.city_decides, looks.opposite(looks.is_fenced)),
+    guard=looks.both(looks.nobody_took_over, looks.city_decides, looks.is_not_fenced),
     done=looks.opposite(looks.is_stopped),
     reason=Text(
         "it was stopped for a take-over that never came: whoever has the lease, or had every write, leads again",

@@ -135,3 +135,4 @@ class Refusal:
 
     step: Step
     answer: Seen
+    unmet: Text
