@@ -12,9 +12,9 @@ from dr_drills.actions.tools import Tools
 from dr_drills.observe.evidence import Wrote
 from failures import Text
 from health.probes.budget import NoAnswer, Unknown, ask
-from health.probes.database import Login, words
+from health.probes.database import Login, connected
 from health.probes.fleet import Place
-from health.probes.trust import Keys, in_memory
+from health.probes.trust import Keys
 from topology.planning.steps import Case, Step
 from topology.planning.world import World
 
@@ -77,14 +77,13 @@ def write(login: Login, keys: Keys, seconds: float) -> Written:
     def heard(said: Diagnostic) -> None:
         warnings.append(said.message_primary or "")
 
-    with in_memory(keys.authority) as authority:
-        try:
-            with psycopg.connect(**words(login, keys, authority, seconds, writes=True)) as connection:
-                connection.add_notice_handler(heard)
-                row = connection.execute(WRITE).fetchone()
-        except psycopg.Error as error:
-            detail = " ".join(str(error).split())
-            raise NoAnswer(Text(f"not acknowledged: {detail}", f"未获确认：{detail}")) from error
+    try:
+        with connected(login, keys, seconds, writes=True) as connection:
+            connection.add_notice_handler(heard)
+            row = connection.execute(WRITE).fetchone()
+    except psycopg.Error as error:
+        detail = " ".join(str(error).split())
+        raise NoAnswer(Text(f"not acknowledged: {detail}", f"未获确认：{detail}")) from error
     if warnings or row is None:
         # the server says success when a wait for the copies was cancelled
         detail = "; ".join(warnings)

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Any, TypeVar
@@ -13,9 +12,9 @@ from psycopg import sql
 
 from failures import Text
 from health.probes.budget import NoAnswer, NotReached
-from health.probes.database import Login, words
+from health.probes.database import Login, connected
 from health.probes.fleet import Fleet, Place
-from health.probes.trust import Keys, in_memory
+from health.probes.trust import Keys
 
 SECONDS = 10.0
 """For each way to a database, and for each statement there."""
@@ -91,21 +90,14 @@ class Markers:
         """Return what `work` makes of a connection to the primary, through the first proxy that leads there."""
         reason = Text("no way leads to a primary", "没有通往主库的途径")
         for way in app.own["app_entrances"]:
+            login = login_through(app, str(way["address"]), int(way["port"]))
             try:
-                with self._connected(app, way) as connection:
+                with connected(login, self.keys, SECONDS, writes=True, target_session_attrs="read-write") as connection:
                     return work(connection)
             except (psycopg.Error, NotReached) as error:
                 said = " ".join(str(error).split())
                 reason = Text(f"through {way['name']}: {said}", f"经由 {way['name']}：{said}")
         raise NoAnswer(Text(f"{app.own['app_database']}: {reason.en}", f"{app.own['app_database']}：{reason.zh}"))
-
-    @contextmanager
-    def _connected(self, app: Place, way: dict[str, Any]) -> Iterator[Connection]:
-        login = login_through(app, str(way["address"]), int(way["port"]))
-        with in_memory(self.keys.authority) as authority:
-            told = words(login, self.keys, authority, SECONDS, writes=True)
-            with psycopg.connect(**told, target_session_attrs="read-write") as connection:
-                yield connection
 
 
 def login_through(app: Place, address: str, port: int) -> Login:

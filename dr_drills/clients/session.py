@@ -16,7 +16,7 @@ from psycopg.pq.abc import PGcancelConn, PGconn, PGresult
 
 from failures import Text
 from health.probes.budget import NoAnswer
-from health.probes.database import Login, words
+from health.probes.database import Login, log_in, words
 from health.probes.trust import Keys, in_memory
 
 GOOD = frozenset({ExecStatus.COMMAND_OK, ExecStatus.TUPLES_OK})
@@ -49,10 +49,9 @@ class Session:
         self._warnings: list[str] = []
         with ExitStack() as stack:
             authority = stack.enter_context(in_memory(keys.authority))
-            told = make_conninfo(**words(login, keys, authority, seconds, writes=writes))
-            self._raw: PGconn = pq.PGconn.connect_start(told.encode())
+            told, until_s = words(login, authority, seconds, writes=writes), time.monotonic() + seconds
+            self._raw = log_in(login, keys, lambda one: _connect(make_conninfo(**told, password=one), until_s))
             stack.callback(self._raw.finish)
-            _complete(self._raw.connect_poll, self._raw, time.monotonic() + seconds)
             self._raw.nonblocking = 1
             self._raw.notice_handler = self._hear
             self._held = stack.pop_all()
@@ -103,6 +102,16 @@ class Session:
         if notice.error_field(DiagnosticField.SEVERITY_NONLOCALIZED) == b"WARNING":
             said = notice.error_field(DiagnosticField.MESSAGE_PRIMARY) or b""
             self._warnings.append(said.decode(errors="replace"))
+
+
+def _connect(conninfo: str, until_s: float) -> PGconn:
+    raw = pq.PGconn.connect_start(conninfo.encode())
+    try:
+        _complete(raw.connect_poll, raw, until_s)
+    except BaseException:
+        raw.finish()
+        raise
+    return raw
 
 
 def _complete(poll: Callable[[], int], line: PGconn | PGcancelConn, until_s: float) -> None:

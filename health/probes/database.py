@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from typing import Any, LiteralString
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any, LiteralString, TypeVar
 
 import psycopg
 
@@ -14,6 +15,7 @@ from health.probes.ends import end_of
 from health.probes.trust import Keys, in_memory
 
 PORT = 5432
+Connection = TypeVar("Connection")
 
 
 @dataclass(frozen=True)
@@ -37,22 +39,40 @@ def query(
     writes: bool = False,
 ) -> tuple[Any, ...]:
     """Run one statement that returns rows and return the first. Raises NoAnswer, also when there is none."""
-    with in_memory(keys.authority) as authority:
-        try:
-            with psycopg.connect(**words(login, keys, authority, seconds, writes=writes)) as connection:
-                row = connection.execute(statement, parameters).fetchone()
-        except psycopg.Error as error:
-            detail = " ".join(str(error).split())
-            if "password authentication failed" in detail and login.user in keys.other_passwords:
-                other = replace(keys, passwords=keys.other_passwords, other_passwords={})
-                return query(login, other, statement, parameters, seconds, writes=writes)
-            raise NoAnswer(Text(f"the database does not answer: {detail}", f"数据库没有应答：{detail}")) from error
+    try:
+        with connected(login, keys, seconds, writes=writes) as connection:
+            row = connection.execute(statement, parameters).fetchone()
+    except psycopg.Error as error:
+        detail = " ".join(str(error).split())
+        raise NoAnswer(Text(f"the database does not answer: {detail}", f"数据库没有应答：{detail}")) from error
     if row is None:
         raise NoAnswer(Text("the database answers nothing", "数据库应答为空"))
     return tuple(row)
 
 
-def words(login: Login, keys: Keys, authority: str, seconds: float, *, writes: bool) -> dict[str, Any]:
+@contextmanager
+def connected(
+    login: Login, keys: Keys, seconds: float, *, writes: bool, **more: str
+) -> Iterator[psycopg.Connection[tuple[Any, ...]]]:
+    """Yield a connection; `more` are further parameters of libpq. Raises psycopg.Error, NotReached."""
+    with in_memory(keys.authority) as authority:
+        told = words(login, authority, seconds, writes=writes) | more
+        with log_in(login, keys, lambda password: psycopg.connect(**told, password=password)) as connection:
+            yield connection
+
+
+def log_in(login: Login, keys: Keys, connect: Callable[[str], Connection]) -> Connection:
+    """Connect with the account's password; where that is refused during a renewal, with its other one."""
+    own, *other = keys.passwords_of(login.user)
+    try:
+        return connect(own)
+    except (psycopg.Error, NoAnswer) as error:
+        if not other or "password authentication failed" not in str(error):
+            raise
+    return connect(other[0])
+
+
+def words(login: Login, authority: str, seconds: float, *, writes: bool) -> dict[str, Any]:
     """Return what a connection is made with; `authority` is the path of the certificate to trust. Raises NotReached."""
     read_only = "off" if writes else "on"
     end = end_of(login.address, login.port)
@@ -63,7 +83,6 @@ def words(login: Login, keys: Keys, authority: str, seconds: float, *, writes: b
         "port": end.port,
         "dbname": login.database,
         "user": login.user,
-        "password": keys.passwords.get(login.user, ""),
         "sslmode": "verify-ca" if login.proxied else "verify-full",
         "sslrootcert": authority,
         "gssencmode": "disable",

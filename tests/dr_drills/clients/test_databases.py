@@ -6,17 +6,21 @@ import socket
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from threading import Thread
 from typing import Any
 
 import pytest
 
+from dr_drills.actions.write import write
 from dr_drills.clients.attempts import Attempt, Client, Kind, Outcome
 from dr_drills.clients.clients import clients_of
 from dr_drills.clients.lines import POOL
 from dr_drills.clients.markers import Markers, table_of
+from dr_drills.clients.session import Session
 from dr_drills.clients.watch import Watch
 from health.probes.budget import NoAnswer
+from health.probes.database import Login, query
 from health.probes.fleet import Fleet
 from health.probes.trust import Keys
 from tests.dr_drills.clients.server import DATABASE, PASSWORD, USER, Server, running
@@ -250,3 +254,18 @@ def _each_waiting(server: Server, verb: str) -> None:
     until = time.monotonic() + 0.8
     while not server.admin(question) and time.monotonic() < until:
         time.sleep(0.02)
+
+
+def test_clients_log_in_with_either_password_of_a_renewal(server: Server) -> None:
+    """A drill or a recovery may begin while the database has not got the new password yet."""
+    login = Login(HERE, DATABASE, USER, server.port)
+    only_new = Keys(AUTHORITY.certificate, passwords={USER: "not rolled out"})
+    uses = (
+        lambda keys: Session(login, keys, 5, writes=True).close(),
+        lambda keys: query(login, keys, "SELECT 1", (), 5),
+        lambda keys: write(login, keys, 5),
+    )
+    for use in uses:
+        use(replace(only_new, other_passwords={USER: PASSWORD}))
+        with pytest.raises(NoAnswer, match="password authentication failed"):
+            use(only_new)
