@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from dataclasses import asdict
 from datetime import UTC, datetime
@@ -115,15 +114,13 @@ def rehearse(voice: Voice, service: Service) -> int:
 
 
 def schedule(voice: Voice, service: Service, calendar: str, repository: str, folder: Path) -> int:
-    from commands.drill_timers import places, program, write_timer
-    from dr_drills.approvals.people import operator_name
+    from commands.timers import caller, write_units
     from dr_drills.restore.timer import units
 
-    line = [str(program()), "restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
+    line = ["restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
     line += ["--from", repository] if repository else []
-    environ = {**places(os.environ), "LOGNAME": operator_name()}
-    texts = units(f"{service.cloud.name}-{service.name}", calendar, line, environ)
-    write_timer(voice, texts, folder)
+    texts = units(f"{service.cloud.name}-{service.name}", calendar, line, caller())
+    write_units(voice, texts, folder.absolute())
     return 0
 
 

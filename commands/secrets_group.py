@@ -95,17 +95,17 @@ def renew(
 
 @command(secrets, "schedule", "secrets")
 def schedule(voice: Voice, path: o.Topology, to: o.MaybeTimerFolder = None) -> None:
-    from commands.drill_timers import places, program, write_timer
+    from commands.timers import caller, write_units
     from dr_drills.session.timers import service_unit, timer_unit
     from topology.load import load_cloud
 
     name, note = load_cloud(path).name, "# Written by `govcloud secrets schedule`.\n"
-    line = [str(program()), "secrets", "renew", str(path.absolute()), "--due", "--yes"]
+    line = ["secrets", "renew", str(path.absolute()), "--due", "--yes"]
     units = {
-        f"govcloud-secrets-{name}.service": service_unit(f"renewal of {name}", line, places(os.environ), note),
+        f"govcloud-secrets-{name}.service": service_unit(f"renewal of {name}", line, caller(), note),
         f"govcloud-secrets-{name}.timer": timer_unit(f"renewal of {name}", "*-*-* 04:00", note),
     }
-    write_timer(voice, units, to or Path())
+    write_units(voice, units, (to or Path()).absolute())
 
 
 def _kept(voice: Voice, path: Path) -> Credentials:

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from datetime import UTC, datetime
 from zoneinfo import available_timezones
 
-from dr_drills.session.timers import service_unit, timer_unit
+from dr_drills.session.timers import Caller, service_unit, timer_unit
 from dr_drills.session.window import next_elapse
 from failures import OutsideFailed, Text, WrongUsage
 
 NOTE = "# Written by `govcloud restore --rehearse --schedule`.\n"
 
 
-def units(name: str, calendar: str, line: list[str], environ: Mapping[str, str]) -> dict[str, str]:
+def units(name: str, calendar: str, line: list[str], caller: Caller) -> dict[str, str]:
     """Return the service and the timer by file name. Raises WrongUsage for a bad calendar, or one without a zone."""
     wrong = WrongUsage(
         Text("this is not a systemd calendar with a time zone", "不是带时区的 systemd 日历表达式"),
@@ -30,6 +29,6 @@ def units(name: str, calendar: str, line: list[str], environ: Mapping[str, str])
             raise
         raise wrong from error
     return {
-        f"govcloud-restore-{name}.service": service_unit(f"restore of {name}", line, environ, NOTE),
+        f"govcloud-restore-{name}.service": service_unit(f"restore of {name}", line, caller, NOTE),
         f"govcloud-restore-{name}.timer": timer_unit(f"restore of {name}", calendar, NOTE),
     }

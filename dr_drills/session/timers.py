@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -17,13 +17,11 @@ NOTE = "# Written by `govcloud drill schedule`; change the topology, not this fi
 
 @dataclass(frozen=True)
 class Caller:
-    """How a timer calls govcloud, as systemd has neither the operator's PATH nor variables; `program` is absolute.
-
-    `approvals` is the folder where second persons lay their approvals, `environ` the variables that say where all is.
-    """
+    """How a timer calls govcloud: by itself, systemd runs it as root in /, without the operator's variables."""
 
     program: Path
-    approvals: Path
+    user: str
+    folder: Path
     environ: Mapping[str, str]
 
 
@@ -34,8 +32,8 @@ def may_lose(drill: Drill, scenario: Scenario) -> bool:
     return drill.level != "tabletop" and any(rule.consent is Consent.SECOND_PERSON for rule in rules)
 
 
-def units(cloud: Cloud, topology: Path, caller: Caller, losing: Collection[str]) -> dict[str, str]:
-    """Return the texts of the units by file name; `losing` are the drills of which `may_lose` is true.
+def units(cloud: Cloud, topology: Path, caller: Caller, approvals: Mapping[str, Path]) -> dict[str, str]:
+    """Return the texts of the units by file name; `approvals` has a folder for each drill that `may_lose`.
 
     A run that was missed while the machine was off is caught up with (Persistent=), but only within its window: the
     command refuses outside of it. Only one controller runs: the others find the lock taken.
@@ -44,30 +42,31 @@ def units(cloud: Cloud, topology: Path, caller: Caller, losing: Collection[str])
     for name, drill in cloud.drills.items():
         if drill.schedule:
             unit = f"govcloud-drill-{cloud.name}-{name}"
-            line = words(drill, topology, caller, loses=name in losing)
-            found[f"{unit}.service"] = service_unit(f"drill {name} of {cloud.name}", line, caller.environ)
+            line = words(drill, topology, approvals.get(name))
+            found[f"{unit}.service"] = service_unit(f"drill {name} of {cloud.name}", line, caller)
             found[f"{unit}.timer"] = timer_unit(f"drill {name} of {cloud.name}", drill.schedule)
     return found
 
 
-def words(drill: Drill, topology: Path, caller: Caller, *, loses: bool) -> list[str]:
-    """Return the command line of a scheduled drill; the flag for loss is worth nothing without somebody's signature."""
-    line = [str(caller.program), "drill", "run", str(topology), drill.scenario, "--level", drill.level]
+def words(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
+    """Return the arguments of a scheduled drill; the flag for loss is worth nothing without somebody's signature."""
+    line = ["drill", "run", str(topology), drill.scenario, "--level", drill.level]
     line += ["--site", drill.site] if drill.site else []
     line += ["--carrier", drill.carrier] if drill.carrier else []
     line += ["--service", drill.service] if drill.service else []
-    line += ["--approval", str(caller.approvals), "--allow-data-loss"] if loses else []
+    line += ["--approval", str(approvals), "--allow-data-loss"] if approvals else []
     return [*line, "--window", f"{drill.window}/{drill.schedule}"]
 
 
-def service_unit(title: str, line: list[str], environ: Mapping[str, str], note: str = NOTE) -> str:
-    variables = "".join(f"Environment={_plain(shlex.quote(f'{name}={value}'))}\n" for name, value in environ.items())
+def service_unit(title: str, arguments: list[str], caller: Caller, note: str = NOTE) -> str:
+    variables = (shlex.quote(f"{name}={value}") for name, value in caller.environ.items())
     # systemd expands $ in a command line, whatever quotes it has
-    command = _plain(shlex.join(line)).replace("$", "$$")
-    return (
-        f"{note}[Unit]\nDescription=govcloud {title}\nAfter=network-online.target\n"
-        f"Wants=network-online.target\n\n[Service]\nType=oneshot\n{variables}ExecStart={command}\n"
-        f"KillSignal=SIGINT\nTimeoutStopSec=10min\n"
+    command = shlex.join([str(caller.program), *arguments]).replace("$", "$$")
+    return _plain(
+        f"{note}[Unit]\nDescription=govcloud {title}\nAfter=network-online.target\nWants=network-online.target\n\n"
+        f"[Service]\nType=oneshot\nUser={caller.user}\nWorkingDirectory=-{caller.folder}\n"
+        + "".join(f"Environment={one}\n" for one in variables)
+        + f"ExecStart={command}\nKillSignal=SIGINT\nTimeoutStopSec=10min\n"
     )
 
 

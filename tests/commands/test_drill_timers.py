@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from commands import drill_timers
+from commands import drill_timers, timers
 from console import Voice
 from failures import TopologyInvalid
 from tests.commands.drilltown import NAME, voice
@@ -22,7 +22,7 @@ LOSING = "  quarterly: {scenario: both-active-lost, level: full, schedule: 'Sun 
 @pytest.fixture(autouse=True)
 def no_places(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nothing of who runs the tests; the town's own home is set after this."""
-    for name in drill_timers.PLACES:
+    for name in timers.PLACES:
         monkeypatch.delenv(name, raising=False)
 
 
@@ -92,11 +92,14 @@ def test_drill_that_may_lose_rows_looks_for_a_signature_where_it_says(topology: 
 
 
 def test_drill_schedule_says_a_command_that_systemd_takes(topology: Path) -> None:
-    """`enable` takes no pattern of its own, so the shell's must be a path that it finds from anywhere."""
-    folder, spoken = topology.parent / "timers", voice()
-    drill_timers.schedule(spoken, topology, folder)
+    """It is run here on an empty root folder."""
+    root, spoken = topology.parent / "root", voice()
+    (root / "etc/systemd/system").mkdir(parents=True)
+    drill_timers.schedule(spoken, topology, topology.parent / "my timers")
+    line = told(spoken).partition("as root: ")[2].replace(" /etc", f" {root}/etc").replace("--now", f"--root={root}")
+    subprocess.run(["bash", "-c", line], timeout=30, check=True)
 
-    assert f"systemctl link {folder}/* && systemctl enable --now {folder}/*.timer" in told(spoken)
+    assert (root / f"etc/systemd/system/timers.target.wants/govcloud-drill-{NAME}-weekly.timer").is_symlink()
 
 
 def test_drill_schedule_of_the_shipped_topology_writes_a_timer_for_each_of_its_drills(topology: Path) -> None:

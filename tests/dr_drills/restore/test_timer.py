@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from dr_drills.restore.timer import units
+from dr_drills.session.timers import Caller
 from failures import WrongUsage
+
+CALLER = Caller(Path("/bin/govcloud"), "operator", Path("/"), {})
 
 
 def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
     """The zone reaches systemd."""
-    service, timer = units("c", "Sun 03:00 UTC", ["/bin/govcloud", "restore"], {}).values()
+    service, timer = units("c", "Sun 03:00 UTC", ["restore"], CALLER).values()
 
     assert "ExecStart=/bin/govcloud restore\n" in service
     assert "OnCalendar=Sun 03:00 UTC\n" in timer
@@ -20,4 +25,4 @@ def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
 def test_units_of_a_bad_calendar_are_refused(calendar: str) -> None:
     """Such a timer would run at another hour, or never."""
     with pytest.raises(WrongUsage):
-        units("c", calendar, [], {})
+        units("c", calendar, [], CALLER)

@@ -12,14 +12,14 @@ from tests.dr_drills import city
 from topology.load import load_cloud
 from topology.model import Drill
 
-ODD = Caller(Path("/opt/a b/govcloud"), Path("/var/100%/approvals"), {"GOVCLOUD_HOME": "/srv/$HOME of mine"})
+ODD = Caller(Path("/opt/a b/govcloud"), "operator", Path("/srv"), {"GOVCLOUD_HOME": "/srv/$HOME of mine"})
 LOSING = {"both-active-lost", "city-failover", "failback", "full-failback", "survivor-alone", "takeover"}
 
 
 def test_units_with_odd_paths_keep_them_whole() -> None:
     """What systemd would expand is doubled, what the line would split is quoted."""
     cloud = load_cloud(city.QUANZHOU)
-    text = units(cloud, Path("/srv/a b/100%/$HOME.yaml"), ODD, {"quarterly-city-loss"})[
+    text = units(cloud, Path("/srv/a b/100%/$HOME.yaml"), ODD, {"quarterly-city-loss": Path("/var/100%/approvals")})[
         "govcloud-drill-quanzhou-quarterly-city-loss.service"
     ]
 
