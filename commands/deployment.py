@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -130,19 +129,14 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: PlayTerm
 
 def prove(path: Path, terminal: PlayTerminal) -> VerifyReport | None:
     """Let every service prove itself all of whose hosts are configured; None where there is none."""
-    from health.probes.trust import Keys
+    from dr_drills.maintenance.running import Running
     from health.proofs.verify import verify
-    from inventories.keys import operator_keys
-    from inventories.opening import open_inventory, use_doors
     from playbooks.configured import complete_services
 
-    opened = open_inventory(path, os.environ, terminal.note)
-    keys = operator_keys(opened.home, os.environ, terminal.note)
-    services = complete_services(opened)
-    if keys is None or not services:
+    cloud = Running(path, terminal.note)
+    if cloud.keys is None or not (services := complete_services(cloud.opened)):
         return None
-    use_doors(opened)
-    return verify(opened.inventory.variables, Keys.of(keys), only=services)
+    return verify(cloud.opened.inventory.variables, cloud.keys, only=services)
 
 
 def deploy_tables(report: DeployReport) -> Iterator[Table]:

@@ -20,7 +20,8 @@ from dr_drills.restore.transfer import running, transfer
 from failures import GateRefused, GovcloudError, OutsideFailed, Text, WrongUsage
 from inventories.clusters import sql
 from inventories.uses import used
-from stacks.rollout.locks import hold
+from stacks.rollout.stop import asking
+from stacks.rollout.working import alone
 from topology.load import load_cloud
 
 ROOM_FACTOR = 3
@@ -64,7 +65,8 @@ def open_databases(path: Path, app: str, to: str, note: Note) -> Iterator[tuple[
     _one_of(to, others, "--to")
     with open_service(path, present, "", note) as old, open_service(path, to, "", note) as new:
         pair = _on_primary(old, sql(app)), _on_primary(new, sql(app))
-        with hold(old.home.lock, "govcloud migrate"):
+        # Ctrl-C ends a copy at once, so that a closed database is opened again without delay.
+        with alone(old.home, "govcloud migrate", note), asking():
             yield pair
 
 
