@@ -201,8 +201,12 @@ KEYS: dict[str, dict[str, Text]] = {
             "Whether writes stop while no second copy can be made at once.", "无法同步写入第二份副本时是否停止写入。"
         ),
         "backup_days": Text(
-            "How many days back its databases can be restored; without it, two weekly full backups are kept.",
-            "其数据库可恢复到多少天之前；未指定时保留两份每周全量备份。",
+            "How many days back its databases can be restored; without it, at least seven.",
+            "其数据库可恢复到多少天之前；未指定时至少 7 天。",
+        ),
+        "full_backup": Text(
+            "How often its databases get a full backup; GB/T 20988 asks for `daily` at level 4 and above.",
+            "其数据库的全量备份频率；GB/T 20988 第 4 级及以上要求 `daily`。",
         ),
     },
     "FlavorSize": {

@@ -177,6 +177,7 @@ class Tier(Strict):
     gbt20988: Annotated[int, Field(ge=1, le=6, strict=True)]
     strict: Annotated[bool, Field(strict=True)] = False
     backup_days: Annotated[int, Field(ge=1, le=36500, strict=True)] | None = None
+    full_backup: Literal["weekly", "daily"] = "weekly"
 
 
 class FlavorSize(Strict):

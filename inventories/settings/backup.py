@@ -14,6 +14,7 @@ from inventories.uses import used_by_choice
 ARCHIVE_COMMAND = "/usr/local/lib/govcloud/pgbackrest-archive %p"
 KEEP_FULL = 2
 FULL = "Sun *-*-* 01:30"
+DAILY_FULL, DAILY_KEEP_DAYS = "*-*-* 01:30", 7
 INCREMENTAL = "*-*-* *:30"
 
 
@@ -96,11 +97,11 @@ def server(register: Register, host: Host) -> dict[str, Any]:
 
 
 def _stanza(register: Register, members: list[Host]) -> dict[str, Any]:
-    tier = register.service(members[0]).tier
-    days = register.cloud.tiers[tier].backup_days if tier else None
+    tier = register.cloud.tiers.get(register.service(members[0]).tier or "")
     return {
         "name": scope(register, members[0]),
         "hosts": [member.peer for member in members],
         "family": list(dict.fromkeys(scope(register, host) for host in register.of(members[0].service))),
-        **({"days": days} if days else {}),
+        **({"schedule_full": DAILY_FULL, "days": DAILY_KEEP_DAYS} if tier and tier.full_backup == "daily" else {}),
+        **({"days": tier.backup_days} if tier and tier.backup_days else {}),
     }

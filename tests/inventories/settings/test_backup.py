@@ -49,3 +49,14 @@ def test_backup_days_of_a_tier_reach_the_repositories() -> None:
     data["tiers"]["critical"]["backup_days"] = 35
 
     assert derive(clouds.hosts(data)).variables["files-far-1"]["backup_stanzas"][0]["days"] == 35
+
+
+@pytest.mark.parametrize(("more", "days"), [({}, 7), ({"backup_days": 3}, 3)])
+def test_daily_full_backups_are_kept_by_days(more, days) -> None:
+    """Keeping two of them would shorten the history to one day."""
+    data = clouds.topology()
+    data["tiers"]["critical"] |= {"full_backup": "daily", **more}
+
+    stanza = derive(clouds.hosts(data)).variables["files-far-1"]["backup_stanzas"][0]
+
+    assert (stanza["schedule_full"], stanza["days"]) == ("*-*-* 01:30", days)

@@ -87,6 +87,11 @@ backup_unit_files: >-
   {% set _ = files.append({'path': '/etc/systemd/system/govcloud-backup-' ~ kind.kind ~ '@.' ~ unit, 'content': text}) -%}
   {% endfor -%}
   {% endfor -%}
+  {% for stanza in backup_stanzas -%}
+  {% set _ = files.append({
+    'path': '/etc/systemd/system/govcloud-backup-full@' ~ stanza.name ~ '.timer.d/schedule.conf',
+    'content': '[Timer]\nOnCalendar=\nOnCalendar=' ~ stanza.schedule_full | default(backup_schedule_full) ~ '\n'}) -%}
+  {% endfor -%}
   {{ files }}
 backup_following_files: >-
   {% set files = [] -%}
