@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import datetime
 from typing import Any, TypeVar
+from weakref import WeakSet
 
 import psycopg
 from psycopg import errors
@@ -112,25 +113,44 @@ class Database:
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
+        self._words = connection_words(settings) | {"autocommit": True, "seconds": settings.request_seconds}
+        self._detours, self._to_replace = WeakSet[Connection](), WeakSet[Connection]()
         self.pool: AsyncConnectionPool[Connection] = AsyncConnectionPool(
-            kwargs=connection_words(settings)
-            | {"autocommit": True, "entrances": settings.entrances, "seconds": settings.request_seconds},
+            kwargs=self._words | {"entrances": settings.entrances},
+            configure=self._note_detour,
             connection_class=Dialled,
             min_size=1,
             max_size=settings.connections,
             timeout=settings.request_seconds,
             # short, because an attempt that goes on backs off and would then miss the new primary by many seconds
             reconnect_timeout=settings.probe_seconds,
-            # what was opened through another site while the own entrance was away does not stay there
             max_lifetime=LIFETIME_S,
             open=False,
         )
 
     async def open(self) -> None:
         await self.pool.open(wait=False)
+        self._ending_detours = asyncio.create_task(self._end_detours())
 
     async def close(self) -> None:
+        self._ending_detours.cancel()
         await self.pool.close()
+
+    async def _note_detour(self, connection: Connection) -> None:
+        if connection.info.host != self.settings.entrances[0].name:
+            self._detours.add(connection)
+
+    async def _end_detours(self) -> None:
+        """Have connections through other proxies replaced once the nearest one leads to the primary.
+
+        After a failover any proxy may be the first to, and citizens would then notice the loss of its site.
+        """
+        while True:
+            await asyncio.sleep(self.settings.probe_seconds)
+            if detours := [one for one in self._detours if not one.closed and one not in self._to_replace]:
+                with suppress(psycopg.Error):
+                    await (await Dialled.connect(entrances=self.settings.entrances[:1], **self._words)).close()
+                    self._to_replace.update(detours)
 
     async def receive(self, application: Application, wanted: Wanted = always) -> Receipt:
         doubt = ""
@@ -216,7 +236,10 @@ class Database:
                     if not await wanted():
                         raise Unavailable("whoever asked has gone")
                     with severed_after(connection, max(end - time.monotonic(), 0)):
-                        return await work(connection)
+                        result = await work(connection)
+                    if connection in self._to_replace:
+                        await connection.close()
+                    return result
             except PASSING as failure:
                 if time.monotonic() + 0.2 >= end:
                     raise Unavailable(str(failure).strip()) from failure
