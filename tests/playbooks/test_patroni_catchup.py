@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
+import patroni_catchup
 from patroni_catchup import SEGMENT, History, forks_of, number, slot_limit_mb
 
 FORK = 5 * SEGMENT + 16
@@ -41,3 +44,17 @@ def test_slot_limit_follows_the_room_on_the_disk() -> None:
     assert slot_limit_mb(300 << 30, 0, 8192) == slot_limit_mb(200 << 30, 100 << 30, 8192) == 102400
     assert slot_limit_mb(290 << 30, 0, 102400) == 102400
     assert slot_limit_mb(0, 0, 8192) == 512
+
+
+@pytest.mark.parametrize(
+    ("pids", "behind"), [(["7", "7"], False), (["7", "8"], True), (["7", ""], True), (["", ""], True)]
+)
+def test_receiver_that_keeps_restarting_is_behind(pids, behind, tmp_path, monkeypatch) -> None:
+    """The timer can meet it in the same part of its second each time, when Patroni says that it streams."""
+    (tmp_path / "standby.signal").touch()
+    answers, status = iter(pids), {"state": "running", "role": "standby_leader", "replication_state": "streaming"}
+    monkeypatch.setattr(patroni_catchup, "DATA", tmp_path)
+    monkeypatch.setattr(patroni_catchup, "sql", lambda _: next(answers))
+    monkeypatch.setattr(patroni_catchup, "time", SimpleNamespace(sleep=lambda _: None))
+
+    assert patroni_catchup.is_behind(SimpleNamespace(status=lambda: status)) is behind

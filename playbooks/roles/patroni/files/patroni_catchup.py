@@ -245,7 +245,16 @@ def clean_up() -> None:
 def is_behind(node: Node) -> bool:
     """Tell whether Patroni manages a standby here that does not stream."""
     status = node.status()
-    return bool(status) and not status.get("pause") and not in_order(status) and (DATA / "standby.signal").exists()
+    managed = bool(status) and not status.get("pause") and (DATA / "standby.signal").exists()
+    return managed and not (in_order(status) and keeps_streaming())
+
+
+def keeps_streaming() -> bool:
+    """A WAL receiver that is refused its segment restarts every second, and is "streaming" for a part of each."""
+    receiver = "SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'"
+    first = sql(receiver)
+    time.sleep(2)
+    return bool(first) and sql(receiver) == first
 
 
 def catch_up(node: Node) -> None:
