@@ -1,4 +1,4 @@
-"""A year of a city in about an hour: each month its certificates age, something happens, and it is drilled thrice."""
+"""A year of a city in two hours: its certificates age, and each month has one event and three drills."""
 
 from __future__ import annotations
 
@@ -169,11 +169,15 @@ def full_etcd_and_weak_commits(city: YearCity) -> None:
     assert "S14" not in city.told()
 
 
-def clock_without_a_source(city: YearCity) -> None:
+def daily_backups_and_no_time_source(city: YearCity) -> None:
     """The declared server is a host of the city that serves no time. With -x chrony leaves the machine's clock alone."""
     with city.edit() as data:
         data["sites"]["away"]["time_servers"] = [city.fleet.of_kind("app")[0].address]
+        data["tiers"]["critical"]["full_backup"] = "daily"
+    calendar = "systemctl show --value -p TimersCalendar govcloud-backup-full@records.timer"
+    assert "OnCalendar=Sun" in city.on("files-away-1", calendar)
     city.deploy()
+    assert "OnCalendar=*-*-* 01:30" in city.on("files-away-1", calendar)
     city.on("packages-away-1", "systemd-run --unit=clock chronyd -n -x -f /etc/chrony/conf.d/govcloud.conf")
     until("S74", lambda: "S74" in city.told())
     until("NoTimeSource", lambda: city.fires("NoTimeSource"))
@@ -240,7 +244,7 @@ MONTHS = (
     site_dark_for_long,
     full_etcd_and_weak_commits,
     new_image,
-    clock_without_a_source,
+    daily_backups_and_no_time_source,
     site_lost_in_a_rolling_change,
     dr_site_leads_for_long,
 )
@@ -248,8 +252,16 @@ DRILLS = ("site-network-loss-fast", "switchover-and-back", "clock-step", "primar
 
 
 def end_of_month(city: YearCity, month: int) -> None:
-    city.age_certificates(31)
-    city.run("secrets renew", "--due", "--yes")
+    if month % 2:
+        aged = city.age_certificates(61)
+        with city.used(f"the timer's renewal, {sum(days < 60 for days in aged)} certificates due"):
+            city.run_timer()
+        hosts = city.status()["things"]["upkeep"]["upkeep"]["facts"].values()
+        left = [min(one["certificate_days"].values()) for one in hosts]
+        print(f"  days left: {min(aged)} to {max(aged)} before, {min(left)} to {max(left)} on the hosts")
+        assert min(left) >= 59
+    else:
+        assert city.run_timer()["verify"] is None, "nothing was due"
     for scenario in DRILLS[month % 2 * 3 :][:3]:
         city.drill(scenario)
 

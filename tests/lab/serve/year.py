@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import shlex
+import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -92,7 +94,7 @@ class YearCity(CityHall):
             yaml.safe_dump(json.loads(json.dumps(data)), sort_keys=False, allow_unicode=True), encoding="utf-8"
         )
 
-    def age_certificates(self, days: int) -> None:
+    def age_certificates(self, days: int) -> list[int]:
         """Hosts share this machine's clock, so their certificates are signed anew with earlier ends instead."""
         home = home_of(self.cloud.name, self.govcloud.environ)
         vault = Vault(home.folder / SECRETS, open_secrets(home, self.govcloud.environ, lambda _: None))
@@ -104,6 +106,17 @@ class YearCity(CityHall):
             for host, pair in kept.hosts.items()
         }
         vault.write(replace(kept, hosts=aged))
+        return list(left.values())
+
+    def run_timer(self) -> dict[str, Any]:
+        """Run the command of the renewal's service with nothing but the variables of its unit."""
+        unit = Path(self.run("secrets schedule", "--to", self.folder / "timers", "--json").document["written"][0])
+        lines = [line.partition("=") for line in unit.read_text(encoding="utf-8").splitlines()]
+        words = [word for key, _, value in lines if key in {"Environment", "ExecStart"} for word in shlex.split(value)]
+        line = ["env", "-i", "PATH=/usr/sbin:/usr/bin", *words, "--json"]
+        ended = subprocess.run(line, cwd="/", capture_output=True, text=True, timeout=SECONDS, check=False)
+        assert not ended.returncode, ended.stdout + ended.stderr
+        return json.loads(ended.stdout)
 
     def drill(self, scenario: str) -> dict[str, Any]:
         self.well()
