@@ -110,7 +110,7 @@ def differs(file: dict[str, Any]) -> bool:
 
 def standing(path: Path) -> tuple[str | None, str | None, int]:
     """Return who owns it and what its mode is; None for an account that is gone."""
-    names = []
+    names: list[str | None] = []
     for ask in (path.owner, path.group):
         try:
             names.append(ask())

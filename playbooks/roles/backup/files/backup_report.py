@@ -7,6 +7,7 @@ import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 KINDS = {"full": "full", "diff": "incremental", "incr": "incremental"}
 RECENT_SECONDS = 300
@@ -18,7 +19,7 @@ HELP = """\
 """
 
 
-def backups(stanza: dict) -> Iterator[str]:
+def backups(stanza: dict[str, Any]) -> Iterator[str]:
     ends = {}
     for backup in stanza["backup"]:
         if not backup["error"]:
@@ -27,7 +28,7 @@ def backups(stanza: dict) -> Iterator[str]:
         yield f'govcloud_backup_timestamp_seconds{{stanza="{stanza["name"]}",kind="{kind}"}} {end}'
 
 
-def archived(home: Path, stanza: dict) -> Iterator[str]:
+def archived(home: Path, stanza: dict[str, Any]) -> Iterator[str]:
     """Look at the newest folder of each timeline alone: an archive has thousands."""
     newest = 0.0
     for database in stanza["archive"]:
@@ -38,7 +39,7 @@ def archived(home: Path, stanza: dict) -> Iterator[str]:
         yield f'govcloud_archive_timestamp_seconds{{stanza="{stanza["name"]}"}} {newest:.0f}'
 
 
-def needs_backup(home: Path, stanza: dict, now: float) -> bool:
+def needs_backup(home: Path, stanza: dict[str, Any], now: float) -> bool:
     """Tell whether WAL arrives that no backup leads to: after a take-over, a failback, or a gap in the archive."""
     if not stanza["archive"]:
         return False

@@ -11,7 +11,9 @@ import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
 SEALS = Path("/etc/pgbackrest/conf.d")
@@ -41,7 +43,7 @@ class Failed(Exception):
     """What went wrong, for the operator."""
 
 
-def run(words: list[str | Path], text: str = "", seconds: float = 3600) -> str:
+def run(words: Sequence[str | Path], text: str = "", seconds: float = 3600) -> str:
     """Return what a program printed. Raises: Failed, with what it complained about."""
     environment = os.environ | {"LC_ALL": "C", "PGOPTIONS": " ".join(f"-c {setting}" for setting in ALIKE.split())}
     try:
@@ -145,7 +147,7 @@ class Scratch:
 
     def clear(self) -> None:
         if (self.data / "postmaster.pid").exists():
-            stop = [PROGRAMS / "pg_ctl", "-D", self.data, "-m", "immediate", "stop"]
+            stop: list[str | Path] = [PROGRAMS / "pg_ctl", "-D", self.data, "-m", "immediate", "stop"]
             subprocess.run(stop, capture_output=True, timeout=60, check=False)
         shutil.rmtree(self.folder, ignore_errors=True)
 
@@ -225,7 +227,7 @@ class Scratch:
             time.sleep(0.2)
 
     def ask(self, database: str, text: str) -> str:
-        words = ["psql", "--no-psqlrc", "-qAtX", "-v", "ON_ERROR_STOP=1", "-h", self.folder / "socket", database]
+        words = ["psql", "--no-psqlrc", "-qAtX", "-v", "ON_ERROR_STOP=1", "-h", str(self.folder / "socket"), database]
         return run(words, text)
 
     def sums(self, database: str) -> Sums:
@@ -233,7 +235,7 @@ class Scratch:
         return read_sums(self.ask(database, "\n".join(map(sum_of, tables))))
 
 
-def restore(stanza: str, home: Path, folder: Path, marked: dict[str, dict]) -> dict[str, object]:
+def restore(stanza: str, home: Path, folder: Path, marked: dict[str, dict[str, Any]]) -> dict[str, object]:
     """Restore the latest backup to each marked point in turn and compare; nothing of it is left."""
     if not marked:
         raise Failed(f"{stanza} has no table to compare")

@@ -13,6 +13,7 @@ import sys
 import time
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 # The versions from before, and when the patch began. It is there until the host is known to be healthy.
 JOURNAL = Path("/var/lib/govcloud/patch.json")
@@ -62,7 +63,7 @@ def is_stale(process: Path, since: float) -> bool:
     return any(not file.exists() or file.stat().st_ctime >= since for file in map(Path, files))
 
 
-def restart(journal: dict) -> None:
+def restart(journal: dict[str, Any]) -> None:
     """Restart stale services. They are journaled first: one that fails to start has no process to be found by."""
     stale = stale_units(journal["began"])
     running = {unit for unit in stale if run("systemctl", "show", "--value", "-p", "SubState", unit) == "running\n"}
@@ -74,7 +75,7 @@ def restart(journal: dict) -> None:
         run("systemctl", "restart", *journal["units"])
 
 
-def write(journal: dict) -> None:
+def write(journal: dict[str, Any]) -> None:
     fresh = JOURNAL.with_suffix(".new")
     with fresh.open("w") as file:
         json.dump(journal, file)
@@ -95,8 +96,9 @@ def pending() -> None:
 
 def apply() -> None:
     """Print the packages, the restarted services, and whether the host needs a reboot; nothing if all is up to date."""
-    journal = json.loads(JOURNAL.read_text()) if JOURNAL.exists() else {"began": time.time(), "was": {}, "units": []}
+    journal: dict[str, Any] = {"began": time.time(), "was": {}, "units": []}
     if JOURNAL.exists():
+        journal = json.loads(JOURNAL.read_text())
         with suppress(Failed):
             run("dpkg", "--configure", "-a", *KEEP)
         run(*APT, "install", "--fix-broken", "--no-remove")
@@ -138,7 +140,11 @@ def first() -> None:
         done()
 
 
-VERBS = {"pending": pending, "apply": apply, "undo": undo, "done": done, "first": first, "report": lambda: None}
+def report() -> None:
+    """Only refresh the host's metrics, as every verb does at its end."""
+
+
+VERBS = {verb.__name__: verb for verb in (pending, apply, undo, done, first, report)}
 
 
 def main() -> int:

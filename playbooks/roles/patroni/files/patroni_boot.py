@@ -13,7 +13,6 @@ import math
 import os
 import signal
 import socket
-import sys
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -86,7 +85,7 @@ def ran_on(other: str) -> bool:
     """Tell whether a database of another cluster ran all the while: nobody takes over alone before it is proven off."""
     began = rest(other, "patroni").get("postmaster_start_time")
     written = max(path.stat().st_mtime for path in (DATA / "pg_wal").iterdir())
-    return bool(began) and datetime.fromisoformat(began).timestamp() < written
+    return bool(began and datetime.fromisoformat(began).timestamp() < written)
 
 
 def rest(node: str, path: str) -> dict[str, Any]:
@@ -132,4 +131,4 @@ def main(words: list[str] | None = None) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

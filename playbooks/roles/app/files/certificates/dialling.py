@@ -78,7 +78,7 @@ class Dialled(psycopg.AsyncConnection[Any]):
         dial = super().connect
 
         def way(entrance: Entrance, password: str) -> Way[psycopg.AsyncConnection[Any]]:
-            to = {"host": entrance.name, "hostaddr": entrance.address, "port": entrance.port}
+            to: dict[str, Any] = {"host": entrance.name, "hostaddr": entrance.address, "port": entrance.port}
             return lambda: dial(conninfo, password=password, **words, **to)
 
         return await first_of([way(entrance, password) for entrance in entrances for password in passwords], seconds)

@@ -180,7 +180,7 @@ class Database:
             "host": self.settings.host,
         }
         cursor = connection.cursor(row_factory=namedtuple_row)
-        row = await (await cursor.execute(RECEIVE, vars(application) | place)).fetchone()
+        row: Any = await (await cursor.execute(RECEIVE, vars(application) | place)).fetchone()
         assert row is not None
         if Application(application.key, row.kind, row.applicant, row.contact, row.scan) != application:
             raise KeyTaken
@@ -215,7 +215,7 @@ class Database:
                 address, step = await (await connection.execute(LOOK)).fetchone() or ("", 0)
             except errors.UndefinedTable:
                 address, step = "", None
-            if (step or 0) < LAST:
+            if step is None or step < LAST:
                 await migrate(connection)
                 return await read(connection)
             return Primary(address, step)
