@@ -235,6 +235,8 @@ def hosts_that_are_not_trusted(city: YearCity) -> None:
 
 
 MONTHS = (
+    site_lost_in_a_rolling_change,
+    dr_site_leads_for_long,
     hosts_that_are_not_trusted,
     patch_that_does_not_start,
     patches,
@@ -245,8 +247,6 @@ MONTHS = (
     full_etcd_and_weak_commits,
     new_image,
     daily_backups_and_no_time_source,
-    site_lost_in_a_rolling_change,
-    dr_site_leads_for_long,
 )
 DRILLS = ("site-network-loss-fast", "switchover-and-back", "clock-step", "primary-crash", "dr-isolated", "one-line-cut")
 
