@@ -21,6 +21,7 @@ from health.probes.patroni import read_patroni
 from inventories.authority import days_left, names_in, new_certificate
 from inventories.vault import SECRETS, Vault
 from lab.hosts import base
+from lab.openstack.install import install_packages
 from playbooks.bundle.fill import bundle
 from playbooks.bundle.recipe import read_recipe
 from stacks.rollout.home import home_of
@@ -37,6 +38,7 @@ SECONDS = 2400.0
 class YearCity(CityHall):
     def lay_out(self) -> None:
         """Build image and bundle from Debian's point release alone; `file` keeps them apart from all others."""
+        install_packages()
         super().lay_out()
         enlist(self.folder, self.path, ["second"])
         image, etc = self.folder / "images/debian-12.yaml", self.folder / "apt"
