@@ -24,13 +24,16 @@ from stacks.rollout.home import home_of
 from stacks.rollout.working import alone
 from stacks.store import turn
 
+def tell(line):
+    os.write(1, f"{line}\\n".encode())  # in one piece, as two threads write
+
 def note(text):
-    print("note:", text.en, flush=True)
+    tell(f"note: {text.en}")
 
 turn.LEASE, turn.EVERY = float(os.environ["LEASE"]), 0.1
 home = home_of(os.environ["CLOUD"], os.environ)
 with alone(home, "govcloud deploy", note) as (stop, share):
-    print("at work", flush=True)
+    tell("at work")
     for line in sys.stdin:
         word, _, rest = line.rstrip().partition(" ")
         if word == "write":
@@ -40,9 +43,9 @@ with alone(home, "govcloud deploy", note) as (stop, share):
         elif word == "share":
             share()
         elif word == "stopped":
-            print("stopped", stop.wait(20), flush=True)
+            tell(f"stopped {stop.wait(20)}")
             continue
-        print("done", flush=True)
+        tell("done")
 """
 
 
