@@ -8,11 +8,13 @@ import shlex
 import sys
 from collections.abc import Mapping
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from console import Voice
-from dr_drills.approvals.people import operator_name
-from dr_drills.session.timers import Caller
 from failures import Text
+
+if TYPE_CHECKING:
+    from dr_drills.session.timers import Caller
 
 PLACES = (
     *("HOME", "GOVCLOUD_HOME", "GOVCLOUD_CACHE", "GOVCLOUD_LAB_ROOT", "OS_CLIENT_CONFIG_FILE"),
@@ -30,6 +32,9 @@ SECRET_FILES = {
 
 def caller() -> Caller:
     """Return how this command was called, for a timer to do the same."""
+    from dr_drills.approvals.people import operator_name
+    from dr_drills.session.timers import Caller
+
     beside = Path(sys.executable).with_name("govcloud")
     environ = {name: str(Path(os.environ[name]).absolute()) for name in PLACES if os.environ.get(name)}
     environ |= {name: os.environ[name] for name in SETTINGS if os.environ.get(name)}

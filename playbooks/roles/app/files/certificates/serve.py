@@ -119,7 +119,7 @@ def main() -> None:
     loop = asyncio.new_event_loop()
     try:
         loop.run_until_complete(run(load_settings(Path(sys.argv[1]))))
-    except Exception:
+    except Exception:  # any error must end the process at once, so that systemd restarts it
         logging.getLogger(__name__).exception("stopped by an error")
         os._exit(1)
     os._exit(0)
