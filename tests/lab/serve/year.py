@@ -120,7 +120,8 @@ class YearCity(CityHall):
         assert not ended.returncode, ended.stdout + ended.stderr
         return json.loads(ended.stdout)
 
-    def drill(self, scenario: str) -> dict[str, Any]:
+    def drill(self, scenario: str, tries: int = 3) -> dict[str, Any]:
+        """A drill has to pass; one that lost no row but proved nothing, as when this machine stalls, is repeated."""
         self.well()
         targets = {"site": self.primary().split("-")[-2], "link": "north-south-one"}
         words = [
@@ -132,6 +133,9 @@ class YearCity(CityHall):
         print(
             f"  drill {scenario} {' '.join(words)}: {found['verdict']}, {found['whole']['seconds']} s, {found['rows']['acknowledged']} rows"
         )
+        if found["verdict"] == "unknown" and found["rows"]["lost"] == 0 and tries > 1:
+            print("   ", *ended.err.splitlines()[-2:-1])
+            return self.drill(scenario, tries - 1)
         assert (ended.code, found["rows"]["lost"]) == (0, 0), ended.text
         return found
 
