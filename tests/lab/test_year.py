@@ -194,6 +194,18 @@ def outrun_slots(city: YearCity, primary: str) -> None:
     city.on(primary, "systemctl start govcloud-catchup.timer")
 
 
+def interrupted_rewind(city: YearCity) -> None:
+    """A crashed primary is killed again once pg_rewind has emptied its first files; it is copied anew by itself."""
+    host, since, kill = city.primary(), f"--since=@{time.time():.0f}", "systemctl kill -s KILL patroni"
+    intact = "test -s /var/lib/postgresql/*/main/postgresql.base.conf"
+    psql = "runuser -u postgres -- psql -qAtXc"
+    diverge = f"kill -STOP $({psql} 'SELECT pid FROM pg_stat_replication'); {psql} CHECKPOINT"
+    with city.used("an interrupted rewind", 60):
+        city.on(host, f"{diverge}; {kill}; timeout 60 sh -c 'while {intact}; do sleep 0.01; done' && {kill}")
+        city.well()
+    assert "pg_rewind was interrupted" in city.on(host, f"{intact} && journalctl -u govcloud-catchup {since}")
+
+
 def site_dark_for_long(city: YearCity) -> None:
     """The DR site, which is also a place for backups, comes back with nobody's help."""
     primary, since = city.primary(), f"--since=@{time.time():.0f}"
@@ -220,24 +232,10 @@ def dr_site_leads_for_long(city: YearCity) -> None:
     assert city.primary() in backups.CITY
 
 
-def hosts_that_are_not_trusted(city: YearCity) -> None:
-    """An application reaches no etcd, and a repository cannot hand out other packages than the controller's."""
-    tls, member = "cd /etc/govcloud/tls", city.fleet.stores()["quorum"][0].address
-    ask = f"{tls}; curl -so /dev/null -m 5 --cert host.crt --key host.key https://{member}:2379/version; echo $?"
-    assert (city.on("records-north-1", ask), city.on("permits-north-1", ask)) == ("0", "7")
-    fetch, deb = "cd /tmp; apt-get -qq download less >&2; echo $?; rm -f less_*", "$(echo /srv/*/bundle/debs/less_*)"
-    assert city.on("permits-north-1", fetch) == "0"
-    city.on(
-        "packages-away-1", f"for f in {deb}; do cp $f $f.good; printf X | dd of=$f bs=1 seek=999 conv=notrunc; done"
-    )
-    assert city.on("permits-north-1", fetch) == "100"
-    city.on("packages-away-1", "for f in /srv/*/bundle/debs/*.good; do mv $f ${f%.good}; done")
-
-
 MONTHS = (
     site_lost_in_a_rolling_change,
     dr_site_leads_for_long,
-    hosts_that_are_not_trusted,
+    interrupted_rewind,
     patch_that_does_not_start,
     patches,
     stolen_secrets,
@@ -273,3 +271,17 @@ def test_city_loses_no_row_in_a_year(city: YearCity) -> None:
         city.well()
         event(city)
         end_of_month(city, month)
+
+
+def test_hosts_are_not_trusted_beyond_their_work(city: YearCity) -> None:
+    """An application reaches no etcd, and a repository cannot hand out other packages than the controller's."""
+    tls, member = "cd /etc/govcloud/tls", city.fleet.stores()["quorum"][0].address
+    ask = f"{tls}; curl -so /dev/null -m 5 --cert host.crt --key host.key https://{member}:2379/version; echo $?"
+    assert (city.on("records-north-1", ask), city.on("permits-north-1", ask)) == ("0", "7")
+    fetch, deb = "cd /tmp; apt-get -qq download less >&2; echo $?; rm -f less_*", "$(echo /srv/*/bundle/debs/less_*)"
+    assert city.on("permits-north-1", fetch) == "0"
+    city.on(
+        "packages-away-1", f"for f in {deb}; do cp $f $f.good; printf X | dd of=$f bs=1 seek=999 conv=notrunc; done"
+    )
+    assert city.on("permits-north-1", fetch) == "100"
+    city.on("packages-away-1", "for f in /srv/*/bundle/debs/*.good; do mv $f ${f%.good}; done")

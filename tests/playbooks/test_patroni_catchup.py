@@ -58,3 +58,18 @@ def test_receiver_that_keeps_restarting_is_behind(pids, behind, tmp_path, monkey
     monkeypatch.setattr(patroni_catchup, "time", SimpleNamespace(sleep=lambda _: None))
 
     assert patroni_catchup.is_behind(SimpleNamespace(status=lambda: status)) is behind
+
+
+@pytest.mark.parametrize(
+    ("interrupted", "system", "standby", "replaced"),
+    [(True, "7", True, True), (False, "7", True, False), (True, "8", True, False), (True, "7", False, False)],
+)
+def test_diverged_data_are_replaced_only_after_a_rewind(interrupted, system, standby, replaced, tmp_path, monkeypatch):
+    """Never by another cluster's data, and never on a primary."""
+    (tmp_path / ("standby.signal" if standby else "PG_VERSION")).touch()
+    monkeypatch.setattr(patroni_catchup, "DATA", tmp_path)
+    monkeypatch.setattr(patroni_catchup, "was_interrupted", lambda: interrupted)
+    monkeypatch.setattr(patroni_catchup, "control_data", lambda: {"Database system identifier": system})
+    monkeypatch.setattr(patroni_catchup, "own_history", lambda: History(system, 1, FORK + 1, {}))
+
+    assert patroni_catchup.may_be_replaced_by(UPSTREAM) is replaced

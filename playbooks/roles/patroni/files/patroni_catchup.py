@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Sizes WAL retention by free disk, and brings back a standby whose upstream no longer has the WAL that it needs."""
+"""Sizes WAL retention by free disk, and brings back a standby that lacks WAL or whose rewind was interrupted."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from patroni_rest import DATA, PROGRAMS, SETTINGS, Node, Refused, in_order, systemctl
+from patroni_rewind import MARKER, WEEK, was_interrupted
 
 SPARE = DATA.with_name("catchup")
 """The new copy while it is made, and the old one after the exchange."""
@@ -26,7 +27,6 @@ LEAST_KEEP_MB = 512
 BATCH = 64
 STUCK_SECONDS = 30
 RESERVE = 1 << 30
-WEEK = 7 * 86400
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
 
 
@@ -105,9 +105,13 @@ def awaited() -> int | None:
     return None
 
 
+def control_data() -> dict[str, str]:
+    return dict(re.findall(r"^(.*?): +(.*)$", run("pg_controldata", DATA), re.MULTILINE))
+
+
 def own_history() -> History:
     """Return how far this standby has come, whether it runs or not."""
-    control = dict(re.findall(r"^(.*?): +(.*)$", run("pg_controldata", DATA), re.MULTILINE))
+    control = control_data()
     timeline = max(
         int(control[key]) for key in ("Min recovery ending loc's timeline", "Latest checkpoint's TimeLineID")
     )
@@ -117,6 +121,14 @@ def own_history() -> History:
         timeline = max(timeline, int(sql("IDENTIFY_SYSTEM", "dbname=postgres replication=database").split("|")[1]))
     history = (DATA / f"pg_wal/{timeline:08X}.history").read_text() if timeline > 1 else ""
     return History(control["Database system identifier"], timeline, max(map(position, ends)), forks_of(history))
+
+
+def may_be_replaced_by(upstream: History) -> bool:
+    if not (DATA / "standby.signal").exists():
+        return False
+    if was_interrupted():  # Patroni was already discarding what the upstream lacks
+        return upstream.system == control_data()["Database system identifier"]
+    return upstream.contains(own_history())
 
 
 class Upstream:
@@ -141,7 +153,7 @@ class Upstream:
         system, timeline, end, _ = sql("IDENTIFY_SYSTEM", server).split("|")
         text = sql(f"TIMELINE_HISTORY {timeline}", server).partition("|")[2] if timeline != "1" else ""
         found = History(system, int(timeline), position(end), forks_of(text))
-        if not (DATA / "standby.signal").exists() or not found.contains(own_history()):
+        if not may_be_replaced_by(found):
             raise Refused("this server may have rows that its upstream lacks: left as it is (docs/replication.md)")
         return found
 
@@ -226,10 +238,13 @@ def rebuild(upstream: Upstream, node: Node) -> None:
     if (DATA / "postmaster.pid").exists():
         raise Refused("PostgreSQL did not stop: see 'journalctl -u patroni'")
     upstream.history()
-    run("cp", "-p", *DATA.glob("*.conf"), *DATA.glob("patroni.dynamic.json"), DATA / "standby.signal", SPARE)
+    # An interrupted rewind leaves some of them empty.
+    settings = [one for one in (*DATA.glob("*.conf"), *DATA.glob("patroni.dynamic.json")) if one.stat().st_size]
+    run("cp", "-p", *settings, DATA / "standby.signal", SPARE)
     run("sync", "-f", SPARE, seconds=600)
     if ctypes.CDLL(None, use_errno=True).renameat2(AT_FDCWD, bytes(SPARE), AT_FDCWD, bytes(DATA), RENAME_EXCHANGE):
         raise Refused(f"{SPARE} could not take the place of {DATA}: {os.strerror(ctypes.get_errno())}")
+    MARKER.unlink(missing_ok=True)
     run("sync", DATA.parent)
     print("the new copy is in place")
 
@@ -258,6 +273,14 @@ def keeps_streaming() -> bool:
 
 
 def catch_up(node: Node) -> None:
+    settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
+    if was_interrupted():
+        if is_behind(node):
+            print("pg_rewind was interrupted")
+            rebuild(Upstream(settings["superuser_password"]), node)
+        elif in_order(node.status()):  # it was copied anew by hand, or nothing had been changed yet
+            MARKER.unlink()
+        return
     if not is_behind(node) or (first := awaited()) is None:
         return
     time.sleep(5)
@@ -267,7 +290,6 @@ def catch_up(node: Node) -> None:
         first = position(sql("SELECT pg_last_wal_replay_lsn()")) // SEGMENT
         if sql("SELECT pg_is_wal_replay_paused()") == "t":
             return
-    settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
     upstream = Upstream(settings["superuser_password"])
     if not replay_archive(upstream, first, settings["archives"]) or is_stuck():
         rebuild(upstream, node)

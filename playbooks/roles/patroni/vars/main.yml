@@ -83,6 +83,7 @@ patroni_first_files:
   - {path: "{{ patroni_tools }}/patroni_node.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_node.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_rest.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rest.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_boot.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_boot.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_rewind.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rewind.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_dynamic.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_dynamic.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_databases.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_databases.py', rstrip=false) }}"}
 # Beside the unit: it counts from the next start on, so no database restarts for it.
