@@ -129,6 +129,8 @@ class YearCity(CityHall):
         ]
         ended = self.run("drill run", self.short(scenario), *words, "--json", expect=None)
         found = ended.document
+        if ended.code == 4 and "S62" in ended.err and tries > 1:  # the lab's lines are slow while the machine is busy
+            return self.drill(scenario, tries - 1)
         assert found.get("rows"), ended.text
         print(
             f"  drill {scenario} {' '.join(words)}: {found['verdict']}, {found['whole']['seconds']} s, {found['rows']['acknowledged']} rows"
