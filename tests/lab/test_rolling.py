@@ -17,6 +17,8 @@ from dr_drills.clients.markers import Markers
 from dr_drills.clients.watch import Watch
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
+from tests.lab.serve.year import YearCity
+from tests.lab.test_restore import until
 from tests.lab.yard import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
@@ -117,3 +119,26 @@ def test_size_that_no_cloud_can_give_is_refused_before_anything_changes(city: Ci
     finally:
         want(city, flavor(ram_gb=1))
     assert set(sizes(city).values()) == {1024}
+
+
+def test_primary_that_is_no_longer_declared_hands_over_first(city: CityHall) -> None:
+    """Clients wait for a switchover, not for the lease of a deleted server to end."""
+    now = YearCity(city.folder, city.source)
+    site = "south" if now.primary() == "records-north-1" else "north"
+    with now.edit() as data:
+        data["services"]["records"]["placement"][site] = 2
+    now.deploy()
+    first, added = f"records-{site}-1", f"records-{site}-2"
+    now.on(first, "systemctl stop patroni")  # only the synchronous standby can take over
+    switch = f"patronictl switchover --force --candidate {added}; :"
+    until("the added copy leads", lambda: "Successfully" in now.on(added, switch))
+    now.on(first, "systemctl start patroni")
+
+    with now.used("the primary is removed"):
+        with now.edit() as data:
+            data["services"]["records"]["placement"][site] = 1
+        urns = re.findall(r"--delete '?(urn:[^\s']+)", now.run("plan", expect=None).text)
+        ended = now.run("deploy", "--yes", *(f"--delete={urn}" for urn in urns))
+
+    assert f"switchover, {added} is removed" in ended.text
+    now.well()
