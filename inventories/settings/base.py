@@ -8,7 +8,7 @@ from inventories.fences import networks_of, rules_of, table_of
 from inventories.hosts import Host, Register
 from topology.model import SiteRole
 from topology.releases import RELEASES
-from topology.review.parties import TAKEN
+from topology.review.parties import is_taken
 
 
 def variables(register: Register, host: Host) -> dict[str, Any]:
@@ -41,7 +41,7 @@ def _base(register: Register, host: Host) -> dict[str, Any]:
         "base_hosts": [other.peer for other in register.hosts],
         "base_repositories": _repositories(register, host.site),
         "base_groups": [
-            {"name": f"gov-{duty}", "duty": duty, "parties": sorted(set(parties) - TAKEN)}
+            {"name": f"gov-{duty}", "duty": duty, "parties": sorted(one for one in parties if not is_taken(cloud, one))}
             for duty, parties in (("operate", cloud.duties.operate), ("supervise", cloud.duties.supervise))
         ],
         "base_networks": [str(zone.addresses) for zone in cloud.zones.values() if zone.kind == "tenant"],

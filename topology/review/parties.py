@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from failures import Text
 from topology.check import Flaw
-from topology.model import DutyName, Party
+from topology.model import Cloud, DutyName, Party
 from topology.situation import Situation, doubt
 
 
@@ -16,10 +16,10 @@ def _names(words: str) -> frozenset[str]:
 
 SYSTEM_ACCOUNTS = _names(
     "root daemon bin sys sync games man lp mail news uucp proxy www-data backup list irc nobody messagebus sshd "
-    "systemd-network systemd-timesync systemd-resolve systemd-coredump polkitd tss ntp chrony "
-    "debian postgres etcd haproxy pgbackrest patroni prometheus "
+    "polkitd tss ntp chrony "
+    "debian postgres etcd haproxy pgbackrest patroni prometheus pdns syslog uuidd tcpdump "
     "adm tty disk kmem dialout fax voice cdrom floppy tape sudo audio dip operator src shadow utmp video sasl plugdev "
-    "staff users crontab docker gov-operate gov-supervise govcloud-tls"
+    "staff users crontab docker nogroup ssl-cert input kvm render netdev sgx gov-operate gov-supervise"
 )
 """Accounts and groups of Debian and of what hosts install; a party becomes an account on every host."""
 OPENSTACK_PROJECTS = frozenset({"admin", "service", "services", "demo"})
@@ -28,8 +28,12 @@ OPENSTACK_USERS = _names(
     "admin nova neutron glance cinder keystone placement heat swift barbican octavia designate magnum manila ironic "
     "trove aodh gnocchi ceilometer masakari horizon"
 )
-TAKEN = SYSTEM_ACCOUNTS | OPENSTACK_USERS
-"""No party gets an account of these names on a host: a service would come by its rights."""
+
+
+def is_taken(cloud: Cloud, name: str) -> bool:
+    """Tell whether a party gets no account on hosts: a service or an image's user would come by its rights."""
+    users = SYSTEM_ACCOUNTS | OPENSTACK_USERS | {image.user for image in cloud.images.values()}
+    return name in users or name.startswith(("govcloud-", "systemd-"))
 
 
 def _duties(situation: Situation) -> tuple[tuple[DutyName, Mapping[str, Party]], ...]:
@@ -69,7 +73,7 @@ _ONE_DUTY = Text("let each body hold one duty", "请让每个单位只承担一�
 def _accounts(situation: Situation) -> Iterator[Flaw]:
     for duty, parties in _duties(situation):
         for name in parties:
-            if duty != "use" and name in TAKEN:
+            if duty != "use" and is_taken(situation.cloud, name):
                 message = Text(
                     f"hosts and services have an account {name} of their own, so the party gets none",
                     f"主机和服务自身已有账户 {name}，因此不会为该单位创建账户",

@@ -58,7 +58,9 @@ def test_management_of_a_site_is_let_in_by_its_hosts_beside_the_cloud_s() -> Non
 
 def test_party_that_is_called_like_a_service_gets_no_account() -> None:
     """It would lend the service its rights: who operates may use sudo."""
-    data = clouds.topology() | {"duties": {"operate": {"postgres": {}, "provider": {}}}}
+    parties = {name: {} for name in ("postgres", "pdns", "govcloud-app", "ubuntu", "provider")}
+    data = clouds.topology() | {"duties": {"operate": parties}}
+    data["images"]["debian-12"]["user"] = "ubuntu"
     groups = derive(clouds.hosts(data)).variables["quorum-east-1"]["base_groups"]
 
     assert {group["name"]: group["parties"] for group in groups} == {"gov-operate": ["provider"], "gov-supervise": []}

@@ -5,9 +5,11 @@ base_identity_files:
   # Patroni makes clusters, and those who try a backup; PostgreSQL's package makes none.
   - {path: /etc/postgresql-common/createcluster.conf, content: "create_main_cluster = false\n"}
   - {path: /etc/hosts, content: "{{ lookup('ansible.builtin.template', 'hosts.j2') }}"}
+  - {path: /usr/local/sbin/govcloud-parties, content: "{{ lookup('ansible.builtin.file', 'parties') }}\n", mode: "0755"}
   - path: /etc/sysusers.d/govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'sysusers.j2') }}"
-    run: [systemd-sysusers]
+    check: [/usr/local/sbin/govcloud-parties, check, "%s"]
+    run: [/usr/local/sbin/govcloud-parties, apply, /etc/sysusers.d/govcloud.conf]
   - {path: /etc/govcloud/tls/ca.crt, content: "{{ base_ca }}"}
   # A host without internet trusts its cloud's authority alone; to sort 140 others costs it seconds.
   - path: /etc/ca-certificates.conf
