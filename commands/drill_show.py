@@ -39,7 +39,7 @@ def scenario_table(scenarios: Iterable[Scenario]) -> Table:
     return Table(heads, rows)
 
 
-def drill_table(drills: Mapping[str, Drill]) -> Table:
+def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Table:
     """Return one row per drill of a topology."""
     heads = (
         Text("drill", "演练"),
@@ -55,7 +55,7 @@ def drill_table(drills: Mapping[str, Drill]) -> Table:
             one.scenario,
             " ".join(part for part in (one.site, one.carrier, one.service) if part),
             one.level,
-            one.schedule or Text("by hand", "手动"),
+            calendars.get(name) or Text("by hand", "手动"),
             duration(one.window),
         )
         for name, one in drills.items()

@@ -4,6 +4,7 @@
 # received may be lost. What companies get is mostly read: forecasts, short to long, and history.
 cloud: cma
 title: {zh: 中国气象专业服务云, en: China Meteorological professional service cloud}
+time_zone: Asia/Shanghai
 
 # Its data centres are not known by name: two in one city and one far away are assumed.
 sites:

@@ -5,6 +5,7 @@
 # next of the N clouds is one more entry under `departments`.
 cloud: guizhou
 title: {zh: 云上贵州, en: Cloud over Guizhou}
+time_zone: Asia/Shanghai
 
 sites:
   base:

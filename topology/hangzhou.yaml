@@ -3,6 +3,7 @@
 # Each system has a database of its own and takes hosts as it needs them: `count` is all there is to change.
 cloud: hangzhou
 title: {zh: 杭州市政务云, en: Hangzhou government cloud}
+time_zone: Asia/Shanghai
 
 # The known platform is one site. Backups must outlive it, so a site in another city is assumed to keep them.
 sites:

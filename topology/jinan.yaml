@@ -5,6 +5,7 @@
 # busy 60 to 80 % of the time and no longer less than 10 %. A larger one is another word in its line.
 cloud: jinan
 title: {zh: 济南市政务云, en: Jinan government cloud}
+time_zone: Asia/Shanghai
 
 sites:
   provider:

@@ -8,6 +8,7 @@ OBJECTS: dict[str, Text] = {
     "Cloud": Text("The whole cloud: the top of the topology.", "整个政务云：拓扑文件的顶层。"),
     "Site": Text("One data centre.", "一个数据中心。"),
     "Capacity": Text("What one site offers.", "一个中心可提供的资源。"),
+    "Location": Text("Where a site stands.", "中心所在的位置。"),
     "External": Text(
         "What a site gives an edge zone: a network that exists, or what to make one on.",
         "中心为 edge 区提供的条件：已有的外部网络，或新建网络所依托的物理网络。",
@@ -58,6 +59,10 @@ KEYS: dict[str, dict[str, Text]] = {
     "Cloud": {
         "cloud": Text("The name of the cloud; stacks and files are named after it.", "云的名称；栈与文件以此命名。"),
         "title": _TITLE,
+        "time_zone": Text(
+            "The zone of its drills' schedules and nightly backups; left out, the controller's and UTC.",
+            "演练时间与夜间备份所用的时区；省略时分别为控制机的时区和 UTC。",
+        ),
         "sites": Text("The data centres.", "数据中心。"),
         "links": Text("The lines between the sites.", "中心之间的线路。"),
         "management": Text(
@@ -87,6 +92,7 @@ KEYS: dict[str, dict[str, Text]] = {
         "city": Text("The city it stands in; `sync: city` refers to it.", "所在城市；`sync: city` 以此为准。"),
         "openstack": Text("Its entry in clouds.yaml.", "其在 clouds.yaml 中的条目。"),
         "title": _TITLE,
+        "location": Text("Where it stands; `backup_km` needs it.", "所在位置；`backup_km` 以此计算。"),
         "power": Text("Its power feeds; sites that share a name fail together.", "供电来源；同名者会同时断电。"),
         "capacity": Text("What it offers.", "可提供的资源。"),
         "external": Text(
@@ -114,6 +120,10 @@ KEYS: dict[str, dict[str, Text]] = {
             "Where its hosts get the time from, by name or address.", "其主机的时间来源（名称或地址）。"
         ),
         "limits": Text("How long it may take.", "允许的时长。"),
+    },
+    "Location": {
+        "latitude": Text("Degrees north; one decimal is exact to 11 km.", "北纬度数；一位小数约精确到 11 公里。"),
+        "longitude": Text("Degrees east.", "东经度数。"),
     },
     "External": {
         "network": Text("An external network that exists there, by name or id.", "已有的外部网络（名称或 ID）。"),
@@ -203,6 +213,10 @@ KEYS: dict[str, dict[str, Text]] = {
         "backup_days": Text(
             "How many days back its databases can be restored; without it, at least seven.",
             "其数据库可恢复到多少天之前；未指定时至少 7 天。",
+        ),
+        "backup_km": Text(
+            "How far from each server of its databases one backup repository must be; without it, in another city.",
+            "其数据库的每台服务器须有一个备份库至少相距多少公里；未指定时只须位于其他城市。",
         ),
         "full_backup": Text(
             "How often its databases get a full backup; GB/T 20988 asks for `daily` at level 4 and above.",
@@ -331,7 +345,10 @@ KEYS: dict[str, dict[str, Text]] = {
         "carrier": Text("The carrier that fails.", "失效的运营商。"),
         "site": Text("The site it strikes, one of `sites`.", "所针对的中心，取自 `sites`。"),
         "service": Text("The service it strikes, one of `services`.", "所针对的服务，取自 `services`。"),
-        "schedule": Text("When it runs, as a systemd calendar expression.", "执行时间，systemd 日历表达式。"),
+        "schedule": Text(
+            "When it runs, as a systemd calendar expression; in `time_zone` unless it ends with a zone.",
+            "执行时间，systemd 日历表达式；末尾未写时区时按 `time_zone` 计。",
+        ),
         "window": Text("How long it may take.", "允许的时长。"),
         "level": Text("How far it goes.", "演练深度。"),
     },

@@ -14,43 +14,30 @@ from topology.kinds import NAMES
 from topology.releases import DEFAULT, RELEASES, Suite
 from topology.values import (
     Address,
+    CloudEntry,
+    CommandLine,
     Count,
     Day,
     Duration,
+    EvidencePlace,
     ForeignName,
+    Jump,
+    Login,
     Name,
     Network,
     Port,
     Positive,
+    PublicKey,
     Size,
     Strict,
+    TimeServer,
+    TimeZone,
     Titles,
+    Webhook,
 )
 
-CloudEntry = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$")]
 DutyName = Literal["supervise", "operate", "use"]
 RoleName = Literal["manager", "member", "reader"]
-JUMP_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}@[A-Za-z0-9][A-Za-z0-9.-]{0,252}(:[0-9]{1,5})?$"
-Jump = Annotated[str, StringConstraints(pattern=JUMP_PATTERN)]
-TimeServer = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$")]
-PublicKey = Annotated[
-    str,
-    StringConstraints(pattern=r"^[a-z0-9@.-]{7,60} AAAA[A-Za-z0-9+/]{32,4000}={0,2}( [ -~]{0,100})?$"),
-    Field(examples=["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI..."]),
-]
-EvidencePlace = Annotated[
-    str,
-    StringConstraints(pattern=r"^(file|s3|postgresql)://[!-~]{1,400}$"),
-    Field(examples=["file:///mnt/office/quanzhou"]),
-]
-Webhook = Annotated[
-    str,
-    StringConstraints(pattern=r"^https?://[A-Za-z0-9][A-Za-z0-9.-]{0,252}(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]{0,200})?$"),
-    Field(examples=["http://10.250.0.20:8060/alerts"]),
-]
-Login = Annotated[str, StringConstraints(pattern=r"^[a-z_][a-z0-9_-]{0,31}$")]
-Argument = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,255}$")]
-CommandLine = Annotated[tuple[Argument, ...], Field(min_length=1, max_length=32)]
 
 if TYPE_CHECKING:
     ServiceKind = str
@@ -69,6 +56,13 @@ class Capacity(Strict):
     vcpus: Positive
     ram_gb: Positive
     disk_tb: Positive
+
+
+class Location(Strict):
+    """Where a site stands, in degrees north and east."""
+
+    latitude: Annotated[float, Field(ge=-90, le=90, strict=True, allow_inf_nan=False)]
+    longitude: Annotated[float, Field(ge=-180, le=180, strict=True, allow_inf_nan=False)]
 
 
 class External(Strict):
@@ -126,6 +120,7 @@ class Site(Strict):
     city: Name
     openstack: CloudEntry
     title: Titles = Titles()
+    location: Location | None = None
     power: tuple[Name, ...] = ()
     capacity: Capacity
     external: Mapping[Name, External] = {}
@@ -177,6 +172,7 @@ class Tier(Strict):
     gbt20988: Annotated[int, Field(ge=1, le=6, strict=True)]
     strict: Annotated[bool, Field(strict=True)] = False
     backup_days: Annotated[int, Field(ge=1, le=36500, strict=True)] | None = None
+    backup_km: Annotated[int, Field(ge=1, le=20000, strict=True)] | None = None
     full_backup: Literal["weekly", "daily"] = "weekly"
 
 
@@ -342,6 +338,7 @@ class Cloud(Strict):
 
     cloud: Name
     title: Titles = Titles()
+    time_zone: TimeZone | None = None
     sites: Annotated[Mapping[Name, Site], Field(min_length=1, max_length=8)]
     links: tuple[Link, ...] = ()
     zones: Annotated[Mapping[Name, Zone], Field(min_length=1, max_length=8)]

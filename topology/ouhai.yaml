@@ -4,6 +4,7 @@
 # The shortest of the examples: one site, no databases of its own. quanzhou.yaml explains every section.
 cloud: ouhai
 title: {zh: 瓯海区政务云, en: Ouhai district cloud}
+time_zone: Asia/Shanghai
 
 # All there is: `govcloud validate` says so when the departments ask for more.
 sites:

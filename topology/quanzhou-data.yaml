@@ -5,6 +5,7 @@
 # promises what its data is worth.
 cloud: quanzhou-data
 title: {zh: 泉州市政务数据汇聚与共享应用平台, en: Quanzhou data aggregation and sharing platform}
+time_zone: Asia/Shanghai
 
 # The centre is one to its users: the two active sites of the city's cloud, and Changle. The platform has a share of
 # each, with an entry of its own in clouds.yaml.

@@ -6,6 +6,8 @@
 # quanzhou.addresses.yaml remembers who got which, so that nobody's address moves when a department comes or goes.
 cloud: quanzhou
 title: {zh: 泉州市政务云, en: Quanzhou government cloud}
+# Schedules of drills and nightly backups are in this zone.
+time_zone: Asia/Shanghai
 
 # Sites (中心). `active` sites serve users all the time; a `dr` site (灾备) waits, holding copies.
 # `openstack` is the entry in clouds.yaml. Sites that share a name under `power` fail together, so name what is real.

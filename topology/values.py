@@ -119,6 +119,31 @@ Count = Annotated[int, Field(ge=0, le=1000, strict=True)]
 Size = Annotated[int, Field(ge=0, le=1_000_000, strict=True)]
 Positive = Annotated[int, Field(ge=1, le=10_000_000, strict=True)]
 Port = Annotated[int, Field(ge=1, le=65535, strict=True)]
+CloudEntry = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$")]
+JUMP_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}@[A-Za-z0-9][A-Za-z0-9.-]{0,252}(:[0-9]{1,5})?$"
+Jump = Annotated[str, StringConstraints(pattern=JUMP_PATTERN)]
+TimeServer = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$")]
+PublicKey = Annotated[
+    str,
+    StringConstraints(pattern=r"^[a-z0-9@.-]{7,60} AAAA[A-Za-z0-9+/]{32,4000}={0,2}( [ -~]{0,100})?$"),
+    Field(examples=["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI..."]),
+]
+EvidencePlace = Annotated[
+    str,
+    StringConstraints(pattern=r"^(file|s3|postgresql)://[!-~]{1,400}$"),
+    Field(examples=["file:///mnt/office/quanzhou"]),
+]
+Webhook = Annotated[
+    str,
+    StringConstraints(pattern=r"^https?://[A-Za-z0-9][A-Za-z0-9.-]{0,252}(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]{0,200})?$"),
+    Field(examples=["http://10.250.0.20:8060/alerts"]),
+]
+Login = Annotated[str, StringConstraints(pattern=r"^[a-z_][a-z0-9_-]{0,31}$")]
+Argument = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,255}$")]
+CommandLine = Annotated[tuple[Argument, ...], Field(min_length=1, max_length=32)]
+TimeZone = Annotated[
+    str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9/_+-]{0,63}$"), Field(examples=["Asia/Shanghai"])
+]
 
 
 class Titles(Strict):

@@ -5,6 +5,7 @@
 # four basic databases (四大基础数据库) are run for all by the departments that answer for their content.
 cloud: zhoushan
 title: {zh: 舟山市政务云, en: Zhoushan government cloud}
+time_zone: Asia/Shanghai
 
 # The known platform is one site. Backups must outlive it, so a small site in another city is assumed to keep them.
 sites:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from zoneinfo import available_timezones
 
 from dr_drills.session.timers import Caller, service_unit, timer_unit
 from dr_drills.session.window import next_elapse
 from failures import OutsideFailed, Text, WrongUsage
+from topology.time_zones import has_zone
 
 NOTE = "# Written by `govcloud restore --rehearse --schedule`.\n"
 
@@ -20,9 +20,8 @@ def units(name: str, calendar: str, line: list[str], caller: Caller) -> dict[str
         fix=Text("for example 'Sun 03:00 Asia/Shanghai'", "例如 'Sun 03:00 Asia/Shanghai'"),
     )
     now = datetime.now(UTC)
-    zoned = calendar.rpartition(" ")[2] in {"UTC", *available_timezones()}
     try:
-        if not zoned or calendar.startswith("-") or (next_elapse(calendar, now) or now) <= now:
+        if not has_zone(calendar) or calendar.startswith("-") or (next_elapse(calendar, now) or now) <= now:
             raise wrong
     except OutsideFailed as error:
         if isinstance(error.__cause__, OSError):

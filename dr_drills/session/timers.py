@@ -11,6 +11,7 @@ from dr_drills.scenarios.scenario import Scenario
 from topology.model import Cloud, Drill
 from topology.planning.plan import TABLE
 from topology.planning.steps import Consent
+from topology.time_zones import drill_calendars
 
 NOTE = "# Written by `govcloud drill schedule`; change the topology, not this file.\n"
 
@@ -39,12 +40,11 @@ def units(cloud: Cloud, topology: Path, caller: Caller, approvals: Mapping[str, 
     command refuses outside of it. Only one controller runs: the others find the lock taken.
     """
     found: dict[str, str] = {}
-    for name, drill in cloud.drills.items():
-        if drill.schedule:
-            unit = f"govcloud-drill-{cloud.name}-{name}"
-            line = words(drill, topology, approvals.get(name))
-            found[f"{unit}.service"] = service_unit(f"drill {name} of {cloud.name}", line, caller)
-            found[f"{unit}.timer"] = timer_unit(f"drill {name} of {cloud.name}", drill.schedule)
+    for name, calendar in drill_calendars(cloud).items():
+        unit, drill = f"govcloud-drill-{cloud.name}-{name}", cloud.drills[name]
+        line = [*words(drill, topology, approvals.get(name)), "--window", f"{drill.window}/{calendar}"]
+        found[f"{unit}.service"] = service_unit(f"drill {name} of {cloud.name}", line, caller)
+        found[f"{unit}.timer"] = timer_unit(f"drill {name} of {cloud.name}", calendar)
     return found
 
 
@@ -55,7 +55,7 @@ def words(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
     line += ["--carrier", drill.carrier] if drill.carrier else []
     line += ["--service", drill.service] if drill.service else []
     line += ["--approval", str(approvals), "--allow-data-loss"] if approvals else []
-    return [*line, "--window", f"{drill.window}/{drill.schedule}"]
+    return line
 
 
 def service_unit(title: str, arguments: list[str], caller: Caller, note: str = NOTE) -> str:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from failures import InputInvalid, Text
+from failures import InputInvalid
 from inventories.clusters import scope
 from inventories.hosts import Host, Register
 from inventories.uses import used_by_choice
+from topology.backup_places import backup_sites, no_backup_site
+from topology.time_zones import in_zone
 
 # a constant of role backup, which installs it: the stanza comes from a file there, no value of ours meets a shell;
 # pgBackRest refuses a command without its name in it
@@ -19,23 +21,18 @@ INCREMENTAL = "*-*-* *:30"
 
 
 def repository(register: Register, host: Host) -> Host | None:
-    """Return where a database host's backups go: the first server of the store in another city.
+    """Return where a database host's backups go: the first server of the store that is far enough for its tier.
 
-    None when the cloud has no object store. Raises InputInvalid when every server of it is in the database's own city.
+    None when the cloud has no object store. Raises InputInvalid when no server of it is far enough.
     """
     store = used_by_choice(register.cloud, host.service, "object-store")
     if store is None:
         return None
-    away = [other for other in register.of(store) if register.city(other) != register.city(host)]
+    sites = backup_sites(register.cloud, host.service, host.site)
+    away = [other for other in register.of(store) if other.site in sites]
     if not away:
-        raise InputInvalid(
-            Text(
-                f"its backups have nowhere to go: {store} has no server outside {register.city(host)}",
-                f"备份无处存放：{store} 在 {register.city(host)} 以外没有服务器",
-            ),
-            where=f"services.{host.service}",
-            fix=Text(f"place {store} in another city as well", f"请把 {store} 也部署到另一座城市"),
-        )
+        what, fix = no_backup_site(register.cloud, host.service, host.site, store)
+        raise InputInvalid(what, where=f"services.{host.service}", fix=fix)
     return away[0]
 
 
@@ -91,17 +88,18 @@ def server(register: Register, host: Host) -> dict[str, Any]:
         "backup_address": host.address,
         "backup_stanzas": [_stanza(register, members) for members in stanzas.values()],
         "backup_keep_full": KEEP_FULL,
-        "backup_schedule_full": FULL,
+        "backup_schedule_full": in_zone(register.cloud, FULL),
         "backup_schedule_incremental": INCREMENTAL,
     }
 
 
 def _stanza(register: Register, members: list[Host]) -> dict[str, Any]:
     tier = register.cloud.tiers.get(register.service(members[0]).tier or "")
+    daily = {"full_backup": "daily", "schedule_full": in_zone(register.cloud, DAILY_FULL), "days": DAILY_KEEP_DAYS}
     return {
         "name": scope(register, members[0]),
         "hosts": [member.peer for member in members],
         "family": list(dict.fromkeys(scope(register, host) for host in register.of(members[0].service))),
-        **({"schedule_full": DAILY_FULL, "days": DAILY_KEEP_DAYS} if tier and tier.full_backup == "daily" else {}),
+        **(daily if tier and tier.full_backup == "daily" else {}),
         **({"days": tier.backup_days} if tier and tier.backup_days else {}),
     }

@@ -1,8 +1,9 @@
-"""Checks of drills: their scenarios, and what these must be told."""
+"""Checks of drills: their scenarios, what these must be told, and the zone of their schedules."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from zoneinfo import available_timezones
 
 from failures import Text
 from topology.check import Check, Flaw
@@ -10,6 +11,7 @@ from topology.model import Cloud
 from topology.nearest import choose
 from topology.rehearsals import REHEARSALS
 from topology.rules import Rule
+from topology.time_zones import zone_named
 
 
 def _unknown(cloud: Cloud) -> Iterator[Flaw]:
@@ -42,6 +44,12 @@ def _carriers(cloud: Cloud) -> Iterator[Flaw]:
             yield Flaw(("drills", name, "carrier"), message, choose(drill.carrier, there))
 
 
+def _time_zone(cloud: Cloud) -> Iterator[Flaw]:
+    if cloud.time_zone and not zone_named(cloud.time_zone):
+        message = Text(f"there is no time zone {cloud.time_zone}", f"没有时区 {cloud.time_zone}")
+        yield Flaw(("time_zone",), message, choose(cloud.time_zone, sorted(available_timezones())))
+
+
 DRILL_CHECKS = (
     Check(
         Rule(
@@ -68,4 +76,5 @@ DRILL_CHECKS = (
         _carriers,
         needs_all=True,
     ),
+    Check(Rule("T354", Text("The time zone is one of the IANA database.", "时区须取自 IANA 时区数据库。")), _time_zone),
 )

@@ -60,7 +60,8 @@ class Reviewed:
 def review(cloud: Cloud, folder: Path, places: Places, now: datetime | None = None) -> Reviewed:
     """Return what a cloud without errors is asked about; `folder` is where its images are named from."""
     expressions = (drill.schedule for drill in cloud.drills.values() if drill.schedule)
-    situation = Situation(cloud, schedules(expressions, now or datetime.now(UTC)), image_files(cloud, folder))
+    times = schedules(expressions, now or datetime.now(UTC), cloud.time_zone)
+    situation = Situation(cloud, times, image_files(cloud, folder))
     flaws = ((row.rule, flaw) for row in REVIEWS for flaw in islice(row.run(situation), MAX_FINDINGS))
     findings = tuple(rule.found(places.value(f.path), f.path, f.message, f.fix) for rule, f in flaws)
     return Reviewed(findings, tuple(_unseen(situation)), tuple(_next_drill(situation)))
@@ -84,7 +85,7 @@ def _ids(rows: Iterable[Review]) -> frozenset[str]:
 
 
 def _next_drill(situation: Situation) -> Iterator[Text]:
-    """Yield when the next drill is, by this machine's clock: its zone may be another than the reader's."""
+    """Yield when the next drill is, with the zone: it may be another than the reader's."""
     coming = [
         (known.times[0], name)
         for name, drill in situation.cloud.drills.items()
@@ -92,4 +93,5 @@ def _next_drill(situation: Situation) -> Iterator[Text]:
     ]
     if coming:
         time, name = min(coming)
-        yield Text(f"next drill: {name}, {clock(time)}", f"下次演练：{name}，{clock(time)}")
+        when = clock(situation.cloud, time)
+        yield Text(f"next drill: {name}, {when}", f"下次演练：{name}，{when}")

@@ -1,4 +1,4 @@
-"""Calendar expressions as systemd itself reads them: when each fires next, in the time zone of this machine."""
+"""Calendar expressions as systemd itself reads them: when each fires next."""
 
 from __future__ import annotations
 
@@ -25,15 +25,19 @@ class Schedule:
     times: tuple[datetime, ...] = ()
 
 
-def schedules(expressions: Iterable[str], after: datetime) -> Mapping[str, Schedule] | None:
-    """Return what systemd makes of the first 100 expressions, None when it cannot be asked here."""
+def schedules(expressions: Iterable[str], after: datetime, zone: str | None = None) -> Mapping[str, Schedule] | None:
+    """Return what systemd makes of the first 100 expressions, None when it cannot be asked here.
+
+    `zone` replaces this machine's. It is not added to each expression, as systemd would then fork for every time.
+    """
     asked = list(dict.fromkeys(expressions))[:MOST]
     if not asked:
         return {}
     words = ["systemd-analyze", "calendar", f"--base-time=@{int(after.timestamp())}", f"--iterations={TIMES}", "--"]
+    environ = _CLEAN | ({"TZ": zone} if zone else {})
     try:
         done = subprocess.run(
-            [*words, *asked], capture_output=True, text=True, timeout=SECONDS, check=False, env=_CLEAN
+            [*words, *asked], capture_output=True, text=True, timeout=SECONDS, check=False, env=environ
         )
     except (OSError, subprocess.SubprocessError):
         return None

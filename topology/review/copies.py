@@ -6,9 +6,10 @@ from collections import Counter
 from collections.abc import Iterator
 
 from failures import Text
+from topology.backup_places import backup_sites, no_backup_site
 from topology.check import Flaw
 from topology.kind import kind_of
-from topology.model import Service, Tier
+from topology.model import Tier
 from topology.rules import Path
 from topology.situation import Situation, doubt, flaw, held_gb
 from topology.uses import needed
@@ -134,16 +135,11 @@ def _crowded_dr(situation: Situation) -> Iterator[Flaw]:
                 yield Flaw(path, message, Text("look at dr_count", "请核对 dr_count"))
 
 
-def _own_city(situation: Situation) -> Iterator[Flaw]:
-    """Yield databases whose object store stands in their own city alone: configuring them is refused."""
+def _too_near(situation: Situation) -> Iterator[Flaw]:
+    """Yield databases whose object store is not far enough from them: configuring them is refused."""
     for name, need, found in needed(situation.cloud):
-        if need.optional and len(found) == 1 and not _elsewhere(situation, situation.cloud.services[name], found[0]):
-            message = Text(
-                f"its backups have nowhere to go: {found[0]} stands in its own city only",
-                f"备份无处存放：{found[0]} 只部署在同一城市",
-            )
-            fix = Text(f"place {found[0]} in another city as well", f"请把 {found[0]} 也部署到另一座城市")
-            yield Flaw(("services", name), message, fix)
+        if need.optional and len(found) == 1 and (site := _without_backups(situation, name, found[0])):
+            yield Flaw(("services", name), *no_backup_site(situation.cloud, name, site, found[0]))
 
 
 def _unsaved(situation: Situation) -> Iterator[Flaw]:
@@ -162,16 +158,17 @@ def _unsaved(situation: Situation) -> Iterator[Flaw]:
 def _databases(situation: Situation) -> dict[str, str | None]:
     """Return each database with the object store that its backups go to, None where none is far enough."""
     return {
-        name: next((store for store in found if _elsewhere(situation, situation.cloud.services[name], store)), None)
+        name: next((store for store in found if not _without_backups(situation, name, store)), None)
         for name, need, found in needed(situation.cloud)
         if need.optional and len(found) < 2
     }
 
 
-def _elsewhere(situation: Situation, database: Service, store: str) -> bool:
-    """Tell whether a store has a server outside each city of a database."""
-    there = set(situation.cities(situation.homes(situation.cloud.services[store])))
-    return all(there - {city} for city in situation.cities(situation.homes(database)))
+def _without_backups(situation: Situation, database: str, store: str) -> str | None:
+    """Return the first site of a database from which no server of a store is far enough."""
+    cloud = situation.cloud
+    there, homes = set(situation.homes(cloud.services[store])), situation.homes(cloud.services[database])
+    return next((site for site in homes if there.isdisjoint(backup_sites(cloud, database, site))), None)
 
 
 def _small_store(situation: Situation) -> Iterator[Flaw]:
@@ -230,9 +227,9 @@ COPY_REVIEWS = (
     ),
     flaw(
         "T539",
-        "A database is backed up to another city than its own; without that it is not configured.",
-        "数据库须备份到所在城市以外；否则无法完成配置。",
-        _own_city,
+        "A database is backed up to another city, `backup_km` away if its tier says so, or it is not configured.",
+        "数据库须备份到其他城市，且距离不小于其等级的 `backup_km`；否则无法完成配置。",
+        _too_near,
     ),
     doubt("T347", "A database is backed up in another city.", "数据库须备份到另一个城市。", _unsaved),
     doubt(

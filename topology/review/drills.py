@@ -8,9 +8,11 @@ from itertools import islice, pairwise
 
 from failures import Text
 from topology.check import Flaw
+from topology.model import Cloud
 from topology.rehearsals import REHEARSALS
 from topology.review.calendars import MOST, Schedule
 from topology.situation import Situation, doubt
+from topology.time_zones import local
 from topology.values import duration
 
 DRILLED_LEVEL = 5
@@ -73,28 +75,29 @@ def _into_each_other(situation: Situation) -> Iterator[Flaw]:
     for start, end, name in sorted(runs):
         if start < until and name not in {other, *told}:
             told.add(name)
-            when = clock(start)
+            when = clock(situation.cloud, start)
             message = Text(f"at {when} it starts while {other} may still run", f"{when} 开始时，{other} 可能仍在进行")
             yield Flaw(("drills", name, "schedule"), message, Text("move one of the two", "请调整其中之一的时间"))
         until, other = max((until, other), (end, name))
 
 
-def clock(time: datetime) -> str:
-    """Return a time as this machine's clock shows it, with its zone."""
-    there = time.astimezone()
-    return f"{there:%Y-%m-%d %H:%M} {there.tzname()}"
+def clock(cloud: Cloud, time: datetime) -> str:
+    """Return a local time with its zone."""
+    there = local(cloud, time)
+    return f"{there:%Y-%m-%d %H:%M} {cloud.time_zone or there.tzname()}"
 
 
 def _in_office_hours(situation: Situation) -> Iterator[Flaw]:
     for name, _, schedule in _scheduled(situation):
         drill = situation.cloud.drills[name]
         struck = _NOTICED & set(REHEARSALS[drill.scenario].gone) if drill.scenario in REHEARSALS else set()
-        local = (time.astimezone() for time in schedule.times)
-        busy = next((time for time in local if time.weekday() < SATURDAY and time.hour in OFFICE_HOURS), None)
+        times = (local(situation.cloud, time) for time in schedule.times)
+        busy = next((time for time in times if time.weekday() < SATURDAY and time.hour in OFFICE_HOURS), None)
         if struck and busy and drill.level != "tabletop":
+            when = clock(situation.cloud, busy)
             message = Text(
-                f"at {clock(busy)} offices are open, and their services fail for as long as it takes",
-                f"{clock(busy)} 正值工作时间，演练期间业务会中断",
+                f"at {when} offices are open, and their services fail for as long as it takes",
+                f"{when} 正值工作时间，演练期间业务会中断",
             )
             fix = Text("move it to a night or a weekend", "请改到夜间或周末")
             yield Flaw(("drills", name, "schedule"), message, fix)

@@ -11,6 +11,8 @@
 # a JSON Schema that lets an editor complete this file.
 cloud: @NAME@
 title: {zh: 示范政务云, en: A government cloud to start from}
+# Schedules of drills and nightly backups are in this zone.
+time_zone: Asia/Shanghai
 
 # Sites are data centres: two active ones in the same city, and one for disaster recovery (dr) in another.
 # `openstack` is the entry of clouds.yaml with the site's credentials. Sites that share a power feed fail together.

@@ -5,6 +5,7 @@
 # offices, a file for the province and one for each city with its counties.
 cloud: zhejiang
 title: {zh: 浙江政务服务网, en: Zhejiang government service network}
+time_zone: Asia/Shanghai
 
 # The first portal of a province without a data centre of its own: it runs at a provider, whose sites are assumed. They
 # have a network to the internet and boot images already, so nothing is made or uploaded.

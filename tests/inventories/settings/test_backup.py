@@ -60,3 +60,28 @@ def test_daily_full_backups_are_kept_by_days(more, days) -> None:
     stanza = derive(clouds.hosts(data)).variables["files-far-1"]["backup_stanzas"][0]
 
     assert (stanza["schedule_full"], stanza["days"]) == ("*-*-* 01:30", days)
+
+
+def test_full_backups_run_at_night_in_the_clouds_zone() -> None:
+    """01:30 UTC is half past nine in the morning in China."""
+    data = clouds.topology() | {"time_zone": "Asia/Shanghai"}
+    data["tiers"]["critical"]["full_backup"] = "daily"
+
+    found = derive(clouds.hosts(data)).variables["files-far-1"]
+
+    assert found["backup_schedule_full"] == "Sun *-*-* 01:30 Asia/Shanghai"
+    assert found["backup_stanzas"][0]["schedule_full"] == "*-*-* 01:30 Asia/Shanghai"
+
+
+def test_backups_pass_over_a_site_that_is_too_near() -> None:
+    """From the DR site, east is 111 km away and west 222."""
+    data = clouds.topology()
+    for site, latitude in (("far", 26), ("east", 25), ("west", 24)):
+        data["sites"][site]["location"] = {"latitude": latitude, "longitude": 119}
+    data["services"]["citizen-db"]["placement"] = {"west": 1, "far": 1}
+    data["tiers"]["critical"]["backup_km"] = 111
+    assert derive(clouds.hosts(data)).variables["citizen-db-far-1"]["backup_repository"]["name"] == "files-east-1"
+
+    data["tiers"]["critical"]["backup_km"] = 112
+
+    assert derive(clouds.hosts(data)).variables["citizen-db-far-1"]["backup_repository"]["name"] == "files-west-1"

@@ -14,6 +14,7 @@ argument_specs:
           name: {type: str, required: true, description: The cluster's name.}
           family: {type: list, elements: str, description: "The clusters of its service, whose WAL its servers may fetch."}
           days: {type: int, description: Days back that can be restored; replaces backup_keep_full.}
+          full_backup: {type: str, choices: [daily], description: How old its last full backup may be; weekly when left out.}
           schedule_full: {type: str, description: Replaces backup_schedule_full.}
           hosts:
             type: list

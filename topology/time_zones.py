@@ -1,0 +1,34 @@
+"""The time zone of a cloud, and systemd calendar expressions in it."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+from topology.model import Cloud
+
+
+def zone_named(name: str) -> ZoneInfo | None:
+    try:
+        return ZoneInfo(name)
+    except (KeyError, ValueError, OSError):
+        return None
+
+
+def has_zone(calendar: str) -> bool:
+    return zone_named(calendar.rstrip().rpartition(" ")[2]) is not None
+
+
+def in_zone(cloud: Cloud, calendar: str) -> str:
+    """Return a calendar expression with the cloud's zone, unless it has its own."""
+    return f"{calendar.rstrip()} {cloud.time_zone}" if cloud.time_zone and not has_zone(calendar) else calendar
+
+
+def drill_calendars(cloud: Cloud) -> dict[str, str]:
+    """Return the calendar expression of each scheduled drill."""
+    return {name: in_zone(cloud, drill.schedule) for name, drill in cloud.drills.items() if drill.schedule}
+
+
+def local(cloud: Cloud, time: datetime) -> datetime:
+    """Return a time in the cloud's zone, or else in this machine's."""
+    return time.astimezone(ZoneInfo(cloud.time_zone) if cloud.time_zone else None)
