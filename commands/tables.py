@@ -60,7 +60,7 @@ def touched_table(touched: Iterable[dict[str, Any]]) -> Table:
     rows = (
         (
             one["owner"],
-            ", ".join(one["servers"]),
+            ", ".join(one["servers"]) or Text("all", "全部"),
             paused(Text(**one["reason"]), one["writes_stop_s"], stop=one["writes_stop"]),
         )
         for one in touched

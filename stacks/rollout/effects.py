@@ -27,6 +27,8 @@ class Effect(StrEnum):
     RESIZES = "resizes"
     """stopped, given another size, started"""
     REPLACES = "replaces"
+    OPENS = "opens"
+    CLOSES = "closes"
     REFUSED = "refused"
     """no cloud can do it; nothing is begun"""
 

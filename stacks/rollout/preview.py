@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from threading import Event
@@ -21,6 +21,7 @@ from stacks.rollout.engines import Engine, Run
 from stacks.rollout.options import RunOptions
 from stacks.rollout.ownership import barred, find_unrecorded
 from stacks.rollout.plan import PlanReport, StackPlan, Standing, losses, needs_hash, standing
+from stacks.rollout.ports import is_rule, ports
 from stacks.rollout.records import Record
 from stacks.rollout.run import Ended, Job, Stage, run_jobs
 from stacks.rollout.stack_index import known_stacks
@@ -110,14 +111,15 @@ def deletions(resources: list[Mapping[str, str]]) -> list[Change]:
 
 
 def _touched(
-    stacks: Iterable[StackPlan], workspace: Workspace, held: Callable[[str], Sequence[Mapping[str, Any]]]
+    stacks: Sequence[StackPlan], workspace: Workspace, held: Callable[[str], Sequence[Mapping[str, Any]]]
 ) -> Iterator[Touched]:
     """Yield what happens to servers that stand; `held` are the resources of a stack, read only where it matters."""
     disks = cache(lambda stack: disks_of(held(stack)))
+    built = [plan for plan in stacks if plan.standing not in {Standing.NEW, Standing.GONE}]
 
     def judged() -> Iterator[Judged]:
-        for plan in stacks:
-            if plan.standing is Standing.GONE or not any(map(concerns, plan.changes)):
+        for plan in built:
+            if plan.kind == "foundation" or not any(concerns(one) or is_rule(one) for one in plan.changes):
                 continue
             foundation, spec = workspace.shard(workspace.shard(plan.stack).needs[0]), workspace.shard(plan.stack).typed
             assert isinstance(foundation.typed, FoundationInputs)
@@ -126,7 +128,9 @@ def _touched(
             was = sizes(held(plan.stack), disks(foundation.stack))
             yield Judged(plan.stack, plan.site, plan.changes, spec.sets, was, wanted)
 
-    return touched(judged(), partial(pause_of, workspace.cloud))
+    departments = list(judged())
+    yield from touched(departments, partial(pause_of, workspace.cloud))
+    yield from ports(departments, {plan.site: plan.changes for plan in built if plan.kind == "foundation"})
 
 
 def _planned(end: Ended, backends: Backends, records: Mapping[str, Record]) -> StackPlan:
