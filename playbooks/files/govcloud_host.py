@@ -192,6 +192,15 @@ def serve(units: dict[str, list[str]], *, dry: bool) -> list[str]:
     return done
 
 
+def retire(units: list[str], *, dry: bool) -> list[str]:
+    """Return what was to be done so that units which an earlier run served run no more."""
+    served = [unit for unit in units if (RUNS_WITH / unit).exists()]
+    for unit in () if dry else served:
+        do(["systemctl", "disable", "--now", unit])
+        (RUNS_WITH / unit).unlink()
+    return [f"disable {unit}" for unit in served]
+
+
 def digest(reads: list[str]) -> str:
     """Return a digest over files and all files in folders; one that is not there counts as empty."""
     files = [file for read in map(Path, reads) for file in (sorted(read.rglob("*")) if read.is_dir() else [read])]
@@ -240,7 +249,7 @@ def main(asked: dict[str, Any]) -> None:
     try:
         changed = install(asked["packages"], dry=dry) + make(asked["folders"], dry=dry) + put(files, dry=dry)
         changed += clear(asked["exact"], files, dry=dry) + serve(asked["serve"], dry=dry)
-        print(json.dumps(changed))
+        print(json.dumps(changed + retire(asked.get("retire", []), dry=dry)))
     except OSError as error:
         sys.exit(f"{error.filename or 'the disk'}: {error.strerror}")
     except subprocess.TimeoutExpired as late:

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import govcloud_host
-from govcloud_host import clear, install, make, put, serve
+from govcloud_host import clear, install, make, put, retire, serve
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a host")
 
@@ -222,6 +222,15 @@ def test_serve_after_a_restart_that_failed_tries_again(systemctl: Path, tmp_path
         with pytest.raises(SystemExit, match=r"restart stubborn\.service: not today"):
             serve(units, dry=False)
     assert not list(systemctl.parent.rglob("runs-with/*"))
+
+
+def test_retire_stops_only_what_was_served_and_once(systemctl: Path, tmp_path: Path) -> None:
+    """A unit of that name that somebody else set up is left alone."""
+    serve({"good.service": [str(tmp_path / "a.conf")]}, dry=False)
+    units = ["good.service", "other.service"]
+
+    assert [retire(units, dry=dry) for dry in (True, False, False)] == [["disable good.service"]] * 2 + [[]]
+    assert systemctl.read_text() == "restart good.service\ndisable --now good.service\n"
 
 
 def test_serve_in_dry_mode_tells_and_changes_nothing(systemctl: Path, tmp_path: Path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -17,10 +18,10 @@ CANARY = "canary-3c1e"
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a host")]
 
 
-def play(folder: Path, wanted: dict[str, Any], *words: str, action: str = "govcloud_host") -> str:
+def play(folder: Path, wanted: dict[str, Any], *words: str, action: str = "govcloud_host", throttle: int = 0) -> str:
     """Run one task and return all that Ansible says of it."""
     book = folder / "play.yml"
-    task = {action: wanted, "register": "done"}
+    task = {action: wanted, "register": "done", "throttle": throttle}
     told = {"ansible.builtin.debug": {"var": "done"}}
     book.write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [task, told]}]))
     ended = subprocess.run(
@@ -82,3 +83,19 @@ def test_run_action_that_fails_says_how(tmp_path: Path) -> None:
     assert "failed=1" in told
     assert "/bin/sh: exit code 3" in told
     assert "no room" in told
+
+
+def test_hosts_that_take_turns_stop_after_the_first_that_fails(tmp_path: Path) -> None:
+    """Of its own service only; a host that has nothing to change does not fail for it."""
+    hosts = {"a1": "true", "a2": "false", "b1": "true", "a3": "true", "a4": "true"}
+    inventory = "".join(f"{host} govcloud_service={host[0]} accepts=/bin/{word}\n" for host, word in hosts.items())
+    (tmp_path / "hosts").write_text(inventory)
+    (tmp_path / "a4").write_text("new")
+    (tmp_path / "a4").chmod(0o644)
+    file = {"path": f"{tmp_path}/{{{{ inventory_hostname }}}}", "content": "new", "check": ["{{ accepts }}"]}
+
+    told = play(tmp_path, {"files": [file]}, "-i", str(tmp_path / "hosts"), "--limit", ",".join(hosts), throttle=1)
+
+    assert {host for host in hosts if (tmp_path / host).exists()} == {"a1", "b1", "a4"}, told
+    assert re.findall(r"^(\w+) +:.*failed=1", told, re.MULTILINE) == ["a2", "a3"]
+    assert "a2 did not come back, so this host was not changed" in told

@@ -1,5 +1,4 @@
 ---
-app_copies: "{{ ansible_play_hosts_all | select('in', groups['service_' ~ (app_service | replace('-', '_'))]) | list }}"
 app_program: /opt/govcloud/app-program
 app_sources: "{{ query('ansible.builtin.fileglob', 'certificates/*.py', 'certificates/templates/*') | sort }}"
 app_root: "{{ app_sources | first | dirname | dirname }}/"

@@ -11,6 +11,7 @@
     packages: [chrony, nftables, prometheus-node-exporter, sudo]
     files: "{{ base_system_files + base_fence_files + base_metrics_files }}"
     serve: {nftables: [], prometheus-node-exporter: [], govcloud-round-trips.timer: []}
+    retire: "{{ [] if telemetry_monitors is defined else ['govcloud-log-shipper', 'prometheus-postgres-exporter'] }}"
   register: base_set
 # Hosts that serve are patched one by one, by `govcloud deploy`.
 - name: Patch a host that serves nothing yet, and report what is installed

@@ -1,9 +1,13 @@
 ---
-- name: Install HAProxy, write the agent and the settings of both, and run them from boot on
+- name: Install HAProxy
   govcloud_host:
     packages: [haproxy]
+
+- name: Write the agent and the settings of both, and run them, one proxy at a time
+  govcloud_host:
     files: "{{ haproxy_files }}"
     serve: {govcloud-lease-agent: [], haproxy: []}
+  throttle: 1
 
 - name: Prove that writes have exactly one way
   govcloud_run:

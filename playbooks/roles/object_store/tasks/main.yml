@@ -9,21 +9,10 @@
     argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/object-store, object_store]
   register: object_store_libraries
   changed_when: "'changed' in object_store_libraries.stdout"
-- name: Serve, at one server first
+- name: Serve, one server at a time
   govcloud_host:
     folders: "{{ object_store_folders }}"
     serve: "{{ object_store_units }}"
-  when: inventory_hostname == object_store_first
-- name: Stop where the first server did not come back
-  ansible.builtin.assert:
-    that: object_store_first in ansible_play_hosts
-    fail_msg: "{{ object_store_first }} did not come back, so this server was not restarted. Repair that one, then deploy again"
-    quiet: true
-- name: Serve, at the others one by one
-  govcloud_host:
-    folders: "{{ object_store_folders }}"
-    serve: "{{ object_store_units }}"
-  when: inventory_hostname != object_store_first
   throttle: 1
 # Objects and backups share the volume, so both stop for the last copy. The next play starts the backup timers again.
 - name: Take objects and backups from the root disk to the volume

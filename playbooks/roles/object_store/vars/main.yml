@@ -1,7 +1,6 @@
 ---
 object_store_self: "{{ object_store_servers | selectattr('name', 'eq', inventory_hostname) | first }}"
 object_store_peers: "{{ object_store_servers | rejectattr('name', 'eq', inventory_hostname) }}"
-object_store_first: "{{ ansible_play_hosts_all | select('in', object_store_servers | map(attribute='name')) | first }}"
 object_store_ports: "{{ object_store_peer_ports | combine({'proxy': 6205, 'site-proxy': 6206}) }}"
 object_store_program: /opt/govcloud/object-store-program
 object_store_folders:
