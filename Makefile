@@ -5,7 +5,7 @@ BIN := .venv/bin
 # Images of containers often forbid compiled modules; without them every worker of the tests starts 6 s later.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check browser lint types unit stock site guest city year bench rto deaths docs clean install
+.PHONY: demo clouds bundle test check browser promtool lint types unit stock site guest city year bench rto deaths docs clean install
 .DEFAULT_GOAL := check
 
 demo:
@@ -18,7 +18,7 @@ clouds: install
 bundle: install
 	$(BIN)/govcloud bundle $(TOPOLOGY) </dev/null
 
-test: check browser
+test: check browser promtool
 	$(BIN)/pytest -q -n 3 --dist loadfile -m "slow and not (lab or bench or city or pulumi_cli)" </dev/null
 	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city)" </dev/null
 
@@ -31,6 +31,9 @@ install:
 # The report's page is looked at in it; where there is no way to one, that test says so and is left out.
 browser:
 	-@tests/browser.sh </dev/null
+
+promtool: install
+	@tests/promtool.sh </dev/null
 
 lint:
 	$(BIN)/ruff check -q
@@ -55,7 +58,7 @@ guest: install
 	$(BIN)/python -m lab.stock image </dev/null
 
 city: install
-	$(BIN)/pytest -q -s -m city tests/lab/test_drills.py tests/lab/test_serve.py tests/lab/test_restore.py tests/lab/test_rolling.py tests/lab/test_many.py tests/lab/test_objects.py tests/lab/test_recover.py tests/lab/test_by_hand.py tests/lab/test_kill.py tests/lab/test_booting.py </dev/null
+	$(BIN)/pytest -q -s -m city tests/lab/test_drills.py tests/lab/test_serve.py tests/lab/test_restore.py tests/lab/test_rebuild.py tests/lab/test_rolling.py tests/lab/test_many.py tests/lab/test_objects.py tests/lab/test_recover.py tests/lab/test_by_hand.py tests/lab/test_kill.py tests/lab/test_booting.py </dev/null
 
 year: install
 	$(BIN)/pytest -q -s tests/lab/test_year.py tests/lab/test_release.py </dev/null

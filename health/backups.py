@@ -21,8 +21,8 @@ from health.status.view import Remark, failed, silence, unknown
 HOUR = 3600.0
 NEWEST = 3 * HOUR
 """Incremental backups are made every hour; one may fail, and one may be running."""
-FULLEST = 8 * 24 * HOUR
-"""Full backups are made every week."""
+FULLEST = {"weekly": 8 * 24 * HOUR, "daily": 2 * 24 * HOUR}
+"""By how often full backups are made; one may take a day."""
 
 
 @dataclass(frozen=True)
@@ -38,6 +38,7 @@ class BackupView:
     site: str
     ages: Backup | Unknown | None
     follows: bool | None = False
+    full_backup: str = "weekly"
     kind: str = "backup"
     may_lose: int | None = None
     versions: tuple[str, ...] = ()
@@ -72,7 +73,8 @@ def backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
         for stanza in place.own["backup_stanzas"]:
             name = str(stanza["name"])
             ages = told.backups.get(name) if isinstance(told, HostReading) else told
-            yield BackupView(name, place.host, place.site, ages, _follows(fleet, readings, name))
+            often = stanza.get("full_backup", "weekly")
+            yield BackupView(name, place.host, place.site, ages, _follows(fleet, readings, name), often)
 
 
 def _follows(fleet: Fleet, readings: Readings, scope: str) -> bool | None:
@@ -111,8 +113,8 @@ def _recent(view: BackupView) -> Iterator[Remark]:
         age, most = span(view.newest), span(NEWEST)
         yield failed(view.host, f"the newest is {age} old, at most {most}", f"最新备份已 {age}，应不超过 {most}")
     full = view.ages.full if isinstance(view.ages, Backup) else None
-    if full is not None and full > FULLEST:
-        age, most = span(full), span(FULLEST)
+    if full is not None and full > FULLEST[view.full_backup]:
+        age, most = span(full), span(FULLEST[view.full_backup])
         yield failed(view.host, f"the last full one is {age} old, at most {most}", f"全量备份已 {age}，应不超过 {most}")
 
 

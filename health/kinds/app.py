@@ -9,8 +9,9 @@ from itertools import permutations
 from typing import Any
 
 from failures import Text
+from health.durability import WAITS_FOR_NOBODY
 from health.kind import Kind, Question, Rule, Subject
-from health.kinds.postgresql import SYNCHRONOUS, WAITS_FOR_NOBODY
+from health.kinds.postgresql import SYNCHRONOUS
 from health.probes.application import HealthReading, fetch_scan, look_up, read_health
 from health.probes.budget import Unknown
 from health.probes.database import Login

@@ -1,4 +1,4 @@
-"""Databases: who is primary, what a commit waits for, how far the copies are behind, where the log goes."""
+"""Databases: who is primary, who is synchronous, and how far the copies are behind."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from failures import Text
+from health import durability
 from health.kind import Kind, Question, Rule, Subject, asked
 from health.probes.budget import Unknown
 from health.probes.database import Login
@@ -23,18 +24,9 @@ from topology.timings import MOST_LAG_SECONDS
 LEADERS = frozenset({"primary", "standby_leader"})
 WELL = frozenset({"running", "streaming"})
 SYNCHRONOUS = frozenset({"sync", "quorum"})
-WAITS_FOR_NOBODY = frozenset({"local", "off", "false", "no", "0"})
-"""Values of synchronous_commit with which a commit counts before any copy has it."""
 LEAST_PATRONI = (4, 1)
 MOST_LAG_BYTES = 16 << 20
 """One segment of the log: less than that in flight is no lag."""
-MOST_UNARCHIVED_BYTES = 5 * MOST_LAG_BYTES
-MOST_UNARCHIVED_SECONDS = 300.0
-"""A segment is archived each minute while somebody writes, and one that failed is tried again after a minute."""
-MOST_FAILURES = 12
-"""Of a server that has archived nothing yet: three tries a minute."""
-LEAST_FREE_BYTES = 512 << 20
-"""What is always kept of the log."""
 DATA = "/var/lib/postgresql"
 
 
@@ -60,6 +52,10 @@ class Copy:
     foreign: bool = False
     streams: bool = True
 
+    @property
+    def runs(self) -> bool:
+        return self.state in WELL
+
 
 @dataclass(frozen=True)
 class DatabaseView:
@@ -67,6 +63,7 @@ class DatabaseView:
 
     `servers` are what the databases themselves say, `free` the bytes that are left beside their data, by host.
     `queued` says for how many seconds WAL has waited, by host and repository.
+    `archive_command` is the declared one, empty without backups.
     """
 
     name: str
@@ -77,10 +74,11 @@ class DatabaseView:
     free: Mapping[str, float | None] = field(default_factory=dict)
     kind: str = "postgresql"
     queued: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
+    archive_command: str = ""
 
     @property
     def leaders(self) -> tuple[Copy, ...]:
-        return tuple(copy for copy in self.copies if copy.role in LEADERS and copy.state in WELL)
+        return tuple(copy for copy in self.copies if copy.role in LEADERS and copy.runs)
 
     @property
     def synchronous(self) -> tuple[str, ...]:
@@ -94,7 +92,7 @@ class DatabaseView:
     @property
     def may_lose(self) -> int | None:
         """Return how many servers may go without losing an acknowledged write: the synchronous copies."""
-        if self.promised and any(_waived(self)):
+        if self.promised and any(durability.waived(self)):
             return 0
         return len(self.synchronous) if self.leaders else None
 
@@ -163,6 +161,7 @@ def database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
             servers={p.host: servers[p.host] for p in places if p.host in servers},
             free={p.host: host.free_at(DATA) for p in places if (host := known(hosts[p.host]))},
             queued={p.host: host.queued for p in places if (host := known(hosts[p.host]))},
+            archive_command=places[0].own.get("patroni_archive_command", ""),
         )
 
 
@@ -242,7 +241,7 @@ def _all_run(view: DatabaseView) -> Iterator[Remark]:
     for copy in view.copies:
         if copy.unknown:
             yield silence(copy.host, copy.unknown)
-        elif copy.state not in WELL:
+        elif not copy.runs:
             yield failed(copy.host, f"its database is {copy.state}", f"其数据库状态为 {copy.state}")
 
 
@@ -287,73 +286,6 @@ def _automatic(view: DatabaseView) -> Iterator[Remark]:
         yield failed("", "Patroni is paused: nobody takes over by itself", "Patroni 已暂停：不会自动切换")
 
 
-def _waived(view: DatabaseView) -> Iterator[tuple[str, str, str]]:
-    """Yield the host, the owner and the value of each setting with which a commit waits for no copy."""
-    for host, said in view.servers.items():
-        if isinstance(said, ServerReading):
-            # what belongs to an account or a database is the same in every copy
-            mine = (one for one in said.commits if one.owner == "SYSTEM" or host in view.primaries)
-            yield from ((host, one.owner, one.value) for one in mine if one.value.lower() in WAITS_FOR_NOBODY)
-
-
-def _waits(view: DatabaseView) -> Iterator[Remark]:
-    if not view.promised:
-        return
-    for host, owner, value in _waived(view):
-        back = f"ALTER {owner} RESET synchronous_commit" + "; SELECT pg_reload_conf()" * (owner == "SYSTEM")
-        yield failed(
-            host,
-            f"synchronous_commit of {owner} is {value}: a commit waits for no copy. As postgres: {back}",
-            f"{owner} 的 synchronous_commit 为 {value}：提交不等待任何副本。请以 postgres 身份执行：{back}",
-        )
-    for host, said in view.primaries.items():
-        if not said.standbys and any(copy.role == "replica" and copy.streams for copy in view.copies):
-            back = "ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()"
-            yield failed(host, f"a commit waits for none of its copies: {back}", f"提交不等待其任何副本：{back}")
-    for copy in view.copies:
-        if copy.state in WELL and isinstance(unread := view.servers.get(copy.host), Unknown):
-            yield silence(copy.host, unread)
-
-
-def _archived(view: DatabaseView) -> Iterator[Remark]:
-    for host, queues in view.queued.items():
-        for repository, seconds in queues.items():
-            if seconds > MOST_UNARCHIVED_SECONDS:
-                yield failed(
-                    host,
-                    f"its log has not reached {repository} for {seconds:.0f} s: journalctl -u govcloud-archive",
-                    f"其日志已有 {seconds:.0f} 秒未送达 {repository}：journalctl -u govcloud-archive",
-                )
-    for host, said in view.primaries.items():
-        waiting, ago, tries = said.unarchived or 0, said.archived or 0.0, said.failures
-        late = waiting > MOST_UNARCHIVED_BYTES and (tries or ago > MOST_UNARCHIVED_SECONDS)
-        if said.archives and (late or (said.archived is None and tries > MOST_FAILURES)):
-            yield failed(
-                host,
-                f"{waiting >> 20} MB of log wait to be archived, the last was {ago:.0f} s ago; {tries} tries failed",
-                f"有 {waiting >> 20} MB 日志等待归档，上次归档在 {ago:.0f} 秒前；失败 {tries} 次",
-            )
-
-
-def _kept(view: DatabaseView) -> Iterator[Remark]:
-    for host, said in view.primaries.items():
-        for slot in said.slots:
-            if slot.status in {"unreserved", "lost"}:
-                yield failed(
-                    host,
-                    f"log that a copy needs is {slot.status} (slot {slot.name}): the copy may have to be made anew",
-                    f"副本所需的日志为 {slot.status}（复制槽 {slot.name}）：该副本可能需要重建",
-                )
-        held, free = max((slot.held or 0 for slot in said.slots), default=0), view.free.get(host)
-        if free is not None and free < max(held, LEAST_FREE_BYTES):
-            left = free / 2**20
-            yield failed(
-                host,
-                f"{left:.0f} MB are left on its disk, {held >> 20} MB of log are held for copies",
-                f"其磁盘剩余 {left:.0f} MB，为副本保留的日志有 {held >> 20} MB",
-            )
-
-
 RULES = (
     Rule("S01", Text("A cluster has one primary.", "每个集群有且仅有一个主库。"), _one_primary),
     Rule("S02", Text("Where it is promised, writes are synchronous.", "承诺同步之处，写入须同步。"), _confirmed),
@@ -362,8 +294,6 @@ RULES = (
     Rule("S05", Text("All copies share one history.", "所有副本处于同一时间线。"), _one_history),
     Rule("S06", Text("Patroni is 4.1 or newer.", "Patroni 不低于 4.1。"), _recent),
     Rule("S07", Text("Failover is automatic.", "自动切换处于启用状态。"), _automatic),
-    Rule("S08", Text("A commit waits for what is promised.", "提交等待所承诺的副本。"), _waits),
-    Rule("S09", Text("The log is archived as it is written.", "日志随写随归档。"), _archived),
-    Rule("S10", Text("The log has room, and is kept for every copy.", "日志空间充足，并为每份副本保留。"), _kept),
+    *durability.RULES,
 )
 KIND = Kind((Subject(database_views, RULES),), PROOFS, _questions)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import socket
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -37,9 +38,13 @@ SELECT
         lsn, (substr(last_archived_wal, 9, 8) || '/' || substr(last_archived_wal, 23, 2) || '000000')::pg_lsn
     )::bigint END,
     (SELECT coalesce(json_agg(json_build_array(slot_name, wal_status, pg_wal_lsn_diff(lsn, restart_lsn))), '[]')
-     FROM pg_replication_slots WHERE restart_lsn IS NOT NULL OR wal_status = 'lost')
+     FROM pg_replication_slots WHERE restart_lsn IS NOT NULL OR wal_status = 'lost'),
+    current_setting('fsync')::bool,
+    current_setting('archive_command')
 FROM here, pg_stat_archiver
 """
+FULL = re.compile("too many clients|connection slots are reserved|too many connections for")
+"""How a server refuses a login for lack of connections: its own, or those of the role or the database."""
 
 
 class Commits(NamedTuple):
@@ -72,6 +77,8 @@ class ServerReading:
     failures: int
     unarchived: int | None
     slots: tuple[Slot, ...]
+    fsync: bool
+    archive_command: str
 
 
 def read_server(web: Web, login: Login) -> ServerReading:
@@ -85,6 +92,7 @@ def read_server(web: Web, login: Login) -> ServerReading:
         reason = error.strerror or str(error)
         shut = isinstance(error, ConnectionRefusedError)
         raise NotReached(Text(f"no answer: {reason}", f"没有应答：{reason}"), shut=shut) from error
-    commits, standbys, archives, archived, failures, unarchived, slots = query(login, web.keys, ASK, (), web.seconds)
+    commits, *log, slots, fsync, command = query(login, web.keys, ASK, (), web.seconds)
+    standbys, archives, archived, failures, unarchived = log
     settings, kept = tuple(Commits(*row) for row in commits), tuple(Slot(*row) for row in slots)
-    return ServerReading(settings, standbys, archives, archived, failures, unarchived, kept)
+    return ServerReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command)

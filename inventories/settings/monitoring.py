@@ -80,7 +80,9 @@ def _database(register: Register, host: Host) -> Targets:
     active = register.role(host) is SiteRole.ACTIVE
     labels = {"cluster": scope(register, host), "sync": register.service(host).sync if active else "none"}
     stanza = scope(register, host) if backup.repository(register, host) else ""
-    yield _scrape(host, "patroni", "https", 8008, **labels, stanza=stanza)
+    tier = register.cloud.tiers.get(register.service(host).tier or "")
+    backups = {"stanza": stanza, "full_backup": tier.full_backup if tier else "weekly"}
+    yield _scrape(host, "patroni", "https", 8008, **labels, **backups)
     yield _scrape(host, "postgresql", "http", 9187, **labels)
     yield _probe(host, "certificate", "https", f"https://{host.address}:8008/liveness")
     if host in store(register, host):

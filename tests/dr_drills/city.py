@@ -23,6 +23,7 @@ from health.probes.repository import RepositoryReading, read_repository
 from health.status.readings import Readings
 from inventories.derive import derive
 from inventories.hosts import Register, register
+from inventories.settings.backup import ARCHIVE_COMMAND
 from topology.ledger import plan_for
 from topology.load import load_cloud
 from topology.model import Cloud
@@ -35,7 +36,15 @@ SHUT = Unknown(Text("refused", "被拒绝"), shut=True)
 AT = datetime(2026, 11, 22, 21, 0, tzinfo=UTC)
 PRIMARY, STANDBY, REMOTE = "citizen-db-donghai-1", "citizen-db-anxi-1", "citizen-db-changle-1"
 SERVER = ServerReading(
-    (Commits("SYSTEM", "on"),), STANDBY, True, 30.0, 0, 20 << 20, (Slot("citizen_db_changle", "reserved", 1000),)
+    (Commits("SYSTEM", "on"),),
+    STANDBY,
+    True,
+    30.0,
+    0,
+    20 << 20,
+    (Slot("citizen_db_changle", "reserved", 1000),),
+    True,
+    ARCHIVE_COMMAND,
 )
 MS = {("anxi", "donghai"): 2.2, ("changle", "donghai"): 10.3, ("anxi", "changle"): 12.4}
 

@@ -127,3 +127,28 @@ LogsMissing:
   up{job="node",instance="a"}: 1
   up{job="prometheus"}: 1
   govcloud_log_timestamp_seconds{host="a"}: [0, -1000]
+FsyncOff:
+  govcloud_pg_fsync: [1, 0]
+ArchiveCommandChanged:
+  govcloud_pg_archives_to_backups{instance="a"}: [1, 0]
+  up{job="patroni",instance="a",stanza="db"}: 1
+  govcloud_pg_archives_to_backups{instance="without-backups"}: 0
+  up{job="patroni",instance="without-backups"}: 1
+DailyBackupOld:
+  patroni_primary{stanza="db",full_backup="daily"}: 1
+  govcloud_backup_timestamp_seconds{stanza="db",kind="full"}: [-170000, -180000]
+  patroni_primary{stanza="other",full_backup="weekly"}: 1
+  govcloud_backup_timestamp_seconds{stanza="other",kind="full"}: -180000
+DrillNotPassed:
+  govcloud_drill_passed{scenario="cut",instance="was-away"}: [0, 1]
+  govcloud_drill_timestamp_seconds{scenario="cut",instance="was-away"}: 1
+  govcloud_drill_passed{scenario="cut",instance="a"}: [1, 0]
+  govcloud_drill_timestamp_seconds{scenario="cut",instance="a"}: 2
+RestoreRehearsalFailed:
+  govcloud_restore_rehearsal_passed{database="db",instance="was-away"}: [0, 1]
+  govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="was-away"}: 1
+  govcloud_restore_rehearsal_passed{database="db",instance="a"}: [1, 0]
+  govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="a"}: 2
+RestoreRehearsalOverdue:
+  govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="was-away"}: -4000000
+  govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="a"}: [-3000000, -3100000]

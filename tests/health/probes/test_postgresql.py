@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 
 import pytest
 
 from health.probes.budget import NoAnswer
 from health.probes.database import Login
-from health.probes.postgresql import Commits, ServerReading, read_server
+from health.probes.postgresql import FULL, Commits, ServerReading, read_server
 from health.probes.trust import Keys
 from health.probes.web import Web
 from tests.dr_drills.clients.server import DATABASE, PASSWORD, USER, Server, running
@@ -96,13 +97,32 @@ def test_archive_that_fails_is_told_with_the_log_that_waits_until_it_works(archi
     until = time.monotonic() + 70  # after three tries it rests for a minute
     while (found := told(archiving)).archived is None and time.monotonic() < until:
         time.sleep(0.2)
-    assert found.failures == 0
+    assert (found.failures, found.archive_command) == (0, "true")
     assert found.unarchived is not None
     assert 0 < found.unarchived < 64 << 20
     (slot,) = found.slots
     assert (slot.name, slot.status) == ("away", "reserved")
     assert slot.held is not None
     assert slot.held > 0
+
+
+def test_server_without_connections_is_known_by_its_refusal(archiving: Server) -> None:
+    """The account's limit, the server's reserve for superusers, and its maximum each have words of their own."""
+    archiving.admin("ALTER SYSTEM SET max_connections = 5")
+    archiving.admin("ALTER SYSTEM SET fsync = on")
+    archiving.stop()
+    archiving.start()
+    assert told(archiving).fsync
+    with ExitStack() as held:
+        first = held.enter_context(archiving.account(DATABASE))
+        first.execute(f"ALTER ROLE {USER} CONNECTION LIMIT 0")
+        for more, words in ((0, "for role"), (2, "reserved"), (2, "too many clients")):
+            first.execute("SELECT pg_sleep(0.2)")  # the refused session ends
+            for _ in range(more):
+                held.enter_context(archiving.account(DATABASE))
+            with pytest.raises(NoAnswer, match=words) as refused:
+                told(archiving)
+            assert FULL.search(refused.value.what.en)
 
 
 def test_server_that_is_not_there_refuses_and_without_keys_none_is_asked() -> None:

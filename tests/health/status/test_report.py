@@ -9,8 +9,10 @@ from typing import Any
 
 import pytest
 
+from failures import Text
 from health.kinds import monitoring
 from health.probes.application import HealthReading, read_health
+from health.probes.budget import Unknown
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import read_etcd, read_quota
 from health.probes.exporter import Backup, HostReading, RoundTrip, read_host
@@ -186,6 +188,12 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         {("S08", "unknown", "citizen-db", PRIMARY)},
     ),
     "archive-fails": (server(PRIMARY, failures=7, unarchived=99 << 20), {("S09", "fail", "citizen-db", PRIMARY)}),
+    "archive-command-is-true": (server(STANDBY, archive_command="/bin/true"), {("S09", "fail", "citizen-db", STANDBY)}),
+    "fsync-off": (server(STANDBY, fsync=False), {S08_STANDBY}),
+    "connections-used-up": (
+        swapped(read_server, {PRIMARY: Unknown(Text("FATAL: sorry, too many clients already", ""))}),
+        {("S16", "fail", "citizen-db", PRIMARY)},
+    ),
     "repository-away": (
         swapped(read_host, {PRIMARY: host(PRIMARY, queued={"files-changle-1": 400.0, "files-donghai-1": 3.0})}),
         {("S09", "fail", "citizen-db", PRIMARY)},

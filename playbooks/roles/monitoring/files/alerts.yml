@@ -73,6 +73,12 @@ groups:
         annotations:
           summary: "Commits on {{ $labels.instance }} wait for no standby. govcloud status names the setting"
           summary_zh: "{{ $labels.instance }} 的提交不等待副本。govcloud status 会指出相应设置"
+      - alert: FsyncOff
+        expr: govcloud_pg_fsync == 0
+        labels: {rule: S08, severity: critical}
+        annotations:
+          summary: "Commits on {{ $labels.instance }} wait for no disk, as fsync is off"
+          summary_zh: "{{ $labels.instance }} 已关闭 fsync，提交不落盘"
       - alert: CommitSettingsUnknown
         expr: pg_up == 1 unless on (instance) govcloud_pg_weak_commit_settings
         for: 1m
@@ -86,6 +92,12 @@ groups:
         annotations:
           summary: "WAL on {{ $labels.instance }} has waited five minutes to be archived"
           summary_zh: "{{ $labels.instance }} 的日志等待归档已超过五分钟"
+      - alert: ArchiveCommandChanged
+        expr: govcloud_pg_archives_to_backups == 0 and on (instance) up{job="patroni", stanza!=""}
+        labels: {rule: S09, severity: critical}
+        annotations:
+          summary: "The archive_command of {{ $labels.instance }} does not lead to the backups"
+          summary_zh: "{{ $labels.instance }} 的 archive_command 不指向备份库"
       - alert: SlotLosesWal
         expr: govcloud_pg_endangered_slots > 0
         labels: {rule: S10, severity: critical}
@@ -115,7 +127,7 @@ groups:
           summary_zh: "{{ $labels.instance }} 的日志已五分钟未送达 {{ $labels.repository }}"
       - alert: ConnectionsNearlyUsed
         expr: govcloud_pg_connections / govcloud_pg_max_connections > 0.9
-        labels: {severity: warning}
+        labels: {rule: S16, severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses over 90% of max_connections"
           summary_zh: "{{ $labels.instance }} 的连接数已超过 max_connections 的 90%"
@@ -229,6 +241,37 @@ groups:
         annotations:
           summary: "{{ $labels.stanza }} has had no backup for 3 hours, or no full one for 8 days"
           summary_zh: "{{ $labels.stanza }} 已 3 小时没有备份，或 8 天没有全量备份"
+      - alert: DailyBackupOld
+        expr: >-
+          max by (service, stanza) (patroni_primary{full_backup="daily"}) == 1
+          and on (stanza) time() - govcloud_backup_timestamp_seconds{kind="full"} > 2 * 86400
+        labels: {rule: S52, severity: warning}
+        annotations:
+          summary: "{{ $labels.stanza }} has had no full backup for 2 days, and its tier asks for one each day"
+          summary_zh: "{{ $labels.stanza }} 已 2 天没有全量备份，而其等级要求每天一次"
+  # A monitoring server that was away has older results than the others: the newest counts.
+  - name: drills
+    rules:
+      - alert: DrillNotPassed
+        expr: max by (scenario) (govcloud_drill_passed and topk by (scenario) (1, govcloud_drill_timestamp_seconds)) == 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The last drill {{ $labels.scenario }} did not pass. See govcloud drill history"
+          summary_zh: "最近一次演练 {{ $labels.scenario }} 未通过。请查看 govcloud drill history"
+      - alert: RestoreRehearsalFailed
+        expr: >-
+          max by (database) (govcloud_restore_rehearsal_passed
+          and topk by (database) (1, govcloud_restore_rehearsal_timestamp_seconds)) == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The last rehearsed restore of {{ $labels.database }} did not pass. Run govcloud restore --rehearse"
+          summary_zh: "{{ $labels.database }} 最近一次恢复演练未通过。请执行 govcloud restore --rehearse"
+      - alert: RestoreRehearsalOverdue
+        expr: time() - max by (database) (govcloud_restore_rehearsal_timestamp_seconds) > 35 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "No restore of {{ $labels.database }} was rehearsed for 35 days. Look at its timer"
+          summary_zh: "{{ $labels.database }} 已 35 天没有恢复演练。请检查其定时器"
   - name: hosts
     rules:
       - alert: RepositoryDown
