@@ -29,8 +29,8 @@ def drill_show(voice: Voice, scenario: o.ScenarioName) -> int:
 def drill_plan(
     voice: Voice,
     path: o.Topology,
-    scenario: o.ScenarioName,
-    level: o.DrillLevel = "full",
+    scenario: o.ScenarioOrDrill,
+    level: o.DrillLevel = None,
     site: o.OneSite = "",
     link: o.OneLink = "",
     carrier: o.OneCarrier = "",
@@ -39,18 +39,19 @@ def drill_plan(
     service: o.OneService = "",
 ) -> int:
     from commands import drills as c
-    from dr_drills.session.planned import Asked
+    from dr_drills.session.planned import Asked, declared
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
-    return c.plan(voice, path, scenario, Asked(level, named))
+    scenario, chosen, named = declared(path, scenario, level, named)
+    return c.plan(voice, path, scenario, Asked(chosen, named))
 
 
 @command(drill, "run", "drill")
 def drill_run(
     voice: Voice,
     path: o.Topology,
-    scenario: o.ScenarioName,
-    level: o.DrillLevel = "full",
+    scenario: o.ScenarioOrDrill,
+    level: o.DrillLevel = None,
     site: o.OneSite = "",
     link: o.OneLink = "",
     carrier: o.OneCarrier = "",
@@ -64,11 +65,12 @@ def drill_run(
     vouched: o.SeenOff = [],
 ) -> int:
     from commands import drills as c
-    from dr_drills.session.planned import Asked
+    from dr_drills.session.planned import Asked, declared
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
+    scenario, chosen, named = declared(path, scenario, level, named)
     return c.run(
-        voice, path, scenario, Asked(level, named, approval, allow_data_loss, plan, window, vouched=tuple(vouched))
+        voice, path, scenario, Asked(chosen, named, approval, allow_data_loss, plan, window, vouched=tuple(vouched))
     )
 
 

@@ -211,9 +211,15 @@ OwnKeys = Annotated[
 ScenarioName = Annotated[
     str, typer.Argument(metavar="SCENARIO", help=_help("its name, or a file *.yaml", "场景名称，或 *.yaml 文件"))
 ]
+ScenarioOrDrill = Annotated[
+    str,
+    typer.Argument(
+        metavar="SCENARIO", help=_help("its name, a file, or a declared drill", "场景名、文件或已声明的演练")
+    ),
+]
 DrillLevel = Annotated[
-    Literal["tabletop", "functional", "full"],
-    typer.Option("--level", help=_help("plan only, one service, or all", "仅推演、单个服务或全部")),
+    Literal["tabletop", "functional", "full"] | None,
+    typer.Option("--level", help=_help("plan only, one service, or all (default)", "仅推演、单个服务或全部（默认）")),
 ]
 OneSite = Annotated[str, typer.Option("--site", metavar="S", help=_help("the site that suffers", "受影响的数据中心"))]
 OneLink = Annotated[str, typer.Option("--link", metavar="L", help=_help("the line that suffers", "受影响的线路"))]
@@ -374,6 +380,10 @@ PutBack = Annotated[
 ]
 KeepCopy = Annotated[
     bool, typer.Option("--keep", help=_help("keep the scratch copy for 4 hours", "临时副本保留 4 小时"))
+]
+Rebuild = Annotated[
+    bool,
+    typer.Option("--rebuild", help=_help("no copy is left: make all anew from backups", "副本全部丢失：从备份重建")),
 ]
 Rehearse = Annotated[
     bool, typer.Option("--rehearse", help=_help("test a restore from every repository", "演练从每个备份库恢复"))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from difflib import get_close_matches
 from pathlib import Path
 
@@ -10,6 +11,7 @@ from dr_drills.scenarios.scenario import Scenario
 from failures import Text, WrongUsage
 
 FOLDER = Path(__file__).parent
+SUFFIXES = (".yaml", ".yml")
 
 
 def names() -> tuple[str, ...]:
@@ -17,12 +19,17 @@ def names() -> tuple[str, ...]:
     return tuple(sorted(path.stem for path in FOLDER.glob("*.yaml")))
 
 
-def find(name: str) -> Path:
-    """Return the file of a scenario by its name, or the path that `name` is when it ends with .yaml."""
-    if name.endswith((".yaml", ".yml")):
+def is_scenario(name: str) -> bool:
+    return name.endswith(SUFFIXES) or name in names()
+
+
+def find(name: str, drills: Iterable[str] = ()) -> Path:
+    """Return the file of a scenario by its name, or the path that `name` is; `drills` are offered for a wrong name."""
+    if name.endswith(SUFFIXES):
         return Path(name)
     if name not in names():
-        near = ", ".join(get_close_matches(name, names()) or names())
+        known = (*names(), *drills)
+        near = ", ".join(get_close_matches(name, known) or known)
         raise WrongUsage(
             Text(f"no scenario is called {name}", f"没有名为 {name} 的场景"),
             fix=Text(f"did you mean: {near}; `govcloud drill list`", f"可选：{near}；见 `govcloud drill list`"),

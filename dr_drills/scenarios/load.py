@@ -23,6 +23,8 @@ FIX = Text(
 
 def load_scenario(path: Path) -> Scenario:
     """Return the scenario in the file; InputInvalid names the place and the reason of every mistake."""
+    if not path.is_file():
+        raise InputInvalid(Text("there is no such scenario file", "没有该场景文件"), where=str(path), fix=FIX)
     source = sources(path)[0]
     document = compose(source)
     if document.findings:

@@ -11,7 +11,7 @@ from typing import Any
 from dr_drills.approvals.people import operator_name
 from dr_drills.approvals.pinning import pinned
 from dr_drills.report.kept import kept_reports, measured
-from dr_drills.scenarios.catalogue import named
+from dr_drills.scenarios.catalogue import find, is_scenario, named
 from dr_drills.scenarios.scenario import Level, Scenario
 from dr_drills.session.access import FindLab
 from dr_drills.session.cloud import OpenCloud, open_cloud
@@ -20,6 +20,7 @@ from dr_drills.session.forecast import Foreseen, foresee
 from dr_drills.session.runs import plan_digest
 from dr_drills.session.script import Choice, Script, Stage, write
 from failures import GateRefused, Text
+from topology.load import load_cloud
 from topology.planning.world import World
 
 
@@ -68,6 +69,17 @@ class Planned:
             "approvers_sha256": self.approvers_sha256,
             **operator(),
         }
+
+
+def declared(path: Path, name: str, level: Level | None, given: Mapping[str, str]) -> tuple[str, Level, dict[str, str]]:
+    """Return scenario, level and targets; a drill of the topology gives those that the operator leaves out."""
+    drills = {} if is_scenario(name) else load_cloud(path).drills
+    if name not in drills:
+        find(name, drills)
+        return name, level or "full", dict(given)
+    drill = drills[name]
+    own = {"site": drill.site, "carrier": drill.carrier, "service": drill.service}
+    return drill.scenario, level or drill.level, {key: value or own.get(key) or "" for key, value in given.items()}
 
 
 def plan_drill(path: Path, name: str, asked: Asked, find_lab: FindLab, note: Callable[[Text], None]) -> Planned:

@@ -19,7 +19,7 @@ from dr_drills.journal.elsewhere import NOWHERE
 from dr_drills.journal.event import EventKind
 from dr_drills.journal.file import Journal
 from dr_drills.session.access import Lab
-from dr_drills.session.planned import Asked
+from dr_drills.session.planned import Asked, declared
 from dr_drills.session.runs import alone, drills_folder, new_name, refuse_open, runs
 from dr_drills.session.script import Choice
 from dr_drills.session.stores import Unasked
@@ -28,6 +28,7 @@ from failures import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from stacks.rollout.home import PASSPHRASE, home_of
 from tests.commands.drilltown import NAME, voice
 from tests.dr_drills.session.stand import BY_LEASE
+from tests.topology.changes import flagship
 
 
 def document(spoken: Voice) -> dict[str, object]:
@@ -72,7 +73,7 @@ def test_drill_list_of_a_topology_shows_its_drills_too(topology: Path) -> None:
         "site-network-loss",
         "donghai",
         "functional",
-        "Sat 02:00",
+        "Sat 02:00 Asia/Shanghai",
         "2h",
     ]
 
@@ -226,3 +227,26 @@ def test_drill_history_lists_runs_with_their_verdicts(topology: Path) -> None:
 def test_drill_names_of_runs_sort_by_time() -> None:
     """The name says the scenario and when it began."""
     assert new_name("host-crash", datetime(2026, 11, 22, 1, 2, 3, tzinfo=UTC)) == "host-crash-20261122T010203Z"
+
+
+def test_drill_of_the_topology_is_run_by_its_name(tmp_path: Path) -> None:
+    """It gives scenario, level and target, unless an option does; a scenario by its name is as it was."""
+    path, nothing = flagship(tmp_path, {}), {"site": "", "link": ""}
+
+    assert declared(path, "weekly-site-loss", None, nothing) == (
+        "site-network-loss",
+        "functional",
+        {"site": "donghai", "link": ""},
+    )
+    assert declared(path, "weekly-site-loss", "full", {"site": "anxi"})[1:] == ("full", {"site": "anxi"})
+    assert declared(path, "yearly-table-top", None, nothing)[1] == "tabletop"
+    assert declared(path, "site-network-loss", None, nothing) == ("site-network-loss", "full", nothing)
+    with pytest.raises(WrongUsage) as wrong:
+        declared(path, "weekly-site-los", None, nothing)
+    assert "did you mean: weekly-site-loss" in wrong.value.fix.en
+
+
+def test_missing_scenario_file_gets_advice_about_scenarios(tmp_path: Path, capsys) -> None:
+    """Not about topologies."""
+    assert start(cli.app, ["drill", "show", str(tmp_path / "mine.yaml"), "--lang", "en"]) == 3
+    assert "govcloud drill show NAME" in capsys.readouterr().err
