@@ -206,6 +206,7 @@ def restore(
     put_back: o.PutBack = False,
     approval: o.ApprovalFile = None,
     yes: o.Yes = False,
+    rebuild: o.Rebuild = False,
     rehearse: o.Rehearse = False,
     schedule: o.Calendar = None,
     to: o.MaybeTimerFolder = None,
@@ -218,9 +219,12 @@ def restore(
     from dr_drills.restore.service import open_service
 
     what = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
+    what |= {"--rebuild": rebuild}
     c.check_usage({**what, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule, "--to": to})
     moment = moment_of(at, datetime.now(UTC)) if at else None
     with open_service(path, service, repository, voice.note) as opened:
+        if rebuild:
+            return c.rebuild(voice, opened, moment, approval, yes=yes)
         if moment:
             return c.restore(
                 voice, opened, Request(moment, database or "", table or "", put_back, keep, approval), yes=yes

@@ -29,14 +29,15 @@ def listing(voice: Voice, path: Path | None = None) -> int:
     """Show the scenarios there are, and the drills that a topology has of them."""
     from dr_drills.scenarios.catalogue import named, names
     from topology.load import load_cloud
+    from topology.time_zones import drill_calendars
 
-    found = [named(name) for name in names()]
-    asked = dict(load_cloud(path).drills) if path else {}
+    found, cloud = [named(name) for name in names()], load_cloud(path) if path else None
+    asked = dict(cloud.drills) if cloud else {}
     rows = {name: one.model_dump(mode="json") for name, one in asked.items()}
     scenarios = [one.model_dump(mode="json") for one in found]
     voice.document({"ok": True, "exit_code": 0, "scenarios": scenarios, "drills": rows})
     voice.table(scenario_table(found))
-    voice.table(drill_table(asked))
+    voice.table(drill_table(asked, drill_calendars(cloud) if cloud else {}))
     return 0
 
 
@@ -157,6 +158,7 @@ def history(voice: Voice, path: Path) -> int:
 def _rehearse(voice: Voice, there: OpenRun) -> int:
     with Timeline(voice, lambda: there.opened.watch) as timeline:
         ended = there.rehearse(timeline.tell, voice.note)
+    there.publish(voice.note)
     return _close(voice, ended)
 
 

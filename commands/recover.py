@@ -86,6 +86,9 @@ def recover(voice: Voice, path: Path, wanted: Wanted) -> int:
         )
         # An approval is of one plan.
         wanted = replace(wanted, asked=replace(wanted.asked, plan=""))
+    for name in (name for name, advice in outlook.advice.items() if not advice.leader):
+        line = f"govcloud restore {path} --service {name} --rebuild"
+        voice.note(Text(f"if no copy of {name} has sound data: {line}", f"若 {name} 的所有副本均已损坏：{line}"))
     return told.speak(voice, code or AnswerNo.exit_code)
 
 

@@ -130,14 +130,15 @@ def _key_in(path: Path) -> str:
 
 def folder_of(run: str) -> Path:
     """Return the folder of a run that is named by its path or its id. Raises InputInvalid."""
-    from dr_drills.session.runs import drills_folder
+    from dr_drills.report.kept import FOLDER, RESTORES
     from stacks.rollout.home import clouds_at, home_of, root_folder
 
     named = Path(run)
     if named.is_dir():
         return named
     homes = (home_of(cloud, os.environ) for cloud in clouds_at(root_folder(os.environ)))
-    found = [folder for home in homes if named.name == run and (folder := drills_folder(home) / run).is_dir()]
+    folders = (home.folder / kind / run for home in homes for kind in (FOLDER, RESTORES))
+    found = [folder for folder in folders if named.name == run and folder.is_dir()]
     if len(found) != 1:
         raise InputInvalid(
             Text("there is no such run", "没有这次演练")
@@ -150,7 +151,7 @@ def folder_of(run: str) -> Path:
 
 
 def report_tables(shown: Shown) -> Iterator[Table]:
-    """Yield the verdict's rules, the steps and the outages."""
+    """Yield the verdict's rules, and of a drill the steps and the outages."""
     report = shown.report
     title = Text(f"{report['run']}: {report['verdict']}", f"{report['run']}：{VERDICTS[report['verdict']].zh}")
     rows = report["reasons"]
@@ -159,6 +160,8 @@ def report_tables(shown: Shown) -> Iterator[Table]:
         tuple((r["rule"], VERDICTS[r["verdict"]], Text(**r["reason"]), Text(r["en"], r["zh"])) for r in rows),
         title,
     )
+    if "restore" in report:
+        return
     yield Table(_STEPS, tuple(_step(row) for row in report["steps"]))
     yield Table(
         _OUTAGES,
@@ -192,12 +195,11 @@ def _number(value: float | None) -> str:
 
 
 def metrics(voice: Voice, path: Path) -> None:
-    from dr_drills.report.kept import drilled, kept_reports
-    from dr_drills.report.metrics import metric_lines
+    from dr_drills.report.metrics import metrics_of
     from stacks.rollout.home import home_of
     from topology.load import load_cloud
 
-    text = "".join(metric_lines(drilled(kept_reports(home_of(load_cloud(path).name, os.environ)))))
+    text = metrics_of(home_of(load_cloud(path).name, os.environ))
     if voice.as_json:
         voice.document({"ok": True, "exit_code": 0, "metrics": text})
     else:

@@ -1,4 +1,4 @@
-"""`govcloud restore`: lists backups, shows a restore and its comparison, rehearses, writes the rehearsal's timer."""
+"""`govcloud restore`: lists backups, restores and compares, rebuilds, rehearses, writes the rehearsal's timer."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from commands.terminal import terminal
 from console import Table, Voice
@@ -18,12 +18,14 @@ if TYPE_CHECKING:
     from dr_drills.restore.run import Request
     from dr_drills.restore.service import Service
 
+OF_A_COPY = ("--database", "--table", "--put-back", "--keep")
 NEEDS = {
-    **dict.fromkeys(("--database", "--table", "--put-back", "--keep"), "--at"),
-    "--approval": "--put-back",
-    "--schedule": "--rehearse",
-    "--to": "--schedule",
+    **dict.fromkeys(OF_A_COPY, ("--at",)),
+    "--approval": ("--put-back", "--rebuild"),
+    "--schedule": ("--rehearse",),
+    "--to": ("--schedule",),
 }
+APART = (("--at", "--rehearse"), *(("--rebuild", other) for other in (*OF_A_COPY, "--rehearse")))
 BACKUPS = (
     Text("repository", "备份库"),
     Text("backups", "备份数"),
@@ -37,19 +39,6 @@ COMPARED = (
     Text("rows live", "现网行数"),
     Text("live table", "现网表"),
 )
-STATES = {
-    "same": Text("same", "一致"),
-    "differs": Text("differs", "不一致"),
-    "missing": Text("missing", "缺失"),
-    "new": Text("new", "新增"),
-    "unknown": Text("unknown", "未知"),
-}
-ACTIONS = {
-    "create-table": Text("create table {table} in {database}", "在 {database} 中创建表 {table}"),
-    "replace-rows": Text("replace the rows of {table} in {database}", "替换 {database} 中 {table} 的数据"),
-    "create-database": Text("create database {database}", "创建数据库 {database}"),
-    "replace-database": Text("replace database {database}, ending its sessions", "替换数据库 {database} 并断开其会话"),
-}
 
 
 def check_usage(given: Mapping[str, object]) -> None:
@@ -57,10 +46,14 @@ def check_usage(given: Mapping[str, object]) -> None:
     for option, value in given.items():
         if value == "":
             raise WrongUsage(Text(f"{option} is empty", f"{option} 不能为空"))
-        if value and option in NEEDS and not given[NEEDS[option]]:
-            raise WrongUsage(Text(f"{option} needs {NEEDS[option]}", f"{option} 须与 {NEEDS[option]} 一起使用"))
-    if given["--at"] and given["--rehearse"]:
-        raise WrongUsage(Text("--at and --rehearse do not go together", "--at 与 --rehearse 不能同时使用"))
+    for one, other in APART:
+        if given[one] and given[other]:
+            raise WrongUsage(Text(f"{one} and {other} do not go together", f"{one} 与 {other} 不能同时使用"))
+    for option, needed in NEEDS.items():
+        if given[option] and not any(given[one] for one in needed):
+            raise WrongUsage(
+                Text(f"{option} needs {' or '.join(needed)}", f"{option} 须与 {' 或 '.join(needed)} 一起使用")
+            )
 
 
 def listing(voice: Voice, service: Service) -> int:
@@ -85,15 +78,9 @@ def listing(voice: Voice, service: Service) -> int:
 def restore(voice: Voice, service: Service, request: Request, *, yes: bool) -> int:
     from dr_drills.restore import run
 
-    def confirm() -> None:
-        if not yes and not terminal(voice).confirm(Text("Put it back? (yes/no)", "放回现网？（yes/no）"), "yes"):
-            raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"))
-
+    confirm = partial(_confirm, voice, Text("Put it back? (yes/no)", "放回现网？（yes/no）"), yes=yes)
     report = run.restore(service, request, partial(_show, voice), confirm)
-    for change in (one for one in report.changes if one["state"] == "done"):
-        voice.say(Text(f"done and verified: {_action(change).en}", f"已完成并校验：{_action(change).zh}"))
-        for name in change["kept"]:
-            voice.say(Text(f"what it replaced is kept as {name}", f"被替换的数据保留为 {name}"))
+    _show_done(voice, report)
     if report.changes and not request.put_back:
         again = f"--at {request.at.isoformat()} --put-back"
         voice.say(Text(f"nothing was changed; to do it, repeat with {again}", f"未做修改；如需执行，请使用 {again}"))
@@ -101,6 +88,19 @@ def restore(voice: Voice, service: Service, request: Request, *, yes: bool) -> i
         voice.say(Text("nothing was changed", "未做任何修改"))
     if report.scratch:
         voice.say(Text(f"the copy stays for 4 hours: {report.scratch}", f"临时副本保留 4 小时：{report.scratch}"))
+    return _ended(voice, report)
+
+
+def rebuild(voice: Voice, service: Service, at: datetime | None, approval: Path | None, *, yes: bool) -> int:
+    from dr_drills.restore.rebuild import rebuild as run
+
+    confirm = partial(_confirm, voice, Text("Rebuild it? (yes/no)", "确认重建？（yes/no）"), yes=yes)
+    report = run(service, at, approval, partial(_show, voice), confirm)
+    _show_done(voice, report)
+    if not report.exit_code:
+        last, finish = report.copies[0].at, f"govcloud deploy {service.path}"
+        voice.say(Text(f"its last transaction is of {last}", f"其最后一个事务的时间为 {last}"))
+        voice.say(Text(f"to configure new hosts and prove the services: {finish}", f"配置新主机并验证服务：{finish}"))
     return _ended(voice, report)
 
 
@@ -116,28 +116,46 @@ def rehearse(voice: Voice, service: Service) -> int:
 def schedule(voice: Voice, service: Service, calendar: str, repository: str, folder: Path) -> int:
     from commands.timers import caller, write_units
     from dr_drills.restore.timer import units
+    from topology.time_zones import in_zone
 
     line = ["restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
     line += ["--from", repository] if repository else []
-    texts = units(f"{service.cloud.name}-{service.name}", calendar, line, caller())
+    texts = units(f"{service.cloud.name}-{service.name}", in_zone(service.cloud, calendar), line, caller())
     write_units(voice, texts, folder.absolute())
     return 0
 
 
+def _confirm(voice: Voice, question: Text, *, yes: bool) -> None:
+    if not yes and not terminal(voice).confirm(question, "yes"):
+        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"))
+
+
+def _show_done(voice: Voice, report: Report) -> None:
+    from dr_drills.report.words import change
+
+    for one in report.changes:
+        if one["state"] == "done":
+            voice.say(Text(f"done and verified: {change(one).en}", f"已完成并校验：{change(one).zh}"))
+        for name in one["kept"]:
+            voice.say(Text(f"what it replaced is kept as {name}", f"被替换的数据保留为 {name}"))
+
+
 def _show(voice: Voice, report: Report) -> None:
+    from dr_drills.report.words import TABLE_STATES, change
+
     for copy in report.copies:
         title = Text(
             f"{report.service} as of {copy.at}, from {copy.repository} in {copy.seconds:g} s",
             f"{report.service} 在 {copy.at} 的状态，取自 {copy.repository}，用时 {copy.seconds:g} 秒",
         )
         rows = (
-            (one.database, one.table, _count(one.restored_rows), _count(one.live_rows), STATES[one.state])
+            (one.database, one.table, _count(one.restored_rows), _count(one.live_rows), TABLE_STATES[one.state])
             for one in copy.tables
         )
         voice.table(Table(COMPARED, tuple(rows), title))
-    for change in report.changes:
-        voice.say(Text(f"to put it back: {_action(change).en}", f"放回操作：{_action(change).zh}"))
-    if any(change["second_person"] for change in report.changes):
+    for todo in map(change, report.changes):
+        voice.say(Text(f"to put it back: {todo.en}", f"放回操作：{todo.zh}"))
+    if any(one["second_person"] for one in report.changes):
         plan = report.plan_sha256
         voice.say(Text(f"a second person must sign plan {plan}", f"需第二人对计划 {plan} 签名"))
 
@@ -146,12 +164,8 @@ def _count(rows: int | None) -> str:
     return "-" if rows is None else f"{rows:,}"
 
 
-def _action(change: Mapping[str, Any]) -> Text:
-    return Text(*(text.format_map(change) for text in ACTIONS[change["action"]]))
-
-
 def _ended(voice: Voice, report: Report) -> int:
-    voice.say(Text(f"report: {report.report}", f"报告：{report.report}"))
+    voice.say(Text(f"report: {report.page}", f"报告：{report.page}"))
     for error in report.errors:
         voice.note(Text(**error))
     voice.document(report.document())

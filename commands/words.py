@@ -143,6 +143,7 @@ WORDS: dict[str, Words] = {
         (
             f"govcloud restore {CITY}",
             f"govcloud restore {CITY} --at '10m ago' --table applications --put-back",
+            f"govcloud restore {CITY} --rebuild",
             f"govcloud restore {CITY} --rehearse",
         ),
     ),
@@ -369,7 +370,7 @@ WORDS: dict[str, Words] = {
         ),
     ),
     "report metrics": Words(
-        Text("Print the last drill of each scenario for Prometheus.", "以 Prometheus 格式输出各场景最近一次演练。"),
+        Text("Print the last drills and rehearsed restores for Prometheus.", "以 Prometheus 格式输出最近的演练结果。"),
         (f"govcloud report metrics {CITY} > drills.prom",),
     ),
     "report verify": Words(

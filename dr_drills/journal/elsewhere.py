@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +42,11 @@ class Elsewhere:
         """Return the first store as the shared one, and the others as places for heads, like `places`."""
         copies = (*(HeadsAt(store) for store in stores[1:]), *places)
         return cls(stores[0] if stores else None, copies, stores=tuple(stores))
+
+    def heads_only(self) -> Elsewhere:
+        """Return the same places for a run that no other controller goes on with."""
+        shared = (HeadsAt(self.quorum),) if self.quorum else ()
+        return replace(self, quorum=None, copies=(*shared, *self.copies))
 
     def document(self) -> list[dict[str, Any]]:
         """Return every store that keeps a head, for whoever verifies the run later."""
@@ -114,8 +119,9 @@ def run_of(head: Row) -> str:
 
 
 def open_heads(heads: Iterable[Row]) -> tuple[str, ...]:
-    """Return the runs that are not over, by their heads."""
-    return tuple(run_of(row) for row in heads if f'"kind": "{EventKind.RUN_ENDED}"' not in row.text)
+    """Return the runs that are not over, by their heads; a head that is kept without its events names no kind."""
+    ended = f'"kind": "{EventKind.RUN_ENDED}"'
+    return tuple(run_of(row) for row in heads if '"kind": ' in row.text and ended not in row.text)
 
 
 def fetch(quorum: Quorum, folder: Path, name: str = "") -> tuple[str, ...]:

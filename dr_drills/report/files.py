@@ -15,7 +15,7 @@ from dr_drills.journal.event import Event, EventKind, lines_of
 from dr_drills.journal.file import HEAD, JOURNAL
 from dr_drills.journal.heads import put_text, put_whole, read_head
 from dr_drills.journal.verify import Finding, Head, check, sound_events
-from dr_drills.report import signatures
+from dr_drills.report import restores, signatures
 from dr_drills.report.assemble import report_of
 from dr_drills.report.page import render
 from dr_drills.report.signatures import signature_findings
@@ -44,7 +44,10 @@ def document_of(folder: Path, copies: Iterable[str] = (), head: Head | None = No
         *_attempt_findings(folder, events),
         *signature_findings(events),
     ]
-    document = report_of(events, findings, attempts_of(folder), copies)
+    if restores.is_restore(events):
+        document = restores.report_of(events, findings, copies)
+    else:
+        document = report_of(events, findings, attempts_of(folder), copies)
     return {**document, "made_by": made_by()}
 
 

@@ -1,4 +1,4 @@
-"""The reports of past drills that a cloud's home keeps, as evidence for predictions and assessments."""
+"""The reports of past drills and restores that a cloud's home keeps, as evidence for predictions and assessments."""
 
 from __future__ import annotations
 
@@ -13,13 +13,19 @@ from stacks.rollout.home import Home
 from topology.assess.evidence import Drilled
 from topology.assess.terms import Measured
 
-FOLDER = "drills"
+FOLDER, RESTORES = "drills", "restores"
 REPORT = "report.json"
 
 
 def kept_reports(home: Home) -> tuple[Mapping[str, JSON], ...]:
     """Return the reports that can be read, the oldest name first; one that is damaged is no evidence."""
     return tuple(_readable(sorted((home.folder / FOLDER).glob(f"*/{REPORT}"))))
+
+
+def kept_rehearsals(home: Home) -> tuple[Mapping[str, JSON], ...]:
+    """Return the reports of rehearsed restores in the same way."""
+    found = _readable(sorted((home.folder / RESTORES).glob(f"*-rehearsal-*/{REPORT}")))
+    return tuple(one for one in found if one.get("restore") == "rehearsal")
 
 
 def _readable(paths: Iterable[Path]) -> Iterator[Mapping[str, Any]]:

@@ -1,26 +1,45 @@
-"""The last drill of each scenario in Prometheus' text format."""
+"""The last drill of each scenario and the last rehearsed restore of each database, in Prometheus' text format."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
+from typing import Any
 
-from topology.assess.evidence import Drilled
+from dr_drills.report.kept import kept_rehearsals, kept_reports
+from stacks.rollout.home import Home
 
-METRICS: dict[str, Callable[[Drilled], float | None]] = {
-    "passed": lambda drill: int(drill.verdict == "pass"),
-    "outage_seconds": lambda drill: drill.outage_s,
-    "lost_rows": lambda drill: drill.lost,
-    "day_timestamp_seconds": lambda drill: datetime.fromisoformat(f"{drill.day}T00:00Z").timestamp(),
+Report = Mapping[str, Any]
+Metrics = Mapping[str, Callable[[Report], float | None]]
+ANY_RUN: Metrics = {
+    "passed": lambda report: int(report.get("verdict") == "pass"),
+    "timestamp_seconds": lambda report: datetime.fromisoformat(report["ended"]).timestamp(),
+}
+DRILLS: Metrics = {
+    **ANY_RUN,
+    "outage_seconds": lambda report: (report.get("whole") or {}).get("seconds"),
+    "lost_rows": lambda report: (report.get("ledger") or {}).get("lost"),
+}
+REHEARSALS: Metrics = {
+    **ANY_RUN,
+    "seconds": lambda report: max((copy["seconds"] for copy in report["copies"]), default=None),
 }
 
 
-def metric_lines(drills: Iterable[Drilled]) -> Iterator[str]:
-    """`drills` come oldest first. What a drill did not measure has no line."""
-    last = {drill.scenario: drill for drill in drills}
-    for name, read in METRICS.items():
-        yield f"# TYPE govcloud_drill_{name} gauge\n"
-        for scenario, drill in last.items():
-            if (value := read(drill)) is not None:
-                yield f"govcloud_drill_{name}{{scenario={json.dumps(scenario, ensure_ascii=False)}}} {value}\n"
+def metrics_of(home: Home) -> str:
+    # Prometheus gives each target the label `service` already.
+    rehearsals = ({**report, "database": report["service"]} for report in kept_rehearsals(home))
+    drills = metric_lines("drill", "scenario", DRILLS, kept_reports(home))
+    return "".join((*drills, *metric_lines("restore_rehearsal", "database", REHEARSALS, rehearsals)))
+
+
+def metric_lines(prefix: str, label: str, metrics: Metrics, reports: Iterable[Report]) -> Iterator[str]:
+    """Yield the lines of the last run that ended, for each value of a label; what it did not measure has none."""
+    ended = sorted((one for one in reports if one.get("ended") and one.get(label)), key=lambda one: str(one["ended"]))
+    last = {one[label]: one for one in ended}
+    for name, read in metrics.items():
+        yield f"# TYPE govcloud_{prefix}_{name} gauge\n"
+        for key, report in last.items():
+            if (value := read(report)) is not None:
+                yield f"govcloud_{prefix}_{name}{{{label}={json.dumps(key, ensure_ascii=False)}}} {value}\n"

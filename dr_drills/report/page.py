@@ -27,16 +27,17 @@ PAGES = Environment(
 
 def render(document: Mapping[str, Any]) -> str:
     """Return the HTML of a report; the same document always gives the same page."""
+    shown = {
+        "d": document,
+        "verdict": words.VERDICTS[document["verdict"]],
+        "words": words,
+        "style_hash": style_hash(),
+        "told": _told(document),
+    }
+    if "restore" in document:
+        return PAGES.get_template("restore.html").render(shown)
     return PAGES.get_template("report.html").render(
-        d=document,
-        map=picture(document),
-        panels=panels(document),
-        box=(BOX_W, BOX_H),
-        axis=(WIDTH, LABELS, PHASE_H),
-        verdict=words.VERDICTS[document["verdict"]],
-        words=words,
-        style_hash=style_hash(),
-        told=_told(document),
+        shown, map=picture(document), panels=panels(document), box=(BOX_W, BOX_H), axis=(WIDTH, LABELS, PHASE_H)
     )
 
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from dr_drills.session import phases
 from failures import Text
 from topology import words
@@ -68,3 +71,35 @@ OBJECTS: dict[str, Text] = {
     "not_acknowledged": Text("not acknowledged", "未获确认"),
     "longest_pause_s": Text("longest pause, s", "最长停顿（秒）"),
 }
+RESTORES = {
+    "restore": Text("Restore", "恢复"),
+    "rehearsal": Text("Rehearsal of a restore", "恢复演练"),
+    "rebuild": Text("Rebuild from backups", "从备份重建"),
+}
+CHANGE_STATES = {
+    "done": Text("done", "已完成"),
+    "not-done": Text("not done", "未执行"),
+    "unknown": Text("unknown", "未知"),
+}
+TABLE_STATES = {
+    "same": Text("same", "一致"),
+    "differs": Text("differs", "不一致"),
+    "missing": Text("missing", "缺失"),
+    "new": Text("new", "新增"),
+    "unknown": Text("unknown", "未知"),
+}
+CHANGES = {
+    "create-table": Text("create table {table} in {database}", "在 {database} 中创建表 {table}"),
+    "replace-rows": Text("replace the rows of {table} in {database}", "替换 {database} 中 {table} 的数据"),
+    "create-database": Text("create database {database}", "创建数据库 {database}"),
+    "replace-database": Text("replace database {database}, ending its sessions", "替换数据库 {database} 并断开其会话"),
+    "rebuild-cluster": Text(
+        "rebuild all copies of {database} from {repository}; what was written after {until} is lost",
+        "从 {repository} 重建 {database} 的所有副本；{until} 之后写入的数据将丢失",
+    ),
+}
+
+
+def change(row: Mapping[str, Any]) -> Text:
+    """Return what a restore does to the live data."""
+    return Text(*(text.format_map(row) for text in CHANGES[row["action"]]))

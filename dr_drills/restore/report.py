@@ -1,29 +1,35 @@
-"""The report that each restore and rehearsal leaves in the cloud's folder, however it ends."""
+"""The journal and report that each restore and rehearsal leaves in the cloud's folder, however it ends."""
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
-from pathlib import Path
 from threading import Event
 from typing import Any
 
+from dr_drills.approvals.approval import Agreement
 from dr_drills.approvals.people import operator_name
-from dr_drills.journal.heads import put_whole
+from dr_drills.journal.event import EventKind
+from dr_drills.journal.file import JOURNAL, Journal
+from dr_drills.journal.verify import sound_events
+from dr_drills.report.files import DOCUMENT, PAGE, write_report
+from dr_drills.report.kept import RESTORES
+from dr_drills.report.restores import state_of
 from dr_drills.restore.plan import Comparison
 from dr_drills.restore.service import Service
+from dr_drills.session.stores import elsewhere_of
 from failures import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, Text
+from interrupts import interruptions
 from stacks.rollout.locks import hold
 from stacks.store.sharing import look, shared
 
 
 @dataclass
 class Copy:
-    """One scratch copy and how it compares."""
+    """One restored copy and how it compares."""
 
     repository: str
     backup: str
@@ -34,13 +40,9 @@ class Copy:
 
 @dataclass
 class Report:
-    """`exit_code` stays "outcome unknown" in the report of a run that was killed."""
+    """What a run has done so far; `exit_code` stays "outcome unknown" in the journal of one that was killed."""
 
-    report: str
-    kind: str
-    service: str
-    operator: str
-    began: str
+    journal: Journal
     exit_code: int = OutcomeUnknown.exit_code
     seconds: float = 0.0
     copies: list[Copy] = field(default_factory=list)
@@ -50,11 +52,27 @@ class Report:
     changes: list[dict[str, Any]] = field(default_factory=list)
     errors: list[dict[str, str]] = field(default_factory=list)
 
-    def document(self) -> dict[str, Any]:
-        return {"ok": not self.exit_code, **asdict(self)}
+    @property
+    def service(self) -> str:
+        return str(self.journal.events[0].data["service"])
 
-    def save(self) -> None:
-        put_whole(Path(self.report), json.dumps(self.document(), ensure_ascii=False, indent=1) + "\n")
+    @property
+    def page(self) -> str:
+        return str(self.journal.folder / PAGE)
+
+    def document(self) -> dict[str, Any]:
+        first = self.journal.events[0]
+        facts = {name: first.data[name] for name in ("run", "service", "operator")}
+        facts |= {"kind": first.data["restore"], "began": first.at}
+        files = {"report": str(self.journal.folder / DOCUMENT), "page": self.page}
+        return {"ok": not self.exit_code, **facts, **files, **self._state()}
+
+    def save(self, kind: EventKind = EventKind.MEASURED) -> None:
+        self.journal.append(kind, "", state=self._state())
+
+    def approved(self, agreement: Agreement) -> None:
+        self.approval = agreement.document()
+        self.journal.append(EventKind.APPROVAL, "second-person", **self.approval)
 
     def fail(self, error: GovcloudError) -> None:
         self.exit_code = error.exit_code
@@ -62,12 +80,17 @@ class Report:
 
     def used_approvals(self) -> set[str]:
         """Return the signed statements with which earlier runs changed something, or may have."""
-        earlier = (json.loads(file.read_bytes()) for file in Path(self.report).parent.glob("*-restore.json"))
+        journals = self.journal.folder.parent.glob(f"{self.service}-restore-*/{JOURNAL}")
+        earlier = (state_of(sound_events(file.read_bytes())) for file in journals)
         return {
             one["approval"]["statement"]
             for one in earlier
             if one["approval"] and any(change["state"] != "not-done" for change in one["changes"])
         }
+
+    def _state(self) -> dict[str, Any]:
+        own = {name: value for name, value in vars(self).items() if name != "journal"}
+        return own | {"copies": [asdict(copy) for copy in self.copies]}
 
 
 @contextmanager
@@ -76,14 +99,17 @@ def reported(service: Service, kind: str) -> Iterator[Report]:
 
     The lock is that of this service's restores alone: a long restore must not hold up a failover.
     """
-    home, now, began = service.home, datetime.now(UTC), time.monotonic()
+    home, began = service.home, time.monotonic()
     look(home, service.note)
-    folder = home.folder / "restores" / service.name
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    file = folder / f"{now:%Y%m%dT%H%M%S.%fZ}-{kind}.json"
-    report = Report(str(file), kind, service.name, operator_name(), now.isoformat(timespec="seconds"))
-    with hold(folder / "lock", "restore"):
-        report.save()
+    folder, run = home.folder / RESTORES, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
+    (folder / service.name).mkdir(mode=0o700, parents=True, exist_ok=True)
+    facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": operator_name()}
+    heads = elsewhere_of(service.path, service.inventory.register, service.note).heads_only()
+    with (
+        hold(folder / service.name / "lock", "restore"),
+        Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, elsewhere=heads) as journal,
+    ):
+        report = Report(journal)
         try:
             yield report
         except GovcloudError as error:
@@ -92,7 +118,9 @@ def reported(service: Service, kind: str) -> Iterator[Report]:
             report.fail(Interrupted(Text("interrupted; the command can be repeated", "已中断；可重新执行该命令")))
         report.exit_code = report.exit_code if report.errors else 0
         report.seconds = round(time.monotonic() - began, 1)
-        report.save()
+        with interruptions(0):
+            report.save(EventKind.RUN_ENDED)
+            write_report(journal.folder, journal.settle())
     # If another command holds the store, the report is shared by a later one.
     with (
         suppress(GateRefused),

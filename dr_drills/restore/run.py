@@ -13,6 +13,7 @@ from pathlib import Path
 from dr_drills.approvals.approval import Agreement, Due, agreement, find_approval, refuse
 from dr_drills.approvals.people import operators, own_keys, refuse_nameless
 from dr_drills.approvals.pinning import approvers_of
+from dr_drills.report.publish import publish
 from dr_drills.restore.plan import MAINTENANCE, Change, Head, Survey, changes, compared, digest, selected
 from dr_drills.restore.report import Copy, Report, reported
 from dr_drills.restore.scratch import Scratch, scratch_copy
@@ -55,7 +56,8 @@ def restore(service: Service, request: Request, show: Callable[[Report], None], 
             show(report)
         if request.put_back and todo:
             if any(change.overwrites for change in todo):
-                report.approval = _second_person(service, request, report).document()
+                plan, again = str(report.plan_sha256), f"--at {request.at.isoformat()} "
+                report.approved(second_person(service, plan, request.approval, again, report.used_approvals()))
             confirm()
             _put_back(service, scratch, todo, report)
     return report
@@ -87,6 +89,8 @@ def rehearse(service: Service) -> Report:
             raise OutcomeUnknown(
                 Text("there is no table or no backup to compare", "没有可比对的表或备份"), where=service.name
             )
+    monitors = (host.name for host in service.inventory.register.of_kind("monitoring"))
+    publish(service.home, service.hosts, monitors, service.note)
     return report
 
 
@@ -124,22 +128,21 @@ def _planned(service: Service, request: Request, restored: Survey, live: Survey 
     return todo
 
 
-def _second_person(service: Service, request: Request, report: Report) -> Agreement:
+def second_person(service: Service, plan: str, file: Path | None, again: str, used: set[str]) -> Agreement:
+    """Return who has signed a plan; `again` are options that a repeated command needs. Raises GateRefused."""
     refuse_nameless()
-    plan = str(report.plan_sha256)
-    approval = find_approval(request.approval, plan) if request.approval else None
+    approval = find_approval(file, plan) if file else None
     if approval is None:
-        sign, again = f"govcloud drill approve {service.path} --plan {plan}", f"--at {request.at.isoformat()}"
+        sign = f"govcloud drill approve {service.path} --plan {plan}"
         raise GateRefused(
             Text("this replaces live rows: a second person must sign the plan", "将替换现网数据：需第二人对计划签名"),
             fix=Text(
-                f"{sign} --as NAME --key FILE, then repeat with {again} --approval FILE",
-                f"{sign} --as 姓名 --key 密钥，再以 {again} --approval 文件 重新执行",
+                f"{sign} --as NAME --key FILE, then repeat with {again}--approval FILE",
+                f"{sign} --as 姓名 --key 密钥，再以 {again}--approval 文件 重新执行",
             ),
         )
     found = agreement(approval, approvers_of(service.path, service.cloud, service.home.folder, approval.said.who))
-    due = Due(service.cloud.name, plan, service.digest, operators(), own_keys(), report.used_approvals())
-    refuse(found, due, datetime.now(UTC))
+    refuse(found, Due(service.cloud.name, plan, service.digest, operators(), own_keys(), used), datetime.now(UTC))
     return found
 
 
@@ -178,5 +181,8 @@ def _copy(scratch: Scratch, at: datetime, began: float, restored: Survey, live: 
 
 
 def _no_primary(service: Service) -> OutsideFailed:
-    fix = f"govcloud recover {service.path}"
-    return OutsideFailed(Text("no primary answers", "主库无应答"), where=service.name, fix=Text(fix, fix))
+    fix = Text(
+        f"govcloud recover {service.path}; if no copy is left: govcloud restore {service.path} --rebuild",
+        f"govcloud recover {service.path}；若所有副本均已丢失：govcloud restore {service.path} --rebuild",
+    )
+    return OutsideFailed(Text("no primary answers", "主库无应答"), where=service.name, fix=fix)

@@ -41,12 +41,12 @@ def scratch_copy(
     service: Service, host: str, backups: list[Backup] | Unknown, at: datetime, head: Head | None, *, keep: bool = False
 ) -> Iterator[Scratch]:
     """Yield the cluster as of a time; a kept copy of that time is used again. Raises OutsideFailed, InputInvalid."""
-    backup = _chosen(host, backups, at, head)
+    backup = chosen_backup(host, backups, at, head)
     order = asdict(backup) | {
         "at": at.isoformat(" "),
         "stanzas": service.stanzas[host],
         "segment": head.segment if head else "",
-        "target_timeline": _timeline(backup, head),
+        "target_timeline": target_timeline(backup, head),
     }
     name = sha256(f"{service.name} {at.isoformat()}".encode()).hexdigest()[:12]
     unit, ended, ready = f"govcloud-scratch@{name}", Event(), False
@@ -70,14 +70,14 @@ def scratch_copy(
                 service.hosts.run(host, ("systemctl", "stop", unit), ASK_SECONDS)
 
 
-def _timeline(backup: Backup, head: Head | None) -> str:
+def target_timeline(backup: Backup, head: Head | None) -> str:
     if head is None:
         return "latest"
     # A number needs its history file, which a repository lacks if it was added during that timeline.
     return "current" if head.timeline == backup.timeline else str(head.timeline)
 
 
-def _chosen(host: str, backups: list[Backup] | Unknown, at: datetime, head: Head | None) -> Backup:
+def chosen_backup(host: str, backups: list[Backup] | Unknown, at: datetime, head: Head | None) -> Backup:
     if isinstance(backups, Unknown):
         raise NoAnswer(backups.reason)
     if found := backup_before(backups, at, head):

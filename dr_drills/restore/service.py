@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -29,6 +30,7 @@ from topology.model import Cloud
 Note = Callable[[Text], None]
 ASK_SECONDS = 20.0
 WORK_SECONDS = 86400.0
+NOT_INSTALLED = re.compile(r"\.py: No such file|exit code 127: .*No such file|KeyError: 'newest'")
 
 
 @dataclass(frozen=True)
@@ -47,10 +49,14 @@ class Service:
 
     def call(self, host: str, tool: str, *words: str, seconds: float = ASK_SECONDS) -> Any:
         """Return the answer of a host's restore_<tool>.py. Raises OutsideFailed."""
+        return self.tool(host, _tool(tool, *words), seconds)
+
+    def tool(self, host: str, words: Sequence[str], seconds: float) -> Any:
+        """Return the JSON that one of our programs on a host prints. Raises OutsideFailed."""
         try:
-            return json.loads(self.hosts.run(host, _tool(tool, *words), seconds))
+            return json.loads(self.hosts.run(host, words, seconds))
         except OutsideFailed as error:
-            if f"restore_{tool}.py: No such file" not in error.what.en:
+            if not NOT_INSTALLED.search(error.what.en):
                 raise
             what = Text("the restore tools are not installed: govcloud deploy", "尚未安装恢复工具：govcloud deploy")
             raise OutsideFailed(what, where=host) from error

@@ -15,6 +15,7 @@ from dr_drills.journal.elsewhere import Elsewhere
 from dr_drills.journal.event import Event
 from dr_drills.journal.file import Journal
 from dr_drills.report.files import PAGE, write_report
+from dr_drills.report.publish import publish
 from dr_drills.session.access import FindLab, Lab, LabFaults, LabHosts, OutOfBandAccess
 from dr_drills.session.cloud import OpenCloud, fleet_of, hosts_of, open_cloud
 from dr_drills.session.cloud_operations import operations_of
@@ -36,7 +37,7 @@ from dr_drills.session.runs import (
     script_of,
 )
 from dr_drills.session.script import Script
-from dr_drills.session.stores import Unasked, elsewhere_at, elsewhere_for_healing, fetch_runs
+from dr_drills.session.stores import Unasked, elsewhere_at, elsewhere_of, fetch_runs
 from dr_drills.session.vouching import vouched
 from dr_drills.session.window import refuse_outside
 from failures import GovcloudError, Text, WrongUsage
@@ -86,6 +87,11 @@ class OpenRun:
             raise
         reasons = tuple(journal.events[-1].data.get("reasons", ()))
         return Ended(verdict, reasons, journal.folder, write_report(journal.folder, journal.settle()), page)
+
+    def publish(self, note: Note) -> None:
+        """Tell the cloud's monitoring how its drills ended."""
+        if hosts := self.opened.hosts:
+            publish(self.opened.home, hosts, (place.host for place in self.opened.fleet.of_kind("monitoring")), note)
 
 
 @contextmanager
@@ -148,7 +154,7 @@ def heal(path: Path, name: str, find_lab: FindLab, tell: Tell, note: Note) -> He
     """Undo every fault of a run, or of all that are not over, and end it; needs nothing of the cloud but the lab."""
     cloud = load_cloud(path)
     hosts = register(cloud, plan_for(cloud, path))
-    elsewhere, lab = elsewhere_for_healing(path, hosts, note), find_lab(cloud)
+    elsewhere, lab = elsewhere_of(path, hosts, note), find_lab(cloud)
     with _at_work(home_of(cloud.name, os.environ), "govcloud drill heal", note) as folder:
         unasked = fetch_runs(elsewhere, folder, name, note)
         chosen = [_found(folder, name, unasked)] if name else [one for one in runs(folder) if one.is_open]

@@ -32,8 +32,8 @@ def elsewhere_at(opened: OpenCloud) -> Elsewhere:
     return Elsewhere.of(quorums(opened.fleet, opened.keys), deposits(opened.cloud, opened.home))
 
 
-def elsewhere_for_healing(path: Path, hosts: Register, note: Note) -> Elsewhere:
-    """Return the same where the cloud's credentials can be opened, else without its stores: healing needs no more."""
+def elsewhere_of(path: Path, hosts: Register, note: Note) -> Elsewhere:
+    """Return the same where the cloud's credentials can be opened, else without its stores."""
     home = home_of(hosts.cloud.name, os.environ)
     places = deposits(hosts.cloud, home)
     try:

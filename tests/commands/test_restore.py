@@ -14,6 +14,8 @@ from commands.frame import start
         (["--table", "t"], "--table needs --at"),
         (["--at", "1m ago", "--table", ""], "--table is empty"),
         (["--at", "1m ago", "--rehearse"], "do not go together"),
+        (["--rebuild", "--at", "1m ago", "--table", "t"], "--rebuild and --table do not go together"),
+        (["--approval", "file"], "--approval needs --put-back or --rebuild"),
         (["--schedule", "daily UTC"], "needs --rehearse"),
     ],
 )

@@ -21,6 +21,7 @@ from health.probes import etcd
 from health.probes.patroni import read_patroni
 from lab.down import down
 from tests.lab.serve.cityhall import STAGE, CityHall
+from tests.lab.test_drills import rehearsed
 from tests.lab.test_rolling import longest_gap
 from tests.lab.yard import LAB
 from tests.playbooks.test_alerts import ALERTS, FILE
@@ -96,6 +97,10 @@ def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
 
     wanted.remove("govcloud_time_source")  # chrony does not run in a container
 
+    city.govcloud.run("restore", city.path, "--service", "records", "--rehearse")
+    rehearsed(city, "one-line-cut", "--link", "north-south-one")
+
+    wait("the drill's metrics", lambda: query(city.web, address, "govcloud_drill_passed == 1"))
     wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
     assert status(city)["things"]["monitoring"]["watch"]["may_lose"] == 2
     assert received(city, "DeployTest")

@@ -25,6 +25,8 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
     service = SimpleNamespace(name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print)
     service.primary, service.stream = lambda: "primary", lambda *words: words
     service.call = lambda host, *_, **__: survey(checksum=host)
+    service.inventory = SimpleNamespace(register=clouds.hosts())
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
     monkeypatch.setattr(run, "_flush", lambda *_: None)
     monkeypatch.setattr(run, "_first_copy", lambda *_: Scratch("store", "socket", "1F"))

@@ -12,7 +12,7 @@ from commands.frame import start
 from dr_drills.journal.elsewhere import Elsewhere
 from dr_drills.journal.event import EventKind, next_event
 from dr_drills.journal.file import HEAD, JOURNAL, Journal, read_events
-from dr_drills.session.stores import elsewhere_for_healing, fetch_runs
+from dr_drills.session.stores import elsewhere_of, fetch_runs
 from failures import Text
 from inventories.hosts import register
 from inventories.keys import OperatorKeys
@@ -102,14 +102,14 @@ def test_fetch_without_a_majority_tells_what_a_member_remembers(trio: Trio, tmp_
     assert fetch_runs(replace(trio.elsewhere(), quorum=None), tmp_path, "", told.append) is None
 
 
-def test_elsewhere_for_healing_without_credentials_is_nowhere(
+def test_elsewhere_of_without_credentials_is_nowhere(
     topology_of_nobody: Path, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     """A cloud that was never configured has no store, and that is no failure."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     cloud = load_cloud(topology_of_nobody)
     hosts = register(cloud, plan_for(cloud, topology_of_nobody))
-    found = elsewhere_for_healing(topology_of_nobody, hosts, lambda _: None)
+    found = elsewhere_of(topology_of_nobody, hosts, lambda _: None)
     assert found.quorum is None
 
 

@@ -14,7 +14,7 @@ from threading import Thread
 from typing import Any
 
 from restore_check import PROGRAMS, SEALS, Failed, run, settings_of
-from restore_tables import DAY, STAGING, Server, answer, literal
+from restore_tables import DAY, STAGING, Server, answer, forks_of, literal
 
 ROOT = Path("/var/lib/pgbackrest/scratch")
 SETTINGS = Path("/etc/pgbackrest/pgbackrest.conf")
@@ -56,6 +56,24 @@ def backups(*stanzas: str) -> list[dict[str, Any]]:
         for backup in stanza["backup"]
         if stanza["name"] in stanzas and not backup["error"]
     ]
+
+
+def newest(*stanzas: str) -> dict[str, Any] | None:
+    """Return the last WAL segment of some stanzas, when it arrived, whose it is, and where its timeline came from."""
+    ends = [
+        (archive["max"], stanza["name"], archive["id"], stanza["db"][-1]["system-id"])
+        for stanza in json.loads(run(["pgbackrest", "info", "--output=json"], seconds=60))
+        for archive in stanza["archive"][-1:]
+        if stanza["name"] in stanzas and archive["max"]
+    ]
+    if not ends:
+        return None
+    segment, stanza, version, system = max(ends)
+    folder = Path("archive", stanza, version)
+    arrived = max(file.stat().st_mtime for file in (repository() / folder / segment[:16]).glob(f"{segment}-*"))
+    history = folder / f"{segment[:8]}.history"
+    known = run(["pgbackrest", f"--stanza={stanza}", "repo-get", history]) if (repository() / history).exists() else ""
+    return {"segment": segment, "archived": arrived, "system": str(system), "forks": forks_of(known)}
 
 
 def write(path: Path, document: object) -> None:
@@ -171,4 +189,4 @@ def dump(socket: str, database: str, action: str, *tables: str) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(answer(backups, prepare, renew, serve, definition, dump))
+    sys.exit(answer(backups, newest, prepare, renew, serve, definition, dump))

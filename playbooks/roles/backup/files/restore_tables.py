@@ -117,8 +117,12 @@ def flush() -> dict[str, Any]:
     script = "SET synchronous_commit = local; SELECT txid_current(); SELECT pg_walfile_name(pg_switch_wal())"
     _, segment = Server().ask(script).splitlines()
     history = Server().ask(f"SELECT pg_read_file('pg_wal/{segment[:8]}.history', 0, 10000000, true)")
-    forks = dict(line.split()[:2] for line in history.splitlines() if line[:1].isdigit())
-    return {"segment": segment, "forks": forks}
+    return {"segment": segment, "forks": forks_of(history)}
+
+
+def forks_of(history: str) -> dict[str, str]:
+    """Return where each timeline of a history file ended."""
+    return dict(line.split()[:2] for line in history.splitlines() if line[:1].isdigit())
 
 
 def is_primary() -> bool:

@@ -105,8 +105,8 @@ def awaited() -> int | None:
     return None
 
 
-def control_data() -> dict[str, str]:
-    return dict(re.findall(r"^(.*?): +(.*)$", run("pg_controldata", DATA), re.MULTILINE))
+def control_data(data: Path | None = None) -> dict[str, str]:
+    return dict(re.findall(r"^(.*?): +(.*)$", run("pg_controldata", data or DATA), re.MULTILINE))
 
 
 def own_history() -> History:

@@ -75,7 +75,9 @@ def settle(node: Node, wanted: dict[str, Any], standbys: int, deadline: float) -
     if not in_order(node.status()) or lacks_peers():
         # What it or a new replica waits for may be in the settings it has not read yet.
         changes += reload(began())
-    wait(f"{node.name} is not in order: see 'journalctl -u patroni'", lambda: in_order(node.status()), deadline)
+    lost = "" if (DATA / "PG_VERSION").exists() else "; if no copy has data any more: govcloud restore --rebuild"
+    stuck = f"{node.name} is not in order: see 'journalctl -u patroni'{lost}"
+    wait(stuck, lambda: in_order(node.status()), deadline)
     if role(node.status()) not in LEADERS:
         return changes
     # A leader may run for a moment before its cluster's settings are in the store; Patroni refuses changes until then.

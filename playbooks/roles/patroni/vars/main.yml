@@ -101,6 +101,7 @@ patroni_boot_asks:
   others: "{{ patroni_others }}"
 patroni_settings_files:
   - {path: "{{ patroni_tools }}/patroni_catchup.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_catchup.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_restore.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_restore.py', rstrip=false) }}"}
   - {path: /etc/systemd/system/govcloud-catchup.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.service', rstrip=false) }}"}
   - {path: /etc/systemd/system/govcloud-catchup.timer, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.timer', rstrip=false) }}"}
   - path: /etc/patroni/patroni.yml

@@ -1,0 +1,130 @@
+"""The gates and the order of a rebuild, on hosts that answer from a table; tests/lab/test_rebuild.py has real ones."""
+
+from __future__ import annotations
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from dr_drills.actions.servers import START, STOP
+from dr_drills.approvals.approval import approve
+from dr_drills.approvals.statement import Statement
+from dr_drills.restore.plan import Backup
+from dr_drills.restore.rebuild import rebuild
+from failures import Text
+from health.probes.budget import NoAnswer
+from inventories.derive import derive
+from stacks.rollout.home import home_of
+from tests.dr_drills.restore.test_plan import AT
+from tests.inventories import clouds
+from tests.lab.serve.people import enlist
+
+EAST, WEST, FAR = (f"citizen-db-{site}-1" for site in ("east", "west", "far"))
+EMPTY = {"has_data": False, "running": "", "in_order": True}
+SILENT = NoAnswer(Text("dark", "无应答"))
+
+
+def end(number: int) -> dict:
+    return {"segment": f"{1:08X}{number:016X}", "forks": {}, "system": "7", "archived": 100}
+
+
+class Town:
+    """`answers` are by host; `done` is what was changed, in order."""
+
+    name, digest, note = "citizen-db", "0" * 64, print
+
+    def __init__(self, folder) -> None:
+        register = clouds.hosts()
+        self.cloud, self.path, self.done, self.orders = register.cloud, folder / "city.yaml", [], []
+        self.home = home_of(self.cloud.name, {"GOVCLOUD_HOME": str(folder)})
+        self.inventory = SimpleNamespace(register=register, inventory=derive(register))
+        self.stanzas = {"files-far-1": ["citizen-db"], "files-east-1": ["citizen-db"]}
+        self.answers = {EAST: EMPTY, WEST: EMPTY, FAR: EMPTY, "files-far-1": end(5), "files-east-1": end(6)}
+        self.hosts, self.meanwhile = self, {}
+        self.path.touch()
+
+    def call(self, host, *_):
+        if isinstance(self.answers[host], Exception):
+            raise self.answers[host]
+        return self.answers[host]
+
+    def backups(self):
+        return {host: [Backup("citizen-db", "1F", 10, 1, 1, "0/1")] for host in self.stanzas}
+
+    def tool(self, host, words, _):
+        if words[1] == "look":
+            return self.call(host)
+        self.done.append((words[1], host, *words[2:3] * (words[1] == "reset_store")))
+        if words[1] == "unpack":
+            self.orders.append(json.loads(words[2]))
+            self.answers |= self.meanwhile
+            return {"last_transaction": "2027-01-01 00:00:00.5+00"}
+        return ["kept"]
+
+    def run(self, host, words, _):
+        self.done.append(({STOP: "stop", START: "start"}.get(words[-1], "other"), host))
+
+    def rebuild(self, at=None, approval=None):
+        return rebuild(self, at, approval, print, print)
+
+
+@pytest.fixture
+def town(tmp_path, monkeypatch) -> Town:
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
+    monkeypatch.setenv("LOGNAME", "wang.fang")
+    return Town(tmp_path)
+
+
+def test_all_copies_are_stopped_before_the_restored_one_starts(town) -> None:
+    """From the repository that has most. The city stays marked as made; the DR cluster has to be made anew."""
+    report = town.rebuild()
+
+    verbs = [row[0] for row in town.done if row[0] != "other"]
+    assert verbs == ["unpack", *["stop"] * 3, *["set_aside"] * 3, *["reset_store"] * 2, "install", *["start"] * 3]
+    assert [row[1:] for row in town.done if row[0] == "reset_store"] == [(WEST, "7"), (FAR, "")]
+    assert next(row for row in town.done if row[0] == "start") == ("start", EAST)
+    assert (report.exit_code, town.orders[0]["repository"], len(report.changes[0]["kept"])) == (0, "files-east-1", 3)
+
+
+@pytest.mark.parametrize(
+    ("answers", "code", "why"),
+    [
+        ({FAR: EMPTY | {"has_data": True, "running": "7"}}, 4, "a copy of the database still runs"),
+        ({WEST: SILENT}, 4, "an old copy could return"),
+        ({"files-far-1": SILENT}, 5, "it may have newer WAL"),
+        ({"files-far-1": None, "files-east-1": None}, 5, "no repository has a backup"),
+        ({WEST: EMPTY | {"has_data": True}}, 4, "a second person must sign"),
+    ],
+)
+def test_rebuild_that_might_lose_more_changes_nothing(town, answers, code, why) -> None:
+    """A copy or a repository may have newer rows."""
+    town.answers |= answers
+
+    report = town.rebuild()
+
+    assert (report.exit_code, town.done) == (code, [])
+    assert why in report.errors[0]["en"]
+
+
+@pytest.mark.parametrize(
+    "meanwhile", [{WEST: EMPTY | {"has_data": True}}, {WEST: EMPTY | {"running": "7"}}, {"files-far-1": end(7)}]
+)
+def test_cluster_that_returns_during_the_restore_is_left_alone(town, meanwhile) -> None:
+    """A restore can take hours."""
+    town.meanwhile = meanwhile
+
+    assert (town.rebuild().exit_code, town.done) == (4, [("unpack", EAST)])
+
+
+def test_approval_counts_for_its_time_and_end_of_archive(town, tmp_path) -> None:
+    """An empty cluster that a deployment made is replaced, too."""
+    town.answers[EAST] = EMPTY | {"has_data": True, "running": "8"}
+    statement = Statement.new(town.cloud.name, town.rebuild().plan_sha256, town.digest, "li.na")
+    signed = tmp_path / "signed"
+    signed.write_text(approve(statement, enlist(tmp_path, town.path, ["li.na"])["li.na"]).text)
+
+    codes = [town.rebuild(AT, signed).exit_code, town.rebuild(None, signed).exit_code]
+    town.answers["files-far-1"] = end(7)
+
+    assert [*codes, town.rebuild(None, signed).exit_code] == [4, 0, 4]

@@ -1,0 +1,63 @@
+"""A database that has lost every copy comes back from its backups, on a deployed city."""
+
+from __future__ import annotations
+
+import signal
+
+import pytest
+
+from tests.lab.serve.cityhall import CityHall
+from tests.lab.serve.people import enlist
+from tests.lab.test_restore import CITY, COUNT, DR, primary, shell, sql, until
+from tests.lab.yard import LAB
+
+__all__ = ["primary"]
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
+
+HOSTS = (*CITY, DR)
+
+
+def lose_all_copies(hall: CityHall, leader: str, damage: str) -> None:
+    """Everything that was written is in the archive by then."""
+    sql(hall, leader, "SELECT txid_current()", "SELECT pg_switch_wal()")
+    waiting = "find /var/lib/postgresql/*/main /var/lib/postgresql/archive-queue -name '*.ready' -o -path '*queue/*/0*'"
+    until("archived", lambda: not shell(hall, leader, "sh", "-c", f"{waiting}; :"))
+    for host in sorted(HOSTS, key=lambda host: host == leader):
+        shell(hall, host, "sh", "-c", f"systemctl stop patroni; cd /var/lib/postgresql/*/main && {damage}")
+
+
+def assert_whole(hall: CityHall, rows: str) -> None:
+    assert [sql(hall, host, COUNT) for host in HOSTS] == [rows] * 3
+    until("all is well", lambda: hall.govcloud.run("status", hall.path, expect=None).code == 0)
+    assert len(hall.govcloud.run("restore", hall.path, "--rehearse", "--json").document["copies"]) == 2
+
+
+def test_emptied_volumes_are_rebuilt_after_a_kill(hall: CityHall, primary: str) -> None:
+    """Not while a copy runs. Afterwards the new timeline is archived, so that it can be restored in its turn."""
+    words = ("restore", hall.path, "--rebuild", "--yes", "--json")
+    assert "still runs" in hall.govcloud.run(*words, expect=4).err
+    lose_all_copies(hall, primary, "find . -mindepth 1 -delete")
+    started = hall.govcloud.start(*words)
+    started.told("stopping all copies")
+    started.signal(signal.SIGKILL)
+    started.ended()
+
+    print(f"rebuilt: {hall.govcloud.run(*words).seconds:.0f} s")
+
+    assert_whole(hall, "100000")
+
+
+def test_damaged_copies_are_kept_and_need_a_second_person(hall: CityHall, primary: str, tmp_path) -> None:
+    """As of a time before rows were deleted."""
+    at = sql(hall, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
+    lose_all_copies(hall, primary, "echo damaged >global/pg_control")
+    words = ("restore", hall.path, "--rebuild", "--at", at, "--yes", "--json")
+    plan = hall.govcloud.run(*words, expect=4).document["plan_sha256"]
+    key, signed = enlist(tmp_path, hall.path, ["li.na"])["li.na"], tmp_path / "signed"
+    hall.govcloud.run("drill", "approve", hall.path, "--plan", plan, "--as", "li.na", "--key", key, "--to", signed)
+
+    kept = hall.govcloud.run(*words, "--approval", signed).document["changes"][0]["kept"]
+
+    places = dict(one.split(":") for one in kept)
+    assert [shell(hall, host, "cat", f"{places[host]}/main/global/pg_control") for host in HOSTS] == ["damaged"] * 3
+    assert_whole(hall, "100000")
