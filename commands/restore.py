@@ -97,9 +97,10 @@ def rebuild(voice: Voice, service: Service, at: datetime | None, approval: Path 
     confirm = partial(_confirm, voice, Text("Rebuild it? (yes/no)", "确认重建？（yes/no）"), yes=yes)
     report = run(service, at, approval, partial(_show, voice), confirm)
     _show_done(voice, report)
+    for copy in report.copies:
+        voice.say(Text(f"the last transaction restored is of {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))
     if not report.exit_code:
-        last, finish = report.copies[0].at, f"govcloud deploy {service.path}"
-        voice.say(Text(f"its last transaction is of {last}", f"其最后一个事务的时间为 {last}"))
+        finish = f"govcloud deploy {service.path}"
         voice.say(Text(f"to configure new hosts and prove the services: {finish}", f"配置新主机并验证服务：{finish}"))
     return _ended(voice, report)
 

@@ -1,14 +1,14 @@
 """Rebuilds a database service from its backups when no copy of it is left.
 
-The backup is restored beside the data of one city host before anything is stopped. Old data are kept. Until the new
-primary runs, a run that was cut short is repeated; after that `govcloud recover` starts the other copies.
+The backup is restored beside the data of one city host before anything is stopped. Old data are kept. A run that was
+cut short is repeated: once the new primary runs, only the other copies are left to start.
 """
 
 from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
@@ -65,30 +65,45 @@ def rebuild(
 ) -> Report:
     """Without `at`, to the end of the archive. `show` gets the plan; `confirm` raises unless it is to be done."""
     with reported(service, "rebuild") as report:
-        began, source = time.monotonic(), _source(service, at)
-        change: dict[str, Any] = {"action": "rebuild-cluster", "database": service.name, "table": None}
-        change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
-        change |= {"second_person": _has_data(service, source) or bool(at), "state": "not-done", "kept": []}
-        report.plan_sha256, report.changes = source.digest, [change]
-        show(report)
-        if change["second_person"]:
-            # An approval may be used again after a failure: once the cluster runs, the plan is another.
-            report.approved(second_person(service, source.digest, approval, "", set()))
-        confirm()
+        source, hosts = _source(service, at), _look(service)
         first, *others = _hosts(service)
-        last = _unpack(service, first, source)
-        report.copies.append(Copy(source.repository, source.backup.label, last, round(time.monotonic() - began, 1), []))
-        with alone(service.home, COMMAND, service.note, needed=False), only_drill(drills_folder(service.home), COMMAND):
-            if _source(service, at).digest != source.digest or _has_data(service, source) > change["second_person"]:
-                raise GateRefused(Text("the cluster has changed: repeat this", "集群已有变化：请重试"))
-            change["state"] = "unknown"
-            report.save()
-            _replace(service, source, change["kept"])
-            change["state"] = "done"
-            report.save()
-            _everywhere(others, lambda host: service.hosts.run(host, ("sh", "-c", START), STOP_SECONDS))
+        empty = [host for host in others if not hosts[host]["has_data"]]
+        if hosts[first]["running"] == source.system and hosts[first]["in_order"] and empty:
+            names = ", ".join(empty)
+            service.note(
+                Text(f"{first} runs; only {names} will be copied from it", f"{first} 正在运行；仅复制 {names}")
+            )
+            confirm()
+            others = empty
+        else:
+            change: dict[str, Any] = {"action": "rebuild-cluster", "database": service.name, "table": None}
+            change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
+            change |= {"second_person": _has_data(service, source, hosts) or bool(at), "state": "not-done", "kept": []}
+            report.plan_sha256, report.changes = source.digest, [change]
+            show(report)
+            if change["second_person"]:
+                # An approval may be used again after a failure: once the cluster runs, the plan is another.
+                report.approved(second_person(service, source.digest, approval, "", set()))
+            confirm()
+            _restore_primary(service, source, report)
+        _everywhere(others, lambda host: service.hosts.run(host, ("sh", "-c", START), STOP_SECONDS))
         _await_copies(service, others, START_SECONDS + source.backup.size / SLOWEST_COPY)
     return report
+
+
+def _restore_primary(service: Service, source: Source, report: Report) -> None:
+    began, (change,) = time.monotonic(), report.changes
+    last = _unpack(service, _hosts(service)[0], source)
+    report.copies.append(Copy(source.repository, source.backup.label, last, round(time.monotonic() - began, 1), []))
+    with alone(service.home, COMMAND, service.note, needed=False), only_drill(drills_folder(service.home), COMMAND):
+        unsigned = _has_data(service, source, _look(service)) and not change["second_person"]
+        if unsigned or _source(service, source.at).digest != source.digest:
+            raise GateRefused(Text("the cluster has changed: repeat this", "集群已有变化：请重试"))
+        change["state"] = "unknown"
+        report.save()
+        _replace(service, source, change["kept"])
+        change["state"] = "done"
+        report.save()
 
 
 def _source(service: Service, at: datetime | None) -> Source:
@@ -111,9 +126,13 @@ def _source(service: Service, at: datetime | None) -> Source:
     return Source(host, backup, head, end["system"], datetime.fromtimestamp(end["archived"], UTC), at)
 
 
-def _has_data(service: Service, source: Source) -> bool:
-    """Tell whether any host has data. Raises GateRefused unless all answer and none runs a copy of the backups."""
-    told = _everywhere(_hosts(service), lambda host: _call(service, host, "look"), GateRefused)
+def _look(service: Service) -> dict[str, Any]:
+    """Return what each host has and runs. Raises GateRefused unless all answer."""
+    return _everywhere(_hosts(service), lambda host: _call(service, host, "look"), GateRefused)
+
+
+def _has_data(service: Service, source: Source, told: Mapping[str, Any]) -> bool:
+    """Tell whether any host has data. Raises GateRefused when one runs a copy of what was backed up."""
     if running := [host for host, said in told.items() if said["running"] == source.system]:
         raise GateRefused(
             Text("a copy of the database still runs, and may be newer", "该数据库仍有副本在运行，其数据可能更新"),

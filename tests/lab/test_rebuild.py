@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import time
 
 import pytest
 
@@ -37,12 +38,15 @@ def test_emptied_volumes_are_rebuilt_after_a_kill(hall: CityHall, primary: str) 
     words = ("restore", hall.path, "--rebuild", "--yes", "--json")
     assert "still runs" in hall.govcloud.run(*words, expect=4).err
     lose_all_copies(hall, primary, "find . -mindepth 1 -delete")
-    started = hall.govcloud.start(*words)
-    started.told("stopping all copies")
-    started.signal(signal.SIGKILL)
-    started.ended()
+    for last_words in ("stopping all copies", "starting as primary"):
+        started = hall.govcloud.start(*words)
+        started.told(last_words)
+        time.sleep(0 if "stopping" in last_words else 3)
+        started.signal(signal.SIGKILL)
+        started.ended()
+    until("a primary", lambda: '"role": "primary"' in hall.govcloud.run("status", hall.path, "--json", expect=None).out)
 
-    print(f"rebuilt: {hall.govcloud.run(*words).seconds:.0f} s")
+    hall.govcloud.run(*words)
 
     assert_whole(hall, "100000")
 

@@ -117,6 +117,13 @@ def test_cluster_that_returns_during_the_restore_is_left_alone(town, meanwhile) 
     assert (town.rebuild().exit_code, town.done) == (4, [("unpack", EAST)])
 
 
+def test_rebuild_that_was_killed_after_its_primary_started_starts_the_rest(town) -> None:
+    """Nothing is stopped or restored a second time."""
+    town.answers[EAST] = town.answers[WEST] = EMPTY | {"has_data": True, "running": "7"}
+
+    assert (town.rebuild().exit_code, town.done) == (0, [("start", FAR)])
+
+
 def test_approval_counts_for_its_time_and_end_of_archive(town, tmp_path) -> None:
     """An empty cluster that a deployment made is replaced, too."""
     town.answers[EAST] = EMPTY | {"has_data": True, "running": "8"}
