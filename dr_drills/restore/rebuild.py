@@ -28,6 +28,7 @@ from dr_drills.session.runs import alone as only_drill
 from dr_drills.session.runs import drills_folder
 from failures import GateRefused, OutsideFailed, Text
 from health.probes.budget import Unknown, ask
+from inventories.settings.backup import archives
 from stacks.rollout.working import alone
 from topology.planning.world import Side
 
@@ -78,10 +79,12 @@ def rebuild(
         else:
             change: dict[str, Any] = {"action": "rebuild-cluster", "database": service.name, "table": None}
             change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
-            change |= {"second_person": _has_data(service, source, hosts) or bool(at), "state": "not-done", "kept": []}
+            left_out = {host for host, _ in archives(service.inventory.register, service.name)} - service.stanzas.keys()
+            may_lose = _has_data(service, source, hosts) or bool(at or left_out)
+            change |= {"second_person": may_lose, "state": "not-done", "kept": []}
             report.plan_sha256, report.changes = source.digest, [change]
             show(report)
-            if change["second_person"]:
+            if may_lose:
                 # An approval may be used again after a failure: once the cluster runs, the plan is another.
                 report.approved(second_person(service, source.digest, approval, "", set()))
             confirm()

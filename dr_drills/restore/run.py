@@ -135,7 +135,7 @@ def second_person(service: Service, plan: str, file: Path | None, again: str, us
     if approval is None:
         sign = f"govcloud drill approve {service.path} --plan {plan}"
         raise GateRefused(
-            Text("this replaces live rows: a second person must sign the plan", "将替换现网数据：需第二人对计划签名"),
+            Text("this replaces rows: a second person must sign the plan", "将替换数据：需第二人对计划签名"),
             fix=Text(
                 f"{sign} --as NAME --key FILE, then repeat with {again}--approval FILE",
                 f"{sign} --as 姓名 --key 密钥，再以 {again}--approval 文件 重新执行",

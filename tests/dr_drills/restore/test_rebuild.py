@@ -117,6 +117,15 @@ def test_cluster_that_returns_during_the_restore_is_left_alone(town, meanwhile) 
     assert (town.rebuild().exit_code, town.done) == (4, [("unpack", EAST)])
 
 
+def test_giving_up_rows_needs_a_second_person_on_empty_hosts_too(town) -> None:
+    """Those after a time, or those that only the repository has which was left out."""
+    assert (town.rebuild(AT).exit_code, town.done) == (4, [])
+
+    del town.stanzas["files-east-1"]
+
+    assert (town.rebuild().exit_code, town.done) == (4, [])
+
+
 def test_rebuild_that_was_killed_after_its_primary_started_starts_the_rest(town) -> None:
     """Nothing is stopped or restored a second time."""
     town.answers[EAST] = town.answers[WEST] = EMPTY | {"has_data": True, "running": "7"}
