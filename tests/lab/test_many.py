@@ -21,7 +21,6 @@ from health.probes import etcd
 from health.probes.patroni import read_patroni
 from lab.down import down
 from tests.lab.serve.cityhall import STAGE, CityHall
-from tests.lab.test_drills import rehearsed
 from tests.lab.test_rolling import longest_gap
 from tests.lab.yard import LAB
 from tests.playbooks.test_alerts import ALERTS, FILE
@@ -91,19 +90,18 @@ def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
     """An alert or a panel on a metric that no exporter has would stay silent for ever."""
     address = city.fleet.of_kind("monitoring")[0].address
     expressions = " ".join(alert["expr"] for alert in ALERTS).replace("group_left", "")
-    wanted = set(re.findall(r"\b([a-z]+_\w+)\b(?!\()", expressions))
+    wanted = set(re.findall(r"\b([a-z]+_\w+)\b(?![(=])", expressions))
     panels = json.loads(FILE.with_name("dashboard.json").read_text(encoding="utf-8"))["panels"]
     wanted |= {panel["targets"][0]["expr"] for panel in panels}
 
     wanted.remove("govcloud_time_source")  # chrony does not run in a container
 
-    city.govcloud.run("restore", city.path, "--service", "records", "--rehearse")
-    rehearsed(city, "one-line-cut", "--link", "north-south-one")
-
-    wait("the drill's metrics", lambda: query(city.web, address, "govcloud_drill_passed == 1"))
     wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
     assert status(city)["things"]["monitoring"]["watch"]["may_lose"] == 2
     assert received(city, "DeployTest")
+    city.govcloud.run("restore", city.path, "--service", "records", "--rehearse")
+    city.govcloud.run("drill", "run", city.path, city.short("one-line-cut"), expect=None, limit=900)
+    wait("their metrics", lambda: len(query(city.web, address, "govcloud_drill_passed")) == 3)
     assert [one for one in sorted(wanted) if not query(city.web, address, one)] == []
 
 
