@@ -5,7 +5,7 @@ BIN := .venv/bin
 # Images of containers often forbid compiled modules; without them every worker of the tests starts 6 s later.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check browser promtool lint types unit stock site guest city year bench rto deaths docs clean install
+.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto deaths docs clean install
 .DEFAULT_GOAL := check
 
 demo:
@@ -18,22 +18,18 @@ clouds: install
 bundle: install
 	$(BIN)/govcloud bundle $(TOPOLOGY) </dev/null
 
-test: check browser promtool
+test: check
 	$(BIN)/pytest -q -n 3 --dist loadfile -m "slow and not (lab or bench or city or pulumi_cli)" </dev/null
 	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city)" </dev/null
 
-check: install
+check: tools
 	@$(MAKE) -s -j2 -O lint types unit
 
 install:
 	@./install.sh </dev/null
 
-# The report's page is looked at in it; where there is no way to one, that test says so and is left out.
-browser:
-	-@tests/browser.sh </dev/null
-
-promtool: install
-	@tests/promtool.sh </dev/null
+tools: install
+	@tests/tools.sh </dev/null
 
 lint:
 	$(BIN)/ruff check -q

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import signal
+import sys
+from pathlib import Path
 
 from hypothesis import settings
 
@@ -14,3 +17,6 @@ settings.load_profile("steady")
 # so. The tests interrupt what they start, and have to be able to from there too.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+# What tests/tools.sh has unpacked.
+os.environ["PATH"] += os.pathsep + str(Path(sys.prefix, "tools"))

@@ -46,7 +46,7 @@ def test_drill_schedule_written_gives_a_timer_that_catches_up(topology: Path) ->
     assert set(written) == {"weekly.service", "weekly.timer"}
     assert "Persistent=true" in written["weekly.timer"]
     assert "OnCalendar=Sat 02:00" in written["weekly.timer"]
-    assert "--site donghai --window '7200/Sat 02:00'" in written["weekly.service"]
+    assert "--site donghai --window '7200/Sat 02:00 Asia/Shanghai'" in written["weekly.service"]
 
 
 def test_drill_service_calls_a_program_that_is_there(topology: Path) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -18,8 +17,7 @@ from playbooks.order import HOME
 FILE = HOME / "roles/monitoring/files/alerts.yml"
 ALERTS = [rule for group in yaml.safe_load(FILE.read_text(encoding="utf-8"))["groups"] for rule in group["rules"]]
 CASES = yaml.safe_load(Path(__file__).with_name("alerts.yaml").read_text(encoding="utf-8"))
-PROMTOOL = shutil.which("promtool") or shutil.which("promtool", path=Path(sys.executable).parent)
-needs_promtool = pytest.mark.skipif(not PROMTOOL, reason="needs promtool: make promtool")
+needs_promtool = pytest.mark.skipif(not shutil.which("promtool"), reason="needs promtool: make tools")
 
 
 def test_each_rule_of_status_has_an_alert() -> None:
@@ -75,7 +73,9 @@ def test_each_alert_fires_for_its_fault_only(tmp_path: Path) -> None:
     tests = [case(name, faulty=faulty) for name in CASES for faulty in (False, True)]
     path = tmp_path / "tests.yml"
     path.write_text(json.dumps({"rule_files": [str(FILE)], "tests": tests}), encoding="utf-8")
-    ended = subprocess.run([PROMTOOL, "test", "rules", path], capture_output=True, text=True, timeout=120, check=False)
+    ended = subprocess.run(
+        ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=120, check=False
+    )
 
     assert ended.returncode == 0, ended.stdout + ended.stderr
 
@@ -87,7 +87,9 @@ def test_disk_that_fills_over_weeks_is_told_early(tmp_path: Path) -> None:
     path = tmp_path / "tests.yml"
     path.write_text(json.dumps({"evaluation_interval": "1h", "tests": [filling_disk()]}), encoding="utf-8")
 
-    ended = subprocess.run([PROMTOOL, "test", "rules", path], capture_output=True, text=True, timeout=120, check=False)
+    ended = subprocess.run(
+        ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=120, check=False
+    )
 
     assert ended.returncode == 0, ended.stdout + ended.stderr
 
@@ -101,6 +103,8 @@ def test_each_query_of_the_dashboard_is_valid_promql(tmp_path: Path) -> None:
     path = tmp_path / "rules.yml"
     path.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}), encoding="utf-8")
 
-    ended = subprocess.run([PROMTOOL, "check", "rules", path], capture_output=True, text=True, timeout=60, check=False)
+    ended = subprocess.run(
+        ["promtool", "check", "rules", path], capture_output=True, text=True, timeout=60, check=False
+    )
 
     assert f"SUCCESS: {len(panels)} rules" in ended.stdout, ended.stdout + ended.stderr

@@ -7,6 +7,7 @@ import pytest
 from stacks.engine.events import Change, Op
 from stacks.engine.openstack.types import server_update
 from stacks.inputs import DepartmentInputs
+from stacks.rollout import ports
 from stacks.rollout.effects import (
     FLAVOR,
     INSTANCE,
@@ -90,7 +91,7 @@ def test_every_change_of_a_server_in_place_is_judged() -> None:
     steps = {name for names in server_update._STEPS for name in names}
 
     assert steps - known - HARMLESS == {"flavorName", "imageId", "imageName"}
-    assert {row.effect for row in ROWS} == set(Effect)
+    assert {row.effect for row in ROWS} | {effect for _, effect, _ in ports.EFFECTS.values()} == set(Effect)
     assert STOPPING - set(Effect) == set()
 
 

@@ -1,0 +1,50 @@
+#!/bin/sh
+# Gets the programs that tests run and this machine lacks, from Debian; no server is set up or started.
+set -eu
+tools=$PWD/.venv/tools # tests/conftest.py puts it on PATH
+PATH=$PATH:/usr/sbin:$tools
+has() {
+    for name; do command -v "$name" >/dev/null && return; done
+    return 1
+}
+apt_get() {
+    DEBIAN_FRONTEND=noninteractive timeout 600 apt-get -qq -o Acquire::Retries=3 -o DPkg::Lock::Timeout=120 \
+        -o APT::Install-Recommends=false -o APT::Sandbox::User=root "$@" >/dev/null
+}
+
+installed='' unpacked=''
+has systemd-analyze || installed="$installed systemd"
+has nft || installed="$installed nftables"
+has mkfs.xfs || installed="$installed xfsprogs"
+has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"
+has chromium-headless-shell chromium chromium-browser google-chrome chrome || installed="$installed chromium-headless-shell"
+# Installing these would enable their servers.
+has promtool || unpacked="$unpacked prometheus"
+has etcd || unpacked="$unpacked etcd-server"
+[ -n "$installed$unpacked" ] || exit 0
+if [ "$(id -u)" != 0 ] || ! has apt-get; then
+    echo "some tests need these Debian packages, which only root can get:$installed$unpacked" >&2
+    exit 0
+fi
+
+echo "getting Debian packages for the tests:$installed$unpacked" >&2
+folder=$(mktemp -d) no_cluster=/etc/postgresql-common/createcluster.d/govcloud-tests.conf
+trap 'rm -rf "$folder" "$no_cluster"' EXIT
+apt_get update
+case $installed in *postgresql*)
+    apt_get install postgresql-common
+    mkdir -p "${no_cluster%/*}"
+    echo "create_main_cluster = false" >"$no_cluster"
+    ;;
+esac
+# shellcheck disable=SC2086  # a list of package names
+[ -z "$installed" ] || apt_get install $installed
+mkdir -p "$tools"
+cd "$folder"
+for package in $unpacked; do
+    apt_get download "$package"
+    dpkg-deb --extract "$package"_*.deb .
+done
+for program in usr/bin/promtool usr/bin/etcd; do
+    [ ! -e "$program" ] || install "$program" "$tools"
+done
