@@ -1,5 +1,4 @@
 # Thirty mistakes from real incidents, written from the reference of the language alone: the checks of that day found 20.
-# One without a rule still passes: only people know which zone was meant.
 - {what: "the only copy of the scans, as in Daejeon in 2025", rule: T531, set: {services.files.placement: {donghai: 1}}}
 - {what: "both servers of the entrance in one hall, as in Pangyo in 2022", rule: T531, set: {services.entrance.placement: {donghai: 2}}}
 - {what: "the DR site next door, as in Strasbourg in 2021", rule: T507, set: {sites.changle.city: quanzhou}}
