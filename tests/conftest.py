@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import sys
 from pathlib import Path
 
+import pytest
 from hypothesis import settings
 
 # No deadline each: a busy machine is not a fault.
@@ -20,3 +22,8 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 # What tests/tools.sh has unpacked.
 os.environ["PATH"] += os.pathsep + str(Path(sys.prefix, "tools"))
+
+
+@pytest.fixture(scope="session")
+def etcd_program() -> str:
+    return shutil.which("etcd") or pytest.skip("needs etcd: make tools")

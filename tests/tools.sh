@@ -14,6 +14,8 @@ apt_get() {
 
 installed='' unpacked=''
 has systemd-analyze || installed="$installed systemd"
+has ip || installed="$installed iproute2"
+has curl || installed="$installed curl"
 has nft || installed="$installed nftables"
 has mkfs.xfs || installed="$installed xfsprogs"
 has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"

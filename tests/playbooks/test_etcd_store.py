@@ -23,7 +23,6 @@ from health.probes.budget import NoAnswer
 from health.probes.trust import Keys
 from health.probes.web import Web
 from inventories.authority import NO_ETCD, etcd_anchor, new_authority, new_certificate
-from lab.place import DEFAULT_CACHE
 from tests.house.sources import ROOT
 
 TEMPLATE = ROOT / "playbooks" / "roles" / "etcd" / "templates" / "etcd.env.j2"
@@ -109,14 +108,8 @@ def _lines(path: Path) -> list[str]:
 
 
 @pytest.fixture
-def store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
-    """Yield a store of the package that hosts get, when a bundle is there."""
-    cache = Path(os.environ.get("GOVCLOUD_CACHE") or DEFAULT_CACHE)
-    package = next(cache.glob("bundle-*/debs/etcd-server_*.deb"), None)
-    if package is None:
-        pytest.skip("no bundle with etcd: run `make bundle`")
-    subprocess.run(["dpkg-deb", "-x", package, tmp_path / "package"], check=True, timeout=60)
-    made = Store(tmp_path, tmp_path / "package" / "usr" / "bin" / "etcd", monkeypatch)
+def store(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
+    made = Store(tmp_path, Path(etcd_program), monkeypatch)
     try:
         yield made
     finally:

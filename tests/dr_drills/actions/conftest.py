@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator
@@ -13,24 +12,10 @@ import pytest
 from health.probes import etcd as probe
 from health.probes.budget import NoAnswer
 from health.probes.web import Web
-from lab.place import DEFAULT_CACHE
 from tests.dr_drills.pretence import AUTHORITY, KEYS, certified
 from tests.ports import free_port
 
 HOME = "127.0.0.1"
-
-
-@pytest.fixture(scope="session")
-def etcd_program(tmp_path_factory: pytest.TempPathFactory) -> str:
-    """Return an etcd of this machine, or the one that hosts get."""
-    if found := shutil.which("etcd"):
-        return found
-    package = next(iter(sorted(DEFAULT_CACHE.glob("bundle-*/debs/etcd-server_*.deb"))), None)
-    if package is None or not shutil.which("dpkg-deb"):
-        pytest.skip("no etcd here, nor a bundle of packages that has one")
-    folder = tmp_path_factory.mktemp("etcd")
-    subprocess.run(["dpkg-deb", "-x", str(package), str(folder)], check=True, timeout=60)
-    return str(folder / "usr/bin/etcd")
 
 
 @pytest.fixture(scope="module")

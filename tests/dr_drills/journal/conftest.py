@@ -14,11 +14,9 @@ from dr_drills.journal.quorum import Quorum
 from dr_drills.journal.shared import PREFIX
 from health.probes import etcd as probe
 from health.probes.budget import NoAnswer
-from tests.dr_drills.actions.conftest import etcd_program
 from tests.dr_drills.pretence import AUTHORITY, KEYS, certified
 from tests.ports import free_port
 
-__all__ = ["etcd_program"]
 ADDRESSES = ("127.0.0.1", "127.0.0.2", "127.0.0.3")
 TTL_S = 3
 

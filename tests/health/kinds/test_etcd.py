@@ -16,11 +16,10 @@ from health.probes.etcd import read_etcd, read_quota
 from health.probes.fleet import Fleet, Place
 from health.probes.web import Web
 from health.status.readings import read_all
-from tests.dr_drills.actions.conftest import HOME, etcd_program, member_words
+from tests.dr_drills.actions.conftest import HOME, member_words
 from tests.dr_drills.pretence import KEYS
 from tests.ports import free_port
 
-__all__ = ["etcd_program"]
 QUOTA = 1 << 20
 FLEET = Fleet((Place("quorum-1", "east", "quorum", "etcd", HOME, active=True, own={"etcd_cluster": "quorum"}),))
 

@@ -115,8 +115,8 @@ def test_server_without_connections_is_known_by_its_refusal(archiving: Server) -
     assert told(archiving).fsync
     with ExitStack() as held:
         first = held.enter_context(archiving.account(DATABASE))
-        first.execute(f"ALTER ROLE {USER} CONNECTION LIMIT 0")
-        for more, words in ((0, "for role"), (2, "reserved"), (2, "too many clients")):
+        for limit, more, words in ((0, 0, "for role"), (-1, 2, "reserved"), (-1, 2, "too many clients")):
+            first.execute(f"ALTER ROLE {USER} CONNECTION LIMIT {limit}")
             first.execute("SELECT pg_sleep(0.2)")  # the refused session ends
             for _ in range(more):
                 held.enter_context(archiving.account(DATABASE))
