@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -80,8 +81,11 @@ class Report:
 
     def used_approvals(self) -> set[str]:
         """Return the signed statements with which earlier runs changed something, or may have."""
-        journals = self.journal.folder.parent.glob(f"{self.service}-restore-*/{JOURNAL}")
-        earlier = (state_of(sound_events(file.read_bytes())) for file in journals)
+        folder = self.journal.folder.parent
+        journals = folder.glob(f"{self.service}-restore-*/{JOURNAL}")
+        earlier = [state_of(sound_events(file.read_bytes())) for file in journals]
+        # Versions that kept no journal of a restore left one file for each.
+        earlier += (json.loads(file.read_bytes()) for file in (folder / self.service).glob("*-restore.json"))
         return {
             one["approval"]["statement"]
             for one in earlier

@@ -90,3 +90,13 @@ def test_failed_rehearsal_cannot_be_made_a_pass(service, tmp_path, file) -> None
     (folder / file).write_text((folder / file).read_text().replace("differs", "same"))
 
     assert start(app, verify) == 1
+
+
+def test_approval_used_before_restores_had_journals_stays_used(service) -> None:
+    """Unless its run changed nothing."""
+    with reported(service, "restore") as report:
+        for state in ("done", "not-done"):
+            old = {"approval": {"statement": state}, "changes": [{"state": state}]}
+            (service.home.folder / f"restores/db/{state}-restore.json").write_text(json.dumps(old))
+
+        assert report.used_approvals() == {"done"}
