@@ -39,6 +39,12 @@ class Row:
         }
 
 
+def worst(verdicts: Iterable[Verdict]) -> Verdict:
+    """Return the verdict of a whole: one failure fails it, and one unknown keeps it from passing."""
+    found = set(verdicts)
+    return next((one for one in (Verdict.FAIL, Verdict.UNKNOWN) if one in found), Verdict.PASS)
+
+
 def exit_code(verdicts: Iterable[Verdict]) -> int:
     """Return 0 when everything passes, 1 when something fails, 5 when the worst is something unknown."""
     found = set(verdicts)

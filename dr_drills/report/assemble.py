@@ -66,7 +66,7 @@ def report_of(
         "approvals": list(record.approvals),
         "decisions": list(record.decisions),
         "clients": lanes(attempts, measured.get("outages") or (), record.began_clock_s),
-        "chain": _chain(record, findings, copies),
+        "chain": chain_of(record.events, findings, copies),
         "events": [_told(record, event) for event in record.events],
     }
 
@@ -87,10 +87,11 @@ def _span(record: Record) -> dict[str, Any]:
     }
 
 
-def _chain(record: Record, findings: Sequence[Finding], copies: Iterable[str]) -> dict[str, Any]:
+def chain_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iterable[str]) -> dict[str, Any]:
+    """Return what a report says of its journal."""
     return {
-        "events": len(record.events),
-        "head": head_of(record.events).document() if record.events else None,
+        "events": len(events),
+        "head": head_of(events).document() if events else None,
         "copies": sorted(copies),
         "findings": [finding.document() for finding in findings],
     }

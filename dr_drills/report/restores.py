@@ -6,10 +6,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from dr_drills.journal.event import Event, EventKind
-from dr_drills.journal.heads import head_of
 from dr_drills.journal.verify import Finding
+from dr_drills.report.assemble import chain_of
 from failures import AnswerNo, InputInvalid, OutcomeUnknown, OutsideFailed, Text
-from health.verdicts import Verdict
+from health.verdicts import Verdict, worst
 
 FORMAT = 1
 REASONS = {
@@ -39,11 +39,10 @@ def report_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iter
     first, last, state = events[0], events[-1], state_of(events)
     ended = last.at if last.kind == EventKind.RUN_ENDED else None
     said = [_ending(state, ended), *_tables(state, first.data["restore"]), *_changes(state), _journal(findings)]
-    verdicts = {verdict for _, verdict, _ in said}
     return {
         "format": FORMAT,
         **{name: first.data[name] for name in ("run", "restore", "cloud", "service", "operator", "topology_sha256")},
-        "verdict": str(next((v for v in (Verdict.FAIL, Verdict.UNKNOWN) if v in verdicts), Verdict.PASS)),
+        "verdict": str(worst(verdict for _, verdict, _ in said)),
         "reasons": [
             {"rule": rule, "verdict": str(verdict), "reason": REASONS[rule]._asdict(), **message._asdict()}
             for rule, verdict, message in said
@@ -51,12 +50,7 @@ def report_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iter
         "began": first.at,
         "ended": ended,
         **state,
-        "chain": {
-            "events": len(events),
-            "head": head_of(events).document(),
-            "copies": sorted(copies),
-            "findings": [finding.document() for finding in findings],
-        },
+        "chain": chain_of(events, findings, copies),
     }
 
 
@@ -87,5 +81,5 @@ def _changes(state: Mapping[str, Any]) -> Iterator[Said]:
 
 
 def _journal(findings: Sequence[Finding]) -> Said:
-    worst = min(findings, key=lambda finding: finding.verdict is not Verdict.FAIL, default=None)
-    return ("B04", worst.verdict, worst.message) if worst else ("B04", Verdict.PASS, Text("it is", "是"))
+    first = min(findings, key=lambda finding: finding.verdict is not Verdict.FAIL, default=None)
+    return ("B04", first.verdict, first.message) if first else ("B04", Verdict.PASS, Text("it is", "是"))

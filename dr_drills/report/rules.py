@@ -15,7 +15,7 @@ from dr_drills.journal.verify import Finding
 from dr_drills.report.lanes import SILENCE_S, by_client, longest_silence
 from dr_drills.report.record import Record
 from failures import Text
-from health.verdicts import Verdict
+from health.verdicts import Verdict, worst
 
 RESOLUTION_S, RESOLUTION_SHARE = 0.5, 0.02
 """A coarser measurement than this, or than this share of the promise, says too little of an outage."""
@@ -65,8 +65,7 @@ def judged(case: Case, *, ended: bool = True) -> tuple[Verdict, list[dict[str, A
     """
     rules = (*RULES, OBJECTS_KEPT) if case.record.measured.get("objects") else RULES
     rows = [(rule, rule.judge(case)) for rule in rules if ended or rule.judge is not _came_to_its_end]
-    verdicts = {said.verdict for _, said in rows}
-    verdict = next((v for v in (Verdict.FAIL, Verdict.UNKNOWN) if v in verdicts), Verdict.PASS)
+    verdict = worst(said.verdict for _, said in rows)
     return verdict, [
         {"rule": rule.id, "verdict": str(said.verdict), "reason": rule.reason._asdict(), **said.message._asdict()}
         for rule, said in rows

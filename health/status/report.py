@@ -14,7 +14,7 @@ from health.status.lines import HOSTS_RULES, LINE_RULES, hosts_views, line_views
 from health.status.readings import Readings, read_all
 from health.status.upkeep import UPKEEP_RULES, upkeep_of
 from health.status.view import View
-from health.verdicts import Row, Verdict, exit_code
+from health.verdicts import Row, Verdict, exit_code, worst
 from stacks.budget import REACH_SECONDS, Budget
 from topology.links import link_names
 from topology.model import Cloud, Link
@@ -32,8 +32,7 @@ class Seen:
 
     @property
     def verdict(self) -> Verdict:
-        verdicts = {row.verdict for row in self.remarks}
-        return next((v for v in (Verdict.FAIL, Verdict.UNKNOWN) if v in verdicts), Verdict.PASS)
+        return worst(row.verdict for row in self.remarks)
 
 
 @dataclass(frozen=True)
