@@ -210,6 +210,10 @@ KEYS: dict[str, dict[str, Text]] = {
         "strict": Text(
             "Whether writes stop while no second copy can be made at once.", "无法同步写入第二份副本时是否停止写入。"
         ),
+        "failover": Text(
+            "How its databases fail over unattended: when the lease expires, or within seconds (needs `sync: city`).",
+            "其数据库的自动切换方式：租约到期后切换，或在数秒内切换（需要 `sync: city`）。",
+        ),
         "backup_days": Text(
             "How many days back its databases can be restored; without it, at least seven.",
             "其数据库可恢复到多少天之前；未指定时至少 7 天。",

@@ -165,12 +165,13 @@ class Zone(Strict):
 
 
 class Tier(Strict):
-    """A promise: RTO and RPO in seconds, and the GB/T 20988 level claimed; `strict` stops rather than lose a copy."""
+    """Recovery objectives (RTO and RPO in seconds), the GB/T 20988 level claimed, and how they are kept."""
 
     rto: Duration
     rpo: Duration
     gbt20988: Annotated[int, Field(ge=1, le=6, strict=True)]
     strict: Annotated[bool, Field(strict=True)] = False
+    failover: Literal["lease", "fast"] = "lease"
     backup_days: Annotated[int, Field(ge=1, le=36500, strict=True)] | None = None
     backup_km: Annotated[int, Field(ge=1, le=20000, strict=True)] | None = None
     full_backup: Literal["weekly", "daily"] = "weekly"
