@@ -4,7 +4,8 @@ patroni_synchronous_copies: 1
 patroni_max_connections: 200
 # A crashed primary gives way to its synchronous standby at once: recovery in place has no bound in time.
 patroni_primary_start_timeout: "{{ 0 if patroni_synchronous else 300 }}"
-patroni_maximum_lag_bytes: 1048576
+# A synchronous standby has every acknowledged write however far it lags on vacuum or open transactions, so it has no limit (2^62).
+patroni_maximum_lag_bytes: "{{ 4611686018427387904 if patroni_synchronous else 1048576 }}"
 patroni_archives: []
 patroni_member_slots_ttl: 35d
 # Only until patroni_catchup.py has sized it by the free disk.

@@ -22,6 +22,7 @@ from patroni_rewind import MARKER, WEEK, was_interrupted
 SPARE = DATA.with_name("catchup")
 """The new copy while it is made, and the old one after the exchange."""
 STOPPED = Path("/run/govcloud-catchup-stopped")
+BASEBACKUP = Path(__file__).with_name("patroni_basebackup")
 SEGMENT = 16 << 20
 LEAST_KEEP_MB = 512
 BATCH = 64
@@ -228,7 +229,7 @@ def rebuild(upstream: Upstream, node: Node) -> None:
     if (free := shutil.disk_usage(DATA).free) < need:
         raise Refused(f"a new copy needs {need >> 20} MB and {free >> 20} MB are free: raise the service's volume_gb")
     print(f"making a new copy in {SPARE}")
-    run("pg_basebackup", "-d", upstream.conninfo, "-D", SPARE, "--checkpoint=fast", "--no-password", seconds=WEEK)
+    run(BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE, "--checkpoint=fast", "--no-password", seconds=WEEK)
     run("pg_verifybackup", "--quiet", SPARE, seconds=WEEK)
     upstream.history()
     if not is_behind(node):

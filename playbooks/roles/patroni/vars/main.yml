@@ -17,7 +17,7 @@ patroni_dynamic:
   ttl: "{{ patroni_ttl }}"
   loop_wait: "{{ patroni_loop_wait }}"
   retry_timeout: "{{ patroni_retry_timeout }}"
-  maximum_lag_on_failover: "{{ patroni_maximum_lag_bytes }}"
+  maximum_lag_on_failover: "{{ patroni_maximum_lag_bytes | int }}"
   primary_start_timeout: "{{ patroni_primary_start_timeout }}"
   synchronous_mode: "{{ patroni_synchronous }}"
   synchronous_mode_strict: "{{ patroni_strict }}"
@@ -32,6 +32,8 @@ patroni_dynamic:
       max_connections: "{{ patroni_max_connections | int }}"
       wal_level: replica
       hot_standby: "on"
+      # Vacuum keeps the rows that readers on a city replica need. The read port never leads to a DR site.
+      hot_standby_feedback: "{{ 'off' if patroni_standby_of else 'on' }}"
       wal_log_hints: "on"
       wal_keep_size: "{{ patroni_wal_keep }}"
       max_slot_wal_keep_size: "{{ patroni_slot_keep }}"
@@ -40,8 +42,13 @@ patroni_dynamic:
       wal_retrieve_retry_interval: 1s
       tcp_keepalives_idle: 5
       tcp_keepalives_interval: 1
-      tcp_keepalives_count: 3
-      tcp_user_timeout: 5000
+      tcp_keepalives_count: 5
+      # Linux applies this limit to a live reader that pauses, too. patroni_sysctl ends connections to unreachable peers.
+      tcp_user_timeout: 0
+      # Statements, their parameters and the DETAIL of errors quote rows, and logs are shipped and kept for months.
+      log_error_verbosity: terse
+      log_min_error_statement: panic
+      log_parameter_max_length: 0
       password_encryption: scram-sha-256
       ssl: "on"
       ssl_ca_file: /etc/govcloud/tls/ca.crt
@@ -77,7 +84,16 @@ patroni_moving:
   - "--start=/usr/bin/python3 {{ patroni_tools }}/patroni_node.py start --wait={{ patroni_wait_seconds }}"
 patroni_owners: "{{ patroni_databases | map(attribute='owner') | unique }}"
 patroni_tools: /usr/local/lib/govcloud
+patroni_sysctl: |
+  # Data that a peer does not acknowledge for about 13 s ends the connection, and with it the session's locks.
+  -net.ipv4.tcp_retries2 = 5
+# A stalled disk must not end the WAL stream of a base backup as quickly as that of a synchronous standby.
+patroni_basebackup: |
+  #!/bin/sh
+  PGOPTIONS='-c wal_sender_timeout=10min' exec /usr/lib/postgresql/{{ base_release.postgresql }}/bin/pg_basebackup "$@"
 patroni_first_files:
+  - {path: /etc/sysctl.d/61-govcloud-postgresql.conf, content: "{{ patroni_sysctl }}", restart: systemd-sysctl}
+  - {path: "{{ patroni_tools }}/patroni_basebackup", mode: "0755", content: "{{ patroni_basebackup }}"}
   - {path: /etc/sysusers.d/govcloud-postgres.conf, content: "m postgres govcloud-tls\n", run: [systemd-sysusers]}
   - {path: /usr/local/sbin/patronictl, mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patronictl', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_node.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_node.py', rstrip=false) }}"}
