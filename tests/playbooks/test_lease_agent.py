@@ -5,19 +5,22 @@ from __future__ import annotations
 import base64
 import http.client
 import json
+import queue
 import socket
 import socketserver
 import threading
+import time
 from collections.abc import Iterator, Mapping
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from types import MappingProxyType
+from typing import Any
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as some
 
-from lease_agent import AWAY, READY, Board, Lease, Memory, Route, Scope, Service, Unanswered, answerer, ways
+from lease_agent import AWAY, READY, Board, Lease, Member, Memory, Reading, Route, Service, Unanswered, answerer, ways
 from tests.ports import free_port
 
 SAID = {
@@ -43,8 +46,8 @@ class Store(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         key = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["key"]
         name = self.leaders.get(base64.b64decode(key).decode())
-        kvs = [{"value": base64.b64encode(name.encode()).decode()}] if name else []
-        text = json.dumps({"kvs": kvs} if kvs else {}).encode()
+        kvs: Any = [{"value": base64.b64encode(name.encode()).decode()}] if name else []
+        text = json.dumps({"header": {"revision": "7"}} | ({"kvs": kvs} if kvs else {})).encode()
         self.send_response(self.status)
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()
@@ -69,14 +72,9 @@ def led() -> Iterator[int]:
         server.shutdown()
 
 
-def lease(*ports: int, scope: str = "citizen-db") -> Lease:
-    """Return a lease whose store has members on these ports of loopback."""
-    return Lease(Scope(scope, frozenset(SERVERS), tuple(map(str, ports))), 1.0, dial)
-
-
-def dial(port: str, seconds: float) -> http.client.HTTPConnection:
-    """Connect to a member without TLS."""
-    return http.client.HTTPConnection("127.0.0.1", int(port), timeout=seconds)
+def connect(port: int, scope: str = "citizen-db") -> Member:
+    """Return the member on a port of loopback, reached without TLS and with a timeout that no test waits for."""
+    return Member(scope, str(port), lambda _: http.client.HTTPConnection("127.0.0.1", port, timeout=60))
 
 
 def board(route: str = "city", **holders: str | None) -> Board:
@@ -97,30 +95,51 @@ def ask(on: Board, server: str) -> str:
 
 def test_lease_names_the_leader(led: int) -> None:
     """What Patroni wrote is read."""
-    assert lease(led).holder() == "db-a"
+    assert connect(led).read_lease().holder == "db-a"
 
 
 def test_lease_without_a_leader_is_held_by_nobody(led: int) -> None:
     """A store that answers without a leader is an answer."""
-    assert lease(led, scope="other").holder() is None
+    assert connect(led, scope="other").read_lease().holder is None
 
 
-def test_lease_asks_the_next_member_when_one_is_dark(led: int) -> None:
-    """One dark site does not hide who leads."""
-    assert lease(free_port(), led).holder() == "db-a"
-
-
-def test_lease_asks_the_next_member_when_one_has_no_majority(led: int) -> None:
-    """A member that cannot read linearizably is as good as dark."""
+def test_member_that_is_down_or_has_no_quorum_gives_no_reading() -> None:
+    """Unknown is not the same as nobody."""
     with member({"/service/citizen-db/leader": "old"}, status=503) as lonely:
-        assert lease(lonely.server_port, led).holder() == "db-a"
+        for port in (free_port(), lonely.server_port):
+            with pytest.raises(Unanswered):
+                connect(port).read_lease()
         lonely.shutdown()
 
 
-def test_lease_that_no_member_answers_is_unknown() -> None:
-    """Unknown is not the same as nobody."""
-    with pytest.raises(Unanswered):
-        lease(free_port(), free_port()).holder()
+def test_member_that_hangs_does_not_delay_the_others(led: int) -> None:
+    """The preferred member accepts a request and never answers; the holder is known long before its timeout."""
+    holders: queue.Queue[str | None] = queue.Queue()
+    lease, stop = Lease("citizen-db", 0.02, lambda _, holder: holders.put(holder)), threading.Event()
+    with socket.create_server(("127.0.0.1", 0)) as hanging:
+        members = [connect(hanging.getsockname()[1]), connect(led)]
+        lease.accept(members[0].address, Reading("old", 1, time.monotonic()))
+        threads = [threading.Thread(target=lease.follow, args=(one, stop)) for one in members]
+        for thread in threads:
+            thread.start()
+        try:
+            assert [holders.get(timeout=10), holders.get(timeout=10)] == ["old", "db-a"]
+        finally:
+            stop.set()
+    for thread in threads:
+        thread.join()
+
+
+def test_late_answer_does_not_bring_back_the_old_holder() -> None:
+    """A lower revision counts only from a later request, as after etcd was rebuilt."""
+    holders: list[str | None] = []
+    lease, sent = Lease("citizen-db", 1, lambda _, holder: holders.append(holder)), time.monotonic() - 1
+
+    lease.accept("fast", Reading("db-b", 9, sent))
+    lease.accept("slow", Reading("db-a", 8, sent))
+    lease.accept("slow", Reading(None, 1, time.monotonic()))
+
+    assert holders == ["db-b", None]
 
 
 def test_board_that_knows_nothing_opens_no_server() -> None:

@@ -24,10 +24,11 @@ ROUTE = Path("/etc/govcloud/route")
 HAPROXY = "/run/haproxy/admin.sock"
 READY, AWAY = "ready up", "maint"
 CITY = "city"
+OUTAGE_SECONDS = 3.0
 
 
 class Unanswered(Exception):
-    """No member of a consensus store said who leads."""
+    """An etcd member did not say who holds the lease."""
 
 
 @dataclass(frozen=True)
@@ -69,42 +70,92 @@ def _addresses(members: list[dict[str, Any]]) -> tuple[str, ...]:
     return tuple(member["address"] for member in members)
 
 
-class Lease:
-    """Reads who leads a cluster, linearizably, from the member of its store that answered last."""
+@dataclass(frozen=True)
+class Reading:
+    """One linearizable read of a lease: its holder, etcd's revision, and when the request was sent."""
 
-    def __init__(
-        self, scope: Scope, seconds: float, connect: Callable[[str, float], http.client.HTTPConnection]
-    ) -> None:
-        self.scope, self.seconds, self.connect = scope, seconds, connect
-        self._turn = 0
-        self._line: http.client.HTTPConnection | None = None
+    holder: str | None
+    revision: int
+    sent: float
 
-    def holder(self) -> str | None:
-        """Return the leader's name, None when there is no leader; Unanswered when no member says."""
-        for _ in self.scope.etcd:
-            try:
-                return self._ask(self.scope.etcd[self._turn % len(self.scope.etcd)])
-            except (OSError, http.client.HTTPException, ValueError, KeyError):
-                self._drop()
-                self._turn += 1
-        raise Unanswered(self.scope.name)
 
-    def _ask(self, address: str) -> str | None:
-        if self._line is None:
-            self._line = self.connect(address, self.seconds)
-        key = base64.b64encode(f"/service/{self.scope.name}/leader".encode()).decode()
-        self._line.request("POST", "/v3/kv/range", json.dumps({"key": key}), {"Content-Type": "application/json"})
-        answer = self._line.getresponse()
-        text = answer.read()
-        if answer.status != http.client.OK:
+class Member:
+    """A persistent connection to one etcd member, for reading the lease of one cluster."""
+
+    def __init__(self, scope: str, address: str, connect: Callable[[str], http.client.HTTPConnection]) -> None:
+        self.scope, self.address, self._connect = scope, address, connect
+        self._connection: http.client.HTTPConnection | None = None
+
+    def read_lease(self) -> Reading:
+        """Return the lease as a quorum confirms it. Raises Unanswered."""
+        try:
+            return self._request()
+        except (OSError, http.client.HTTPException, ValueError, KeyError) as error:
+            if self._connection is not None:
+                self._connection.close()
+                self._connection = None
+            raise Unanswered(self.address) from error
+
+    def _request(self) -> Reading:
+        if self._connection is None:
+            self._connection = self._connect(self.address)
+        key = base64.b64encode(f"/service/{self.scope}/leader".encode()).decode()
+        sent = time.monotonic()
+        self._connection.request("POST", "/v3/kv/range", json.dumps({"key": key}), {"Content-Type": "application/json"})
+        response = self._connection.getresponse()
+        text = response.read()
+        if response.status != http.client.OK:
             raise ValueError(text)
-        found = json.loads(text).get("kvs", [])
-        return base64.b64decode(found[0]["value"]).decode() if found else None
+        body = json.loads(text)
+        holder = base64.b64decode(body["kvs"][0]["value"]).decode() if body.get("kvs") else None
+        return Reading(holder, int(body["header"]["revision"]), sent)
 
-    def _drop(self) -> None:
-        if self._line is not None:
-            self._line.close()
-            self._line = None
+
+class Lease:
+    """Follows the lease of one cluster, with a thread for each etcd member.
+
+    One member is polled while it answers. Once its answer is overdue all are, so a dead member delays no other.
+    """
+
+    def __init__(self, scope: str, interval: float, publish: Callable[[str, str | None], None]) -> None:
+        self.scope, self.interval, self._publish = scope, interval, publish
+        self._preferred = ""
+        self._revision = 0
+        self._answered = time.monotonic() - 2 * interval
+        self._reported_outage = False
+        self._lock = threading.Lock()
+
+    def follow(self, member: Member, stop: threading.Event) -> None:
+        """Poll a member whenever it is needed, until `stop` is set."""
+        while not stop.is_set():
+            if member.address == self._preferred or self._is_overdue():
+                try:
+                    self.accept(member.address, member.read_lease())
+                except Unanswered:
+                    self._report_outage()
+            stop.wait(self.interval)
+
+    def accept(self, address: str, reading: Reading) -> None:
+        """Publish a reading unless a concurrent request has returned a newer one."""
+        with self._lock:
+            # A request sent after the last answer is newer whatever its revision: etcd may have been rebuilt.
+            if reading.revision < self._revision and reading.sent < self._answered:
+                return
+            if self._is_overdue():
+                self._preferred = address
+            if self._reported_outage:
+                print(f"{self.scope}: etcd answers again")
+            self._revision, self._answered, self._reported_outage = reading.revision, time.monotonic(), False
+            self._publish(self.scope, reading.holder)
+
+    def _is_overdue(self) -> bool:
+        return time.monotonic() - self._answered >= 2 * self.interval
+
+    def _report_outage(self) -> None:
+        with self._lock:
+            if not self._reported_outage and time.monotonic() - self._answered > OUTAGE_SECONDS:
+                self._reported_outage = True
+                print(f"{self.scope}: no etcd member answers; the last known holder stays")
 
 
 @dataclass
@@ -184,26 +235,6 @@ class Memory:
             print(f"could not keep the holders: {error}")
 
 
-def follow(board: Board, lease: Lease, memory: Memory, pause: float) -> None:
-    """Keep the board's word on one lease true, for ever."""
-    answered = True
-    while True:
-        try:
-            if board.note(lease.scope.name, lease.holder()):
-                print(f"{lease.scope.name}: held by {board.holders[lease.scope.name] or 'nobody'}")
-                memory.save(board.holders)
-            if not answered:
-                print(f"{lease.scope.name}: the store answers again")
-            answered = True
-        except Unanswered:
-            if answered:
-                print(
-                    f"{lease.scope.name}: no member of its store answers, {board.holders.get(lease.scope.name)} stays"
-                )
-            answered = False
-        time.sleep(pause)
-
-
 def answerer(board: Board) -> type[socketserver.StreamRequestHandler]:
     """Return the handler of HAProxy's questions: a line `service server`, answered by a line."""
 
@@ -235,9 +266,20 @@ def serve(said: dict[str, Any]) -> None:
     services = tuple(Service.of(s) for s in said["clusters"])
     memory = Memory(Path(os.environ["STATE_DIRECTORY"]) / "holders.json")
     board = Board(services, Route(), memory.load())
+    saving = threading.Lock()
+
+    def publish(scope: str, holder: str | None) -> None:
+        if board.note(scope, holder):
+            print(f"{scope}: held by {holder or 'nobody'}")
+            with saving:
+                memory.save(dict(board.holders))
+
     for scope in {scope for service in services for scope in service.scopes}:
-        lease = Lease(scope, said["ask_seconds"], dial)
-        threading.Thread(target=follow, args=(board, lease, memory, said["interval_seconds"]), daemon=True).start()
+        lease = Lease(scope.name, said["interval_seconds"], publish)
+        for address in scope.etcd:
+            member = Member(scope.name, address, lambda address: dial(address, said["ask_seconds"]))
+            threading.Thread(target=lease.follow, args=(member, threading.Event()), daemon=True).start()
+    socketserver.TCPServer.request_queue_size = socket.SOMAXCONN
     socketserver.TCPServer.allow_reuse_address = True
     with socketserver.ThreadingTCPServer(("127.0.0.1", said["port"]), answerer(board)) as server:
         server.daemon_threads = True
