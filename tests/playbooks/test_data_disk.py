@@ -4,13 +4,18 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import subprocess
+import sys
+import time
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
 
 import data_disk
+import disk_copy
 from data_disk import Place, Refused, move, place
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("mkfs.xfs"), reason="needs root and xfsprogs")
@@ -116,7 +121,7 @@ def test_data_on_the_root_disk_stay_until_they_are_moved(at: Place) -> None:
     assert move(at, during) == []
 
 
-@pytest.mark.parametrize("step", ["cp", "umount", "systemctl", "xfs_io"])
+@pytest.mark.parametrize("step", ["sync", "umount", "systemctl", "xfs_io"])
 def test_who_dies_while_moving_goes_on(at: Place, step: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """After an end at any step both `place` and `move` lead to the same data."""
     at.path.mkdir()
@@ -138,6 +143,142 @@ def test_who_dies_while_moving_goes_on(at: Place, step: str, monkeypatch: pytest
     assert (at.path / "rows").read_text() == "kept"
     assert str(data_disk.mounted(at.path)) == device_of(at)
     assert not at.former.exists()
+
+
+@contextmanager
+def slow_move(at: Place) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a move in a process group of its own, and yield it once a part of the file `table` is on the volume."""
+    program = f"""
+import data_disk, disk_copy
+from pathlib import Path
+data_disk.DISKS, data_disk.UNITS = Path("{data_disk.DISKS}"), Path("{data_disk.UNITS}")
+data_disk.STAGING = Path("{data_disk.STAGING}")
+disk_copy.RSYNC += ("--bwlimit=200",)
+data_disk.move(data_disk.Place("{at.volume}", Path("{at.path}"), ()), lambda swap: None)
+"""
+    argv, folder = [sys.executable, "-B", "-c", program], Path(data_disk.__file__).parent
+    with subprocess.Popen(argv, cwd=folder, stdout=subprocess.DEVNULL, start_new_session=True) as process:
+        try:
+            while not any(path.stat().st_size for path in data_disk.STAGING.glob("*table*")):
+                assert process.poll() is None
+                time.sleep(0.02)
+            yield process
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+    while True:  # rsync's processes release the lock a moment after the signal
+        with suppress(Refused), data_disk.hold_lock():
+            return
+        time.sleep(0.02)
+
+
+@pytest.fixture
+def table(at: Place) -> bytes:
+    """Put a file that nobody has written to for long on the root disk, and return its content."""
+    at.path.mkdir()
+    (at.path / "table").write_bytes(content := os.urandom(8 << 20))
+    os.utime(at.path / "table", (1e9, 1e9))
+    os.setxattr(at.path / "table", "user.swift.metadata", b"kept")
+    return content
+
+
+def test_move_killed_in_the_middle_of_a_file_resumes_with_all_of_it(at: Place, table: bytes) -> None:
+    """The partial file is neither kept nor left behind, and extended attributes arrive."""
+    with slow_move(at):
+        pass
+    (partial,) = data_disk.STAGING.iterdir()
+    assert 0 < partial.stat().st_size < len(table)
+
+    move(at, during)
+
+    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert {path.name: path.read_bytes() == table for path in at.path.iterdir()} == {"table": True}
+    assert os.getxattr(at.path / "table", "user.swift.metadata") == b"kept"
+
+
+@pytest.mark.parametrize("damage", ["short and newer", "same size and time"])
+def test_move_resumed_replaces_a_damaged_file(at: Place, table: bytes, damage: str) -> None:
+    """A killed `cp` leaves the first kind of file, a power cut the second."""
+    move_without_switch(at)
+    copied = data_disk.STAGING / "table"
+    os.truncate(copied, 2 << 20)
+    if damage == "same size and time":
+        os.truncate(copied, len(table))
+        os.utime(copied, (1e9, 1e9))
+
+    move(at, during)
+
+    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert (at.path / "table").read_bytes() == table
+
+
+def move_without_switch(at: Place) -> None:
+    """Run a move that ends before the services stop."""
+    move(at, lambda _: None)
+
+
+@pytest.mark.usefixtures("table")
+def test_move_beside_a_running_copy_is_refused(at: Place) -> None:
+    """The lock also holds when only rsync has survived."""
+    with slow_move(at) as process:
+        with pytest.raises(Refused):
+            place(at)
+        process.kill()
+        process.wait(10)
+        with pytest.raises(Refused):
+            move(at, during)
+    assert move(at, during)
+
+
+def test_move_whose_copy_differs_keeps_the_original(at: Place, table: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A process that was not stopped appends after every copy; the volume is not put in place."""
+    run_rsync = disk_copy.run_rsync
+
+    def copy_then_append(phase: str, source: Path, target: Path, lock: int, *options: str) -> str:
+        output = run_rsync(phase, source, target, lock, *options)
+        with (source / "table").open("ab") as file:
+            file.write(b"more")
+        return output
+
+    monkeypatch.setattr(disk_copy, "run_rsync", copy_then_append)
+    with pytest.raises(disk_copy.CopyFailed, match="table"):
+        move(at, during)
+    assert place(at) == []
+    assert data_disk.mounted(at.path) is None
+    assert (at.path / "table").read_bytes().startswith(table)
+
+
+@pytest.mark.parametrize("verb", ["daemon-reload", "start"])
+@pytest.mark.usefixtures("table")
+def test_move_that_fails_to_mount_keeps_later_writes(at: Place, verb: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The services start again on the root disk, so the next run must not mount the stale copy."""
+    run = data_disk.run
+
+    def fail(*words: str) -> str:
+        if words[:2] == ("systemctl", verb):
+            raise Refused(verb)
+        return run(*words)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(data_disk, "run", fail)
+        with pytest.raises(Refused):
+            move(at, during)
+    (at.path / "later").write_text("acknowledged")
+
+    place(at)
+    move(at, during)
+
+    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert {path.name for path in at.path.iterdir()} == {"table", "later"}
+
+
+def test_count_bytes_read_includes_child_processes() -> None:
+    """Progress stays visible when only a child of rsync works."""
+    argv = ["sh", "-c", "(head -c 9000000 /dev/zero >/dev/null; echo; read -r _); true"]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+        assert shell.stdout
+        shell.stdout.readline()
+        assert disk_copy.count_bytes_read(shell.pid) >= 9_000_000
 
 
 def test_a_half_filled_volume_is_no_data(at: Place) -> None:

@@ -1,2 +1,2 @@
 ---
-debian: [xfsprogs]
+debian: [rsync, xfsprogs]

@@ -4,15 +4,19 @@
 from __future__ import annotations
 
 import argparse
+import fcntl
 import os
 import shlex
-import shutil
+import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+
+from disk_copy import CopyFailed, copy_final, copy_live, remove_tree, report_progress
 
 DISKS = Path("/dev/disk/by-id")
 UNITS = Path("/etc/systemd/system")
@@ -21,7 +25,7 @@ METRICS = Path("/var/lib/prometheus/node-exporter/govcloud-disk.prom")
 # A disk's serial number has room for so much of a volume's id.
 SERIAL = 20
 APPEAR_SECONDS = 60
-# To copy a full root disk.
+# A deployment ends a command that makes no progress much sooner.
 MOST_SECONDS = 6 * 3600
 UNIT = """[Unit]
 Description=Data of this host
@@ -63,6 +67,12 @@ def place(at: Place) -> list[str]:
 
     Data that lie there on the root disk already stay: `move` takes them over.
     """
+    with hold_lock():
+        return prepare_volume(at)
+
+
+def prepare_volume(at: Place) -> list[str]:
+    """Do the work of `place` for a caller that holds the lock."""
     disk, changes = find(at.volume), []
     if not unit_of(at).exists():
         if occupied(at.path):
@@ -81,35 +91,55 @@ During = Callable[[Callable[[], None]], None]
 def move(at: Place, during: During) -> list[str]:
     """Take data from the root disk to the volume and return what changed.
 
-    Most is copied while the services run. Who died in between begins again with what is there.
+    Most is copied while the services run. A move that was interrupted verifies what it had copied, then continues.
     """
-    if unit_of(at).exists() or not occupied(at.path):
-        return [*place(at), *clear(at)]
-    disk = find(at.volume)
-    if label(disk) == LABEL:
-        raise Refused(f"there are data on volume {at.volume} and in {at.path}: keep one of them, empty the other")
-    if not label(disk):
-        make(disk, FILLING)
-    STAGING.mkdir(mode=0o700, parents=True, exist_ok=True)
-    if not mounted(STAGING):
-        run("mount", "-o", "noatime", str(disk), str(STAGING))
-    began = time.time()
-    try:
-        copy(at.path, STAGING)
-    except Refused as why:
-        # Running services remove files under the first copy; the second one, without them, must succeed.
-        if not all("No such file or directory" in line for line in str(why).splitlines()):
-            raise
-    doubt(STAGING, began)
+    with hold_lock() as lock:
+        if unit_of(at).exists() or not occupied(at.path):
+            return [*prepare_volume(at), *clear(at)]
+        disk = find(at.volume)
+        if label(disk) == LABEL:
+            raise Refused(f"there are data on volume {at.volume} and in {at.path}: keep one of them, empty the other")
+        if not label(disk):
+            make(disk, FILLING)
+        STAGING.mkdir(mode=0o700, parents=True, exist_ok=True)
+        if not mounted(STAGING):
+            run("mount", "-o", "noatime", str(disk), str(STAGING))
+        copy_live(at.path, STAGING, lock)
+        run("sync", "--file-system", str(STAGING))  # now, so that it does not prolong the outage
+        during(lambda: switch_to_volume(at, disk, lock))
+        return [f"moved {at.path} to its volume", *clear(at)]
 
-    def swap() -> None:
-        copy(at.path, STAGING)
-        run("umount", str(STAGING))
+
+def switch_to_volume(at: Place, disk: Path, lock: int) -> None:
+    """Complete the copy and mount it in place of the data; the services are stopped."""
+    copy_final(at.path, STAGING, lock)
+    run("sync", "--file-system", str(STAGING))  # umount would not report a failed write
+    run("umount", str(STAGING))
+    try:
         declare(at, disk)  # from here on the data on the volume count
         mount(at, disk)
+    except BaseException:
+        # The services are about to start on the root disk again, which makes the copy stale: it must not count.
+        if not mounted(at.path):
+            if at.former.exists() and not occupied(at.path):
+                at.former.rename(at.path)
+            unit_of(at).unlink(missing_ok=True)
+            flush(at.path.parent, UNITS)
+            run("systemctl", "daemon-reload")
+        raise
 
-    during(swap)
-    return [f"moved {at.path} to its volume", *clear(at)]
+
+@contextmanager
+def hold_lock() -> Iterator[int]:
+    """Keep every other run of this program out, and yield the lock's descriptor. Raises Refused while it is held."""
+    path = STAGING.with_suffix(".lock")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with path.open("a") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise Refused(f"an earlier data move is still running and holds {path}: repeat when it has ended") from None
+        yield file.fileno()
 
 
 def find(volume: str) -> Path:
@@ -158,6 +188,7 @@ def declare(at: Place, disk: Path) -> None:
     write(unit_of(at), UNIT.format(disk=disk, path=at.path))
     run("systemctl", "daemon-reload")
     run("systemctl", "enable", unit_of(at).name)
+    run("sync", "--file-system", str(UNITS))  # systemctl does not flush the link that it makes
 
 
 def mount(at: Place, disk: Path) -> list[str]:
@@ -167,6 +198,7 @@ def mount(at: Place, disk: Path) -> list[str]:
         if occupied(at.path):
             at.path.rename(at.former)
         at.path.mkdir(parents=True, exist_ok=True)
+        flush(at.path.parent)
         run("systemctl", "start", unit_of(at).name)
         changes = [f"mounted {at.path}"]
     if mounted(at.path) != disk.resolve():
@@ -188,30 +220,8 @@ def clear(at: Place) -> list[str]:
     """Remove what lay on the root disk before; the services run on the volume by now."""
     if not at.former.exists():
         return []
-    shutil.rmtree(at.former)
+    remove_tree(at.former)
     return [f"removed {at.former}"]
-
-
-def copy(source: Path, target: Path) -> None:
-    """Make `target` like `source`: what is newer is copied, what is gone there goes here too."""
-    run("cp", "-a", "--update", "--no-target-directory", str(source), str(target))
-    for folder, folders, files in os.walk(target):
-        there = source / Path(folder).relative_to(target)
-        for name in files:
-            if not os.path.lexists(there / name):
-                (Path(folder) / name).unlink()
-        for name in [name for name in folders if not (there / name).is_dir()]:
-            shutil.rmtree(Path(folder) / name)
-            folders.remove(name)
-    run("sync", "--file-system", str(target))
-
-
-def doubt(target: Path, since: float) -> None:
-    """Let the next copy take again what was written while this one ran: a clock's tick hides a late change."""
-    for folder, _, files in os.walk(target):
-        for name in files:
-            if (Path(folder) / name).lstat().st_mtime > since - 1:
-                os.utime(Path(folder) / name, (0, 0), follow_symlinks=False)
 
 
 def mounted(path: Path) -> Path | None:
@@ -242,7 +252,19 @@ def write(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     new = path.with_name(f".{path.name}.new")
     new.write_text(text, encoding="utf-8")
+    flush(new)
     new.replace(path)
+    flush(path.parent)
+
+
+def flush(*paths: Path) -> None:
+    """Write files and directories to disk, so that a power cut does not undo them."""
+    for path in paths:
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
 
 
 def run(*words: str) -> str:
@@ -253,15 +275,23 @@ def run(*words: str) -> str:
     return done.stdout
 
 
+def control_services(phase: str, command: str) -> None:
+    """Run a command that stops or starts services; its progress lines pass through. Raises Refused."""
+    report_progress(phase)
+    done = subprocess.run(shlex.split(command), stderr=subprocess.PIPE, text=True, timeout=MOST_SECONDS, check=False)
+    if done.returncode:
+        raise Refused(f"{command}: {done.stderr.strip()} (exit code {done.returncode})")
+
+
 def between(stop: str, start: str) -> During:
     """Return what runs one command before and another one after, however it ends."""
 
     def during(swap: Callable[[], None]) -> None:
         try:
-            run(*shlex.split(stop))
+            control_services("stopping the services", stop)
             swap()
         finally:
-            run(*shlex.split(start))
+            control_services("starting the services", start)
 
     return during
 
@@ -279,7 +309,7 @@ def main(words: list[str] | None = None) -> int:
     at = Place(told.volume, told.path, tuple(filter(None, told.units.split(","))))
     try:
         changes = place(at) if told.verb == "place" else move(at, between(told.stop, told.start))
-    except Refused as why:
+    except (Refused, CopyFailed) as why:
         print(why, file=sys.stderr)
         return 2
     print(f"changed: {'; '.join(changes)}" if changes else "as declared")
@@ -287,4 +317,6 @@ def main(words: list[str] | None = None) -> int:
 
 
 if __name__ == "__main__":
+    # As an exception, so that services which were stopped are started again.
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     sys.exit(main())

@@ -1,8 +1,10 @@
 ---
 - name: Install what puts data on a volume
   govcloud_host:
-    packages: [xfsprogs]
+    packages: [rsync, xfsprogs]
     files:
+      - path: /usr/local/lib/govcloud/disk_copy.py
+        content: "{{ lookup('ansible.builtin.file', 'disk_copy.py', rstrip=false) }}"
       - path: /usr/local/lib/govcloud/data_disk.py
         mode: "0755"
         content: "{{ lookup('ansible.builtin.file', 'data_disk.py', rstrip=false) }}"
