@@ -98,13 +98,18 @@ def _play_row(play: PlayTally) -> tuple[Cell, ...]:
         str(play.ok or "-"),
         str(play.changed or "-"),
         ", ".join(play.failed) or "-",
-        play.now[:LONGEST_TASK],
+        _describe_progress(play) or play.now[:LONGEST_TASK],
     )
 
 
+def _describe_progress(play: PlayTally) -> str:
+    return "; ".join(f"{report.host}: {report.text}" for report in play.progress)
+
+
 def _line(play: PlayTally) -> Text:
+    now = f"{play.now} ({_describe_progress(play)})" if play.progress else play.now
     failed = ", ".join(play.failed) or "0"
     return Text(
-        f"{play.name}: {play.hosts} hosts, {play.ok} ok, {play.changed} changed, failed {failed}: {play.now}",
-        f"{play.name}：主机 {play.hosts}，正常 {play.ok}，变更 {play.changed}，失败 {failed}：{play.now}",
+        f"{play.name}: {play.hosts} hosts, {play.ok} ok, {play.changed} changed, failed {failed}: {now}",
+        f"{play.name}：主机 {play.hosts}，正常 {play.ok}，变更 {play.changed}，失败 {failed}：{now}",
     )

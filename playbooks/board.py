@@ -7,14 +7,17 @@ from dataclasses import dataclass, replace
 from threading import Lock
 from typing import Any
 
-from playbooks.events import Event, HostTask, Outcome, PlayBegan, TaskBegan
+from playbooks.events import Event, HostProgress, HostTask, Outcome, PlayBegan, TaskBegan
 
 _COUNTED = {Outcome.OK: "ok", Outcome.CHANGED: "changed", Outcome.IGNORED: "ok"}
 
 
 @dataclass(frozen=True)
 class PlayTally:
-    """One play; `hosts` are those it concerns, `now` its running task; counts are of tasks on hosts."""
+    """One play; `hosts` are those it concerns, `now` its running task; counts are of tasks on hosts.
+
+    `progress` holds the latest report of each host on which a long task is running.
+    """
 
     name: str
     hosts: int
@@ -23,6 +26,7 @@ class PlayTally:
     ok: int = 0
     changed: int = 0
     failed: tuple[str, ...] = ()
+    progress: tuple[HostProgress, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -58,13 +62,16 @@ class PlayBoard:
                 self._next_play(event.name)
             elif isinstance(event, TaskBegan):
                 self._change_play(now=event.task)
+            elif isinstance(event, HostProgress):
+                self._set_progress(event.host, event)
             elif isinstance(event, HostTask):
+                self._set_progress(event.host)
                 self._count(event)
 
     def end(self) -> None:
         """Note that nothing runs any more."""
         with self._lock:
-            self._change_play(state="done", now="")
+            self._change_play(state="done", now="", progress=())
 
     @property
     def position(self) -> int:
@@ -91,6 +98,10 @@ class PlayBoard:
     def _change_play(self, **changes: Any) -> None:
         if self._at >= 0:
             self._plays[self._at] = replace(self._plays[self._at], **changes)
+
+    def _set_progress(self, host: str, *reports: HostProgress) -> None:
+        others = (report for report in self._plays[max(self._at, 0)].progress if report.host != host)
+        self._change_play(progress=tuple(sorted((*others, *reports), key=lambda report: report.host)))
 
     def _count(self, event: HostTask) -> None:
         host, play = self._hosts.get(event.host, HostTally(event.host)), self._plays[max(self._at, 0)]

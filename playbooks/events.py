@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, replace
 from enum import StrEnum
-from typing import Any
+from typing import Any, get_args
 
 LONGEST_REASON = 2000
 HIDDEN = "the task handles a secret: its result is hidden"
+_PROGRESS = re.compile(r"progress on (\S+): (.*)")
+"""The line that the action `govcloud_run` displays for a job."""
 
 
 class Outcome(StrEnum):
@@ -43,6 +46,14 @@ class HostTask:
 
 
 @dataclass(frozen=True)
+class HostProgress:
+    """The latest progress report of a long task on a host."""
+
+    host: str
+    text: str
+
+
+@dataclass(frozen=True)
 class RunEnded:
     """`status` is ansible-runner's; `text` is what Ansible printed beside plays and tasks, its end."""
 
@@ -51,8 +62,8 @@ class RunEnded:
     text: str = ""
 
 
-Event = PlayBegan | TaskBegan | HostTask | RunEnded
-_KINDS: dict[str, type[Event]] = {kind.__name__: kind for kind in (PlayBegan, TaskBegan, HostTask, RunEnded)}
+Event = PlayBegan | TaskBegan | HostTask | HostProgress | RunEnded
+_KINDS: dict[str, type[Event]] = {kind.__name__: kind for kind in get_args(Event)}
 _OUTCOMES = {
     "runner_on_ok": Outcome.OK,
     "runner_on_failed": Outcome.FAILED,
@@ -70,6 +81,8 @@ def of_runner(told: Mapping[str, Any]) -> Event | None:
         return TaskBegan(str(data.get("task") or ""))
     if kind in _OUTCOMES:
         return HostTask(str(data["host"]), str(data.get("task") or ""), *_judged(_OUTCOMES[kind], told))
+    if kind == "verbose" and (found := _PROGRESS.match(str(told.get("stdout") or ""))):
+        return HostProgress(found[1], "".join(filter(str.isprintable, found[2])))
     return None
 
 

@@ -19,13 +19,13 @@ from typing import IO, Any
 
 from failures import OutsideFailed, Text
 from inventories.runtime import write_private
-from playbooks.events import Event, RunEnded, parse
+from playbooks.events import Event, RunEnded, TaskBegan, parse
 from playbooks.leftovers import MARK, PREFIX, clear
 
 HOME = Path(__file__).resolve().parent
 FORKS = 20
 STALL_SECONDS = 900.0
-"""A run that tells nothing for so long is stopped; no task of ours takes a third of it."""
+"""A run that reports nothing for so long is stopped. Longer tasks are jobs of `govcloud_run`, which report progress."""
 STOP_SECONDS = 20.0
 _LENT = ("HOME", "LANG", "LC_ALL", "TZ", "SSH_AUTH_SOCK")
 """All that the child gets of our environment beside a PATH: whatever it has, ansible-runner writes to a file."""
@@ -139,7 +139,7 @@ def _listen(
     _tell(child, json.dumps(job))
     lines: SimpleQueue[bytes] = SimpleQueue()
     Thread(target=_pump, args=(child.stdout, lines), daemon=True).start()
-    heard, stopping = time.monotonic(), False
+    heard, stopping, task = time.monotonic(), False, ""
     while True:
         if stop.is_set() and not stopping:
             stopping = True
@@ -151,7 +151,7 @@ def _listen(
             if stopping and silent > STOP_SECONDS:
                 return RunEnded("canceled", 254)
             if silent > STALL_SECONDS:
-                raise _stalled() from None
+                raise _stalled(task) from None
             continue
         heard = time.monotonic()
         if not text:
@@ -159,6 +159,8 @@ def _listen(
         event = parse(text.decode())
         if isinstance(event, RunEnded):
             return event
+        if isinstance(event, TaskBegan):
+            task = event.task
         hear(event)
 
 
@@ -178,14 +180,16 @@ def _tell(child: subprocess.Popen[bytes], text: str) -> None:
             return
 
 
-def _stalled() -> OutsideFailed:
+def _stalled(task: str) -> OutsideFailed:
     minutes = int(STALL_SECONDS // 60)
     return OutsideFailed(
         Text(
             f"nothing was heard of Ansible for {minutes} minutes; it was stopped",
             f"Ansible 已 {minutes} 分钟没有进展，已停止",
         ),
+        where=task,
         fix=Text(
-            "look at the hosts of the last task, then run the command again", "请检查最后一个任务涉及的主机后重试"
+            "the task may still be running on its hosts: check them and end it there, then run the command again",
+            "该任务可能仍在主机上运行：请检查并在主机上结束它，然后重试",
         ),
     )

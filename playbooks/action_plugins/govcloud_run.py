@@ -2,23 +2,85 @@
 
 from __future__ import annotations
 
+import json
+import re
 import shlex
+import time
+from pathlib import Path
 from typing import Any
 
+from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
+
+JOB_TOOL = Path(__file__).parent.parent / "files" / "govcloud_job.py"
+JOBS = "/run/govcloud-jobs"
+STALL_SECONDS = 600
+REMINDER_SECONDS = 60
+"""How often a job without news is reported, which tells the runner that Ansible is alive."""
+ARGUMENTS = {
+    "argv": {"type": "list", "elements": "str", "required": True},
+    "job": {"type": "str"},
+    "stall": {"type": "float", "default": STALL_SECONDS},
+}
 
 
 class ActionModule(ActionBase):
-    """As `ansible.builtin.command` with `argv`, which takes a host seven times the processor time before it begins."""
+    """As `ansible.builtin.command` with `argv`, which takes a host seven times the processor time before it begins.
+
+    With `job`, the command runs detached under that name until it ends or prints no new `progress: TEXT` line for
+    `stall` seconds. If the job is already running the same command, the task takes its result; if it is running
+    another one, the task waits for it first.
+    """
 
     def run(self, tmp: Any = None, task_vars: Any = None) -> dict[str, Any]:
         answer: dict[str, Any] = super().run(tmp, task_vars)
-        _, wanted = self.validate_argument_spec({"argv": {"type": "list", "elements": "str", "required": True}})
+        _, wanted = self.validate_argument_spec(ARGUMENTS)
         if self._task.check_mode:
             return answer | {"skipped": True, "msg": "a trial run carries out no commands"}
-        # With input of its own it gets no terminal, which would mix what it says with its errors.
-        ended = self._low_level_execute_command(shlex.join(wanted["argv"]), in_data=b"\n")
+        if wanted["job"] is None:
+            # With input of its own it gets no terminal, which would mix what it says with its errors.
+            ended = self._low_level_execute_command(shlex.join(wanted["argv"]), in_data=b"\n")
+        else:
+            ended = self._follow_job(wanted, task_vars)
         told = {"changed": True, "rc": ended["rc"], "stdout": ended["stdout"].rstrip("\r\n"), "stderr": ended["stderr"]}
-        if ended["rc"]:
+        if ended.get("stalled"):
+            reason = f"no progress for {wanted['stall']:g} s after '{ended['progress'] or 'its start'}'"
+            told |= {"failed": True, "msg": f"job {wanted['job']} was stopped: {reason}"}
+        elif ended["rc"]:
             told |= {"failed": True, "msg": f"{wanted['argv'][0]}: exit code {ended['rc']}"}
         return answer | told
+
+    def _follow_job(self, wanted: dict[str, Any], task_vars: Any) -> dict[str, Any]:
+        """Start or attach to the job, display its progress, and return its final state."""
+        job, stall = wanted["job"], wanted["stall"]
+        if not re.fullmatch(r"[a-z0-9-]+", job):
+            raise AnsibleActionFail(f"the job name {job!r} may only have lower-case letters, digits and hyphens")
+        folder = f"{task_vars.get('govcloud_jobs', JOBS)}/{job}"
+        request = {"folder": folder, "argv": wanted["argv"], "stall": stall, "run": ""}
+        started, shown, shown_at = False, "", time.monotonic()
+        while True:
+            state = self._poll_job(request)
+            started = started or state["started"]
+            if state["ours"] and "rc" in state:
+                return state
+            if not state["running"] and (state["ours"] or request["run"]):
+                raise AnsibleActionFail(f"job {job} ended without a result: it was killed, or the host restarted")
+            if state["running"] and state["idle"] > 2 * stall + REMINDER_SECONDS:
+                raise AnsibleActionFail(f"job {job} makes no progress and does not end: see process {state.get('pid')}")
+            if state["ours"]:
+                request["run"] = state["run"]
+            text = state.get("progress") or "running"
+            if not started:
+                text = f"job {job} of an earlier run: {text}"
+            if text != shown or time.monotonic() - shown_at > REMINDER_SECONDS:
+                idle = f" (no progress for {state['idle']:.0f} s)" if text == shown else ""
+                self._display.display(f"progress on {task_vars['inventory_hostname']}: {text}{idle}")
+                shown, shown_at = text, time.monotonic()
+
+    def _poll_job(self, request: dict[str, Any]) -> dict[str, Any]:
+        program = f"{JOB_TOOL.read_text(encoding='utf-8')}\nmain(json.loads({json.dumps(request)!r}))\n"
+        ended = self._low_level_execute_command("/usr/bin/python3 -", in_data=program.encode())
+        if ended["rc"]:
+            raise AnsibleActionFail((ended["stderr"] or ended["stdout"]).strip())
+        state: dict[str, Any] = json.loads(ended["stdout"])
+        return state

@@ -10,6 +10,8 @@
         content: "{{ lookup('ansible.builtin.file', 'data_disk.py', rstrip=false) }}"
 - name: Put the data on the volume
   govcloud_run:
+    # The job of the data moves: a move that an interrupted deployment left running ends before any service is touched.
+    job: data-disk
     argv:
       - /usr/bin/python3
       - /usr/local/lib/govcloud/data_disk.py

@@ -17,6 +17,7 @@
 # Objects and backups share the volume, so both stop for the last copy. The next play starts the backup timers again.
 - name: Take objects and backups from the root disk to the volume
   govcloud_run:
+    job: data-disk
     argv:
       - /usr/bin/python3
       - /usr/local/lib/govcloud/data_disk.py

@@ -1,0 +1,170 @@
+"""Runs a long command on a host as a named job: detached, one at a time, and for as long as it makes progress.
+
+The action `govcloud_run` sends this program to the host for every poll. A command makes progress by printing a line
+`progress: TEXT` that differs from its previous one.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import selectors
+import signal
+import subprocess
+import time
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO, Any
+
+PREFIX = b"progress: "
+KEPT_BYTES = 1 << 20
+LONGEST_PROGRESS = 200
+POLL_SECONDS = 5.0
+TICK_SECONDS = 0.05
+STOP_SECONDS = 300.0
+"""The most time a stalled command gets to clean up, for example to start the services that it stopped."""
+STALLED, NOT_STARTED = 124, 127
+
+
+@dataclass(frozen=True)
+class JobRequest:
+    """A command to run in the job directory `folder`; `run` is the id of the run that the caller follows, if any."""
+
+    folder: Path
+    argv: list[str]
+    stall: float
+    run: str = ""
+
+
+def poll_job(request: JobRequest) -> dict[str, Any]:
+    """Start the command unless the job is running, wait a few seconds for its end, and return the job's state.
+
+    In the state, `started` says that this call started the command and `ours` that the job runs the requested one.
+    """
+    request.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with (request.folder / "start.lock").open("a") as starting, (request.folder / "run.lock").open("a") as running:
+        fcntl.flock(starting, fcntl.LOCK_EX)
+        started = not request.run and try_lock(running)
+        if started:
+            start_supervisor(request, starting, running)
+    until = time.monotonic() + POLL_SECONDS
+    while (active := is_running(request.folder)) and time.monotonic() < until:
+        time.sleep(TICK_SECONDS)
+    path = request.folder / "state.json"
+    state: dict[str, Any] = json.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
+    ours = state.pop("argv", None) == request.argv and request.run in {"", state["run"]}
+    idle = time.monotonic() - state.get("progressed", 0)
+    return state | {"running": active, "started": started, "ours": ours, "idle": idle}
+
+
+def try_lock(file: IO[str]) -> bool:
+    """Take an exclusive lock unless another process has it."""
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
+
+
+def is_running(folder: Path) -> bool:
+    """Return whether the supervisor or its command is alive."""
+    with (folder / "start.lock").open("a") as starting, (folder / "run.lock").open("a") as running:
+        fcntl.flock(starting, fcntl.LOCK_EX)  # so that a caller who wants to start never takes this probe for a job
+        return not try_lock(running)
+
+
+def start_supervisor(request: JobRequest, starting: IO[str], running: IO[str]) -> None:
+    """Fork a process that outlives the SSH session, keeps the lock `running`, and supervises the command."""
+    supervisor = JobSupervisor(request)
+    supervisor.save(run=os.urandom(8).hex(), argv=request.argv, progress="", progressed=time.monotonic())
+    if os.fork():
+        return
+    try:
+        starting.close()
+        os.setsid()
+        for descriptor in range(3):
+            os.dup2(os.open(os.devnull, os.O_RDWR), descriptor)
+        supervisor.run_command(running.fileno())
+        fcntl.flock(running, fcntl.LOCK_UN)  # a daemon that the command started may have inherited the descriptor
+    finally:
+        os._exit(0)
+
+
+class JobSupervisor:
+    """Runs one command, records its progress and result in the job directory, and ends it when it stalls."""
+
+    def __init__(self, request: JobRequest) -> None:
+        self._request = request
+        self._state: dict[str, Any] = {}
+        self._output = {"stdout": b"", "stderr": b""}
+        self._partial_line = b""
+
+    def save(self, **changes: Any) -> None:
+        """Update the state that polls read."""
+        self._state |= changes
+        new = self._request.folder / "state.new"
+        new.write_text(json.dumps(self._state), encoding="utf-8")
+        new.replace(self._request.folder / "state.json")
+
+    def run_command(self, lock: int) -> None:
+        """Run the command to its end. It inherits `lock`, so it is still noticed if this process is killed."""
+        pipe = subprocess.PIPE
+        try:
+            child = subprocess.Popen(self._request.argv, stdout=pipe, stderr=pipe, pass_fds=[lock], process_group=0)
+        except OSError as error:
+            self.save(rc=NOT_STARTED, stdout="", stderr=str(error), stalled=False)
+            return
+        self.save(pid=child.pid)
+        stalled = self._watch(child)
+        if stalled or child.returncode < 0:
+            signal_group(child.pid, signal.SIGKILL)  # it could not end its own children
+        self._output["stdout"] += self._partial_line
+        output = {name: data.decode(errors="replace") for name, data in self._output.items()}
+        self.save(rc=STALLED if stalled else child.returncode, stalled=stalled, **output)
+
+    def _watch(self, child: subprocess.Popen[bytes]) -> bool:
+        """Collect output until the command has ended; return whether it was ended for lack of progress."""
+        streams, stall = selectors.DefaultSelector(), self._request.stall
+        for name in self._output:
+            streams.register(getattr(child, name), selectors.EVENT_READ, name)
+        kill_at = None
+        while child.poll() is None:
+            self._read(streams)
+            now = time.monotonic()
+            if kill_at is None and now - self._state["progressed"] > stall:
+                kill_at = now + min(stall, STOP_SECONDS)
+                signal_group(child.pid, signal.SIGTERM)
+            elif kill_at is not None and now > kill_at:
+                signal_group(child.pid, signal.SIGKILL)
+        self._read(streams)  # one read empties a pipe; waiting for its end would wait for daemons
+        return kill_at is not None
+
+    def _read(self, streams: selectors.BaseSelector) -> None:
+        for key, _ in streams.select(TICK_SECONDS):
+            data = os.read(key.fd, KEPT_BYTES)
+            if not data:
+                streams.unregister(key.fileobj)
+            elif key.data == "stdout":
+                data = self._take_progress(data)
+            self._output[key.data] = (self._output[key.data] + data)[-KEPT_BYTES:]
+
+    def _take_progress(self, data: bytes) -> bytes:
+        """Record the progress lines in `data` and return its other complete lines."""
+        *lines, self._partial_line = (self._partial_line[-KEPT_BYTES:] + data).split(b"\n")
+        reports = [line.removeprefix(PREFIX).decode(errors="replace") for line in lines if line.startswith(PREFIX)]
+        if reports and reports[-1][:LONGEST_PROGRESS] != self._state["progress"]:
+            self.save(progress=reports[-1][:LONGEST_PROGRESS], progressed=time.monotonic())
+        return b"".join(line + b"\n" for line in lines if not line.startswith(PREFIX))
+
+
+def signal_group(group: int, number: int) -> None:
+    """Send a signal to the command and its children, if any are left."""
+    with suppress(ProcessLookupError):
+        os.killpg(group, number)
+
+
+def main(request: dict[str, Any]) -> None:
+    """Answer one poll on standard output."""
+    print(json.dumps(poll_job(JobRequest(**request | {"folder": Path(request["folder"])}))))
