@@ -5,7 +5,7 @@ BIN := .venv/bin
 # Images of containers often forbid compiled modules; without them every worker of the tests starts 6 s later.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto deaths docs clean install
+.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto failover stability deaths docs clean install
 .DEFAULT_GOAL := check
 
 demo:
@@ -64,6 +64,12 @@ bench: install
 
 rto: install
 	$(BIN)/pytest -q -s tests/bench/test_failover.py </dev/null
+
+# These raise a city of their own, or use a running one: make failover ON=topology/quanzhou.yaml ARGS="-n 4"
+UNDER_LOAD = $(BIN)/python -u -m tests.soak $@ $(if $(ON),--topology $(ON)) $(if $(SCALE),--scale $(SCALE))
+
+failover stability: tools
+	$(UNDER_LOAD) $(ARGS) </dev/null
 
 deaths: install
 	$(BIN)/pytest -q -s tests/lab/test_controller_death.py </dev/null

@@ -1,0 +1,80 @@
+"""Runs the soak test or a benchmark under load on a lab city. The last line of output is the result as JSON."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import signal
+import sys
+from pathlib import Path
+from typing import Any
+
+from tests.soak import failover, stability
+from tests.soak.city import LabCity, open_city
+from tests.soak.load import LoadOptions, run_load
+
+
+def parse_positive(text: str) -> float:
+    if float(text) <= 0:
+        raise argparse.ArgumentTypeError(f"{text} is not greater than 0")
+    return float(text)
+
+
+def add_command(commands: Any, name: str, description: str, scale: int | None) -> argparse.ArgumentParser:
+    """Add a command with the options that all have, and with those of the load if it has a default scale."""
+    parser: argparse.ArgumentParser = commands.add_parser(
+        name, help=description, description=description, formatter_class=argparse.ArgumentDefaultsHelpFormatter
+    )
+    parser.add_argument("--topology", type=Path, help="use this running lab city instead of raising one")
+    parser.add_argument("--json", type=Path, metavar="FILE", help="also write the result to this file")
+    if scale:
+        parser.add_argument("--scale", type=int, default=scale, help="pgbench's scale; one unit is 15 MB")
+        parser.add_argument("--clients", type=int, default=8, help="pgbench's clients")
+        parser.add_argument("--rate", type=float, default=0.0, help="limit for transactions per second; 0 for none")
+        parser.add_argument("--attempt-timeout", type=parse_positive, default=0.5, help="of the client, in seconds")
+        parser.add_argument("--keep-data", action="store_true", help="leave pgbench's tables for the next run")
+    return parser
+
+
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="python -m tests.soak", description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True)
+    command = add_command(commands, "failover", "Measure unattended failovers under pgbench.", 20)
+    command.add_argument("-n", type=int, default=20, help="trials for each fault and mode")
+    command.add_argument("--lease-n", type=int, help="trials in mode lease, if not -n")
+    command.add_argument("--fault", nargs="+", choices=failover.FAULTS, default=failover.FAULTS, help="what fails")
+    command.add_argument("--mode", nargs="+", choices=failover.MODES, default=failover.MODES, help="lease: no agent")
+    command.add_argument("--p95-limit", type=parse_positive, default=5.0, help="seconds allowed in mode fast")
+    command = add_command(commands, "stability", "Check that packet loss and CPU saturation cause no failover.", 20)
+    command.add_argument("--minutes", type=parse_positive, default=30.0, help="duration")
+    command.add_argument("--loss", type=parse_positive, default=2.0, help="percent of packets lost on every link")
+    return parser
+
+
+def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
+    load_options = LoadOptions(options.scale, options.clients, options.rate, options.attempt_timeout, options.keep_data)
+    with run_load(city, load_options) as load:
+        if options.command == "stability":
+            return stability.run_stability(load, options.minutes, options.loss / 100)
+        counts = {"fast": options.n, "lease": options.n if options.lease_n is None else options.lease_n}
+        return failover.run_benchmark(
+            load, options.fault, {mode: counts[mode] for mode in options.mode}, options.p95_limit
+        )
+
+
+def main() -> int:
+    options = build_parser().parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that `timeout` lets the faults be healed, too
+    with open_city(options.topology) as city:
+        result = {"options": vars(options), **run_command(city, options)}
+    for failure in result["failures"]:
+        print(f"FAILED: {failure}")
+    document = json.dumps(result, default=str)
+    print(document)
+    if options.json:
+        options.json.write_text(document + "\n")
+    return 1 if result["failures"] else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

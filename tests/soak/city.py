@@ -1,0 +1,110 @@
+"""A deployed lab city as the soak test and the benchmarks use it: its hosts, its database and its command line."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+from health.probes.fleet import Fleet, Place
+from health.probes.trust import Keys
+from health.probes.web import Web
+from inventories.keys import operator_keys
+from inventories.opening import open_inventory
+from lab.injector import LabInjector
+from lab.place import find_place
+from stacks.rollout.home import home_of
+from tests.lab.command import Ended, Started
+from tests.lab.conftest import deployed
+from tests.lab.serve.cityhall import CityHall
+from tests.soak.endpoints import Endpoint
+from topology.load import load_cloud
+
+TOPOLOGY = Path(__file__).parent / "city.yaml"
+POSTGRESQL_PORT = 5432
+
+
+class LabCity:
+    """A running lab city. The load goes to the database of its first application, as that application's user."""
+
+    def __init__(self, path: Path, environ: Mapping[str, str], scratch: Path) -> None:
+        self.path, self.environ = path, dict(environ)
+        self.cloud = load_cloud(path)
+        self.place = find_place(self.cloud.name, environ)
+        self.injector = LabInjector(self.cloud, self.place)
+        self.fleet = Fleet.of(open_inventory(path, environ, lambda _: None).inventory.variables)
+        found = operator_keys(home_of(self.cloud.name, environ), environ, lambda _: None)
+        assert found is not None, f"{path} is not deployed: run `govcloud deploy` or check GOVCLOUD_HOME"
+        self._keys = Keys.of(found)
+        self.web = Web(self._keys, 3.0)
+        self._ca_file = scratch / "ca.crt"
+        self._ca_file.write_text(self._keys.authority)
+        self._app = self.fleet.running("app_database")[0].own
+        self.database = str(self._app["app_database"])
+        self.scope = next(
+            host.service
+            for host in self.fleet.running("patroni_databases")
+            if any(one["name"] == self.database for one in host.own["patroni_databases"])
+        )
+
+    @property
+    def database_hosts(self) -> tuple[Place, ...]:
+        """The hosts of the database at all sites, the DR site included."""
+        return tuple(host for host in self.fleet.running("patroni_scope") if host.service == self.scope)
+
+    @property
+    def etcd_hosts(self) -> tuple[Place, ...]:
+        """The etcd members that hold the lease of the active sites' cluster."""
+        primary_candidate = next(host for host in self.database_hosts if host.active)
+        return tuple(self.find_host(member["name"]) for member in primary_candidate.own["patroni_etcd"])
+
+    @property
+    def proxies(self) -> tuple[Endpoint, ...]:
+        """The write ports of the proxies at the active sites."""
+        return tuple(
+            self._build_endpoint(proxy["name"], proxy["address"], proxy["port"])
+            for proxy in self._app["app_entrances"]
+            if self.find_host(proxy["name"]).active
+        )
+
+    @property
+    def servers(self) -> tuple[Endpoint, ...]:
+        """PostgreSQL's own port on every database host."""
+        return tuple(self._build_endpoint(host.host, host.address, POSTGRESQL_PORT) for host in self.database_hosts)
+
+    def find_host(self, name_or_address: str) -> Place:
+        return next(host for host in self.fleet.places if name_or_address in {host.host, host.address})
+
+    def run_on(self, host: str, *argv: str, timeout_s: float = 120.0) -> str:
+        """Run a command as root on a host, whatever is cut, and return its output. Raises OutsideFailed."""
+        return self.injector.enter(host, argv, timeout_s)
+
+    def run_sql_on(self, host: str, statement: str, timeout_s: float = 120.0) -> str:
+        """Run SQL as the superuser on a database host and return the unaligned output. Raises OutsideFailed."""
+        psql = ("runuser", "-u", "postgres", "--", "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-d", self.database)
+        return self.run_on(host, "env", "-C", "/", *psql, "-c", statement, timeout_s=timeout_s).strip()
+
+    def has_unit(self, host: str, unit: str) -> bool:
+        return self.run_on(host, "systemctl", "show", "--property=LoadState", "--value", unit).strip() == "loaded"
+
+    def run_govcloud(self, command: str, *options: str, timeout_s: float = 900.0) -> Ended:
+        """Run a govcloud command on this city's topology."""
+        return Started((*command.split(), str(self.path), *options), self.environ).ended(timeout_s)
+
+    def _build_endpoint(self, name: str, address: str, port: int) -> Endpoint:
+        user = str(self._app["app_database_user"])
+        return Endpoint(name, address, int(port), self.database, user, self._keys.passwords[user], self._ca_file)
+
+
+@contextmanager
+def open_city(topology: Path | None, environ: Mapping[str, str] = os.environ) -> Iterator[LabCity]:
+    """Attach to the running lab city of a topology. Without one, raise a city and take it down afterwards."""
+    # The lab mounts overlays below its folder, which /tmp often cannot hold.
+    with tempfile.TemporaryDirectory(prefix="govcloud-soak-", dir="/var/tmp") as name:
+        if topology:
+            yield LabCity(topology.absolute(), environ, Path(name))
+            return
+        with deployed(CityHall(Path(name), TOPOLOGY)) as hall:
+            yield LabCity(hall.path, hall.govcloud.environ, Path(name))

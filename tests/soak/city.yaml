@@ -1,0 +1,35 @@
+# The city that the soak test and the benchmarks raise when they are not given one.
+cloud: loadcity
+title: {zh: 负载城, en: Load City}
+sites:
+  north: {role: active, city: loadcity, openstack: loadcity-north, power: [grid-n], capacity: {vcpus: 32, ram_gb: 64, disk_tb: 1}}
+  south: {role: active, city: loadcity, openstack: loadcity-south, power: [grid-s], capacity: {vcpus: 32, ram_gb: 64, disk_tb: 1}}
+  away: {role: dr, city: awaytown, openstack: loadcity-away, power: [grid-a], capacity: {vcpus: 32, ram_gb: 64, disk_tb: 1}}
+links:
+  - {between: [north, south], kind: government-direct, latency_ms: 1, bandwidth_mbps: 1000, carrier: one, duct: d1}
+  - {between: [north, south], kind: government-direct, latency_ms: 2, bandwidth_mbps: 1000, carrier: two, duct: d2}
+  - {between: [north, away], kind: leased, latency_ms: 5, bandwidth_mbps: 1000, carrier: two, duct: d3}
+  - {between: [south, away], kind: leased, latency_ms: 6, bandwidth_mbps: 1000, carrier: three, duct: d4}
+zones:
+  core: {cidr: 10.182.0.0/16}
+  edge: {cidr: 10.183.0.0/20, kind: edge}
+management: 10.252.0.0/16
+tiers:
+  critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
+images:
+  debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
+services:
+  records: {kind: postgresql, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}, sync: city, volume_gb: 60}
+  quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}}
+  entrance: {kind: dns, tier: critical, department: town-hall, placement: {north: 1, south: 1}, ttl: 5s}
+  packages: {kind: repository, tier: critical, department: town-hall, placement: {south: 1}}
+  files: {kind: object-store, department: town-hall, placement: {north: 1, south: 1, away: 1}, volume_gb: 100}
+  permits:
+    kind: app
+    tier: critical
+    department: town-hall
+    placement: {north: 1, south: 1}
+    openings: [{port: 443, source: any}, {port: 8080, source: core}]
+    uses: [records, files]
+departments:
+  town-hall: {title: {zh: 市民中心, en: Town hall}, quota: {vcpus: 64, ram_gb: 128, disk_gb: 2048}}

@@ -1,0 +1,129 @@
+"""Observes the database cluster of a lab city, and controls the failover agent on its hosts."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+import psycopg
+
+from health.probes import etcd
+from health.probes.budget import NoAnswer
+from health.probes.fleet import Place
+from tests.soak.city import LabCity
+from tests.soak.endpoints import Endpoint, NotAcknowledged, TimedConnection
+
+AGENT_UNIT = "govcloud-failover"
+PATRONI_PORT = 8008
+WHO_IS_PRIMARY = """
+SELECT CASE WHEN NOT pg_is_in_recovery()
+       THEN host(inet_server_addr()) || ' ' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END
+"""
+Result = TypeVar("Result")
+
+
+class NotReady(Exception):
+    """A condition does not hold yet; the message says what is missing."""
+
+
+@dataclass(frozen=True)
+class Roles:
+    """The primary, its synchronous standby at the other active site, and the primary's timeline."""
+
+    primary: Place
+    standby: Place
+    timeline: int
+
+
+def wait_for(probe: Callable[[], Result], timeout_s: float, pause_s: float = 0.3) -> Result:
+    """Repeat a probe until it no longer raises, and return its result. Raises NotReady with the last reason."""
+    deadline = time.monotonic() + timeout_s
+    while True:
+        try:
+            return probe()
+        except (NotReady, NoAnswer, NotAcknowledged, psycopg.Error) as error:
+            if time.monotonic() > deadline:
+                raise NotReady(f"after {timeout_s:.0f} s: {error}") from error
+        time.sleep(pause_s)
+
+
+def require(condition: object, otherwise: str) -> None:
+    if not condition:
+        raise NotReady(otherwise)
+
+
+def query_value(endpoint: Endpoint, statement: str) -> str | None:
+    """Return the first value of a quick query. Raises NotAcknowledged."""
+    connection = TimedConnection(endpoint, 3.0)
+    try:
+        return connection.commit(statement)
+    finally:
+        connection.close()
+
+
+def find_primary(city: LabCity, proxy: Endpoint) -> tuple[Place, int]:
+    """Return the primary that a proxy routes to, and its timeline."""
+    response = query_value(proxy, WHO_IS_PRIMARY)
+    require(response, f"{proxy.name} routes to a standby")
+    address, timeline = str(response).split()
+    return city.find_host(address), int(timeline, 16)
+
+
+def observe_roles(city: LabCity) -> Roles:
+    """Return the roles once the cluster could survive the next failure. Raises NotReady or NoAnswer until then."""
+    primary, timeline = find_primary(city, city.proxies[0])
+    candidates = [host for host in city.database_hosts if host.active and host.site != primary.site]
+    standbys = [
+        host for host in candidates if city.web.get(f"https://{host.address}:{PATRONI_PORT}/sync").status == 200
+    ]
+    require(standbys, f"{primary.host} has no synchronous standby")
+    # The sync key can be left over from before a failure, so ask PostgreSQL as well.
+    streaming = city.run_sql_on(
+        primary.host, "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'"
+    )
+    require(standbys[0].host in streaming.split(), f"commits on {primary.host} do not wait for {standbys[0].host}")
+    for proxy in city.proxies[1:]:
+        require(find_primary(city, proxy) == (primary, timeline), f"{proxy.name} does not route to {primary.host}")
+    for member in city.etcd_hosts:
+        etcd.get(city.web, member.address, f"/service/{city.scope}/leader")
+    return Roles(primary, standbys[0], timeline)
+
+
+def wait_for_replay(city: LabCity, timeout_s: float) -> None:
+    """Wait until every server, the DR site's included, has replayed what the primary has written by now."""
+    position = wait_for(lambda: query_value(city.proxies[0], "SELECT pg_current_wal_lsn()"), timeout_s)
+    replayed = f"SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{position}'"
+    for server in city.servers:
+        wait_for(lambda one=server: require(query_value(one, replayed) == "t", f"{one.name} is behind"), timeout_s)
+
+
+def find_agent_hosts(city: LabCity) -> list[str]:
+    """Return the running hosts on which the failover agent is installed."""
+    hosts = dict.fromkeys(host.host for host in (*city.etcd_hosts, *city.database_hosts))
+    return [host for host in hosts if not city.injector.is_off(host) and city.has_unit(host, AGENT_UNIT)]
+
+
+def control_agents(city: LabCity, verb: str) -> None:
+    """Start or stop the failover agent on all running hosts."""
+    for host in find_agent_hosts(city):
+        city.run_on(host, "systemctl", verb, AGENT_UNIT)
+
+
+def reset_handover_limit(city: LabCity) -> None:
+    """Make the agent forget its recent handovers, of which it allows only a few."""
+    _call_on_prefix(city, "kv/deleterange", "recent")
+
+
+def read_last_handover(city: LabCity) -> int:
+    """Return the etcd revision at which the agent recorded its newest handover, or 0."""
+    records = _call_on_prefix(city, "kv/range", "events").get("kvs", [])
+    return max((int(record["create_revision"]) for record in records), default=0)
+
+
+def _call_on_prefix(city: LabCity, method: str, folder: str) -> dict[str, Any]:
+    prefix = f"/govcloud/failover/{city.scope}/{folder}"
+    # "0" follows "/" in ASCII, so the range is everything below the folder.
+    body = {"key": etcd.coded(f"{prefix}/"), "range_end": etcd.coded(f"{prefix}0")}
+    return wait_for(lambda: etcd.call(city.web, city.etcd_hosts[0].address, method, body), 30.0)
