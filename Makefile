@@ -5,7 +5,7 @@ BIN := .venv/bin
 # Images of containers often forbid compiled modules; without them every worker of the tests starts 6 s later.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto failover stability deaths docs clean install
+.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto failover stability soak deaths docs clean install
 .DEFAULT_GOAL := check
 
 demo:
@@ -70,6 +70,9 @@ UNDER_LOAD = $(BIN)/python -u -m tests.soak $@ $(if $(ON),--topology $(ON)) $(if
 
 failover stability: tools
 	$(UNDER_LOAD) $(ARGS) </dev/null
+
+soak: tools
+	$(UNDER_LOAD) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(ARGS) </dev/null
 
 deaths: install
 	$(BIN)/pytest -q -s tests/lab/test_controller_death.py </dev/null

@@ -9,9 +9,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from tests.soak import failover, stability
+from tests.soak import failover, soak, stability
 from tests.soak.city import LabCity, open_city
 from tests.soak.load import LoadOptions, run_load
+from tests.soak.schedule import WEIGHTS
 
 
 def parse_positive(text: str) -> float:
@@ -48,12 +49,22 @@ def build_parser() -> argparse.ArgumentParser:
     command = add_command(commands, "stability", "Check that packet loss and CPU saturation cause no failover.", 20)
     command.add_argument("--minutes", type=parse_positive, default=30.0, help="duration")
     command.add_argument("--loss", type=parse_positive, default=2.0, help="percent of packets lost on every link")
+    command = add_command(commands, "soak", "Inject random faults under load and check the recovery.", 70)
+    command.add_argument("--seed", type=int, nargs="+", default=[1, 2, 3, 4, 5], help="one run for each")
+    command.add_argument("--faults", type=int, default=20, help="faults for each seed")
+    command.add_argument("--first-round", type=int, default=1, help="skip earlier rounds, for a replay")
+    command.add_argument("--kind", nargs="+", choices=WEIGHTS, default=list(WEIGHTS), metavar="KIND", help="of faults")
+    command.add_argument("--recovery-timeout", type=parse_positive, default=300.0, help="seconds for each round")
+    command.add_argument("--logs", type=Path, default=Path("/var/tmp/govcloud-soak"), help="where failures are saved")
     return parser
 
 
 def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
     load_options = LoadOptions(options.scale, options.clients, options.rate, options.attempt_timeout, options.keep_data)
     with run_load(city, load_options) as load:
+        if options.command == "soak":
+            rounds = (options.seed, options.faults, options.scale, options.first_round, options.kind)
+            return soak.run_soak(load, soak.SoakOptions(*rounds, options.recovery_timeout, options.logs))
         if options.command == "stability":
             return stability.run_stability(load, options.minutes, options.loss / 100)
         counts = {"fast": options.n, "lease": options.n if options.lease_n is None else options.lease_n}

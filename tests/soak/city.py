@@ -13,6 +13,7 @@ from health.probes.trust import Keys
 from health.probes.web import Web
 from inventories.keys import operator_keys
 from inventories.opening import open_inventory
+from lab import power
 from lab.injector import LabInjector
 from lab.place import find_place
 from stacks.rollout.home import home_of
@@ -88,6 +89,10 @@ class LabCity:
 
     def has_unit(self, host: str, unit: str) -> bool:
         return self.run_on(host, "systemctl", "show", "--property=LoadState", "--value", unit).strip() == "loaded"
+
+    def power_off_host(self, host: str) -> None:
+        """Power off a host without noting a fault in the lab, because the product is expected to start it again."""
+        power.off(self.cloud, self.place, power.Targets(hosts=(host,)))
 
     def run_govcloud(self, command: str, *options: str, timeout_s: float = 900.0) -> Ended:
         """Run a govcloud command on this city's topology."""
