@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from tests.soak import failover, soak, stability
+from tests.soak import failover, scaling, soak, stability
 from tests.soak.city import LabCity, open_city
 from tests.soak.load import LoadOptions, run_load
 from tests.soak.schedule import WEIGHTS
@@ -28,11 +28,11 @@ def add_command(commands: Any, name: str, description: str, scale: int | None) -
     )
     parser.add_argument("--topology", type=Path, help="use this running lab city instead of raising one")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also write the result to this file")
+    parser.add_argument("--attempt-timeout", type=parse_positive, default=0.5, help="of the client, in seconds")
     if scale:
         parser.add_argument("--scale", type=int, default=scale, help="pgbench's scale; one unit is 15 MB")
         parser.add_argument("--clients", type=int, default=8, help="pgbench's clients")
         parser.add_argument("--rate", type=float, default=0.0, help="limit for transactions per second; 0 for none")
-        parser.add_argument("--attempt-timeout", type=parse_positive, default=0.5, help="of the client, in seconds")
         parser.add_argument("--keep-data", action="store_true", help="leave pgbench's tables for the next run")
     return parser
 
@@ -56,10 +56,14 @@ def build_parser() -> argparse.ArgumentParser:
     command.add_argument("--kind", nargs="+", choices=WEIGHTS, default=list(WEIGHTS), metavar="KIND", help="of faults")
     command.add_argument("--recovery-timeout", type=parse_positive, default=300.0, help="seconds for each round")
     command.add_argument("--logs", type=Path, default=Path("/var/tmp/govcloud-soak"), help="where failures are saved")
+    command = add_command(commands, "scaling", "Time rejoin, a new replica, backup and restore at two sizes.", None)
+    command.add_argument("--gigabytes", type=parse_positive, nargs=2, default=[1.0, 10.0], help="the two sizes")
     return parser
 
 
 def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
+    if options.command == "scaling":
+        return scaling.run_scaling(city, options.gigabytes, options.attempt_timeout)
     load_options = LoadOptions(options.scale, options.clients, options.rate, options.attempt_timeout, options.keep_data)
     with run_load(city, load_options) as load:
         if options.command == "soak":

@@ -62,6 +62,12 @@ class LabCity:
         return tuple(self.find_host(member["name"]) for member in primary_candidate.own["patroni_etcd"])
 
     @property
+    def backup_hosts(self) -> tuple[str, ...]:
+        """The repositories of the active sites' cluster. The first one starts its backups without a delay."""
+        member = next(host for host in self.database_hosts if host.active)
+        return tuple(repository["name"] for repository in member.own.get("backup_repositories", ()))
+
+    @property
     def proxies(self) -> tuple[Endpoint, ...]:
         """The write ports of the proxies at the active sites."""
         return tuple(

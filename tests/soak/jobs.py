@@ -41,8 +41,7 @@ class HeavyJobs:
             "long-reader": self._read_slowly,
             "vacuum": self._vacuum,
         }
-        self._repositories = [host.host for host in city.fleet.places if self._holds_backups(host.own)]
-        if self._repositories:
+        if city.backup_hosts:
             self._jobs["backup"] = self._back_up
         self._threads = [Thread(target=self._repeat, args=(name,), daemon=True) for name in self._jobs]
 
@@ -74,9 +73,6 @@ class HeavyJobs:
             time.sleep(0.2)
         failed = [name for name in self._jobs if not self.completed[name]]
         return [f"{name} fails without any fault: {self.last_errors.get(name, 'it did not end')}" for name in failed]
-
-    def _holds_backups(self, variables: dict) -> bool:
-        return any(stanza["name"] == self._city.scope for stanza in variables.get("backup_stanzas", ()))
 
     def _repeat(self, name: str) -> None:
         dice = random.Random(name)
@@ -124,4 +120,4 @@ class HeavyJobs:
 
     def _back_up(self, dice: random.Random) -> None:
         unit = f"govcloud-backup-incremental@{self._city.scope}"
-        self._city.run_on(dice.choice(self._repositories), "systemctl", "start", unit, timeout_s=JOB_TIMEOUT_S)
+        self._city.run_on(dice.choice(self._city.backup_hosts), "systemctl", "start", unit, timeout_s=JOB_TIMEOUT_S)
