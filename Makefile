@@ -5,7 +5,7 @@ BIN := .venv/bin
 # Images of containers often forbid compiled modules; without them every worker of the tests starts 6 s later.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto failover stability soak deaths docs clean install
+.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto failover stability scaling soak deaths docs clean install
 .DEFAULT_GOAL := check
 
 demo:
@@ -54,10 +54,10 @@ guest: install
 	$(BIN)/python -m lab.stock image </dev/null
 
 city: install
-	$(BIN)/pytest -q -s -m city tests/lab/test_drills.py tests/lab/test_serve.py tests/lab/test_restore.py tests/lab/test_rebuild.py tests/lab/test_rolling.py tests/lab/test_many.py tests/lab/test_objects.py tests/lab/test_recover.py tests/lab/test_by_hand.py tests/lab/test_kill.py tests/lab/test_booting.py </dev/null
+	$(BIN)/pytest -q -s -m "city and not (bench or year)" </dev/null
 
 year: install
-	$(BIN)/pytest -q -s tests/lab/test_year.py tests/lab/test_release.py </dev/null
+	$(BIN)/pytest -q -s -m year </dev/null
 
 bench: install
 	$(BIN)/pytest -q -s -m "not city" tests/bench tests/lab/test_600.py </dev/null
@@ -68,7 +68,7 @@ rto: install
 # These raise a city of their own, or use a running one: make failover ON=topology/quanzhou.yaml ARGS="-n 4"
 UNDER_LOAD = $(BIN)/python -u -m tests.soak $@ $(if $(ON),--topology $(ON)) $(if $(SCALE),--scale $(SCALE))
 
-failover stability: tools
+failover stability scaling: tools
 	$(UNDER_LOAD) $(ARGS) </dev/null
 
 soak: tools

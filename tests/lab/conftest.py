@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,10 +16,12 @@ from lab.check import check, quick
 from lab.down import down
 from lab.place import DEFAULT_CACHE, RUN, Place
 from lab.up import Raised, up
+from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
 from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
+STAGE_LIFETIME = pytest.StashKey[ExitStack]()
 
 
 @dataclass(frozen=True)
@@ -64,7 +66,7 @@ def testcity(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TestCity]:
     )
     lacking = missing(cloud, place)
     if lacking:
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+        skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
     down(cloud.name, place)  # an earlier session may have been killed
     before = os.environ.get("OS_CLIENT_CONFIG_FILE")
     os.environ["OS_CLIENT_CONFIG_FILE"] = str(place.clouds_yaml)
@@ -85,11 +87,32 @@ def hall(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
         yield made
 
 
-@pytest.fixture(scope="module")
-def stage(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
-    """The city for rehearsals, built and configured; taken down after the last of a module."""
-    with deployed(CityHall(tmp_path_factory.mktemp("stage"), STAGE)) as made:
-        yield made
+@pytest.fixture(scope="session")
+def stage(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[CityHall]:
+    """The small deployed city that the quick tests share. They run in random order, so each must leave it healthy."""
+    with ExitStack() as lifetime:
+        pytestconfig.stash[STAGE_LIFETIME] = lifetime
+        yield lifetime.enter_context(deployed(CityHall(tmp_path_factory.mktemp("stage"), STAGE)))
+
+
+def uses_stage(item: pytest.Item | None) -> bool:
+    return item is not None and "stage" in getattr(item, "fixturenames", ()) and bool(item.get_closest_marker("lab"))
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Run the tests of `stage` first, in their random order, before any other lab is raised."""
+    items.sort(key=lambda item: not uses_stage(item))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Generator[None]:
+    """Take `stage` down after its last test. pytest would keep it running beside the other labs until the end."""
+    try:
+        yield
+    finally:
+        if uses_stage(item) and not uses_stage(nextitem) and STAGE_LIFETIME in item.config.stash:
+            item.config.stash[STAGE_LIFETIME].close()
 
 
 @contextmanager
@@ -98,7 +121,7 @@ def deployed(made: CityHall) -> Iterator[CityHall]:
     down(made.cloud.name, made.place)  # an earlier session may have been killed
     lacking = "; ".join(row.what.en for row in check(made.cloud, made.place) if not row.ok and not row.by_up)
     if lacking:
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+        skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
     try:
         made.govcloud.run("lab", "up", made.path)
         made.govcloud.run("bundle", made.path)

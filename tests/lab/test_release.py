@@ -8,7 +8,7 @@ from tests.lab.conftest import deployed
 from tests.lab.serve.year import YEAR, YearCity
 from tests.lab.yard import LAB
 
-pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(5400)]
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.year, pytest.mark.timeout(5400)]
 
 
 def beside(city: YearCity) -> None:

@@ -21,7 +21,7 @@ from tests.lab.serve.year import SECONDS, YEAR, YearCity
 from tests.lab.test_restore import until
 from tests.lab.yard import LAB
 
-pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(10800)]
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.year, pytest.mark.timeout(10800)]
 
 PORTS = {
     "postgresql": (8008, 8432),

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import pytest
 import yaml
 
 from lab import network
@@ -23,6 +22,7 @@ from lab.site import LabSite, plan_sites
 from tests.lab.conftest import missing
 from tests.lab.edge.town import small_site
 from tests.lab.neutron import Neutron
+from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.wires import plug, sync
 from topology.model import Cloud
 
@@ -93,7 +93,7 @@ def raised_town(home: Path) -> Iterator[Town]:
     place = Place(cloud.name, home / "lab" / cloud.name, home / "cache", RUN / cloud.name, home / "clouds.yaml")
     lacking = missing(cloud, place)
     if lacking:
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+        skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
     down(cloud.name, place)
     sites = {site.name: site for site in plan_sites(cloud, place, SLOT, {})}
     neutrons = {name: small_site(name, number) for number, name in enumerate(sites, 1)}

@@ -27,6 +27,7 @@ from lab.openstack.install import missing_packages
 from lab.place import DEFAULT_CACHE, RUN, Place
 from tests.lab.conftest import read_city
 from tests.lab.login import Operator, host_keys, wait_until
+from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.test_lab import traces
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
@@ -68,7 +69,7 @@ def ground(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ground]:
     place = Place(CLOUD, home / "lab", cache, RUN / CLOUD, home / "clouds.yaml")
     lacking = [row.what.en for row in quick(read_city(), place) if not row.ok] + missing_packages()
     if lacking:
-        pytest.skip(f"this machine cannot boot hosts: {lacking}")
+        skip_unless_ci(f"this machine cannot boot hosts: {lacking}")
     down(CLOUD, place)
     recipe = Path(topology.__path__[0]) / "images/debian-12.yaml"
     try:

@@ -1,0 +1,57 @@
+"""The lab fixtures: when the shared city is up, and what happens on a machine that cannot run a lab."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.lab.prerequisites import skip_unless_ci
+
+ROOT = Path(__file__).parents[2]
+CONFTEST = """
+from contextlib import contextmanager
+import tests.lab.conftest
+from tests.lab.conftest import pytest_collection_modifyitems, pytest_runtest_teardown, stage
+
+@contextmanager
+def announce(city):
+    print("\\nevent up")
+    yield city
+    print("\\nevent down")
+
+tests.lab.conftest.deployed = announce
+"""
+MODULE = """
+import pytest
+pytestmark = pytest.mark.lab
+def test_other(): print("\\nevent other")
+def test_shared(stage): print("\\nevent shared")
+"""
+
+
+@pytest.mark.slow
+def test_stage_is_raised_once_and_is_down_before_other_tests(tmp_path: Path) -> None:
+    """Three modules in random order share one city."""
+    (tmp_path / "conftest.py").write_text(CONFTEST)
+    for name in "abc":
+        (tmp_path / f"test_{name}.py").write_text(MODULE)
+
+    argv = [sys.executable, "-m", "pytest", "-qs", "-p", "no:cacheprovider", f"--rootdir={tmp_path}", str(tmp_path)]
+    done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=120, check=True)
+
+    events = [line.split()[1] for line in done.stdout.splitlines() if line.startswith("event")]
+    assert events == ["up", *["shared"] * 3, "down", *["other"] * 3]
+
+
+@pytest.mark.parametrize(("ci", "outcome"), [("true", pytest.fail.Exception), ("", pytest.skip.Exception)])
+def test_missing_lab_fails_in_ci_and_skips_elsewhere(monkeypatch: pytest.MonkeyPatch, ci: str, outcome: type) -> None:
+    """CI must not turn green because it could not run the lab."""
+    monkeypatch.setenv("CI", ci)
+
+    with pytest.raises((pytest.fail.Exception, pytest.skip.Exception)) as raised:
+        skip_unless_ci("no root")
+
+    assert raised.type is outcome
