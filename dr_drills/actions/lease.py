@@ -25,7 +25,8 @@ def release(tools: Tools, world: World, case: Case, step: Step) -> None:
     web, city = tools.web(CALL_SECONDS), tools.database.city
     address, keys = read_first(web, city, case.to)
     if keys.leader == NOBODY:
-        return  # it ran out, and copies are taking it already
+        _name_successor(tools, case, address, keys)
+        return
     holder = tools.database.named(keys.leader)
     if holder is not None and holder.site == case.to:
         return
@@ -43,22 +44,42 @@ def release(tools: Tools, world: World, case: Case, step: Step) -> None:
         )
 
 
+def _name_successor(tools: Tools, case: Case, address: str, keys: StoreKeys) -> None:
+    """Write the failover key after the lease has expired. Raises Refused when the new site has no synchronous standby.
+
+    Without the key, Patroni does not promote a standby that lags by more than `maximum_lag_on_failover`, even if it
+    has every acknowledged write.
+    """
+    last = tools.database.named(keys.promised[0])
+    if last is None or last.site not in case.lost:
+        return  # the last primary is not fenced, so the election is left to Patroni
+    member = str(candidate(tools.database.city, keys, case.to, promised=True).own["patroni_name"])
+    if keys.text("failover") != _failover_order(keys, member):
+        # A failed comparison usually means that the standby has just taken the lease: the step observes again.
+        transact(tools.web(CALL_SECONDS), address, transaction(keys, member))
+
+
+def _failover_order(keys: StoreKeys, member: str) -> str:
+    return json.dumps({"leader": keys.leader or keys.promised[0], "member": member})
+
+
 def transaction(keys: StoreKeys, member: str) -> dict[str, Any]:
     """Return the transaction: while copies and lease are as read, delete the lease and name its next holder.
 
     The old leader must be named too: without it Patroni does not check that the next one is a synchronous copy.
     """
     leader, copies, failover = (coded(path_of(keys.scope, name)) for name in ("leader", "sync", "failover"))
-    order = json.dumps({"leader": keys.leader, "member": member})
-    return {
-        "compare": [
-            same_revision(copies, keys.held["sync"].revision),
+    lease = [same_revision(leader, 0)]  # revision 0 matches only a key that does not exist
+    if keys.leader != NOBODY:
+        lease = [
             {"target": "VALUE", "result": "EQUAL", "key": leader, "value": coded(keys.leader)},
             same_revision(leader, keys.held["leader"].revision),
-        ],
+        ]
+    return {
+        "compare": [same_revision(copies, keys.held["sync"].revision), *lease],
         "success": [
             {"requestDeleteRange": {"key": leader}},
-            {"requestPut": {"key": failover, "value": coded(order)}},
+            {"requestPut": {"key": failover, "value": coded(_failover_order(keys, member))}},
         ],
     }
 

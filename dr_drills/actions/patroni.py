@@ -65,7 +65,7 @@ def candidate(cluster: Cluster, keys: StoreKeys, site: str, *, promised: bool) -
     """Return the server at a site that may lead next; `promised`: it has every acknowledged write. Raises Refused."""
     leader, copies = keys.promised
     here = [place for place in cluster.places if place.site == site]
-    fit = [p for p in here if not promised or (leader == keys.leader and p.own["patroni_name"] in copies)]
+    fit = [p for p in here if not promised or (keys.leader in {leader, NOBODY} and p.own["patroni_name"] in copies)]
     if not fit:
         names = ", ".join(sorted(copies)) or "-"
         raise Refused(

@@ -11,9 +11,10 @@ from topology.planning.steps import Case, Step
 from topology.planning.world import Side, World
 
 SECONDS = 10.0
-# A reader sees the old word or the new one, never half of one.
+# A reader sees the old route or the new one, never half of one, and a power cut does not bring the old one back.
 WRITE = {
-    side: f"echo {side} > /etc/govcloud/route.new && mv /etc/govcloud/route.new /etc/govcloud/route" for side in Side
+    side: f"cd /etc/govcloud && echo {side} > route.new && sync route.new && mv route.new route && sync ."
+    for side in Side
 }
 
 

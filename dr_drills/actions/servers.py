@@ -23,12 +23,13 @@ PROOF_SECONDS = 240.0
 """For a host, its cloud and its site's own command, one after the other; each has a limit of its own."""
 NOTHING_RUNS = "! systemctl is-active --quiet patroni && ! pgrep -u postgres -x postgres >/dev/null"
 KEPT_DOWN = "/etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
+DROP_INS = KEPT_DOWN.rpartition("/")[0]
 # A Patroni that was killed leaves its PostgreSQL running. It is disabled, so that a host that boots does not resume;
 # and while the file is there any start fails, so that a play that configures the host does not resume either.
 STOP = (
-    f"mkdir -p {KEPT_DOWN.rpartition('/')[0]} && "
+    f"mkdir -p {DROP_INS} && "
     "printf '# kept down by a plan, until the plan that takes it back starts it\\n[Unit]\\nAssertPathExists=!%s\\n' "
-    f"{KEPT_DOWN} > {KEPT_DOWN} && systemctl daemon-reload || exit 1; "
+    f"{KEPT_DOWN} > {KEPT_DOWN} && sync {KEPT_DOWN} {DROP_INS} {DROP_INS}/.. && systemctl daemon-reload || exit 1; "
     "systemctl disable --now patroni; "
     f"{PATHS}if [ -e $data/postmaster.pid ]; then runuser -u postgres -- "
     "$bin/pg_ctl -D $data -m fast -w -t 30 stop; fi; "
@@ -38,7 +39,8 @@ WIPE = f"{PATHS}{NOTHING_RUNS} && rm -rf -- $data"
 # The plan has seen who leads: the host need not ask for it again, as after a boot.
 START = (
     f"rm -f {KEPT_DOWN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "
-    "systemctl enable --now patroni"
+    "systemctl enable --now patroni && "
+    f"for folder in {DROP_INS} {DROP_INS}/../multi-user.target.wants; do [ ! -d $folder ] || sync $folder; done"
 )
 BY_HOST = Text("its service is disabled and no PostgreSQL runs", "服务已停用，且没有 PostgreSQL 在运行")
 BY_POWER = Text("its server is shut off", "其云服务器已关机")

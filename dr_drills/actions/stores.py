@@ -27,13 +27,13 @@ HERE = (
 )
 # The unit reads the token at every start, so without it the next start is an ordinary one: nothing has to be reloaded.
 FORCE = HERE + (
-    "trap 'rm -f \"$token\"' EXIT; trap 'exit 1' HUP INT TERM; systemctl stop etcd; "
+    "trap 'rm -f \"$token\"; sync \"${token%/*}\"' EXIT; trap 'exit 1' HUP INT TERM; systemctl stop etcd; "
     'cp -a --reflink=auto "$data" "$data.before-force-$(date -u +%Y%m%dT%H%M%SZ)"; '
     'mkdir -p "${token%/*}"; echo ETCD_FORCE_NEW_CLUSTER=true > "$token"; systemctl start etcd'
 )
 HAS_DATA = HERE + 'ls "$data/member/wal"'
 # Without data and without a token the unit does not start, whoever boots the host.
-WIPE = HERE + 'systemctl stop etcd; rm -rf -- "$data"; rm -f "$token"'
+WIPE = HERE + 'systemctl stop etcd; rm -rf -- "$data"; rm -f "$token"; sync "${data%/*}"'
 # Until it is admitted it ends at once and is started again each second: once it is, nobody has to start it.
 JOIN = HERE + (
     'if [ -e "$data/member/wal" ]; then echo "it has the data of another store" >&2; exit 4; fi; '

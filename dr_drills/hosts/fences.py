@@ -36,13 +36,21 @@ set -e
 printf %s "$3" | nft -f -
 ss -HK "$4" >/dev/null 2>&1 || :
 mkdir -p "$1"
-printf %s "$3" >"$1/$2"
+printf %s "$3" >"$1.$$"
+sync "$1.$$"
+mv "$1.$$" "$1/$2"
+sync "$1" "${1%/*}"
 nft -j list ruleset
 """
-"""What stands is ended, too, or a client would wait for a site that no longer answers."""
+"""What stands is ended, too, or a client would wait for a site that no longer answers.
+
+The file is drafted outside the folder, where half of it would keep all rules from loading. It is flushed before the
+fence is reported, so that a power cut cannot lift the fence.
+"""
 LIFT = """
 set -e
 rm -f "$1/$2"
+[ ! -d "$1" ] || sync "$1"
 printf 'add table inet %s\\ndelete table inet %s\\n' "$2" "$2" | nft -f -
 nft -j list ruleset
 """

@@ -147,10 +147,11 @@ def test_lost_site_as_the_page_says_is_taken_over_without_a_lost_row(reader: Rea
         try:
             reader.type(SITE_LOST, 0)
             shut = reader.type(SITE_LOST, 1)
+            reader.type(SITE_LOST, 2)
             wait_for_receipts(citizen)
         finally:
             hall.govcloud.run("lab", "heal", hall.path)
-        reader.type(SITE_LOST, 2)
+        reader.type(SITE_LOST, 3)
 
     assert shut.count("drop") >= len([p for p in hall.fleet.places if p.site != reader.a])
     assert lost(hall, citizen) == []

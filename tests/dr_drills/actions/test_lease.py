@@ -94,10 +94,48 @@ def test_release_of_a_lease_that_is_not_given_up_touches_nothing(store: Web) -> 
     assert held(store) == before
 
 
-@pytest.mark.parametrize("leader", [None, city.STANDBY])
-def test_release_again_does_nothing(leader: str | None, store: Web) -> None:
+def test_release_after_the_lease_expired_names_the_synchronous_standby(store: Web) -> None:
+    """A standby that lags on uncommitted WAL is promoted only if the failover key names it."""
+    hold(store, sync=SYNC)
+    take()
+
+    assert held(store).document("failover") == {"leader": city.PRIMARY, "member": city.STANDBY}
+
+
+def test_release_after_the_lease_expired_refuses_an_asynchronous_standby(store: Web) -> None:
+    """It may lack an acknowledged write."""
+    hold(store, sync={**SYNC, "sync_standby": ""})
+
+    with pytest.raises(Refused):
+        take()
+    assert "failover" not in held(store).held
+
+
+def test_release_after_the_lease_expired_leaves_an_unfenced_primary_alone(store: Web) -> None:
+    """The last primary's site was not given up, so it may take the lease again."""
+    hold(store, sync=SYNC)
+    take(Case(("changle",), "anxi"))
+
+    assert "failover" not in held(store).held
+
+
+@pytest.mark.parametrize("changed", [{"sync": SYNC}, {"leader": city.PRIMARY}])
+def test_transaction_without_a_holder_fails_after_a_change(changed: dict[str, Any], store: Web) -> None:
+    """A lease that was taken meanwhile is not deleted, and a rewritten sync key is not trusted."""
+    hold(store, sync=SYNC)
+    read = held(store)
+    hold(store, **changed)
+    before = held(store)
+
+    assert not transact(store, HOME, transaction(read, city.STANDBY))
+    assert held(store) == before
+
+
+@pytest.mark.parametrize("leader", [city.PRIMARY, city.STANDBY])
+def test_release_again_does_nothing(leader: str, store: Web) -> None:
     """The lease is on its way, or has arrived."""
-    hold(store, sync=SYNC, **({"leader": leader} if leader else {}))
+    hold(store, sync=SYNC, leader=leader)
+    take()
     before = held(store)
     take()
 
