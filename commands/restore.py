@@ -39,6 +39,10 @@ COMPARED = (
     Text("rows live", "现网行数"),
     Text("live table", "现网表"),
 )
+LOADED = {
+    "database": Text("its dump loads on the primary", "其转储可在主库载入"),
+    "sample": Text("its schema and a sample of its rows load on the primary", "其结构与抽样数据可在主库载入"),
+}
 
 
 def check_usage(given: Mapping[str, object]) -> None:
@@ -154,6 +158,8 @@ def _show(voice: Voice, report: Report) -> None:
             for one in copy.tables
         )
         voice.table(Table(COMPARED, tuple(rows), title))
+        if copy.loaded:
+            voice.say(LOADED[copy.loaded])
     for todo in map(change, report.changes):
         voice.say(Text(f"to put it back: {todo.en}", f"放回操作：{todo.zh}"))
     if any(one["second_person"] for one in report.changes):

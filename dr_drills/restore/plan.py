@@ -17,6 +17,8 @@ Survey = Mapping[str, Tables]
 """Tables by database."""
 MAINTENANCE = "postgres"
 """Patroni is connected to this database, so it is never replaced as a whole."""
+REHEARSAL_ROOM = 256 << 20
+"""Bytes of data and WAL up to which a rehearsal loads a whole database on the primary."""
 
 
 @dataclass(frozen=True)
@@ -119,6 +121,13 @@ def changes(restored: Survey, live: Survey, table: str) -> list[Change]:
     return found
 
 
+def plan_rehearsal_load(database: str, tables: Tables) -> Change:
+    """Return the trial load of a rehearsal: all rows of a small database, or the schema and a sample of a large one."""
+    if _room(tables) <= REHEARSAL_ROOM:
+        return Change("rehearse-database", database, tables, overwrites=False, room=_room(tables))
+    return Change("rehearse-sample", database, {}, overwrites=False, room=REHEARSAL_ROOM)
+
+
 def digest(service: str, at: datetime, wanted: Sequence[Change]) -> str:
     """Return what a second person signs. Live rows are not part of it: they change, and all of them are kept."""
     rows = [(one.action, one.database, {name: own["checksum"] for name, own in one.tables.items()}) for one in wanted]
@@ -154,7 +163,7 @@ def _columns(tables: Tables) -> dict[str, Any]:
 
 
 def _room(tables: Tables) -> int:
-    return 2 * sum(int(own["bytes"]) for own in tables.values())
+    return 2 * sum(int(own["bytes"]) + int(own.get("object_bytes") or 0) for own in tables.values())
 
 
 def _position(lsn: str) -> list[int]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterable, Mapping
-from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from functools import partial
@@ -20,9 +19,10 @@ from typing import Any
 from dr_drills.actions.route import WRITE
 from dr_drills.actions.servers import START, STOP, STOP_SECONDS
 from dr_drills.restore.plan import Backup, Head
+from dr_drills.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
 from dr_drills.restore.report import Copy, Report, reported
 from dr_drills.restore.run import second_person
-from dr_drills.restore.scratch import PROGRESS_SECONDS, chosen_backup, target_timeline
+from dr_drills.restore.scratch import chosen_backup, target_timeline
 from dr_drills.restore.service import ASK_SECONDS, WORK_SECONDS, Service
 from dr_drills.session.runs import alone as only_drill
 from dr_drills.session.runs import drills_folder
@@ -34,8 +34,9 @@ from topology.planning.world import Side
 
 TOOLS = "/usr/local/lib/govcloud"
 START_SECONDS = 180
-SLOWEST_COPY = 10 << 20
-"""Bytes a second, for the time that a replica may take."""
+STALL_SECONDS = 900
+RESERVE = 1 << 30
+RESTORING, COPYING = Text("restoring", "正在恢复"), Text("copying from the primary", "正在从主库复制")
 COMMAND = "govcloud restore --rebuild"
 
 
@@ -70,6 +71,7 @@ def rebuild(
         first, *others = _hosts(service)
         empty = [host for host in others if not hosts[host]["has_data"]]
         if hosts[first]["running"] == source.system and hosts[first]["in_order"] and empty:
+            _require_space(source, {host: hosts[host] for host in empty})
             names = ", ".join(empty)
             service.note(
                 Text(f"{first} runs; only {names} will be copied from it", f"{first} 正在运行；仅复制 {names}")
@@ -81,6 +83,7 @@ def rebuild(
             change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
             left_out = {host for host, _ in archives(service.inventory.register, service.name)} - service.stanzas.keys()
             may_lose = _has_data(service, source, hosts) or bool(at or left_out)
+            _require_space(source, {host: hosts[host] for host in others})
             change |= {"second_person": may_lose, "state": "not-done", "kept": []}
             report.plan_sha256, report.changes = source.digest, [change]
             show(report)
@@ -90,7 +93,7 @@ def rebuild(
             confirm()
             _restore_primary(service, source, report)
         _everywhere(others, lambda host: service.hosts.run(host, ("sh", "-c", START), STOP_SECONDS))
-        _await_copies(service, others, START_SECONDS + source.backup.size / SLOWEST_COPY)
+        _await_copies(service, others)
     return report
 
 
@@ -148,6 +151,28 @@ def _has_data(service: Service, source: Source, told: Mapping[str, Any]) -> bool
     return any(said["has_data"] for said in told.values())
 
 
+def _require_space(source: Source, replicas: Mapping[str, Any]) -> None:
+    """Raise GateRefused unless each replica can hold a new copy beside the data that it keeps.
+
+    The first host checks its own space, because it may hold a restored copy from an earlier attempt.
+    """
+    need = source.backup.size * 6 // 5 + RESERVE
+    # Hosts that were last deployed by an earlier release do not report their free space.
+    if short := {host: state["free"] >> 20 for host, state in replicas.items() if state.get("free", need) < need}:
+        least = min(short.values())
+        raise GateRefused(
+            Text(
+                f"a new replica needs {need >> 20} MB beside the old data, and only {least} MB are free",
+                f"新副本需在旧数据之外占用 {need >> 20} MB，而剩余空间只有 {least} MB",
+            ),
+            where=", ".join(short),
+            fix=Text(
+                "raise volume_gb and deploy, or move the old data off the volume",
+                "请增大 volume_gb 并部署，或将旧数据移出该卷",
+            ),
+        )
+
+
 def _unpack(service: Service, host: str, source: Source) -> str:
     """Restore beside a host's data; return the time of the last transaction."""
     order = asdict(source.backup) | {
@@ -157,14 +182,9 @@ def _unpack(service: Service, host: str, source: Source) -> str:
         "at": source.at.isoformat(" ") if source.at else "",
         "target_timeline": target_timeline(source.backup, source.head),
     }
-    pool, began = ThreadPoolExecutor(1), time.monotonic()
-    work = pool.submit(_call, service, host, "unpack", json.dumps(order), seconds=WORK_SECONDS)
-    pool.shutdown(wait=False)
-    while not work.done():
-        took = time.monotonic() - began
-        service.note(Text(f"{host}: restoring ({took:.0f} s)", f"{host}：正在恢复（{took:.0f} 秒）"))
-        wait([work], PROGRESS_SECONDS)
-    last = work.result()["last_transaction"]
+    service.note(describe_progress(host, RESTORING, "", 0))
+    with show_progress(service.note, host, RESTORING, lambda: _call(service, host, "progress")):
+        last = _call(service, host, "unpack", json.dumps(order), seconds=WORK_SECONDS)["last_transaction"]
     return (datetime.fromisoformat(last) if last else datetime.fromtimestamp(source.backup.ended, UTC)).isoformat()
 
 
@@ -189,15 +209,34 @@ def _replace(service: Service, source: Source, kept: list[str]) -> None:
     run(hosts[0], (f"{TOOLS}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
 
 
-def _await_copies(service: Service, hosts: list[str], seconds: float) -> None:
-    until = time.monotonic() + seconds
-    for host in hosts:
-        service.note(Text(f"{host}: copying from the primary", f"{host}：正在从主库复制"))
-        while not _call(service, host, "look")["in_order"]:
-            if time.monotonic() > until:
-                what = Text("the primary serves, but this copy does not follow yet", "主库已提供服务，但此副本尚未跟随")
-                raise OutsideFailed(what, where=host, fix=Text("journalctl -u patroni", "journalctl -u patroni"))
-            time.sleep(2)
+def _await_copies(service: Service, hosts: list[str]) -> None:
+    """Wait for the replicas for as long as any of them advances: one may have to wait for another."""
+    began = advanced = time.monotonic()
+    before: dict[str, str] = {}
+    shown = -1.0
+    while hosts := [host for host in hosts if not _call(service, host, "look")["in_order"]]:
+        progress, now = {host: _read_replica_progress(service, host) for host in hosts}, time.monotonic()
+        if progress != before:
+            before, advanced = progress, now
+        if now - advanced > STALL_SECONDS:
+            what = Text(
+                f"the primary serves, but this replica has made no progress for {STALL_SECONDS} s",
+                f"主库已提供服务，但此副本已有 {STALL_SECONDS} 秒没有进展",
+            )
+            raise OutsideFailed(
+                what, where=", ".join(hosts), fix=Text("journalctl -u patroni", "journalctl -u patroni")
+            )
+        if shown != (shown := (now - began) // PROGRESS_SECONDS):
+            for host in hosts:
+                service.note(describe_progress(host, COPYING, progress[host], now - began))
+        time.sleep(2)
+
+
+def _read_replica_progress(service: Service, host: str) -> str:
+    try:
+        return str(_call(service, host, "progress"))
+    except OutsideFailed:
+        return ""
 
 
 def _hosts(service: Service) -> list[str]:

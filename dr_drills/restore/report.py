@@ -30,13 +30,14 @@ from stacks.store.sharing import look, shared
 
 @dataclass
 class Copy:
-    """One restored copy and how it compares."""
+    """One restored copy and how it compares; `loaded` is what a rehearsal loaded from it, "database" or "sample"."""
 
     repository: str
     backup: str
     at: str
     seconds: float
     tables: list[Comparison]
+    loaded: str | None = None
 
 
 @dataclass

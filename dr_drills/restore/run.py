@@ -8,18 +8,33 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 from dr_drills.approvals.approval import Agreement, Due, agreement, find_approval, refuse
 from dr_drills.approvals.people import operators, own_keys, refuse_nameless
 from dr_drills.approvals.pinning import approvers_of
 from dr_drills.report.publish import publish
-from dr_drills.restore.plan import MAINTENANCE, Change, Head, Survey, changes, compared, digest, selected
+from dr_drills.restore.plan import (
+    MAINTENANCE,
+    Change,
+    Head,
+    Survey,
+    changes,
+    compared,
+    digest,
+    plan_rehearsal_load,
+    selected,
+)
+from dr_drills.restore.progress import show_progress
 from dr_drills.restore.report import Copy, Report, reported
 from dr_drills.restore.scratch import Scratch, scratch_copy
 from dr_drills.restore.service import WORK_SECONDS, Service
 from dr_drills.restore.transfer import transfer
 from failures import AnswerNo, GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed, Text
+
+CHECKSUMMING = Text("computing checksums, read so far:", "正在计算校验和，已读取：")
 
 
 @dataclass(frozen=True)
@@ -71,16 +86,20 @@ def rehearse(service: Service) -> Report:
         stanza = service.inventory.inventory.variables[primary]["backup_stanza"]
         backups = {host: own for host, own in service.backups().items() if stanza in service.stanzas[host]}
         for database in service.call(primary, "tables", "databases"):
-            marked, tables = service.call(primary, "tables", "mark", database, seconds=WORK_SECONDS)
+            marked, tables = _compute_checksums(service, primary, "", "mark", database)
             if not tables:
                 continue
             at, head = datetime.fromisoformat(marked), _flush(service, primary)
+            loaded = False
             for host, own in backups.items():
                 began = time.monotonic()
                 try:
                     with scratch_copy(service, host, own, at, head) as scratch:
                         restored = {database: {}, **_survey(service, host, scratch.socket, database, "")}
-                    report.copies.append(_copy(scratch, at, began, restored, {database: tables}))
+                        report.copies.append(copy := _copy(scratch, at, began, restored, {database: tables}))
+                        if not loaded:  # the dump is the same at every repository
+                            loaded = True
+                            copy.loaded = _rehearse_load(service, scratch, database, restored)
                 except (OutsideFailed, InputInvalid) as error:
                     report.fail(error)
         if wrong := [one.repository for one in report.copies if any(row.state != "same" for row in one.tables)]:
@@ -167,12 +186,32 @@ def _put_back(service: Service, scratch: Scratch, todo: list[Change], report: Re
         entry["state"] = "done"
 
 
+def _rehearse_load(service: Service, scratch: Scratch, database: str, restored: Survey) -> str:
+    """Load a dump into a temporary database on the primary, as --put-back would; return how much of it.
+
+    The load runs the database's own functions as a superuser, so it must not happen on the shared repository host.
+    """
+    if (primary := service.primary()) is None:
+        raise _no_primary(service)
+    service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
+    change, source = plan_rehearsal_load(database, restored[database]), (scratch.socket, database)
+    order = asdict(change) | {"definition": service.call(scratch.host, "scratch", "definition", *source)}
+    dump = service.stream(scratch.host, "scratch", "dump", *source, change.action)
+    transfer(dump, service.stream(primary, "load", "load"), order, service.note)
+    return change.action.removeprefix("rehearse-")
+
+
 def _flush(service: Service, primary: str) -> Head:
     return Head(**service.call(primary, "tables", "flush"))
 
 
 def _survey(service: Service, host: str, socket: str, database: str, table: str) -> Survey:
-    return dict(service.call(host, "tables", "survey", socket, database, table, seconds=WORK_SECONDS))
+    return dict(_compute_checksums(service, host, socket, "survey", socket, database, table))
+
+
+def _compute_checksums(service: Service, host: str, socket: str, *words: str) -> Any:
+    with show_progress(service.note, host, CHECKSUMMING, partial(service.call, host, "tables", "progress", socket)):
+        return service.call(host, "tables", *words, seconds=WORK_SECONDS)
 
 
 def _copy(scratch: Scratch, at: datetime, began: float, restored: Survey, live: Survey | None) -> Copy:

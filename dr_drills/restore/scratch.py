@@ -13,12 +13,13 @@ from threading import Event, Thread
 
 from dr_drills.restore.moment import shown
 from dr_drills.restore.plan import Backup, Head, backup_before
-from dr_drills.restore.service import ASK_SECONDS, WORK_SECONDS, Service
+from dr_drills.restore.progress import PROGRESS_SECONDS, describe_progress
+from dr_drills.restore.service import ASK_SECONDS, Service
 from failures import InputInvalid, OutsideFailed, Text
 from health.probes.budget import NoAnswer, Unknown
 from interrupts import interruptions
 
-LEASE_SECONDS, RENEW_SECONDS, PROGRESS_SECONDS = 60, 10, 15
+LEASE_SECONDS, RENEW_SECONDS = 60, 10
 KEEP_SECONDS = 4 * 3600
 PHASES = {
     "waiting": Text("waiting for the newest WAL", "等待最新的 WAL"),
@@ -94,8 +95,8 @@ def _await(service: Service, host: str, name: str) -> None:
     began, said = time.monotonic(), ("", 0.0)
     while (state := service.call(host, "scratch", "renew", name, str(LEASE_SECONDS)))["phase"] != "ready":
         phase, seconds = state["phase"], time.monotonic() - began
-        if phase == "failed" or seconds > WORK_SECONDS:
-            why = state.get("error", "timeout")
+        if phase == "failed":
+            why = state["error"]
             raise OutsideFailed(
                 Text(f"the restore failed: {why}", f"恢复失败：{why}"),
                 where=host,
@@ -105,8 +106,7 @@ def _await(service: Service, host: str, name: str) -> None:
                 ),
             )
         if said != (said := (phase, seconds // PROGRESS_SECONDS)):
-            text = PHASES[phase]
-            service.note(Text(f"{host}: {text.en} ({seconds:.0f} s)", f"{host}：{text.zh}（{seconds:.0f} 秒）"))
+            service.note(describe_progress(host, PHASES[phase], state.get("progress", ""), seconds))
         time.sleep(1)
 
 

@@ -29,7 +29,8 @@ from topology.model import Cloud
 
 Note = Callable[[Text], None]
 ASK_SECONDS = 20.0
-WORK_SECONDS = 86400.0
+WORK_SECONDS = 14 * 86400.0
+"""SSH calls need some limit. The programs that get this one end by themselves when they make no progress."""
 NOT_INSTALLED = re.compile(r"\.py: No such file|exit code 127: .*No such file|KeyError: 'newest'")
 
 

@@ -9,18 +9,10 @@ from pathlib import Path
 import pytest
 
 import restore_check
-from restore_check import Failed, Scratch, differences, marking, read_sums, run, settings_of, sum_of
+from restore_check import Scratch, differences, marking, read_sums, sum_of
+from restore_process import Failed, run
 
 SUMS: restore_check.Sums = {"public.a": [3, "x"], "public.b": [0, "y"]}
-CONTROL = """\
-pg_control version number:            1300
-max_connections setting:              200
-max_worker_processes setting:         8
-max_wal_senders setting:              10
-max_prepared_xacts setting:           0
-max_locks_per_xact setting:           64
-track_commit_timestamp setting:       off
-"""
 
 
 def test_differences_of_equal_sums_are_none() -> None:
@@ -64,17 +56,6 @@ def test_sum_of_a_quoted_table_keeps_its_name_whole() -> None:
 def test_sums_printed_by_psql_are_read_past_other_lines() -> None:
     """What the script prints besides is not taken for a table."""
     assert read_sums('f\n["public.a", 3, "x"]\n\n["public.b", 0, "y"]\n') == SUMS
-
-
-def test_settings_of_control_data_are_those_a_standby_needs() -> None:
-    """A standby with fewer connections than its primary refuses to start."""
-    assert settings_of(CONTROL) == {
-        "max_connections": "200",
-        "max_worker_processes": "8",
-        "max_wal_senders": "10",
-        "max_prepared_transactions": "0",
-        "max_locks_per_transaction": "64",
-    }
 
 
 def test_run_of_a_failing_program_tells_its_complaint() -> None:

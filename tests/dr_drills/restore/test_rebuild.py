@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from itertools import count
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from dr_drills.actions.servers import START, STOP
 from dr_drills.approvals.approval import approve
 from dr_drills.approvals.statement import Statement
+from dr_drills.restore import rebuild as rebuilding
 from dr_drills.restore.plan import Backup
 from dr_drills.restore.rebuild import rebuild
 from failures import Text
@@ -21,7 +23,7 @@ from tests.inventories import clouds
 from tests.lab.serve.people import enlist
 
 EAST, WEST, FAR = (f"citizen-db-{site}-1" for site in ("east", "west", "far"))
-EMPTY = {"has_data": False, "running": "", "in_order": True}
+EMPTY = {"has_data": False, "running": "", "in_order": True, "free": 1 << 40}
 SILENT = NoAnswer(Text("dark", "无应答"))
 
 
@@ -91,6 +93,7 @@ def test_all_copies_are_stopped_before_the_restored_one_starts(town) -> None:
     ("answers", "code", "why"),
     [
         ({FAR: EMPTY | {"has_data": True, "running": "7"}}, 4, "a copy of the database still runs"),
+        ({FAR: EMPTY | {"free": 1 << 20}}, 4, "only 1 MB are free"),
         ({WEST: SILENT}, 4, "an old copy could return"),
         ({"files-far-1": SILENT}, 5, "it may have newer WAL"),
         ({"files-far-1": None, "files-east-1": None}, 5, "no repository has a backup"),
@@ -131,6 +134,26 @@ def test_rebuild_that_was_killed_after_its_primary_started_starts_the_rest(town)
     town.answers[EAST] = town.answers[WEST] = EMPTY | {"has_data": True, "running": "7"}
 
     assert (town.rebuild().exit_code, town.done) == (0, [("start", FAR)])
+
+
+@pytest.mark.parametrize(("advances", "code"), [(True, 0), (False, 5)])
+def test_replica_is_awaited_while_it_advances(town, monkeypatch, advances, code) -> None:
+    """Copying takes many times the stall limit here."""
+    clock = count(step=rebuilding.STALL_SECONDS / 2)
+    sizes = iter(range(10))
+    monkeypatch.setattr(rebuilding, "time", SimpleNamespace(monotonic=lambda: next(clock), sleep=lambda _: None))
+    town.answers[FAR], tool = EMPTY | {"in_order": False}, town.tool
+
+    def answer(host, words, seconds):
+        if words[1] != "progress":
+            return tool(host, words, seconds)
+        size = next(sizes)
+        town.answers[FAR]["in_order"] = size == 9
+        return f"{size * advances} MB"
+
+    town.tool = answer
+
+    assert town.rebuild().exit_code == code
 
 
 def test_approval_counts_for_its_time_and_end_of_archive(town, tmp_path) -> None:

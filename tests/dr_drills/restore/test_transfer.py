@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import os
 import sys
+import time
 from collections.abc import Iterator
 from dataclasses import asdict, replace
 from datetime import UTC, datetime
+from functools import partial
 
+import psycopg
 import pytest
 
 import restore_load
 import restore_scratch
-from dr_drills.restore.plan import changes
+from dr_drills.restore.plan import changes, plan_rehearsal_load
 from dr_drills.restore.transfer import transfer
 from failures import OutcomeUnknown, OutsideFailed
 from inventories.authority import new_authority
+from restore_locks import retry_locking
+from restore_process import Failed
 from restore_tables import Server
 from tests.dr_drills.clients.server import running
 
@@ -27,6 +32,14 @@ CREATE TABLE {ODD} (n int) PARTITION BY LIST (n); CREATE TABLE part PARTITION OF
 INSERT INTO part VALUES (7); GRANT SELECT ON {ODD} TO permits;
 ALTER DATABASE past SET search_path = "$user", public; ALTER DATABASE past SET work_mem = '5MB';
 REVOKE ALL ON DATABASE past FROM PUBLIC;
+CREATE TABLE scans (id int PRIMARY KEY, body oid, pages oid[]);
+SET ROLE permits; SELECT lo_from_bytea(9001, 'a scan'), lo_create(9002), lo_put(9002, 600000, 'after a hole'); RESET ROLE;
+SELECT lo_create(9003), lo_from_bytea(9004, 'not referenced'); GRANT SELECT ON LARGE OBJECT 9003 TO permits;
+INSERT INTO scans VALUES (1, 9001, '{{9002, 9003}}'), (2, 12, NULL);
+CREATE FUNCTION digits(t text) RETURNS bool IMMUTABLE LANGUAGE sql AS $$SELECT t ~ '^[0-9]+$'$$;
+CREATE FUNCTION valid_id(t text) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN digits(t); END$$;
+CREATE TABLE cards (id text CHECK (valid_id(id)), ok bool GENERATED ALWAYS AS (valid_id(id)) STORED);
+INSERT INTO cards VALUES ('123456');
 """
 
 
@@ -46,6 +59,7 @@ def installed() -> Iterator[Server]:
 
 @pytest.fixture
 def server(installed: Server) -> Server:
+    installed.ask("DROP DATABASE IF EXISTS govcloud_kept_1_live")
     installed.ask("DROP DATABASE IF EXISTS live WITH (FORCE); CREATE DATABASE live TEMPLATE past")
     return installed
 
@@ -57,8 +71,12 @@ def live(server: Server, text: str) -> str:
 def put_back(server: Server, table: str, through: str = "", **changed) -> list[str]:
     then, now = ({"live": server.tables(name, table)[1]} for name in ("past", "live"))
     change = replace(changes(then, now, table)[0], **changed)
+    return load(server, change, table, through)
+
+
+def load(server: Server, change, table: str = "", through: str = "", source: str = "past") -> list[str]:
     order = asdict(change) | {"stamp": "1", "definition": restore_scratch.definition(server.socket, "past")}
-    dump = [sys.executable, restore_scratch.__file__, "dump", server.socket, "past", change.action]
+    dump = [sys.executable, restore_scratch.__file__, "dump", server.socket, source, change.action]
     dump = ["sh", "-c", f'"$@" {through}', "-", *dump, *(change.tables if table else ())]
     return transfer(dump, [sys.executable, restore_load.__file__, "load", server.socket], order, print)
 
@@ -126,6 +144,91 @@ def test_replaced_database_is_kept_and_its_settings_return(server: Server) -> No
     past, now = server.ask(query).splitlines()
     assert past == now
     assert kept not in server.databases()
+
+
+@pytest.mark.parametrize(
+    ("accident", "table"),
+    [("DELETE FROM scans", "scans"), ("DROP TABLE scans", "scans"), ("", "scans"), ("", "")],
+    ids=["rows deleted", "table dropped", "only objects deleted", "whole database"],
+)
+def test_large_objects_come_back_with_their_table(server: Server, accident: str, table: str) -> None:
+    """They keep their OIDs, owners and grants. An OID that is no large object is left alone."""
+    live(server, f"SELECT lo_unlink(oid) FROM pg_largeobject_metadata; {accident}")
+
+    put_back(server, table)
+
+    read = "SELECT convert_from(lo_get(9001) || lo_get(9002, 600000, 99) || lo_get(9003), 'UTF8')"
+    assert live(server, f"SET ROLE permits; {read}") == "a scanafter a hole"
+    assert live(server, "SELECT count(*) FROM pg_largeobject_metadata") == ("3" if table else "4")
+
+
+def test_changed_large_object_is_never_overwritten(server: Server) -> None:
+    """Another table may refer to it. Objects that are still the same do not get in the way."""
+    live(server, "DELETE FROM scans; SELECT lo_put(9001, 0, 'A')")
+
+    with pytest.raises(OutsideFailed, match="9001"):
+        put_back(server, "scans")
+
+    assert live(server, "SELECT count(*) FROM scans; SELECT lo_put(9001, 0, 'a')") == "0"
+    put_back(server, "scans")
+    assert live(server, "SELECT count(*) FROM scans") == "2"
+
+
+@pytest.mark.parametrize("accident", ["DROP TABLE", "TRUNCATE"])
+def test_check_that_calls_an_unqualified_function_loads(server: Server, accident: str) -> None:
+    """pg_dump's empty search path would hide the inner function."""
+    live(server, f"{accident} cards")
+
+    put_back(server, "cards")
+
+    assert live(server, "TABLE cards") == "123456|t"
+
+
+@pytest.mark.parametrize("size", [0, 1 << 40], ids=["whole", "sample"])
+def test_rehearsal_load_finds_a_dump_that_cannot_be_loaded(server: Server, size: int) -> None:
+    """A sound dump loads and leaves nothing behind; one whose rows break a constraint fails."""
+    live(server, "INSERT INTO people SELECT generate_series(10, 300); INSERT INTO pets VALUES (300)")
+    live(server, "CREATE INDEX ON cards (valid_id(id))" if server.ask("SHOW server_version_num") < "17" else "")
+    tables = server.tables("live")[1]
+    tables["public.cards"]["bytes"] = size
+    change = plan_rehearsal_load("live", tables)
+
+    load(server, change, source="live")
+    live(server, "CREATE OR REPLACE FUNCTION digits(t text) RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT false'")
+
+    with pytest.raises(OutsideFailed, match="cards_id_check"):
+        load(server, change, source="live")
+    assert server.ask("SELECT datname FROM pg_database WHERE datname ~ 'restoring'") == ""
+
+
+def test_mark_makes_autovacuum_yield(server: Server) -> None:
+    """A plain lock with the same timeout does not get through."""
+    slowly = "autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1"
+    live(server, f"CREATE TABLE slow WITH ({slowly}) AS SELECT generate_series(1, 100000)")
+    server.ask("ALTER SYSTEM SET autovacuum_naptime = 1; SELECT pg_reload_conf()")
+    until = time.monotonic() + 60
+    while not live(server, "SELECT pid FROM pg_stat_activity WHERE query ~ '^autovacuum: .*slow'"):
+        assert time.monotonic() < until
+        time.sleep(0.1)
+    with pytest.raises(Failed, match="lock timeout"):
+        live(server, "BEGIN; SET lock_timeout = '500ms'; LOCK slow IN SHARE MODE")
+
+    _, tables = retry_locking(lambda: server.tables("live", mark=True), partial(live, server), "live")
+
+    assert tables["public.slow"]["rows"] == 100000
+
+
+def test_mark_names_the_session_that_blocks_it(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its statement is not shown, because it may hold personal data."""
+    monkeypatch.setattr("restore_locks.ATTEMPTS", 1)
+    monkeypatch.setattr("restore_locks.PAUSE_SECONDS", 0)
+    with psycopg.connect(host=server.socket, dbname="live", application_name="batch") as writer:
+        writer.execute("UPDATE people SET t = 'private'")
+
+        with pytest.raises(Failed, match=rf"{writer.info.backend_pid} .*batch.*people") as raised:
+            retry_locking(lambda: server.tables("live", mark=True), partial(live, server), "live")
+
+    assert "private" not in str(raised.value)
 
 
 def test_connection_lost_after_the_whole_dump_is_unknown() -> None:

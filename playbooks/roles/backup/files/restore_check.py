@@ -6,55 +6,46 @@ from __future__ import annotations
 import argparse
 import fcntl
 import json
-import os
 import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
-SEALS = Path("/etc/pgbackrest/conf.d")
+from restore_locks import lock_out_writers, retry_locking
+from restore_process import (
+    PROGRAMS,
+    RESTORE_PROCESSES,
+    SEALS,
+    Failed,
+    count_bytes,
+    measure_backends,
+    run,
+    run_while_progressing,
+)
+from restore_replay import replay_wal
+
 QUEUE = Path("/var/lib/postgresql/archive-queue")
-# what a standby needs at least as much of as its primary had
-KEPT = {
-    "max_connections": "max_connections",
-    "max_worker_processes": "max_worker_processes",
-    "max_wal_senders": "max_wal_senders",
-    "max_prepared_xacts": "max_prepared_transactions",
-    "max_locks_per_xact": "max_locks_per_transaction",
-}
-# how a row is written must not depend on the settings of either server
-ALIKE = "TimeZone=UTC DateStyle=ISO IntervalStyle=postgres extra_float_digits=1 bytea_output=hex lock_timeout=10s"
+# Materialized views are left out: they cannot be locked, and their content is derived from the tables.
 TABLES = """
 SELECT json_agg(format('%I.%I', nspname, relname) ORDER BY nspname, relname)
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE relkind IN ('r', 'm') AND relpersistence = 'p' AND nspname !~ '^pg_' AND nspname <> 'information_schema'
+WHERE relkind = 'r' AND relpersistence = 'p' AND nspname !~ '^pg_' AND nspname <> 'information_schema'
 """
 DATABASES = "SELECT json_agg(datname ORDER BY datname) FROM pg_database WHERE datallowconn AND NOT datistemplate"
-WAIT = 120
+ARCHIVE_STALL_SECONDS = 120
 
 Sums = dict[str, list[int | str]]
 
 
-class Failed(Exception):
-    """What went wrong, for the operator."""
-
-
-def run(words: Sequence[str | Path], text: str = "", seconds: float = 3600) -> str:
-    """Return what a program printed. Raises: Failed, with what it complained about."""
-    environment = os.environ | {"LC_ALL": "C", "PGOPTIONS": " ".join(f"-c {setting}" for setting in ALIKE.split())}
-    try:
-        done = subprocess.run(
-            words, input=text, capture_output=True, text=True, timeout=seconds, env=environment, check=False
-        )
-    except subprocess.TimeoutExpired as late:
-        raise Failed(f"{words[0]} did not end within {seconds:.0f} s") from late
-    if done.returncode:
-        raise Failed(f"{words[0]}: {(done.stderr or done.stdout).strip()[-2000:]}")
-    return done.stdout
+def query(database: str, text: str, socket: Path | None = None) -> str:
+    """Return the output of a script on the live server, or on the one whose socket is in a folder."""
+    psql = ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *(["-h", str(socket)] if socket else [])]
+    named = "SET application_name = 'govcloud-restore-check';"
+    measure = partial(measure_backends, [*psql, "-d", "dbname=postgres application_name=govcloud-restore-check"])
+    return run_while_progressing([*psql, "-d", database], measure, named + text).strip()
 
 
 SUM = """
@@ -83,8 +74,7 @@ def marking(tables: list[str], point: str) -> str:
     return "\n".join(
         [
             "BEGIN ISOLATION LEVEL REPEATABLE READ;",
-            "SAVEPOINT held;",
-            f"LOCK TABLE {', '.join(tables)} IN SHARE MODE;",
+            f"{lock_out_writers(tables)};",
             f"SELECT pg_create_restore_point('{point}') IS NULL;",
             "ROLLBACK TO held;",
             *map(sum_of, tables),
@@ -112,30 +102,38 @@ def differences(wanted: Sums, found: Sums) -> list[str]:
     return told
 
 
-def settings_of(control: str) -> dict[str, str]:
-    """Return the server settings that pg_controldata's text asks for."""
-    rows = dict(line.split(":", 1) for line in control.splitlines() if ":" in line)
-    return {name: rows[f"{label} setting"].strip() for label, name in KEPT.items()}
-
-
 def mark() -> dict[str, object]:
     """Mark each database of this primary, wait until the log up to there is archived, return points and sums."""
-    psql = ["psql", "--no-psqlrc", "-qAtX", "-v", "ON_ERROR_STOP=1"]
-    if run([*psql, "-c", "SELECT pg_is_in_recovery()", "postgres"]).strip() == "t":
+    if query("postgres", "SELECT pg_is_in_recovery()") == "t":
         return {"primary": False}
     begin, databases = time.time(), {}
-    for number, database in enumerate(json.loads(run([*psql, "-c", DATABASES, "postgres"])), 1):
-        tables = json.loads(run([*psql, "-c", TABLES, database]).strip() or "[]") or []
-        if tables:
-            point = f"restore-check-{begin:.0f}-{number}"
-            databases[database] = {"point": point, "tables": read_sums(run([*psql, database], marking(tables, point)))}
-    last = run([*psql, "-c", "SELECT pg_walfile_name(pg_switch_wal())", "postgres"]).strip()
-    archived = [*psql, "-c", "SELECT last_archived_wal FROM pg_stat_archiver", "postgres"]
-    while run(archived).strip() < last or any(QUEUE.glob(f"*/{last}")):
-        if time.time() - begin > WAIT:
-            raise Failed(f"the log up to {last} was not archived within {WAIT} s: journalctl -u govcloud-archive")
-        time.sleep(0.5)
+    for number, database in enumerate(json.loads(query("postgres", DATABASES)), 1):
+        if tables := json.loads(query(database, TABLES) or "[]"):
+            attempt = partial(mark_database, database, tables, f"restore-check-{begin:.0f}-{number}")
+            databases[database] = retry_locking(attempt, partial(query, database), database)
+    await_archive(query("postgres", "SELECT pg_walfile_name(pg_switch_wal())"))
     return {"primary": True, "databases": databases}
+
+
+def mark_database(database: str, tables: list[str], prefix: str) -> dict[str, object]:
+    """Return a restore point and the checksums at it. Names are unique: recovery stops at the first match."""
+    point = f"{prefix}-{time.monotonic_ns()}"
+    return {"point": point, "tables": read_sums(query(database, marking(tables, point)))}
+
+
+def await_archive(last: str) -> None:
+    """Wait until a segment has reached all repositories, for as long as the WAL before it keeps leaving."""
+    before, since = None, time.monotonic()
+    while True:
+        archived = min(last, query("postgres", "SELECT last_archived_wal FROM pg_stat_archiver"))
+        waiting = sum(file.name <= last for file in QUEUE.glob("*/" + "[0-9A-F]" * 24))
+        if archived == last and not waiting:
+            return
+        if (archived, waiting) != before:
+            before, since = (archived, waiting), time.monotonic()
+        if time.monotonic() - since > ARCHIVE_STALL_SECONDS:
+            raise Failed(f"no WAL was archived for {ARCHIVE_STALL_SECONDS} s: journalctl -u govcloud-archive")
+        time.sleep(0.5)
 
 
 class Scratch:
@@ -145,10 +143,13 @@ class Scratch:
         self.folder, self.stanza, self.home = folder, stanza, home
         self.data = folder / "data"
 
-    def clear(self) -> None:
+    def stop(self) -> None:
         if (self.data / "postmaster.pid").exists():
             stop: list[str | Path] = [PROGRAMS / "pg_ctl", "-D", self.data, "-m", "immediate", "stop"]
             subprocess.run(stop, capture_output=True, timeout=60, check=False)
+
+    def clear(self) -> None:
+        self.stop()
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def room(self) -> dict[str, object]:
@@ -177,13 +178,13 @@ class Scratch:
             f"--stanza={self.stanza}",
             f"--tablespace-map-all={self.folder / 'tablespaces'}",
         ]
-        run(["pgbackrest", *words, "--type=name", f"--target={point}", "--target-action=pause", "restore"])
+        words += [f"--process-max={RESTORE_PROCESSES}", "--type=name", f"--target={point}", "--target-action=pause"]
+        run_while_progressing(["pgbackrest", *words, "restore"], partial(count_bytes, self.folder))
 
     def replay(self, point: str) -> None:
         """Start the server, or start it again, and wait until it has stopped at `point`."""
         (self.folder / "hba.conf").write_text("local all all peer\n")
         (self.folder / "server.conf").write_text("")
-        kept = settings_of(run([PROGRAMS / "pg_controldata", self.data]))
         own = {
             "config_file": self.folder / "server.conf",
             "hba_file": self.folder / "hba.conf",
@@ -196,39 +197,12 @@ class Scratch:
             "recovery_target_name": point,
             "shared_buffers": "64MB",
         }
-        options = " ".join(f"-c {name}='{value}'" for name, value in (kept | own).items())
-        log = self.folder / "log"
-        running = (self.data / "postmaster.pid").exists()
-        try:
-            run(
-                [
-                    PROGRAMS / "pg_ctl",
-                    "-D",
-                    self.data,
-                    "-l",
-                    log,
-                    "-t",
-                    "600",
-                    "-w",
-                    "-o",
-                    options,
-                    "restart" if running else "start",
-                ]
-            )
-            self.wait_for_pause()
-        except Failed as failed:
-            raise Failed(f"{failed}\n{log.read_text()[-1500:] if log.exists() else ''}") from failed
-
-    def wait_for_pause(self) -> None:
-        until = time.monotonic() + 600
-        while self.ask("postgres", "SELECT pg_get_wal_replay_pause_state()").strip() != "paused":
-            if time.monotonic() > until:
-                raise Failed("the log was not replayed to the point within 600 s")
-            time.sleep(0.2)
+        self.stop()
+        state = "SELECT pg_get_wal_replay_pause_state()"
+        replay_wal(self.data, self.folder / "log", own, lambda: self.ask("postgres", state) == "paused")
 
     def ask(self, database: str, text: str) -> str:
-        words = ["psql", "--no-psqlrc", "-qAtX", "-v", "ON_ERROR_STOP=1", "-h", str(self.folder / "socket"), database]
-        return run(words, text)
+        return query(database, text, self.folder / "socket")
 
     def sums(self, database: str) -> Sums:
         tables = json.loads(self.ask(database, TABLES).strip() or "[]") or []

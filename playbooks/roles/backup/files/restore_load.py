@@ -14,14 +14,27 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
-from itertools import chain, islice
+from itertools import chain
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from restore_check import ALIKE, Failed
-from restore_tables import CHECKSUM, DAY, KEPT, LIVE, SESSION, STAGING, Server, answer, identifier, literal
+from restore_process import ALIKE, Failed, kill_on_stall
+from restore_tables import KEPT, LIVE, SESSION, STAGING, Server, answer, checksum_query, identifier, literal
 
 SILENT_SECONDS = 60
+HEADER_BYTES = 2048
+DROP_STAGING = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);\n"
+EMPTY_SEARCH_PATH = b"\nSELECT pg_catalog.set_config('search_path', '', false);\n"
+# pg_dump empties the search path, which breaks constraints, indexes and generated columns whose functions use names
+# without a schema. They get the path that the database's owner has, after pg_catalog.
+OWNER_SEARCH_PATH = b"""
+SELECT set_config('search_path', concat_ws(', ', 'pg_catalog', (
+    SELECT string_agg(replace(option_value, '"$user"', datdba::regrole::text), ', '
+        ORDER BY setrole DESC, setdatabase DESC)
+    FROM pg_db_role_setting, pg_options_to_table(setconfig) WHERE option_name = 'search_path' AND option_value <> '""'
+    AND setdatabase IN (0, d.oid) AND setrole IN (0, datdba)
+), datdba::regrole, 'public'), false) FROM pg_database d WHERE datname = current_database();
+"""
 # Rows are loaded with triggers off, so that no ON DELETE CASCADE reaches another table. Adding a twin of each foreign
 # key checks it; the twin is rolled back.
 FOREIGN_KEYS = """
@@ -55,6 +68,17 @@ def frames(stream: BinaryIO) -> Iterator[bytes]:
         yield body
 
 
+def adapt_header(dump: Iterator[bytes]) -> Iterator[bytes]:
+    """Yield a dump with the session settings at its start adapted to this server."""
+    header = b""
+    while len(header) < HEADER_BYTES and (chunk := next(dump, b"")):
+        header += chunk
+    # PostgreSQL before 17 does not know this setting.
+    header = header.replace(b"\nSET transaction_timeout = 0;\n", b"\n", 1)
+    yield header.replace(EMPTY_SEARCH_PATH, OWNER_SEARCH_PATH, 1)
+    yield from dump
+
+
 def require(condition: str, otherwise: str) -> str:
     return (
         f"DO {literal(f'BEGIN IF NOT ({condition}) THEN RAISE USING MESSAGE = {literal(otherwise)}; END IF; END')};\n"
@@ -62,9 +86,9 @@ def require(condition: str, otherwise: str) -> str:
 
 
 def verified(tables: dict[str, Any]) -> str:
-    return "".join(
+    return "SET search_path = pg_catalog;\n" + "".join(
         require(
-            f"({CHECKSUM.format(name)}) ->> 'checksum' = {literal(table['checksum'])}",
+            f"({checksum_query(name, table)}) ->> 'checksum' = {literal(table['checksum'])}",
             f"{name} differs from the restored copy after loading",
         )
         for name, table in tables.items()
@@ -86,10 +110,11 @@ def transact(server: Server, database: str, before: str, dump: Iterable[bytes], 
         )
         assert psql.stdin
         try:
-            with suppress(BrokenPipeError), psql.stdin:
-                for chunk in chain([first.encode()], dump, [last.encode()]):
-                    psql.stdin.write(chunk)
-            psql.wait(DAY)
+            with kill_on_stall(psql, "loading", server.measure_work):
+                with suppress(BrokenPipeError), psql.stdin:
+                    for chunk in chain([first.encode()], dump, [last.encode()]):
+                        psql.stdin.write(chunk)
+                psql.wait()
         finally:
             psql.kill()
             psql.wait()
@@ -125,15 +150,20 @@ def create_table(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -
     return []
 
 
+def load_staging(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> None:
+    server.ask(DROP_STAGING + order["definition"])
+    # ANALYZE evaluates index expressions, so it needs the owner's search path, too.
+    transact(server, STAGING, "", dump, f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{verified(order['tables'])}")
+
+
 def swap_database(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
     """Load beside the live database, then rename both in one transaction."""
-    name, drop = order["database"], f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);\n"
+    name = order["database"]
     kept = [kept_name(f"{KEPT}_{order['stamp']}", name)] if order["overwrites"] else []
     renames = [*((identifier(name), new) for new in kept), (STAGING, identifier(name))]
     script = "".join(f"ALTER DATABASE {old} RENAME TO {new};" for old, new in renames)
     try:
-        server.ask(drop + order["definition"])
-        transact(server, STAGING, "", dump, verified(order["tables"]) + "ANALYZE;")
+        load_staging(server, order, dump)
         old = server.ask(f"SELECT oid FROM pg_database WHERE datname = {literal(name)}")
         with ThreadPoolExecutor() as pool:
             # The rename holds back new sessions while it waits for the existing ones to end.
@@ -142,8 +172,17 @@ def swap_database(server: Server, order: dict[str, Any], dump: Iterable[bytes]) 
                 server.ask(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid = {old}")
             renaming.result()
     finally:
-        server.ask(drop)
+        server.ask(DROP_STAGING)
     return kept
+
+
+def rehearse_load(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    """Load beside the live database and drop the result, to prove that the dump can be loaded here."""
+    try:
+        load_staging(server, order, dump)
+    finally:
+        server.ask(DROP_STAGING)
+    return []
 
 
 ACTIONS = {
@@ -151,6 +190,8 @@ ACTIONS = {
     "replace-rows": replace_rows,
     "create-database": swap_database,
     "replace-database": swap_database,
+    "rehearse-database": rehearse_load,
+    "rehearse-sample": rehearse_load,
 }
 
 
@@ -172,9 +213,7 @@ def load(socket: str = LIVE) -> list[str]:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise Failed("another restore is loading into this cluster") from None
-        # PostgreSQL before 17 does not know this line at the head of a newer version's dump.
-        head = (chunk.replace(b"\nSET transaction_timeout = 0;\n", b"\n", 1) for chunk in islice(stream, 1))
-        return ACTIONS[order["action"]](server, order, chain(head, stream))
+        return ACTIONS[order["action"]](server, order, adapt_header(stream))
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import os
 import subprocess
 import sys
 
-from restore_check import PROGRAMS
+from restore_process import PROGRAMS
 from restore_scratch import definition
 from restore_tables import LIVE, SESSION, STAGING, Server, answer, identifier, literal
 

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shlex
 import shutil
 import sys
@@ -13,13 +12,16 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from restore_check import PROGRAMS, SEALS, Failed, run, settings_of
-from restore_tables import DAY, STAGING, Server, answer, forks_of, literal
+from restore_dump import dump
+from restore_process import RESTORE_PROCESSES, SEALS, Failed, count_bytes, run, run_while_progressing
+from restore_replay import find_replayed_segment, replay_wal
+from restore_tables import STAGING, Server, answer, forks_of, literal
 
 ROOT = Path("/var/lib/pgbackrest/scratch")
 SETTINGS = Path("/etc/pgbackrest/pgbackrest.conf")
 RESERVE = 1 << 30
-"""Bytes that always stay free for the backups."""
+RESERVE_PERCENT = 6
+"""The object store on the same volume refuses uploads when 5% are left."""
 ARRIVAL_SECONDS = 60
 # What pg_dump --create would write, for a database of another name. List settings are stored already quoted.
 DEFINITION = """
@@ -93,7 +95,16 @@ def prepare(name: str, order: str) -> str:
 def renew(name: str, seconds: str) -> dict[str, Any]:
     """Keep a copy for so many seconds from now and return its state."""
     write(ROOT / name / "lease", time.monotonic() + float(seconds))
-    return dict(json.loads((ROOT / name / "state").read_text()))
+    state = dict(json.loads((ROOT / name / "state").read_text()))
+    if state["phase"] == "replaying":
+        state["progress"] = find_replayed_segment(ROOT / name / "log")
+    return state
+
+
+def count_spare_bytes() -> int:
+    """Return how much a scratch copy may still write without stopping uploads or backups."""
+    disk = shutil.disk_usage(ROOT)
+    return disk.free - max(RESERVE, disk.total * RESERVE_PERCENT // 100)
 
 
 def serve(name: str) -> None:
@@ -101,7 +112,7 @@ def serve(name: str) -> None:
     folder = ROOT / name
     Thread(target=build, args=(folder,), daemon=True).start()
     while time.monotonic() < json.loads((folder / "lease").read_text()):
-        if shutil.disk_usage(ROOT).free < RESERVE // 2:
+        if count_spare_bytes() < -RESERVE // 8:
             raise Failed(f"{ROOT} is nearly full")
         time.sleep(1)
 
@@ -114,20 +125,25 @@ def build(folder: Path) -> None:
             step(folder, order)
         write(folder / "state", {"phase": "ready"})
     except (Failed, OSError) as failed:
-        log = (folder / "log").read_text(errors="replace").splitlines() if (folder / "log").exists() else []
-        causes = [line for line in log if "last completed" in line or ("FATAL" in line and "system is" not in line)]
-        write(folder / "state", {"phase": "failed", "error": "; ".join(causes[-3:]) or str(failed)})
+        write(folder / "state", {"phase": "failed", "error": str(failed)})
 
 
 def repository() -> Path:
     return Path(SETTINGS.read_text().partition("\nrepo1-path=")[2].splitlines()[0])
 
 
-def await_wal(_: Path, order: dict[str, Any]) -> None:
-    """Give the primary's last segment time to arrive; whether it was needed shows in the replay."""
-    segment, until = order["segment"], time.monotonic() + ARRIVAL_SECONDS
-    patterns = [f"archive/{stanza}/*/{segment[:16]}/{segment}-*.zst" for stanza in order["stanzas"]]
-    while segment and time.monotonic() < until and not any(any(repository().glob(one)) for one in patterns):
+def await_wal(folder: Path, order: dict[str, Any]) -> None:
+    """Wait for the primary's last segment for as long as earlier ones arrive; the replay shows if it was needed."""
+    segment, until, latest = order["segment"], time.monotonic() + ARRIVAL_SECONDS, ""
+    archives = [repository() / "archive" / stanza for stanza in order["stanzas"]]
+    while segment and time.monotonic() < until:
+        groups = sorted((one.name, one) for archive in archives for one in archive.glob("*/" + "[0-9A-F]" * 16))
+        arrived = max((file.name[:24] for _, group in groups[-1:] for file in group.glob("*.zst")), default="")
+        if any(any(archive.glob(f"*/{segment[:16]}/{segment}-*.zst")) for archive in archives):
+            return
+        if latest < arrived < segment:
+            latest, until = arrived, time.monotonic() + ARRIVAL_SECONDS
+            write(folder / "state", {"phase": "waiting", "progress": f"{arrived} / {segment}"})
         time.sleep(0.3)
 
 
@@ -136,22 +152,29 @@ def pgbackrest(folder: Path, stanza: str) -> list[str]:
 
 
 def unpack(folder: Path, order: dict[str, Any]) -> None:
-    need, free = order["size"] * 6 // 5 + RESERVE, shutil.disk_usage(folder).free
+    need, free = order["size"] * 6 // 5, max(0, count_spare_bytes())
     if free < need:
-        raise Failed(f"{ROOT} has {free >> 20} MB free and {need >> 20} MB are needed: raise its service's volume_gb")
+        raise Failed(f"{ROOT} has {free >> 20} MB to spare and {need >> 20} MB are needed: raise its volume_gb")
     (folder / "pgbackrest.conf").write_text(
         f"[global]\nrepo1-path={repository()}\nlog-level-file=off\nlock-path={folder}\n"
         + "".join(f"[{stanza}]\npg1-path={folder}/data\n" for stanza in order["stanzas"])
     )
-    options = [f"--set={order['label']}", f"--tablespace-map-all={folder}/tablespaces", "--process-max=2"]
-    run([*pgbackrest(folder, order["stanza"]), *options, "restore"], seconds=DAY)
+
+    def report_progress() -> int:
+        done = count_bytes(folder / "data", folder / "tablespaces")
+        write(folder / "state", {"phase": "restoring", "progress": f"{done >> 20} / {order['size'] >> 20} MB"})
+        return done
+
+    options = [f"--set={order['label']}", f"--tablespace-map-all={folder}/tablespaces"]
+    words = [*pgbackrest(folder, order["stanza"]), *options, f"--process-max={RESTORE_PROCESSES}", "restore"]
+    run_while_progressing(words, report_progress)
 
 
 def replay(folder: Path, order: dict[str, Any]) -> None:
     """Replay to the time and promote: a paused replay would keep the locks of the transaction it stopped before."""
     data = folder / "data"
     fetch = (f"{shlex.join(pgbackrest(folder, stanza))} archive-get %f %p" for stanza in order["stanzas"])
-    settings = settings_of(run([PROGRAMS / "pg_controldata", data])) | {
+    settings = {
         "unix_socket_directories": str(folder),
         "listen_addresses": "",
         "log_line_prefix": "",
@@ -168,24 +191,12 @@ def replay(folder: Path, order: dict[str, Any]) -> None:
     (data / "postgresql.conf").write_text("".join(f"{name} = {literal(value)}\n" for name, value in settings.items()))
     (data / "postgresql.auto.conf").write_text("")
     (data / "pg_hba.conf").write_text("local all all peer\n")
-    run([PROGRAMS / "pg_ctl", "-D", data, "-l", folder / "log", "-t", str(DAY), "-w", "start"], seconds=DAY)
-    while Server(str(folder)).ask("SELECT pg_is_in_recovery()") == "t":  # bounded by the lease
-        time.sleep(0.5)
+    replay_wal(data, folder / "log", {}, lambda: Server(str(folder)).ask("SELECT pg_is_in_recovery()") == "f")
 
 
 def definition(socket: str, database: str) -> str:
     """Return the SQL that creates the staging database with this one's owner, locale, grants and settings."""
     return Server(socket).ask(DEFINITION.format(staging=literal(STAGING)), database)
-
-
-def dump(socket: str, database: str, action: str, *tables: str) -> None:
-    """Become the pg_dump whose output restore_load.py takes."""
-    options = ["--no-subscriptions", "--encoding=UTF8", *(f"--table={table}" for table in tables)]
-    if action == "replace-rows":
-        query = "SELECT oid::regclass FROM pg_class WHERE relkind = 'S'"
-        sequences = Server(socket).ask(query, database).splitlines()
-        options += ["--data-only", *(f"--exclude-table-data={sequence}" for sequence in sequences)]
-    os.execv(PROGRAMS / "pg_dump", ["pg_dump", *Server(socket).address(database), *options])  # noqa: S606 - no shell
 
 
 if __name__ == "__main__":

@@ -6,41 +6,54 @@ from __future__ import annotations
 import json
 import os
 import sys
-import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from restore_check import Failed, run
+from restore_locks import lock_out_writers, retry_locking
+from restore_objects import ALL_OBJECTS, CATALOG, REFERENCES, select_objects, select_references
+from restore_process import Failed, Stalled, measure_backends, run_while_progressing
 
 LIVE = "/var/run/postgresql"
 KEPT = "govcloud_kept"
 STAGING = "govcloud_restoring"
-DAY = 86400
 SESSION = """
 SET search_path = pg_catalog; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
 SET client_encoding = UTF8; SET standard_conforming_strings = on; SET client_min_messages = error; SET role = none;
+SET default_transaction_read_only = off;
 """
 DATABASES = """
 SELECT coalesce(json_agg(datname ORDER BY datname), '[]') FROM pg_database
 WHERE datallowconn AND NOT datistemplate AND datname !~ '^govcloud_(kept_|restoring$)'
 """
-TABLES = """
+TABLES = f"""
 SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
     'partitioned', relkind = 'p',
     'bytes', pg_total_relation_size(c.oid),
+    'references', {REFERENCES},
     'columns', (SELECT json_agg(format('%I %s', attname, format_type(atttypid, atttypmod)) ORDER BY attnum)
                 FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
-) ORDER BY nspname, relname), '{}')
+) ORDER BY nspname, relname), '{{}}')
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND nspname !~ '^(pg_|information_schema$|govcloud_kept$)'
 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
 """
+OBJECT_BYTES = f"SELECT pg_total_relation_size('{CATALOG}') WHERE EXISTS ({ALL_OBJECTS})"
 CHECKSUM = """
-SELECT jsonb_build_object('rows', count(*), 'checksum', md5(concat(
+SELECT jsonb_build_object('rows', count(*) FILTER (WHERE is_row), 'object_bytes', sum(size), 'checksum', md5(concat(
     sum(('x' || left(hash, 16))::bit(64)::bigint), ' ', sum(('x' || right(hash, 16))::bit(64)::bigint))))
-FROM (SELECT md5(ROW(t.*)::text) AS hash FROM ONLY {} AS t OFFSET 0) AS hashes
+FROM ({}) AS hashes (hash, is_row, size)
 """
+
+
+def checksum_query(name: str, table: Mapping[str, Any]) -> str:
+    """Return the query for a table's row count and checksum, which covers the large objects of its `references`."""
+    if name == CATALOG:
+        return CHECKSUM.format(f"SELECT hash, true, 0 FROM ({select_objects([ALL_OBJECTS])}) AS objects")
+    hashes = f"(SELECT md5(ROW(t.*)::text), true, 0 FROM ONLY {name} AS t OFFSET 0)"
+    if references := select_references(name, table.get("references") or ()):
+        hashes += f" UNION ALL SELECT hash, false, size FROM ({select_objects(references)}) AS objects"
+    return CHECKSUM.format(hashes)
 
 
 def literal(text: str) -> str:
@@ -65,7 +78,10 @@ class Server:
         return ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *self.address(database)]
 
     def ask(self, text: str, database: str = "postgres") -> str:
-        return run([*self.psql(database)], SESSION + text, DAY).strip()
+        return run_while_progressing(self.psql(database), self.measure_work, SESSION + text).strip()
+
+    def measure_work(self) -> dict[str, int]:
+        return measure_backends(self.psql("postgres"))
 
     def databases(self) -> list[str]:
         return list(json.loads(self.ask(DATABASES)))
@@ -77,21 +93,27 @@ class Server:
 
         With `mark`, writers wait while the snapshot is taken, so that it is exactly the state at that time.
         """
-        query = TABLES
-        if table:
-            oid = self.ask(f"SET search_path = public; SELECT to_regclass({literal(table)})::oid", database) or "0"
-            query += f"AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
-        found = json.loads(self.ask(query, database))
+        found = self.describe_tables(database, table)
         script = [
             "BEGIN ISOLATION LEVEL REPEATABLE READ",
             f"SET TRANSACTION SNAPSHOT {literal(snapshot)}" if snapshot else "",
-            "SAVEPOINT held; SET LOCAL lock_timeout = '500ms'",
-            f"LOCK TABLE {', '.join(found)} IN SHARE MODE" if mark and found else "",
+            lock_out_writers(found) if mark and found else "SAVEPOINT held",
             "SELECT to_json(clock_timestamp()); ROLLBACK TO held",
-            *map(CHECKSUM.format, found),
+            *(checksum_query(name, own) for name, own in found.items()),
         ]
         at, *sums = map(json.loads, self.ask(";\n".join(script), database).splitlines())
         return at, {name: found[name] | own for name, own in zip(found, sums, strict=True)}
+
+    def describe_tables(self, database: str, table: str = "") -> dict[str, Any]:
+        """Return one table with its partitions, or all tables and one entry for all large objects."""
+        if table:
+            oid = self.ask(f"SET search_path = public; SELECT to_regclass({literal(table)})::oid", database) or "0"
+            query = f"{TABLES} AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
+            return dict(json.loads(self.ask(query, database)))
+        found = {name: own | {"references": None} for name, own in json.loads(self.ask(TABLES, database)).items()}
+        if size := self.ask(OBJECT_BYTES, database):
+            found[CATALOG] = {"partitioned": False, "bytes": int(size), "references": None, "columns": []}
+        return found
 
 
 def survey(socket: str, database: str, table: str) -> dict[str, Any]:
@@ -102,14 +124,13 @@ def survey(socket: str, database: str, table: str) -> dict[str, Any]:
 
 def mark(database: str) -> tuple[str, dict[str, Any]]:
     """Return a time and the tables at exactly that time; a long transaction is outwaited without holding up others."""
-    for _ in range(20):
-        try:
-            return Server().tables(database, mark=True)
-        except Failed as failed:
-            if "lock timeout" not in str(failed):
-                raise
-            time.sleep(3)
-    raise Failed(f"a transaction has been writing to {database} for over a minute")
+    server = Server()
+    return retry_locking(lambda: server.tables(database, mark=True), lambda sql: server.ask(sql, database), database)
+
+
+def progress(socket: str) -> str:
+    """Return how much the running checksum queries have read."""
+    return f"{Server(socket or LIVE).measure_work()['read'] >> 20} MB"
 
 
 def flush() -> dict[str, Any]:
@@ -136,9 +157,10 @@ def answer(*verbs: Callable[..., Any]) -> int:
         print(json.dumps({verb.__name__: verb for verb in verbs}[sys.argv[1]](*sys.argv[2:])))
     except (Failed, OSError) as failed:
         print(failed, file=sys.stderr)
-        return 2
+        # A stalled change may have been waiting for its commit to be replicated, so its outcome is unknown.
+        return 3 if isinstance(failed, Stalled) else 2
     return 0
 
 
 if __name__ == "__main__":
-    sys.exit(answer(survey, mark, flush, is_primary, Server().databases))
+    sys.exit(answer(survey, mark, progress, flush, is_primary, Server().databases))

@@ -4,7 +4,7 @@
   govcloud_host:
     packages: "{{ ['pgbackrest'] + (['postgresql-' ~ base_release.postgresql] if backup_server else []) }}"
     folders: "{{ backup_folders if backup_server else [] }}"
-    files: "{{ backup_files + (backup_server_files if backup_server else backup_client_files) }}"
+    files: "{{ backup_module_files + backup_files + (backup_server_files if backup_server else backup_client_files) }}"
     serve: "{{ {'pgbackrest': backup_reads} | combine({'govcloud-archive': backup_sender_reads} if backup_client else {}) }}"
 - name: Keep the backups
   when: backup_server

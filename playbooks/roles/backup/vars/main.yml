@@ -23,6 +23,13 @@ backup_seal_files:
     group: postgres
     mode: "0640"
     content: "[global]\nrepo1-cipher-type=aes-256-cbc\nrepo1-cipher-pass={{ backup_passphrase }}\n"
+backup_modules: [restore_process.py, restore_replay.py, restore_locks.py, restore_objects.py, restore_dump.py, restore_load.py]
+backup_module_files: >-
+  {% set files = [] -%}
+  {% for name in backup_modules -%}
+  {% set _ = files.append({'path': '/usr/local/lib/govcloud/' ~ name, 'mode': '0755', 'content': lookup('ansible.builtin.file', name, rstrip=false)}) -%}
+  {% endfor -%}
+  {{ files }}
 backup_files:
   - {path: "{{ backup_account }}", content: "m postgres govcloud-tls\n", run: [systemd-sysusers]}
   # Debian's unit waits for three seconds before it looks whether the server has stayed.
@@ -47,9 +54,6 @@ backup_client_files:
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'restore_migrate.py', rstrip=false) }}"
   - {path: /etc/pgbackrest/repositories, content: "{{ backup_repositories | map(attribute='name') | join(' ') }}\n"}
-  - path: /usr/local/lib/govcloud/restore_load.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'restore_load.py', rstrip=false) }}"
   - path: /usr/local/lib/govcloud/archive_sender.py
     mode: "0755"
     content: "{{ lookup('ansible.builtin.file', 'archive_sender.py', rstrip=false) }}"

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Rebuilds a cluster that has no usable copy left from a backup repository, for `govcloud restore --rebuild`.
 
-It needs nothing of the role `backup`, which a new host gets only once its database runs. Each verb can be repeated.
+It does not need the role `backup`, which a new host gets only once its database runs: the role `patroni` installs the
+two modules that they share. Each verb can be repeated.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import base64
 import fcntl
 import json
+import os
 import shlex
 import shutil
 import sys
@@ -18,22 +20,19 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from patroni_catchup import RESERVE, SEGMENT, control_data, number, position, run, sql
+from patroni_catchup import RESERVE, SEGMENT, awaited, number, position, run, sql
 from patroni_rest import DATA, TLS, Node, Refused, ask, in_order, systemctl, tls
-from patroni_rewind import MARKER, WEEK
+from patroni_rewind import MARKER
+from restore_process import RESTORE_PROCESSES, Failed, count_bytes, run_while_progressing
+from restore_replay import AS_POSTGRES, find_replayed_segment, replay_wal
 
 FOLDER = DATA.with_name("restore")
 COPY, RESULT, LOG = FOLDER / "data", FOLDER / "result.json", FOLDER / "log"
+TABLESPACES = FOLDER / "tablespaces"
+"""A link to the folder that holds the tablespaces of the restored copy."""
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 BACKUP_PORT, STORE_PORT = 8432, 2379
-LIMITS = {
-    "max_connections": "max_connections",
-    "max_worker_processes": "max_worker_processes",
-    "max_wal_senders": "max_wal_senders",
-    "max_prepared_xacts": "max_prepared_transactions",
-    "max_locks_per_xact": "max_locks_per_transaction",
-}
-"""What recovery needs as much of as the primary had: its name in pg_controldata, and as a setting."""
+LOCK = Path("/run/govcloud-restore.lock")
 
 
 def look() -> dict[str, Any]:
@@ -41,13 +40,26 @@ def look() -> dict[str, Any]:
     running = ""
     with suppress(Refused):
         running = sql("SELECT system_identifier FROM pg_control_system()")
-    return {"has_data": any(DATA.glob("*")), "running": running, "in_order": in_order(Node.read().status())}
+    return {
+        "has_data": any(DATA.glob("*")),
+        "running": running,
+        "in_order": in_order(Node.read().status()),
+        "free": shutil.disk_usage(DATA.parent).free,
+    }
+
+
+def progress() -> str:
+    """Return how far the restore on this host has come, or else the replica that Patroni is making."""
+    if COPY.exists():
+        return find_replayed_segment(LOG) or f"{count_bytes(COPY, TABLESPACES) >> 20} MB"
+    size = f"{count_bytes(DATA, *DATA.parent.glob('tablespaces-*')) >> 20} MB"
+    return size if (segment := awaited()) is None else f"{size}, WAL {segment >> 8:X}/{segment & 255:02X}000000"
 
 
 def unpack(text: str) -> dict[str, Any]:
     """Restore and replay beside the data, unless that is done; return the time of the last transaction."""
     order = json.loads(text)
-    with Path("/run/govcloud-restore.lock").open("w") as lock:
+    with LOCK.open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # a run whose controller was killed goes on to its end
         with suppress(FileNotFoundError, ValueError):
             if (done := json.loads(RESULT.read_text()))["order"] == order and COPY.exists():
@@ -56,7 +68,7 @@ def unpack(text: str) -> dict[str, Any]:
         try:
             restore(order)
             done = {"order": order, "last_transaction": replay(order)}
-        except Refused:
+        except (Refused, Failed):
             discard()
             raise
         RESULT.write_text(json.dumps(done))
@@ -66,6 +78,8 @@ def unpack(text: str) -> dict[str, Any]:
 def discard() -> None:
     with suppress(Refused):
         run("pg_ctl", "-D", COPY, "-m", "immediate", "stop")
+    if COPY.exists() and TABLESPACES.is_symlink():  # once the copy is installed, its tablespaces are live data
+        shutil.rmtree(TABLESPACES.resolve(), ignore_errors=True)
     shutil.rmtree(FOLDER, ignore_errors=True)
 
 
@@ -83,16 +97,20 @@ def restore(order: dict[str, Any]) -> None:
     need, free = order["size"] * 6 // 5 + RESERVE, shutil.disk_usage(DATA.parent).free
     if free < need:
         raise Refused(f"{DATA.parent} has {free >> 20} MB free and {need >> 20} MB are needed: raise volume_gb")
-    run("mkdir", "-m", "700", FOLDER)
-    options = f"--set={order['label']}", "--process-max=2"
-    run(*pgbackrest(order["repository"], order["stanza"]), *options, "restore", seconds=WEEK)
+    # The original locations hold the data that are kept, or are gone with the host. Replicas use the same new path.
+    tablespaces = DATA.with_name(f"tablespaces-{time.time_ns()}")
+    run("mkdir", "-m", "700", FOLDER, COPY)
+    TABLESPACES.symlink_to(tablespaces)
+    options = f"--set={order['label']}", f"--tablespace-map-all={tablespaces}", f"--process-max={RESTORE_PROCESSES}"
+    words = [*AS_POSTGRES, *pgbackrest(order["repository"], order["stanza"]), *options, "restore"]
+    run_while_progressing(words, lambda: count_bytes(COPY, tablespaces))
 
 
 def replay(order: dict[str, Any]) -> str:
     """Replay and promote under a private socket, then stop. Raises Refused when that ends before the archive does."""
-    control, server = control_data(COPY), f"host={FOLDER} dbname=postgres"
+    server = f"host={FOLDER} dbname=postgres"
     fetch = (f"{shlex.join(pgbackrest(order['repository'], one))} archive-get %f %p" for one in order["stanzas"])
-    settings = {setting: control[f"{name} setting"] for name, setting in LIMITS.items()} | {
+    settings = {
         "listen_addresses": "",
         "unix_socket_directories": str(FOLDER),
         "log_line_prefix": "",
@@ -109,17 +127,14 @@ def replay(order: dict[str, Any]) -> str:
     (COPY / "postgresql.auto.conf").write_text("")
     # Patroni is to take the declared settings: these may be a standby cluster's.
     (COPY / "patroni.dynamic.json").unlink(missing_ok=True)
-    try:
-        options = "-o", f"-c config_file={FOLDER}/postgresql.conf", "-l", LOG, "-t", str(WEEK)
-        run("pg_ctl", "-D", COPY, *options, "start", seconds=WEEK)
-        until = time.monotonic() + WEEK
-        while sql("SELECT pg_is_in_recovery()", server) == "t" and time.monotonic() < until:
-            time.sleep(1)
-        end, _, last = sql("SELECT pg_last_wal_replay_lsn(), pg_last_xact_replay_timestamp()", server).partition("|")
-    except Refused as why:
-        lines = LOG.read_text(errors="replace").splitlines() if LOG.exists() else []
-        causes = [one for one in lines if "last completed" in one or ("FATAL" in one and "system is" not in one)]
-        raise Refused("; ".join(causes[-3:]) or str(why)) from why
+
+    def is_promoted() -> bool:
+        with suppress(Refused):
+            return sql("SELECT pg_is_in_recovery()", server) == "f"
+        return False
+
+    replay_wal(COPY, LOG, {"config_file": FOLDER / "postgresql.conf"}, is_promoted)
+    end, _, last = sql("SELECT pg_last_wal_replay_lsn(), pg_last_xact_replay_timestamp()", server).partition("|")
     # PostgreSQL takes a segment that it cannot fetch for the end of the archive.
     if not order["at"] and position(end) <= number(order["segment"]) * SEGMENT:
         raise Refused(
@@ -179,10 +194,11 @@ def install() -> None:
 
 
 def main(verb: str, *words: str) -> int:
-    verbs: tuple[Callable[..., Any], ...] = (look, unpack, set_aside, reset_store, install)
+    os.chdir("/")
+    verbs: tuple[Callable[..., Any], ...] = (look, progress, unpack, set_aside, reset_store, install)
     try:
         print(json.dumps({one.__name__: one for one in verbs}[verb](*words)))
-    except (Refused, OSError) as why:
+    except (Refused, Failed, OSError) as why:
         print(why, file=sys.stderr)
         return 2
     return 0

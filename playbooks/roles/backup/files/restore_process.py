@@ -1,0 +1,132 @@
+"""Runs the programs of a restore. Long ones have no time limit: they are ended when they stop making progress."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from threading import Event, Thread
+from typing import Any
+
+PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
+SEALS = Path("/etc/pgbackrest/conf.d")
+# The text form of a row must not depend on the settings of either server.
+ALIKE = "TimeZone=UTC DateStyle=ISO IntervalStyle=postgres extra_float_digits=1 bytea_output=hex lock_timeout=10s"
+STALL_SECONDS = 900.0
+MEASURE_SECONDS = 5.0
+RESTORE_PROCESSES = max(2, min(8, os.cpu_count() or 1))
+
+Measure = Callable[[], object]
+"""Returns a value that changes for as long as the work advances."""
+
+
+class Failed(Exception):
+    """A failure, with a message for the operator."""
+
+
+class Stalled(Failed):
+    """Work was ended because it made no progress."""
+
+
+class StallTimer:
+    """Tracks how long a measure of progress has kept its value."""
+
+    def __init__(self) -> None:
+        self._value: object = None
+        self._since = time.monotonic()
+
+    def has_stalled(self, value: object) -> bool:
+        """Record the current value and return whether it has not changed for STALL_SECONDS."""
+        if value != self._value:
+            self._value, self._since = value, time.monotonic()
+        return time.monotonic() - self._since > STALL_SECONDS
+
+
+@contextmanager
+def kill_on_stall(process: subprocess.Popen[Any], name: str, measure: Measure) -> Iterator[None]:
+    """Kill a process if `measure` stops changing while the block runs. Raises Stalled in that case."""
+    ended, stalled, timer = Event(), Event(), StallTimer()
+
+    def watch() -> None:
+        while not ended.wait(MEASURE_SECONDS):
+            try:
+                value = measure()
+            except (Failed, OSError):
+                value = None
+            if timer.has_stalled(value):
+                stalled.set()
+                process.kill()
+                return
+
+    watcher = Thread(target=watch, daemon=True)
+    watcher.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        watcher.join(MEASURE_SECONDS)  # a measure may publish progress, which must not follow the caller's result
+    if stalled.is_set():
+        raise Stalled(f"{name} made no progress for {STALL_SECONDS:g} s")
+
+
+def start(words: Sequence[str | Path], **options: Any) -> subprocess.Popen[str]:
+    """Start a program with pipes on its standard streams; `options` are further arguments of Popen."""
+    environment = os.environ | {"LC_ALL": "C", "PGOPTIONS": " ".join(f"-c {setting}" for setting in ALIKE.split())}
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    return subprocess.Popen(words, text=True, env=environment, **(pipes | options))
+
+
+def run(words: Sequence[str | Path], text: str = "", seconds: float = 3600) -> str:
+    """Return the output of a short program. Raises Failed."""
+    with start(words) as process:
+        try:
+            output, errors = process.communicate(text, seconds)
+        except subprocess.TimeoutExpired as late:
+            raise Failed(f"{words[0]} did not end within {seconds:.0f} s") from late
+        finally:
+            process.kill()
+    return _check_output(words[0], process.returncode, output, errors)
+
+
+def run_while_progressing(words: Sequence[str | Path], measure: Measure, text: str = "") -> str:
+    """Return the output of a program whose run time depends on the size of the data. Raises Failed."""
+    with start(words) as process, kill_on_stall(process, str(words[0]), measure):
+        try:
+            output, errors = process.communicate(text)
+        finally:
+            process.kill()
+    return _check_output(words[0], process.returncode, output, errors)
+
+
+def _check_output(program: str | Path, code: int, output: str, errors: str) -> str:
+    if code:
+        raise Failed(f"{program}: {(errors or output).strip()[-2000:]}")
+    return output
+
+
+def count_bytes(*folders: Path) -> int:
+    """Return the disk space used below some folders, whose files may come and go meanwhile."""
+    total = 0
+    for folder in folders:
+        for parent, _, names in os.walk(folder):
+            for name in names:
+                with suppress(FileNotFoundError):
+                    total += os.lstat(f"{parent}/{name}").st_blocks * 512
+    return total
+
+
+def measure_backends(psql: Sequence[str]) -> dict[str, int]:
+    """Return the CPU ticks used and the bytes read by a server's other sessions with this application name."""
+    query = (
+        "SELECT pid FROM pg_catalog.pg_stat_activity WHERE pid <> pg_backend_pid()"
+        " AND application_name = current_setting('application_name') AND query !~ 'pg_stat_activity'"
+    )
+    ticks = read = 0
+    for pid in run(psql, query, 15).split():
+        with suppress(OSError):
+            ticks += sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]))
+            read += int(Path(f"/proc/{pid}/io").read_text().split()[1])
+    return {"ticks": ticks, "read": read}
