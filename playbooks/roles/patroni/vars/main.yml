@@ -118,6 +118,13 @@ patroni_boot_asks:
 patroni_settings_files:
   - {path: "{{ patroni_tools }}/patroni_catchup.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_catchup.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_restore.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_restore.py', rstrip=false) }}"}
+  # patroni_restore.py imports these two, also on a new host that does not have the role `backup` yet.
+  - path: "{{ patroni_tools }}/restore_process.py"
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', role_path ~ '/../backup/files/restore_process.py', rstrip=false) }}"
+  - path: "{{ patroni_tools }}/restore_replay.py"
+    mode: "0755"
+    content: "{{ lookup('ansible.builtin.file', role_path ~ '/../backup/files/restore_replay.py', rstrip=false) }}"
   - {path: /etc/systemd/system/govcloud-catchup.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.service', rstrip=false) }}"}
   - {path: /etc/systemd/system/govcloud-catchup.timer, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.timer', rstrip=false) }}"}
   - path: /etc/patroni/patroni.yml
