@@ -1,15 +1,17 @@
-"""`govcloud recover` and `govcloud switchover`: say what is the matter, ask, act, and look again."""
+"""`govcloud recover` and `govcloud switchover`: diagnose, ask, act, and observe again."""
 
 from __future__ import annotations
 
+import shlex
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from commands import recover_output as output
 from commands.drill_live import Timeline
 from commands.drill_show import foreseen_table
 from commands.drills import VERDICTS, ended_run
@@ -17,18 +19,16 @@ from commands.injector import lab_of
 from commands.terminal import terminal
 from console import Voice
 from failures import AnswerNo, GateRefused, Text, WrongUsage
+from topology.planning.recovery import advise
 
 if TYPE_CHECKING:
-    from dr_drills.observe.loss import Loss
-    from dr_drills.session.cloud import OpenCloud
+    from dr_drills.repair.observe import CloudInspector
+    from dr_drills.repair.state import ClientImpact, Finding, Repair
     from dr_drills.session.drill import OpenRun
     from dr_drills.session.planned import Asked, Planned
     from dr_drills.session.recovery import Outlook
-    from topology.planning.recovery import Advice
 
-WATCH_S = 5.0
-PROVE_OFF = "prove-off"
-"""The step that waits for a person where nobody else can prove it."""
+WATCH_S, POLL_S = 5.0, 2.0
 MOST = 5
 """Plans that are carried out one after the other; more are never needed, so something else is the matter."""
 
@@ -51,89 +51,219 @@ class Told:
     services: Mapping[str, Any] = field(default_factory=dict)
     way_out: Mapping[str, Any] | None = None
     runs: list[Mapping[str, Any]] = field(default_factory=list)
+    findings: list[Mapping[str, Any]] = field(default_factory=list)
+    remaining: list[Mapping[str, Any]] = field(default_factory=list)
+    repairs: list[Mapping[str, Any]] = field(default_factory=list)
+    clients: Mapping[str, Any] = field(default_factory=dict)
 
     def speak(self, voice: Voice, code: int) -> int:
         voice.document({"ok": not code, "exit_code": code, **vars(self)})
         return code
 
 
+@dataclass(frozen=True)
+class Diagnosis:
+    """The result of one observation."""
+
+    outlook: Outlook
+    findings: tuple[Finding, ...]
+    clients: tuple[ClientImpact, ...]
+
+    @property
+    def is_healthy(self) -> bool:
+        return self.outlook.is_well and not self.findings
+
+
 def recover(voice: Voice, path: Path, wanted: Wanted) -> int:
-    """Lead a cloud out of what is the matter, plan by plan; 0 when all is well in the end, 1 when it is not."""
+    """Repair a cloud and run the plans it needs. Return 0 only if it is healthy in the end."""
+    from dr_drills.repair.observe import CloudInspector
     from dr_drills.session.cloud import open_cloud
-    from dr_drills.session.drill import begun, resumed
-    from dr_drills.session.recovery import look, unfinished
+    from dr_drills.session.script import refuse_unknown_site
 
     if wanted.watch and voice.as_json:
         raise WrongUsage(Text("--watch and --json do not go together", "--watch 与 --json 不能同时使用"))
-    opened, told = open_cloud(path, lab_of, voice.note), Told()
-    if (left := unfinished(opened)) and not wanted.plan_only:
-        voice.note(Text(f"going on with {left}, which did not come to its end", f"继续执行尚未结束的 {left}"))
-        _rehearsed(voice, resumed(path, left, wanted.asked, lab_of, voice.note), told)
-    done, code = None, 0
-    for _ in range(MOST):
-        outlook = _awaited(voice, opened, wanted) if wanted.watch else look(opened, wanted.to)
-        told.services, told.way_out = _services(outlook), _way_out(outlook)
-        _show(voice, outlook)
-        if outlook.planned is None or wanted.plan_only:
-            return told.speak(voice, 0 if outlook.is_well else AnswerNo.exit_code)
-        if code and outlook.planned.script.courses == done:
-            break
-        _confirm(voice, outlook.planned, wanted)
-        # A promise that was not kept is told; what counts is whether there is something left to do.
-        done, code = (
-            outlook.planned.script.courses,
-            _rehearsed(voice, begun(outlook.planned, wanted.asked, voice.note), told),
-        )
+    inspector = CloudInspector(partial(open_cloud, path, lab_of, voice.note), voice.note)
+    if wanted.to:
+        refuse_unknown_site(inspector.opened.cloud, wanted.to, f"--to {wanted.to}")
+    command = RecoverCommand(voice, path, wanted, inspector)
+    if not wanted.plan_only:
+        command.resume_interrupted()
+    return command.told.speak(voice, command.run())
+
+
+class RecoverCommand:
+    """One invocation. Repairs come before plans, because a repair loses nothing and may make the plan needless."""
+
+    def __init__(self, voice: Voice, path: Path, wanted: Wanted, inspector: CloudInspector) -> None:
+        from dr_drills.repair.progress import RecoveryProgress
+
+        self._voice, self._path, self._wanted, self._inspector = voice, path, wanted, inspector
+        self._progress = RecoveryProgress(time.monotonic())
+        self._confirmed: set[Repair | None] = set()
+        self._plans: list[Planned] = []
+        self._plan_code = 0
+        self._shown: Diagnosis | None = None
+        self.told = Told()
+
+    def resume_interrupted(self) -> None:
+        """Continue the plan, and close the journals of the repairs, whose controller died."""
+        from dr_drills.repair.execute import close_interrupted, list_interrupted, lock_for_repairs
+        from dr_drills.session.drill import resumed
+        from dr_drills.session.recovery import unfinished
+
+        voice, opened = self._voice, self._inspector.opened
+        if left := unfinished(opened):
+            voice.note(Text(f"resuming {left}, which was interrupted", f"继续执行尚未结束的 {left}"))
+            _rehearsed(voice, resumed(self._path, left, self._wanted.asked, lab_of, voice.note), self.told)
+        if list_interrupted(opened.home):
+            with lock_for_repairs(opened.home, voice.note):
+                for folder in list_interrupted(opened.home):
+                    name = folder.name
+                    voice.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
+                    close_interrupted(folder)
+
+    def run(self) -> int:
+        """Act and observe until the cloud is healthy or nothing more can be done; return the exit code."""
+        found = self._await_work() if self._wanted.watch else self._diagnose()
+        self.told.findings = self.told.remaining
+        self._show(found)
+        if self._wanted.plan_only:
+            self.told.repairs = [{**one.repair.document(), "ok": None} for one in found.findings if one.repair]
+            output.show_repairs(self._voice, found.findings)
+            output.show_plan(self._voice, found.outlook)
+            return 0 if found.is_healthy else AnswerNo.exit_code
+        while not found.is_healthy and self._act(found):
+            found = self._diagnose()
+        self._show(found)
+        if found.is_healthy:
+            return 0
+        if all(one.is_symptom or one.id == "service-not-ready" for one in found.findings) or self._plan_code:
+            for name in (name for name, advice in found.outlook.advice.items() if not advice.leader):
+                line = f"govcloud restore {self._path} --service {name} --rebuild"
+                self._voice.note(
+                    Text(f"if no replica of {name} has sound data: {line}", f"若 {name} 的所有副本均已损坏：{line}")
+                )
+        return (self._plan_code if found.outlook.planned else 0) or AnswerNo.exit_code
+
+    def _act(self, found: Diagnosis) -> bool:
+        """Repair, run a plan, or wait for a moment. Return False if none of these can help."""
+        now, planned, progress = time.monotonic(), found.outlook.planned, self._progress
+        # A repair could change the plan that a second person has signed.
+        is_signed = planned is not None and bool(self._wanted.asked.approval or self._wanted.asked.plan)
+        if (due := progress.select_due(found.findings, now)) and not (is_signed and not self._plans):
+            self._repair(due)
+            return True
+        if planned and not progress.is_settling(found.findings, now):
+            is_repeat = bool(self._plan_code) and planned.script.courses == self._plans[-1].script.courses
+            if is_repeat or len(self._plans) >= MOST:
+                return False
+            self._run_plan(found, planned)
+            return True
+        if not planned and not progress.should_wait(found.findings, now):
+            return False
+        if found.findings:
+            self._voice.note(output.describe_wait(found.findings))
+        time.sleep(POLL_S)
+        return True
+
+    def _repair(self, due: Sequence[Finding]) -> None:
+        from dr_drills.repair.execute import lock_for_repairs, run_repairs
+
+        voice, inspector = self._voice, self._inspector
+        repairs = {one.repair for one in due if one.repair}
+        output.show_repairs(voice, due)
+        if not self._wanted.yes and not repairs <= self._confirmed:
+            _ask(voice, Text("Carry out these repairs? (yes/no)", "执行这些修复？(yes/no)"))
+        self._confirmed |= repairs
+        results = []
+        with lock_for_repairs(inspector.opened.home, voice.note):
+            # A takeover may have happened before the lock was taken, or while the question was open.
+            if still_due := [one for one in self._diagnose().findings if one.repair in repairs]:
+                results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened.home)
+        self._progress.record_attempts(repairs, time.monotonic())
+        self.told.repairs += [one.document() for one in results]
+        for text, error in ((output.describe_repair(one.repair), one.error) for one in results if one.error):
+            voice.note(Text(f"could not {text.en}: {error.en}", f"未能{text.zh}：{error.zh}"))
+
+    def _run_plan(self, found: Diagnosis, planned: Planned) -> None:
+        from dr_drills.session.drill import begun
+
+        voice, wanted = self._voice, self._wanted
+        self._show(found)
+        output.show_plan(voice, found.outlook)
+        _confirm(voice, planned, wanted)
+        self._plans.append(planned)
+        # A missed objective is reported; what counts here is whether something is left to do.
+        self._plan_code = _rehearsed(voice, begun(planned, wanted.asked, voice.note), self.told)
         # An approval is of one plan.
-        wanted = replace(wanted, asked=replace(wanted.asked, plan=""))
-    for name in (name for name, advice in outlook.advice.items() if not advice.leader):
-        line = f"govcloud restore {path} --service {name} --rebuild"
-        voice.note(Text(f"if no copy of {name} has sound data: {line}", f"若 {name} 的所有副本均已损坏：{line}"))
-    return told.speak(voice, code or AnswerNo.exit_code)
+        self._wanted = replace(wanted, asked=replace(wanted.asked, plan=""))
+
+    def _diagnose(self) -> Diagnosis:
+        from dr_drills.repair.diagnosis import diagnose
+        from dr_drills.repair.guards import is_plan_needed
+        from dr_drills.session.recovery import plan_recovery
+
+        state, path = self._inspector.observe(), shlex.quote(str(self._path))
+        findings = tuple(replace(one, command=one.command.replace("TOPOLOGY", path)) for one in diagnose(state))
+        outlook = plan_recovery(self._inspector.opened, state.worlds, self._wanted.to, partial(is_plan_needed, state))
+        self._progress.record_observation(state, findings, time.monotonic())
+        told = self.told
+        told.services, told.way_out = output.describe_services(outlook, state.clients), output.describe_way_out(outlook)
+        told.remaining = [one.document() for one in findings]
+        told.clients = {one.service: one.document() for one in state.clients}
+        return Diagnosis(outlook, findings, state.clients)
+
+    def _await_work(self) -> Diagnosis:
+        """Return the first diagnosis that has a repair or a plan; until then, print what changes."""
+        before: object = None
+        while True:
+            found = self._diagnose()
+            if found.outlook.planned or any(one.repair for one in found.findings):
+                return found
+            situations = [one.situation for one in found.outlook.advice.values()]
+            if (now := (situations, {(one.id, one.where) for one in found.findings})) != before:
+                self._show(found)
+            before = now
+            time.sleep(WATCH_S)
+
+    def _show(self, found: Diagnosis) -> None:
+        if found is not self._shown:
+            output.show_diagnosis(self._voice, found.outlook, found.findings, found.clients)
+        self._shown = found
 
 
 def switchover(voice: Voice, path: Path, wanted: Wanted) -> int:
     """Let another site lead, in order."""
+    from dr_drills.repair.client_probes import probe_clients
     from dr_drills.session.cloud import open_cloud
     from dr_drills.session.drill import begun
-    from dr_drills.session.recovery import look
+    from dr_drills.session.recovery import Outlook, observe_worlds
     from dr_drills.session.recovery import switchover as plan
 
     opened, told = open_cloud(path, lab_of, voice.note), Told()
     planned = plan(opened, wanted.to)
-    told.way_out = _planned(planned)
+    told.way_out = output.describe_plan(planned)
     voice.table(foreseen_table(planned.steps))
     if wanted.plan_only:
         return told.speak(voice, 0)
     _confirm(voice, planned, wanted)
     code = _rehearsed(voice, begun(planned, wanted.asked, voice.note), told)
-    outlook, to = look(opened), planned.script.courses[0].case.to
-    told.services = _services(outlook)
+    outlook = Outlook({name: advise(world) for name, world in observe_worlds(opened).items()})
+    clients = probe_clients(opened.fleet, opened.keys, opened.hosts)
+    told.services, to = output.describe_services(outlook, clients), planned.script.courses[0].case.to
+    told.clients = {one.service: one.document() for one in clients}
     moved = all(outlook.advice[name].leader == to for name in planned.script.services)
     return told.speak(voice, 0 if moved else code or AnswerNo.exit_code)
 
 
-def _awaited(voice: Voice, opened: OpenCloud, wanted: Wanted) -> Outlook:
-    """Return the outlook once there is a way out of something; until then say what changes."""
-    from dr_drills.session.recovery import look
-
-    said: object = None
-    while True:
-        outlook = look(opened, wanted.to)
-        if outlook.planned:
-            return outlook
-        now = {name: one.situation for name, one in outlook.advice.items()}
-        if now != said:
-            _show(voice, outlook)
-        said = now
-        time.sleep(WATCH_S)
-
-
 def _confirm(voice: Voice, planned: Planned, wanted: Wanted) -> None:
     """Ask whether to go on; where a second person has to agree and nobody has, the run itself says how."""
-    if wanted.yes or (planned.needs_second_person and not wanted.asked.approval):
-        return
-    if not terminal(voice).confirm(Text("Carry this out? (yes/no)", "执行该方案？(yes/no)"), "yes"):
+    if not wanted.yes and not (planned.needs_second_person and not wanted.asked.approval):
+        _ask(voice, Text("Carry this out? (yes/no)", "执行该方案？(yes/no)"))
+
+
+def _ask(voice: Voice, question: Text) -> None:
+    if not terminal(voice).confirm(question, "yes"):
         raise GateRefused(Text("not confirmed; nothing was touched", "未确认；未做任何修改"))
 
 
@@ -144,109 +274,3 @@ def _rehearsed(voice: Voice, run: AbstractContextManager[OpenRun], told: Told) -
     told.runs.append(ended_run(voice, ended))
     failure = VERDICTS[ended.verdict]
     return failure.exit_code if failure else 0
-
-
-def _show(voice: Voice, outlook: Outlook) -> None:
-    for name, advice in outlook.advice.items():
-        voice.say(Text(f"{name}: {advice.matter.en}", f"{name}：{advice.matter.zh}"))
-        voice.say(Text(f"  citizens: {advice.notice.text.en}", f"  市民：{advice.notice.text.zh}"))
-        if not advice.plan and not advice.is_well:
-            for line in _why_not(advice):
-                voice.say(line)
-    if outlook.planned:
-        for line in _offer(outlook.planned, outlook):
-            voice.say(line)
-        voice.table(foreseen_table(outlook.planned.steps))
-        voice.say(Text(f"plan {outlook.planned.digest}", f"计划 {outlook.planned.digest}"))
-
-
-def _why_not(advice: Advice) -> Iterator[Text]:
-    """Yield why nothing is offered: what has to come back first, or which steps must not be done."""
-    if advice.fix:
-        yield Text(f"  {advice.fix.en}", f"  {advice.fix.zh}")
-    elif not advice.refused:
-        yield Text("  no plan helps before what is missing is back", "  须待失联部分恢复后方可执行方案")
-    for one in advice.refused:
-        step, why = one.step.id, one.unmet
-        yield Text(f"  {step} must not be done: {why.en}", f"  不得执行 {step}：{why.zh}")
-
-
-def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:
-    """Yield what leads out, how long it should take, what may be lost, and who has to agree."""
-    title, seconds = planned.script.scenario.title, planned.predicted_s
-    names = ", ".join(planned.script.services)
-    yield Text(
-        f"way out: {title.en} ({names}), about {seconds:.0f} s", f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒"
-    )
-    yield from _loss(planned, outlook.loss)
-    if planned.needs_second_person:
-        who = ", ".join(outlook.approvers)
-        yield Text(
-            f"  a second person has to agree: {who or 'nobody is listed (docs/report.md#who-may-approve)'}",
-            f"  须第二人批准：{who or '尚无批准人（见 docs/report.md#who-may-approve）'}",
-        )
-    if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id == PROVE_OFF)):
-        yield Text(
-            f"  has to be off: {off}; who saw it signs where neither hosts nor cloud answer: govcloud drill vouch",
-            f"  须已关闭：{off}；如其主机与云平台均无应答，由现场确认的人员签名：govcloud drill vouch",
-        )
-
-
-def _loss(planned: Planned, loss: Loss | None) -> Iterator[Text]:
-    if planned.script.scenario.expect.rows == "none":
-        yield Text("  no acknowledged row is lost", "  不丢失已确认的数据")
-        return
-    if loss is None:
-        yield Text(
-            "  may be lost: what the DR site had not received; how much is not known",
-            "  可能丢失：灾备中心尚未收到的数据；数量未知",
-        )
-        return
-    now, newest = datetime.now(UTC), f"{loss.newest.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
-    yield Text(
-        f"  may be lost: what was written after {newest}, at most {loss.seconds(now):.0f} s of writes",
-        f"  可能丢失：{newest} 之后写入的数据，最多 {loss.seconds(now):.0f} 秒",
-    )
-    if (rows := loss.rows(now)) is not None:
-        yield Text(
-            f"    about {rows:,} rows, if the city went on writing {loss.rows_per_s:.1f} a second until now",
-            f"    若城内以每秒 {loss.rows_per_s:.1f} 行持续写入至今，约 {rows:,} 行",
-        )
-
-
-def _services(outlook: Outlook) -> dict[str, Any]:
-    return {
-        name: {
-            "situation": one.situation,
-            "matter": one.matter._asdict(),
-            "served": str(one.notice.served),
-            "leader": one.leader or None,
-            "refused": [{"step": r.step.id, "answer": str(r.answer)} for r in one.refused],
-        }
-        for name, one in outlook.advice.items()
-    }
-
-
-def _way_out(outlook: Outlook) -> dict[str, Any] | None:
-    if outlook.planned is None:
-        return None
-    loss, now = outlook.loss, datetime.now(UTC)
-    return {
-        **_planned(outlook.planned),
-        "newest_at_dr": loss and loss.newest.isoformat(),
-        "may_lose": loss and {"seconds": round(loss.seconds(now), 1), "rows": loss.rows(now)},
-        "approvers": list(outlook.approvers),
-    }
-
-
-def _planned(planned: Planned) -> dict[str, Any]:
-    return {
-        "plan": planned.script.scenario.scenario,
-        "plan_sha256": planned.digest,
-        "services": list(planned.script.services),
-        "to": planned.script.courses[0].case.to,
-        "lost": list(planned.script.courses[0].case.lost),
-        "second_person": planned.needs_second_person,
-        "predicted_s": round(planned.predicted_s, 1),
-        "steps": [one.document() for one in planned.steps],
-    }

@@ -59,6 +59,10 @@ class NovaPower:
         """Start a host's server unless it runs. Raises OutsideFailed when its site cannot."""
         self._told(host, _start)
 
+    def read_status(self, host: str) -> str:
+        """Return Nova's status of a host's server, DELETED if it has none. Raises OutsideFailed without an answer."""
+        return str(self._told(host, _read_status))
+
     def _told(self, host: str, question: Callable[[Any, str], object]) -> object:
         server = self._servers.get(host)
         if server is None:
@@ -97,6 +101,15 @@ def _shut_off(session: Any, server: str) -> bool:
 def _start(session: Any, server: str) -> None:
     if _is_off(session, server):
         _order(session, server, "os-start")
+
+
+def _read_status(session: Any, server: str) -> str:
+    response = session.get(server, raise_exc=False)
+    if response.status_code == 404:
+        return "DELETED"
+    found = answered("Nova", response)["server"]
+    # A server stays SHUTOFF while it is being started.
+    return str(found["OS-EXT-STS:task_state"] or found["status"])
 
 
 def _state(session: Any, server: str) -> State:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from dr_drills.approvals.approvers import person
 from dr_drills.approvals.people import operators
@@ -52,12 +52,17 @@ def unfinished(opened: OpenCloud) -> str:
     return left[-1].name if left else ""
 
 
-def look(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] = time.sleep) -> Outlook:
-    """Return what is the matter and how it can be put right; `to` shall lead where a plan leaves the choice."""
-    if to:
-        refuse_unknown_site(opened.cloud, to, f"--to {to}")
-    worlds = _settled(opened, sleep)
+def plan_recovery(
+    opened: OpenCloud, worlds: Mapping[str, World], to: str, is_needed: Callable[[str, Kind], bool]
+) -> Outlook:
+    """Return each database's situation and the next plan; `to` becomes primary where a plan leaves the choice.
+
+    `is_needed` says whether a plan has work to do for a service, which the planner's own view cannot always tell.
+    """
     advice = {name: advise(world, to) for name, world in worlds.items()}
+    for name, one in advice.items():
+        if one.plan and not is_needed(name, one.plan.kind):
+            advice[name] = replace(one, plan=None)
     ways = {name: one.plan for name, one in advice.items() if one.plan}
     if not ways:
         return Outlook(advice)
@@ -75,7 +80,9 @@ def switchover(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] =
     """
     if to:
         refuse_unknown_site(opened.cloud, to, f"--to {to}")
-    worlds = _settled(opened, sleep)
+    worlds = observe_worlds(opened, sleep)
+    if not worlds:
+        raise InputInvalid(Text("this cloud has no database service", "该云没有数据库服务"), where=opened.cloud.name)
     leaders = {name: leader(world) for name, world in worlds.items()}
     lost = next((name for name, site in leaders.items() if site == NOBODY), "")
     if lost:
@@ -96,19 +103,35 @@ def switchover(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] =
     return _planned(opened, worlds, same, Move(*way))
 
 
-def _settled(opened: OpenCloud, sleep: Callable[[float], None]) -> Mapping[str, World]:
+def observe_worlds(opened: OpenCloud, sleep: Callable[[float], None] = time.sleep) -> Mapping[str, World]:
     """Return the worlds once two looks say the same of who leads and who answers: a cluster may be electing."""
     before: object = None
     for _ in range(LOOKS):
-        worlds = opened.observer.look()
+        worlds = _ignore_silent_hosts(opened, opened.observer.look())
         said = {name: advise(world).situation for name, world in worlds.items()}
         if said == before and not any(map(_holder_is_slow, worlds.values())):
             break
         before = said
         sleep(PAUSE_S)
-    if not worlds:
-        raise InputInvalid(Text("this cloud has no database service", "该云没有数据库服务"), where=opened.cloud.name)
     return worlds
+
+
+def list_fenced_sites(opened: OpenCloud) -> frozenset[str]:
+    """Return the sites that at least one host refuses."""
+    fences = opened.borders.fenced() if opened.borders else {}
+    return frozenset(site for site, hosts in fences.items() if any(hosts.values()))
+
+
+def _ignore_silent_hosts(opened: OpenCloud, worlds: Mapping[str, World]) -> dict[str, World]:
+    """Count a site as not fenced when every host that answers says so: a host that is down is no sign of a fence."""
+    fences = opened.borders.fenced() if opened.borders else {}
+    found = dict(worlds)
+    for site in (site for site, hosts in fences.items() if set(hosts.values()) == {False, None}):
+        found = {
+            name: world.with_site(site, fenced=Seen.NO) if site in world.sites else world
+            for name, world in found.items()
+        }
+    return found
 
 
 def _holder_is_slow(world: World) -> bool:

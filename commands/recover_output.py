@@ -1,0 +1,195 @@
+"""What `govcloud recover` prints: findings, client impact, repairs and the recovery plan, as text and as JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any
+
+from commands.drill_show import foreseen_table
+from console import Voice
+from failures import Text
+from topology.planning.world import Seen, all_seen
+
+if TYPE_CHECKING:
+    from dr_drills.observe.loss import Loss
+    from dr_drills.repair.state import ClientImpact, Finding, Repair
+    from dr_drills.session.planned import Planned
+    from dr_drills.session.recovery import Outlook
+    from topology.planning.recovery import Advice
+
+PROVE_OFF = "prove-off"
+"""The step that waits for a person where nobody else can prove it."""
+COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
+SERVED = {
+    Seen.YES: Text("served", "业务正常"),
+    Seen.NO: Text("NOT SERVED", "业务中断"),
+    Seen.UNKNOWN: Text("unknown", "情况未知"),
+}
+REPAIRS = {
+    "start-server": Text("start the server {host} through Nova", "通过 Nova 启动云服务器 {host}"),
+    "start-service": Text("start {unit} on {host}", "在 {host} 上启动 {unit}"),
+    "resume-service": Text("resume {unit} on {host}", "在 {host} 上恢复运行 {unit}"),
+    "reseed-replica": Text(
+        "re-seed the replica {host}, unless it may hold acknowledged writes that the primary lacks",
+        "重建副本 {host}（若其可能存有主库没有的已确认写入，则不重建）",
+    ),
+    "replace-etcd-member": Text("replace the etcd member {host}", "替换 etcd 成员 {host}"),
+}
+
+
+def show_diagnosis(
+    voice: Voice, outlook: Outlook, findings: Sequence[Finding], clients: Sequence[ClientImpact]
+) -> None:
+    """Print what has failed, the situation of each database, and what clients get."""
+    for line in _list_findings(findings):
+        voice.say(line)
+    has_cause = any(not one.is_symptom for one in findings)
+    for name, advice in outlook.advice.items():
+        voice.say(Text(f"{name}: {advice.matter.en}", f"{name}：{advice.matter.zh}"))
+        for line in () if advice.plan else _explain_no_plan(advice, has_cause=has_cause):
+            voice.say(line)
+    for one in clients:
+        served = SERVED[one.served]
+        voice.say(
+            Text(
+                f"clients of {one.service}: {served.en} ({one.detail.en})",
+                f"{one.service} 的客户端：{served.zh}（{one.detail.zh}）",
+            )
+        )
+
+
+def show_repairs(voice: Voice, findings: Sequence[Finding]) -> None:
+    for text in (describe_repair(one.repair) for one in findings if one.repair):
+        voice.say(Text(f"repair: {text.en}", f"修复：{text.zh}"))
+
+
+def show_plan(voice: Voice, outlook: Outlook) -> None:
+    if outlook.planned:
+        for line in _offer(outlook.planned, outlook):
+            voice.say(line)
+        voice.table(foreseen_table(outlook.planned.steps))
+        voice.say(Text(f"plan {outlook.planned.digest}", f"计划 {outlook.planned.digest}"))
+
+
+def describe_repair(repair: Repair) -> Text:
+    return Text(*(text.format(host=repair.host, unit=repair.unit) for text in REPAIRS[repair.action]))
+
+
+def describe_wait(findings: Sequence[Finding]) -> Text:
+    """Return one line of progress: the first finding that may still clear, and how many there are."""
+    first, count = next((one for one in findings if not one.needs_operator), findings[0]), len(findings)
+    return Text(
+        f"waiting ({count} left): {first.where}: {first.cause.en}",
+        f"等待中（剩余 {count} 项）：{first.where}：{first.cause.zh}",
+    )
+
+
+def _list_findings(findings: Sequence[Finding]) -> Iterator[Text]:
+    """Yield each cause once with all the places that have it. Symptoms are only counted where a cause is known."""
+    causes = [one for one in findings if not one.is_symptom]
+    checks = [one for one in findings if one.is_symptom and one.rule]
+    links = [one for one in checks if one.component == "link"]
+    groups: dict[tuple[str, Text, str], list[str]] = {}
+    for one in (*causes, *links) if causes else checks:
+        groups.setdefault((one.component, one.cause, "" if one.repair else one.command), []).append(one.where)
+    for (component, cause, command), places in groups.items():
+        names = ", ".join(dict.fromkeys(places))
+        yield Text(f"{component} {names}: {cause.en}", f"{COMPONENTS[component]} {names}：{cause.zh}")
+        if command:
+            yield Text(f"  run: {command}", f"  请执行：{command}")
+    if causes and (count := len(checks) - len(links)):
+        yield Text(
+            f"other checks that do not pass: {count} (govcloud status)", f"另有 {count} 项检查未通过（govcloud status）"
+        )
+
+
+def _explain_no_plan(advice: Advice, *, has_cause: bool) -> Iterator[Text]:
+    """Yield what an operator can do instead. Refused steps would only distract from a cause that is known."""
+    if advice.fix:
+        yield Text(f"  {advice.fix.en}", f"  {advice.fix.zh}")
+    for one in advice.refused if not has_cause or advice.situation in {"primary-lost", "majority-lost"} else ():
+        step, why = one.step.id, one.unmet
+        yield Text(f"  {step} must not be done: {why.en}", f"  不得执行 {step}：{why.zh}")
+
+
+def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:
+    """Yield what leads out, how long it should take, what may be lost, and who has to agree."""
+    title, seconds = planned.script.scenario.title, planned.predicted_s
+    names = ", ".join(planned.script.services)
+    yield Text(
+        f"way out: {title.en} ({names}), about {seconds:.0f} s", f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒"
+    )
+    yield from _loss(planned, outlook.loss)
+    if planned.needs_second_person:
+        who = ", ".join(outlook.approvers)
+        yield Text(
+            f"  a second person has to agree: {who or 'nobody is listed (docs/report.md#who-may-approve)'}",
+            f"  须第二人批准：{who or '尚无批准人（见 docs/report.md#who-may-approve）'}",
+        )
+    if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id == PROVE_OFF)):
+        yield Text(
+            f"  has to be off: {off}; who saw it signs where neither hosts nor cloud answer: govcloud drill vouch",
+            f"  须已关闭：{off}；如其主机与云平台均无应答，由现场确认的人员签名：govcloud drill vouch",
+        )
+
+
+def _loss(planned: Planned, loss: Loss | None) -> Iterator[Text]:
+    if planned.script.scenario.expect.rows == "none":
+        yield Text("  no acknowledged row is lost", "  不丢失已确认的数据")
+        return
+    if loss is None:
+        yield Text(
+            "  may be lost: what the DR site had not received; how much is not known",
+            "  可能丢失：灾备中心尚未收到的数据；数量未知",
+        )
+        return
+    now, newest = datetime.now(UTC), f"{loss.newest.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
+    yield Text(
+        f"  may be lost: what was written after {newest}, at most {loss.seconds(now):.0f} s of writes",
+        f"  可能丢失：{newest} 之后写入的数据，最多 {loss.seconds(now):.0f} 秒",
+    )
+    if (rows := loss.rows(now)) is not None:
+        yield Text(
+            f"    about {rows:,} rows, if the city went on writing {loss.rows_per_s:.1f} a second until now",
+            f"    若城内以每秒 {loss.rows_per_s:.1f} 行持续写入至今，约 {rows:,} 行",
+        )
+
+
+def describe_services(outlook: Outlook, clients: Sequence[ClientImpact]) -> dict[str, Any]:
+    """Return the situation of each database; it is `served` if it and all of its applications pass their probes."""
+    return {
+        name: {
+            "situation": one.situation,
+            "matter": one.matter._asdict(),
+            "served": str(all_seen([probe.served for probe in clients if probe.database == name] or [Seen.UNKNOWN])),
+            "leader": one.leader or None,
+            "refused": [{"step": r.step.id, "answer": str(r.answer)} for r in one.refused],
+        }
+        for name, one in outlook.advice.items()
+    }
+
+
+def describe_way_out(outlook: Outlook) -> dict[str, Any] | None:
+    if outlook.planned is None:
+        return None
+    loss, now = outlook.loss, datetime.now(UTC)
+    return {
+        **describe_plan(outlook.planned),
+        "newest_at_dr": loss and loss.newest.isoformat(),
+        "may_lose": loss and {"seconds": round(loss.seconds(now), 1), "rows": loss.rows(now)},
+        "approvers": list(outlook.approvers),
+    }
+
+
+def describe_plan(planned: Planned) -> dict[str, Any]:
+    return {
+        "plan": planned.script.scenario.scenario,
+        "plan_sha256": planned.digest,
+        "services": list(planned.script.services),
+        "to": planned.script.courses[0].case.to,
+        "lost": list(planned.script.courses[0].case.lost),
+        "second_person": planned.needs_second_person,
+        "predicted_s": round(planned.predicted_s, 1),
+        "steps": [one.document() for one in planned.steps],
+    }

@@ -1,0 +1,28 @@
+"""The systemd units that must run on a host, by its inventory variables."""
+
+from __future__ import annotations
+
+from health.probes.fleet import Place
+
+EVERY_HOST = ("nftables", "chrony", "prometheus-node-exporter")
+BY_VARIABLE = {
+    "etcd_": ("etcd",),
+    "patroni_": ("patroni",),
+    "failover_": ("govcloud-failover",),
+    "backup_": ("pgbackrest",),
+    "haproxy_": ("govcloud-lease-agent", "haproxy"),
+    "dns_": ("pdns",),
+    "app_": ("govcloud-app",),
+    "object_store_": ("haproxy", "govcloud-objects"),
+    "repository_": ("nginx",),
+    "monitoring_": ("prometheus", "prometheus-alertmanager", "prometheus-blackbox-exporter"),
+    "telemetry_postgresql": ("prometheus-postgres-exporter",),
+}
+"""By the prefix of a variable that is set. The host itself adds every enabled unit whose name begins with govcloud-."""
+
+
+def list_units(place: Place) -> tuple[str, ...]:
+    """Return the units of a host in the order in which to start them."""
+    names = [name for name, value in place.own.items() if value]
+    own = (units for prefix, units in BY_VARIABLE.items() if any(name.startswith(prefix) for name in names))
+    return tuple(dict.fromkeys(f"{unit}.service" for units in (EVERY_HOST, *own) for unit in units))
