@@ -92,11 +92,13 @@ def _list_findings(findings: Sequence[Finding]) -> Iterator[Text]:
     links = [one for one in checks if one.component == "link"]
     groups: dict[tuple[str, Text, str], list[str]] = {}
     for one in (*causes, *links) if causes else checks:
-        groups.setdefault((one.component, one.cause, "" if one.repair else one.command), []).append(one.where)
+        groups.setdefault((one.component, one.cause, one.command), []).append(one.where)
     for (component, cause, command), places in groups.items():
         names = ", ".join(dict.fromkeys(places))
         yield Text(f"{component} {names}: {cause.en}", f"{COMPONENTS[component]} {names}：{cause.zh}")
-        if command:
+        if command.startswith("journalctl"):
+            yield Text(f"  log: {command}", f"  日志：{command}")
+        elif command:
             yield Text(f"  run: {command}", f"  请执行：{command}")
     if causes and (count := len(checks) - len(links)):
         yield Text(

@@ -123,8 +123,8 @@ WORDS: dict[str, Words] = {
     ),
     "recover": Words(
         Text(
-            "Say what is the matter, what citizens notice and what leads out of it; after a yes, do that.",
-            "说明问题所在、市民受到的影响和恢复方案；确认后执行。",
+            "Name what has failed and what clients get; after a yes, repair it or run the recovery plan.",
+            "指出故障组件及其对客户端的影响；确认后执行修复或恢复方案。",
         ),
         (f"govcloud recover {CITY} --plan-only", f"govcloud recover {CITY}"),
     ),

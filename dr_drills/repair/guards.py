@@ -34,13 +34,10 @@ def check_database_start(state: CloudState, host: HostState) -> Hold | None:
         return Hold.UNKNOWN
     if host.is_kept_down or _was_given_up(state, world, host):
         return Hold.TAKEOVER
+    if host.place.site == world.dr:
+        return _check_dr_start(state, world, host)
     if leader(world) != NOBODY or host.place.site == world.forced:
         return None
-    if host.place.site == world.dr:
-        # A city site that took over alone would have proved this server off first, so each must be accounted for.
-        city = [one for one in state.list_database_hosts(host.place.service) if one.place.site in world.city]
-        is_known = world.dr not in state.fenced and all(one.report or one.is_off for one in city)
-        return None if is_known else Hold.UNKNOWN
     dr_follows = not world.dr or world.following(Side.DR) is Seen.YES
     is_known = world.following(Side.CITY) is Seen.YES or (world.one_store is Seen.YES and dr_follows)
     return None if is_known else Hold.UNKNOWN
@@ -76,6 +73,19 @@ def is_plan_needed(state: CloudState, service: str, kind: Kind) -> bool:
         return True
     databases = [host.report.database for host in hosts if host.report and host.report.database]
     return any(one.kept_down or one.boot_wait_s > BOOT_GUARD_S for one in databases)
+
+
+def _check_dr_start(state: CloudState, world: World, host: HostState) -> Hold | None:
+    if world.following(Side.DR) is Seen.NO:  # it was promoted, and comes up as a primary
+        return Hold.UNKNOWN if leader(world) in world.city else None
+    if host.report and "S13" in state.list_failing_rules(host.name):
+        return Hold.UNKNOWN  # only its etcd knows whether it was promoted, and a mere start skips the boot guard
+    if leader(world) != NOBODY:
+        return None
+    # A city site that took over alone would have proved this server off first, so each must be accounted for.
+    city = [one for one in state.list_database_hosts(host.place.service) if one.place.site in world.city]
+    is_known = all(one.report or one.is_off or one.place.site in state.fenced for one in city)
+    return None if is_known and world.dr not in state.fenced else Hold.UNKNOWN
 
 
 def _was_given_up(state: CloudState, world: World, host: HostState) -> bool:

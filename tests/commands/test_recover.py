@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import io
 import json
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from threading import Lock
+from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
@@ -15,60 +18,170 @@ from commands import recover
 from commands.recover import Wanted
 from console import Voice
 from dr_drills.observe.loss import Loss
-from dr_drills.session import cloud, recovery
+from dr_drills.repair import observe
+from dr_drills.repair.state import ClientImpact, CloudState
+from dr_drills.session import recovery
 from dr_drills.session.forecast import foresee
 from dr_drills.session.planned import Asked, Planned
-from dr_drills.session.recovery import Outlook
 from dr_drills.session.script import Move
 from failures import GateRefused, WrongUsage
-from tests.dr_drills.session.stand import SERVICE, script
-from tests.topology.planning.sites import OPERATOR
+from health.verdicts import Row, Verdict
+from stacks.rollout.home import home_of
+from tests.dr_drills.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host
+from tests.dr_drills.session.stand import script
+from tests.topology.planning.sites import SITES
 from tests.topology.planning.test_recovery import STATES
-from topology.planning.recovery import advise
+from topology.planning.world import Seen, World, seen
 
+LOCK = Lock()
 PATH = Path("city.yaml")
 NEWEST = datetime.now(UTC) - timedelta(seconds=90)
 
 
-def outlook(situation: str) -> Outlook:
-    world = STATES[situation][0].observe(OPERATOR)
-    advice = advise(world)
-    if advice.plan is None:
-        return Outlook({SERVICE: advice})
-    way = script(str(advice.plan.kind), (), [Move(advice.plan.kind, advice.plan.case)])
-    steps = foresee(way, {SERVICE: world})
-    return Outlook({SERVICE: advice}, Planned(cast("Any", None), way, steps, "0" * 64), Loss(NEWEST, 10.0), ("li.na",))
+class FakeInspector:
+    """Stands in for the hosts: observes the model, and applies repairs to it unless they are to have no effect."""
+
+    def __init__(self, model: ModelCloud, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.model, self.now, self.repairs_work = model, 0.0, True
+        self.orders: list[Failure] = []
+        self.checks: tuple[Row, ...] = ()
+        self.served: Seen | None = None
+        self.opened = SimpleNamespace(home=home_of("city", {"GOVCLOUD_HOME": str(home)}))
+        self.hosts = self.nova = self
+        monkeypatch.setattr(observe, "CloudInspector", lambda *_: self)
+        monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
+        monkeypatch.setattr(recovery, "_planned", build_plan)
+        monkeypatch.setattr(recovery, "_loss", lambda *_: Loss(NEWEST, 10.0))
+        monkeypatch.setattr(recovery, "_approvers", lambda _: ("li.na",))
+
+    def observe(self) -> CloudState:
+        state = self.model.observe()
+        served = self.served or seen(any(map(self.model.truth.acknowledges, set(SITES) - self.model.truth.cut)))
+        clients = (ClientImpact("permits", "app", served, SILENT, SERVICE),)
+        return replace(state, clients=clients, checks=state.checks + self.checks)
+
+    def sleep(self, seconds: float) -> None:
+        self.now += seconds
+        self.model = self.model.settle()
+
+    def start(self, host: str) -> None:
+        self.run(host, ("",), 0)
+
+    def run(self, host: str, argv: Sequence[str], _seconds: float) -> None:
+        with LOCK:
+            self.orders.append(Failure(host, argv[-1]))
+            if self.repairs_work:
+                self.model = self.model.repair({self.orders[-1].repair})
+
+    def recover(self, *, as_json: bool = False, lang: str = "en", **wanted: Any) -> tuple[int, str]:
+        voice = Voice(lang, as_json=as_json, out=io.StringIO(), err=io.StringIO())
+        code = recover.recover(voice, PATH, replace(Wanted(Asked()), **wanted))
+        return code, cast("io.StringIO", voice.out).getvalue()
 
 
-def asked(
-    situation: str, monkeypatch: pytest.MonkeyPatch, *, as_json: bool = False, lang: str = "en", **wanted: Any
-) -> tuple[int, str]:
-    """Return the exit code and the answer of `recover` where this is the matter."""
-    monkeypatch.setattr(cloud, "open_cloud", lambda *_: None)
-    monkeypatch.setattr(recovery, "unfinished", lambda _: "")
-    monkeypatch.setattr(recovery, "look", lambda *_: outlook(situation))
-    voice = Voice(lang, as_json=as_json, out=io.StringIO(), err=io.StringIO())
-    code = recover.recover(voice, PATH, replace(Wanted(Asked()), **wanted))
-    return code, cast("io.StringIO", voice.out).getvalue()
+Cloud = Callable[..., FakeInspector]
 
 
-def test_well_city_needs_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Two lines, and exit code 0."""
-    assert asked("well", monkeypatch) == (
-        0,
-        "citizen-db: a leads, and every copy follows\n  citizens: they are served\n",
-    )
+def build_plan(_opened: object, worlds: Mapping[str, World], _services: object, move: Move) -> Planned:
+    way = replace(script(str(move.kind), (), [move]), services=(SERVICE,))
+    return Planned(cast("Any", None), way, foresee(way, worlds), "0" * 64)
 
 
-def test_lost_city_is_told_with_the_way_out_and_what_it_may_cost(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture
+def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
+    """Return a function that sets up the model in a situation, with further failures."""
+
+    def set_up(situation: str, *failures: Failure) -> FakeInspector:
+        return FakeInspector(ModelCloud.from_truth(STATES[situation][0]).fail(*failures), tmp_path, monkeypatch)
+
+    return set_up
+
+
+def test_healthy_cloud_needs_nothing(cloud: Cloud) -> None:
+    """One line for the database, one for its clients, and exit code 0."""
+    code, output = cloud("well").recover()
+
+    assert (code, len(output.splitlines())) == (0, 2)
+
+
+def test_host_and_service_that_are_down_are_named_and_started(cloud: Cloud) -> None:
+    """No plan is run, and each repair is ordered once."""
+    failures = Failure(get_host("postgresql", "a")), Failure(get_host("dns", "b"), "pdns.service")
+    city = cloud("well", *failures)
+
+    code, output = city.recover(yes=True, as_json=True)
+    document = json.loads(output)
+
+    assert (code, document["runs"], document["remaining"]) == (0, [], [])
+    assert {one["where"] for one in document["findings"] if one["repair"]} == {one.host for one in failures}
+    assert sorted(city.orders) == sorted(failures)
+    assert [one["ok"] for one in document["repairs"]] == [True, True]
+
+
+def test_repairs_need_a_confirmation(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Neither --plan-only nor a missing terminal changes anything."""
+    monkeypatch.setattr("sys.stdin", io.StringIO())
+    city = cloud("well", Failure(get_host("etcd", "a")))
+
+    assert city.recover(plan_only=True, yes=True)[0] == 1
+    with pytest.raises(GateRefused):
+        city.recover()
+    assert not city.orders
+
+
+def test_takeover_while_the_question_is_open_cancels_the_repair(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The answer may come minutes after the diagnosis."""
+    failure = Failure(get_host("postgresql", "a"))
+    city = cloud("well", failure)
+    taken_over = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(failure)
+    monkeypatch.setattr(recover, "_ask", lambda *_: setattr(city, "model", taken_over))
+    monkeypatch.setattr(recover, "_rehearsed", lambda *_: 6)
+
+    assert city.recover()[0] == 6
+    assert not city.orders
+
+
+def test_repair_without_effect_is_given_up(cloud: Cloud) -> None:
+    """After three attempts, with the command that shows why."""
+    city = cloud("well", Failure(get_host("dns", "a"), "pdns.service"))
+    city.repairs_work = False
+
+    code, output = city.recover(yes=True)
+
+    assert (code, len(city.orders)) == (1, 3)
+    assert city.now < 90
+    assert "journalctl -u pdns.service" in output
+
+
+@pytest.mark.parametrize("served", [Seen.NO, Seen.UNKNOWN])
+def test_clients_that_are_not_known_to_be_served_never_give_success(cloud: Cloud, served: Seen) -> None:
+    """Even when the database has its primary and every check passes."""
+    city = cloud("well")
+    city.served = served
+
+    code, output = city.recover(yes=True, as_json=True)
+
+    assert (code, json.loads(output)["services"][SERVICE]["served"]) == (1, served)
+
+
+def test_finding_that_needs_an_operator_ends_at_once(cloud: Cloud) -> None:
+    """The command is ready to paste."""
+    city = cloud("well")
+    city.checks = (Row("S73", Verdict.FAIL, "upkeep", get_host("dns", "a"), SILENT),)
+
+    code, output = city.recover(yes=True)
+
+    assert (code, city.now) == (1, 0)
+    assert "govcloud secrets renew city.yaml --due" in output
+
+
+def test_lost_city_is_told_with_the_way_out_and_what_it_may_cost(cloud: Cloud) -> None:
     """One sentence each for what is the matter, what citizens notice, and the newest row that is safe."""
-    code, said = asked("city-lost", monkeypatch, plan_only=True)
+    code, said = cloud("city-lost").recover(plan_only=True)
 
     assert code == 1
-    assert said.splitlines()[:2] == [
-        "citizen-db: the whole city cannot be reached: a and b",
-        "  citizens: they are not served",
-    ]
+    assert "citizen-db: the whole city cannot be reached: a and b" in said
+    assert "clients of permits: NOT SERVED" in said
     assert "way out: The DR site takes over from the city (citizen-db)" in said
     assert f"may be lost: what was written after {NEWEST:%Y-%m-%d %H:%M:%S} UTC, " in said
     assert "rows, if the city went on writing 10.0 a second" in said
@@ -76,23 +189,23 @@ def test_lost_city_is_told_with_the_way_out_and_what_it_may_cost(monkeypatch: py
     assert "has to be off: a b; " in said
 
 
-def test_city_that_waits_for_its_dr_site_is_told_how_to_go_on(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_city_that_waits_for_its_dr_site_is_told_how_to_go_on(cloud: Cloud) -> None:
     """A person can find out what the hosts cannot."""
-    assert "sudo touch /run/patroni/started" in asked("city-waits", monkeypatch)[1]
+    assert "sudo touch /run/patroni/started" in cloud("city-waits").recover()[1]
 
 
-def test_site_that_is_lost_beside_a_leader_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_site_that_is_lost_beside_a_primary_is_named(cloud: Cloud) -> None:
     """Nothing is offered, and why is said, in Chinese as well."""
-    code, said = asked("site-lost", monkeypatch)
+    code, said = cloud("site-lost").recover()
 
     assert code == 1
-    assert "no plan helps before what is missing is back" in said
-    assert "须待失联部分恢复后方可执行方案" in asked("site-lost", monkeypatch, lang="zh")[1]
+    assert said.startswith("site b: ")
+    assert "中心 b：" in cloud("site-lost").recover(lang="zh")[1]
 
 
-def test_document_has_the_plan_that_a_second_person_signs(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_document_has_the_plan_that_a_second_person_signs(cloud: Cloud) -> None:
     """Scripts read one document, whatever is the matter."""
-    code, said = asked("majority-lost", monkeypatch, as_json=True, plan_only=True)
+    code, said = cloud("majority-lost").recover(as_json=True, plan_only=True)
     document = json.loads(said)
 
     assert (code, document["exit_code"], document["runs"]) == (1, 1, [])
@@ -103,17 +216,17 @@ def test_document_has_the_plan_that_a_second_person_signs(monkeypatch: pytest.Mo
     assert len(document["way_out"]["plan_sha256"]) == 64
 
 
-def test_without_a_terminal_nothing_is_done_unless_yes_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_a_terminal_nothing_is_done_unless_yes_is_said(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
     """The plan is shown, and the command ends before it."""
     monkeypatch.setattr("sys.stdin", io.StringIO())
     with pytest.raises(GateRefused, match="no terminal"):
-        asked("dr-leads", monkeypatch)
+        cloud("dr-leads").recover()
 
 
-def test_watching_has_no_document(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_watching_has_no_document(cloud: Cloud) -> None:
     """There would be a document for each look."""
     with pytest.raises(WrongUsage):
-        asked("well", monkeypatch, as_json=True, watch=True)
+        cloud("well").recover(as_json=True, watch=True)
 
 
 @pytest.mark.parametrize(
@@ -121,14 +234,18 @@ def test_watching_has_no_document(monkeypatch: pytest.MonkeyPatch) -> None:
     [(["dr-leads", "well"], 0), (["city-lost", "dr-leads-alone"], 1), (["dr-leads", "dr-leads"], 6)],
     ids=lambda then: then[-1] if isinstance(then, list) else "",
 )
-def test_what_counts_is_what_is_left_to_do(then: list[str], code: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A run whose clients proved nothing may have helped; the same plan is not carried out twice in vain."""
-    looks, ran = iter(map(outlook, then)), []
-    monkeypatch.setattr(cloud, "open_cloud", lambda *_: None)
-    monkeypatch.setattr(recovery, "unfinished", lambda _: "")
-    monkeypatch.setattr(recovery, "look", lambda *_: next(looks))
-    monkeypatch.setattr(recover, "_rehearsed", lambda *_: ran.append(1) or 6)
-    voice = Voice("en", out=io.StringIO(), err=io.StringIO())
+def test_what_counts_is_what_is_left_to_do(
+    then: list[str], code: int, cloud: Cloud, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A run whose clients proved nothing may have helped; a plan that failed is neither repeated nor waited for."""
+    city, ran = cloud(then[0]), []
 
-    assert recover.recover(voice, PATH, replace(Wanted(Asked()), yes=True)) == code
-    assert len(ran) == 1
+    def run_plan(*_: object) -> int:
+        ran.append(1)
+        city.model = ModelCloud.from_truth(STATES[then[1]][0])
+        return 6
+
+    monkeypatch.setattr(recover, "_rehearsed", run_plan)
+
+    assert city.recover(yes=True)[0] == code
+    assert (len(ran), city.now) == (1, 0)

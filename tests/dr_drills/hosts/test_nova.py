@@ -81,3 +81,16 @@ def test_site_that_does_not_answer_says_nothing_of_its_servers(site: FakeSite, p
     site.close()
     with pytest.raises(GovcloudError):
         NovaPower({"db-1": Server("east", "id-1")}).shut_off("db-1")
+
+
+@pytest.mark.parametrize(
+    ("reply", "status"),
+    [(RUNS, "ACTIVE"), (OFF, "SHUTOFF"), (state("SHUTOFF", 4, "powering-on"), "powering-on"), (answer(404), "DELETED")],
+)
+def test_status_tells_a_stopped_server_from_a_starting_or_deleted_one(
+    site: FakeSite, power: NovaPower, reply: Reply, status: str
+) -> None:
+    """Each needs something else: a start, patience, or a deployment."""
+    site.on("GET", PATH, reply)
+
+    assert power.read_status("db-1") == status
