@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
+from typing import Any
 
 import pytest
 
@@ -73,3 +74,44 @@ def test_diverged_data_are_replaced_only_after_a_rewind(interrupted, system, sta
     monkeypatch.setattr(patroni_catchup, "own_history", lambda: History(system, 1, FORK + 1, {}))
 
     assert patroni_catchup.may_be_replaced_by(UPSTREAM) is replaced
+
+
+OWN_PROMOTION = [[1, FORK, "no target", "2026-01-01T00:00:00", "db-b"]]
+
+
+@pytest.mark.parametrize(
+    ("failed", "config", "history", "replaced"),
+    [
+        (True, {"synchronous_mode": True}, OWN_PROMOTION, True),
+        (False, {"synchronous_mode": True}, OWN_PROMOTION, False),
+        (True, {"synchronous_mode": False}, OWN_PROMOTION, False),
+        (True, {"synchronous_mode": True, "standby_cluster": {"host": "dr"}}, OWN_PROMOTION, False),
+        (True, {"synchronous_mode": True}, [[1, FORK, "no target"], [2, FORK, "no target", "2026", "db-b"]], False),
+        (True, {}, [], False),
+    ],
+)
+def test_former_primary_is_reseeded_only_after_a_synchronous_failover(
+    failed, config, history, replaced, tmp_path, monkeypatch
+) -> None:
+    """After an asynchronous failover or a DR takeover its disk may hold the only copy of acknowledged writes."""
+    (tmp_path / "standby.signal").touch()
+    if failed:
+        (tmp_path / "rewind-failed").touch()
+    monkeypatch.setattr(patroni_catchup, "DATA", tmp_path)
+    monkeypatch.setattr(patroni_catchup, "FAILED", tmp_path / "rewind-failed")
+    monkeypatch.setattr(patroni_catchup, "was_interrupted", lambda: False)
+    monkeypatch.setattr(patroni_catchup, "own_history", lambda: History("7", 1, FORK + 1, {}))
+    node: Any = SimpleNamespace(get=lambda _: config, history=lambda: history)
+
+    assert patroni_catchup.may_be_replaced_by(UPSTREAM, patroni_catchup.list_synchronous_failovers(node)) is replaced
+
+
+@pytest.mark.parametrize("busy", [True, False])
+def test_slow_replay_is_awaited_while_recovery_is_busy(busy, monkeypatch) -> None:
+    """One segment takes ten minutes here; recovery that only waits for WAL is given up on."""
+    segments = iter([5] * 1200 + [6])
+    monkeypatch.setattr(patroni_catchup, "awaited", lambda: next(segments))
+    monkeypatch.setattr(patroni_catchup, "is_replaying", lambda: busy)
+    monkeypatch.setattr(patroni_catchup, "time", SimpleNamespace(sleep=lambda _: None))
+
+    assert patroni_catchup.moves_on(5) is busy

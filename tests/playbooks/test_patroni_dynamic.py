@@ -67,3 +67,11 @@ def test_patch_of_a_standby_cluster_renews_its_source() -> None:
     """New addresses of the city reach a cluster that follows it."""
     current = WANTED | {"standby_cluster": STANDBY | {"host": "10.0.0.9"}}
     assert patch_of(current, WANTED, STANDBY) == {"standby_cluster": {"host": "10.0.0.1,10.0.0.2"}}
+
+
+def test_promoted_dr_cluster_keeps_its_slot_for_the_city() -> None:
+    """Once it follows the city again, the slot is removed like any that is not declared."""
+    slots, source = {"slots": {"db_city": {"type": "physical"}}}, {"host": "x"}
+
+    assert patch_of(slots, {"slots": {}}, source) == {}
+    assert patch_of({**slots, "standby_cluster": source}, {"slots": {}}, source) == {"slots": {"db_city": None}}

@@ -22,6 +22,7 @@ def speak(monkeypatch: pytest.MonkeyPatch) -> Speak:
     """Give the node a role and neighbours in these states; returned are the changes that it is then asked for."""
     monkeypatch.setattr(patroni_node, "began", lambda: int(time.time()))
     monkeypatch.setattr(patroni_node, "reload", lambda _: [])
+    monkeypatch.setattr(patroni_node, "checkpoint", lambda _: None)
     monkeypatch.setattr(patroni_node, "newest", lambda *_: 0)
 
     def say(role: str, *others: str, pending: bool = True) -> list[str]:
@@ -46,8 +47,8 @@ def test_node_restarts_in_its_turn_while_all_others_run(speak: Speak, role: str,
     """A leader does nothing in the turn of the replicas, and the other way round."""
     asked = speak(role, "streaming")
 
-    assert (turn(NODE, other, 1, time.time()), asked) == ([], [])
-    assert (turn(NODE, mine, 1, time.time()), asked) == (["restarted PostgreSQL"], ["/restart"])
+    assert (turn(NODE, other, 1, 0), asked) == ([], [])
+    assert (turn(NODE, mine, 1, 0), asked) == (["restarted PostgreSQL"], ["/restart"])
 
 
 @pytest.mark.parametrize("others", [("start failed",), ()])
@@ -55,7 +56,7 @@ def test_node_stays_up_where_another_one_did_not_come_back(speak: Speak, others:
     """Whether its Patroni says so or is gone; nothing is asked of the database."""
     asked = speak("primary", *others)
     with pytest.raises(Refused, match="db-1 was not restarted"):
-        turn(NODE, "leader", 1, time.time() - 1)
+        turn(NODE, "leader", 1, 0)
     assert asked == []
 
 
@@ -63,7 +64,7 @@ def test_node_without_anything_to_restart_for_waits_for_nobody(speak: Speak) -> 
     """A broken neighbour is no reason to fail what changes nothing."""
     speak("primary", "start failed", pending=False)
 
-    assert turn(NODE, "leader", 1, time.time() - 1) == []
+    assert turn(NODE, "leader", 1, 0) == []
 
 
 @pytest.mark.parametrize(("admitted", "changes"), [(1, ["reloaded"]), (2, [])])
@@ -79,4 +80,4 @@ def test_running_node_reloads_early_only_for_a_new_peer(
     monkeypatch.setattr(patroni_node, "YAML", tmp_path / "patroni.yml")
     monkeypatch.setattr(patroni_node, "reload", lambda _: ["reloaded"])
 
-    assert patroni_node.settle(NODE, {}, 0, time.time()) == changes
+    assert patroni_node.settle(NODE, {}, 0, 0) == changes

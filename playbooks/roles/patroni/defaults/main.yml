@@ -17,5 +17,6 @@ patroni_archive_command: ""
 # Empty by choice: a standby asks it also while it is promoted, and a dark archive would delay that. Must not end with 127.
 patroni_restore_command: ""
 patroni_archive_timeout: 60
+# Without progress: a base backup, a rewind or WAL replay may take any time.
 patroni_wait_seconds: 180
 patroni_end_sessions: ""

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Sizes WAL retention by free disk, and brings back a standby that lacks WAL or whose rewind was interrupted."""
+"""Sizes WAL retention by free disk, and brings back a standby that lacks WAL or could not be rewound."""
 
 from __future__ import annotations
 
@@ -10,23 +10,28 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
+from patroni_progress import PROC, find_recovery, is_replaying, measure_io, wait_with_progress
 from patroni_rest import DATA, PROGRAMS, SETTINGS, Node, Refused, in_order, systemctl
-from patroni_rewind import MARKER, WEEK, was_interrupted
+from patroni_rewind import FAILED, FETCH, MARKER, WEEK, was_interrupted
 
 SPARE = DATA.with_name("catchup")
 """The new copy while it is made, and the old one after the exchange."""
 STOPPED = Path("/run/govcloud-catchup-stopped")
 BASEBACKUP = Path(__file__).with_name("patroni_basebackup")
+FEEDBACK = ("/opt/govcloud/patroni/bin/python", Path(__file__).with_name("patroni_feedback.py"))
+AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 SEGMENT = 16 << 20
 LEAST_KEEP_MB = 512
 BATCH = 64
 STUCK_SECONDS = 30
+STALL_SECONDS = 900
 RESERVE = 1 << 30
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
 
@@ -68,7 +73,7 @@ def forks_of(history: str) -> dict[int, int]:
 def run(*words: str | Path, seconds: float = 60, password: str = "") -> str:
     """Run a program as postgres and return its output. Raises Refused."""
     environ = {"PATH": f"{PROGRAMS}:/usr/sbin:/usr/bin", "PGCONNECT_TIMEOUT": "3", "PGPASSWORD": password}
-    line = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", *words]
+    line = [*AS_POSTGRES, *words]
     try:
         done = subprocess.run(line, capture_output=True, text=True, timeout=seconds, check=False, env=environ, cwd="/")
     except subprocess.TimeoutExpired:
@@ -76,6 +81,27 @@ def run(*words: str | Path, seconds: float = 60, password: str = "") -> str:
     if done.returncode:
         raise Refused(f"{words[0]}: {(done.stderr or done.stdout).strip()[-500:] or 'not found'}")
     return done.stdout.strip()
+
+
+def run_with_progress(name: str, *words: str | Path) -> None:
+    """Run a program as postgres for as long as it reads or writes. Raises Refused."""
+    environ = {"PATH": f"{PROGRAMS}:/usr/sbin:/usr/bin", "PGCONNECT_TIMEOUT": "10"}
+    with (
+        tempfile.TemporaryFile("w+") as output,
+        subprocess.Popen([*AS_POSTGRES, *words], stdout=output, stderr=output, env=environ, cwd="/") as process,
+    ):
+        try:
+            wait_with_progress(
+                f"{name} has stalled",
+                lambda: process.poll() is not None,
+                STALL_SECONDS,
+                lambda: {name + ": {:,} MiB read and written": measure_io(PROC / str(process.pid))},
+            )
+        finally:
+            process.kill()
+        if process.returncode:
+            output.seek(0)
+            raise Refused(f"{name} failed: {output.read().strip()[-500:]}")
 
 
 def sql(text: str, server: str = "postgres", password: str = "") -> str:
@@ -97,13 +123,17 @@ def size_slots() -> None:
         print(f"replication slots may hold {wanted} MB of WAL")
 
 
+def release_horizons() -> None:
+    """Start patroni_feedback.py only when a slot needs it, as this runs every few seconds."""
+    pinning = "SELECT 1 FROM pg_replication_slots WHERE NOT active AND xmin IS NOT NULL AND NOT pg_is_in_recovery()"
+    if sql(pinning) and (released := run(*FEEDBACK, "host=/var/run/postgresql dbname=postgres")):
+        print(released)
+
+
 def awaited() -> int | None:
     """Return the segment that recovery is at, from its process title: a rewound server does not answer SQL yet."""
-    with suppress(Refused, OSError):
-        parent = (DATA / "postmaster.pid").read_text().partition("\n")[0]
-        if found := re.search(r"startup .*\b([0-9A-F]{24})\b", run("pgrep", "-a", "-P", parent)):
-            return number(found[1])
-    return None
+    found = (recovery := find_recovery()) and re.search(r"\b[0-9A-F]{24}\b", recovery[1])
+    return number(found[0]) if found else None
 
 
 def control_data(data: Path | None = None) -> dict[str, str]:
@@ -124,18 +154,35 @@ def own_history() -> History:
     return History(control["Database system identifier"], timeline, max(map(position, ends)), forks_of(history))
 
 
-def may_be_replaced_by(upstream: History) -> bool:
+def list_synchronous_failovers(node: Node) -> set[int]:
+    """Return the timelines that ended because Patroni promoted a synchronous standby of this very cluster.
+
+    Patroni's history names the new primary only for the cluster's own promotions, not for a takeover by the DR site.
+    """
+    config = node.get("/config")
+    if not config.get("synchronous_mode") or config.get("standby_cluster"):
+        return set()
+    return {entry[0] for entry in node.history() if entry[4:] and entry[4]}
+
+
+def may_be_replaced_by(upstream: History, failovers: Collection[int] = ()) -> bool:
+    """Tell whether a base backup of the upstream loses no acknowledged write; see `list_synchronous_failovers`."""
     if not (DATA / "standby.signal").exists():
         return False
     if was_interrupted():  # Patroni was already discarding what the upstream lacks
         return upstream.system == control_data()["Database system identifier"]
-    return upstream.contains(own_history())
+    own = own_history()
+    if FAILED.exists() and own.timeline in failovers and own.timeline in upstream.forks:
+        # The synchronous standby never confirmed what lies beyond the fork, so no client was told that it committed.
+        own = replace(own, end=upstream.forks[own.timeline])
+    return upstream.contains(own)
 
 
 class Upstream:
     """The server that Patroni told this one to follow."""
 
-    def __init__(self, password: str) -> None:
+    def __init__(self, password: str, failovers: Collection[int] = ()) -> None:
+        self._failovers = failovers
         conninfo = run("postgres", "-D", DATA, "-C", "primary_conninfo")
         if not conninfo:
             raise Refused("this standby has no upstream")
@@ -154,42 +201,34 @@ class Upstream:
         system, timeline, end, _ = sql("IDENTIFY_SYSTEM", server).split("|")
         text = sql(f"TIMELINE_HISTORY {timeline}", server).partition("|")[2] if timeline != "1" else ""
         found = History(system, int(timeline), position(end), forks_of(text))
-        if not may_be_replaced_by(found):
+        if not may_be_replaced_by(found, self._failovers):
             raise Refused("this server may have rows that its upstream lacks: left as it is (docs/replication.md)")
         return found
 
 
-def fetch(file: str, archives: list[list[str]]) -> bool:
-    """Put a segment into pg_wal, where recovery looks every second. The archive that had it is asked first next time.
-
-    A restore_command would do the same, but a promotion waits for it, and so for a repository that is away.
-    """
+def fetch(file: str) -> bool:
+    """Put a segment into pg_wal, where recovery looks every second."""
     fresh = DATA / "pg_wal/catchup.tmp"
-    for archive in tuple(archives):
-        options = [f"--repo1-host={archive[0]}", f"--stanza={archive[1]}", f"--pg1-path={DATA}"]
-        try:
-            run("pgbackrest", *options, "archive-get", file, fresh)
-        except Refused:
-            continue
-        run("sync", fresh)
-        if not (DATA / "standby.signal").exists():
-            raise Refused("promoted meanwhile")
-        run("touch", DATA / f"pg_wal/archive_status/{file}.done")
-        fresh.rename(fresh.with_name(file))
-        archives.insert(0, archives.pop(archives.index(archive)))
-        return True
-    return False
+    try:
+        run(FETCH, file, fresh, seconds=WEEK)
+    except Refused:
+        return False
+    if not (DATA / "standby.signal").exists():
+        raise Refused("promoted meanwhile")
+    run("touch", DATA / f"pg_wal/archive_status/{file}.done")
+    fresh.rename(fresh.with_name(file))
+    return True
 
 
-def replay_archive(upstream: Upstream, first: int, archives: list[list[str]]) -> bool:
+def replay_archive(upstream: Upstream, first: int) -> bool:
     """Feed recovery from the archives until the upstream has the rest; False when they lack a segment."""
     while first < (oldest := upstream.oldest()):
         history, end = upstream.history(), min(oldest, first + BATCH)
-        print(f"fetching WAL from the archive: {oldest - first} segments to go")
+        print(f"progress: fetching WAL from the archive: {oldest - first} segments to go")
         for segment in range(first, end):
             if shutil.disk_usage(DATA).free < RESERVE // 2:
                 raise Refused(f"{DATA} is nearly full: raise the service's volume_gb")
-            if not fetch(history.file(segment), archives):
+            if not fetch(history.file(segment)):
                 print(f"no repository delivers {history.file(segment)}")
                 return False
         while (at := awaited() or end) < end - 1:
@@ -201,21 +240,19 @@ def replay_archive(upstream: Upstream, first: int, archives: list[list[str]]) ->
 
 
 def moves_on(segment: int) -> bool:
-    """Tell whether recovery gets beyond a segment in time."""
-    until = time.monotonic() + STUCK_SECONDS
+    """Tell whether recovery gets beyond a segment. It may take any time while it is busy, or held up by a reader."""
+    samples: list[bool] = []
     while (awaited() or segment + 1) <= segment:
-        if time.monotonic() > until:
+        samples.append(is_replaying())
+        # Recovery that waits for WAL also runs for a moment every second.
+        if len(recent := samples[-2 * STUCK_SECONDS :]) == 2 * STUCK_SECONDS and sum(recent) < len(recent) / 4:
             return False
         time.sleep(0.5)
     return True
 
 
 def is_stuck() -> bool:
-    """Tell whether recovery stands still before it is consistent.
-
-    After pg_rewind from a source that no longer has the segment of the fork, PostgreSQL replays the old timeline's
-    segment instead. No later WAL fits that, so only a new copy helps.
-    """
+    """Tell whether recovery waits for WAL that never comes, before it is consistent. Only a base backup helps then."""
     with suppress(Refused):
         sql("SELECT 1")
         return False
@@ -229,8 +266,8 @@ def rebuild(upstream: Upstream, node: Node) -> None:
     if (free := shutil.disk_usage(DATA).free) < need:
         raise Refused(f"a new copy needs {need >> 20} MB and {free >> 20} MB are free: raise the service's volume_gb")
     print(f"making a new copy in {SPARE}")
-    run(BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE, "--checkpoint=fast", "--no-password", seconds=WEEK)
-    run("pg_verifybackup", "--quiet", SPARE, seconds=WEEK)
+    run_with_progress("base backup", BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE, "-c", "fast", "--no-password")
+    run_with_progress("verification", "pg_verifybackup", "--quiet", SPARE)
     upstream.history()
     if not is_behind(node):
         return
@@ -242,10 +279,11 @@ def rebuild(upstream: Upstream, node: Node) -> None:
     # An interrupted rewind leaves some of them empty.
     settings = [one for one in (*DATA.glob("*.conf"), *DATA.glob("patroni.dynamic.json")) if one.stat().st_size]
     run("cp", "-p", *settings, DATA / "standby.signal", SPARE)
-    run("sync", "-f", SPARE, seconds=600)
+    run("sync", "-f", SPARE, seconds=WEEK)
     if ctypes.CDLL(None, use_errno=True).renameat2(AT_FDCWD, bytes(SPARE), AT_FDCWD, bytes(DATA), RENAME_EXCHANGE):
         raise Refused(f"{SPARE} could not take the place of {DATA}: {os.strerror(ctypes.get_errno())}")
     MARKER.unlink(missing_ok=True)
+    FAILED.unlink(missing_ok=True)
     run("sync", DATA.parent)
     print("the new copy is in place")
 
@@ -273,6 +311,20 @@ def keeps_streaming() -> bool:
     return bool(first) and sql(receiver) == first
 
 
+def reseed_former_primary(node: Node, password: str) -> bool:
+    """Replace data that could not be rewound. Returns False if they need no rewind. Raises Refused if it is unsafe."""
+    if not is_behind(node):
+        if in_order(node.status()):
+            FAILED.unlink(missing_ok=True)
+        return False
+    upstream = Upstream(password, list_synchronous_failovers(node))
+    if upstream.history().contains(own_history()):
+        return False
+    print("pg_rewind failed on a former primary")
+    rebuild(upstream, node)
+    return True
+
+
 def catch_up(node: Node) -> None:
     settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
     if was_interrupted():
@@ -281,6 +333,8 @@ def catch_up(node: Node) -> None:
             rebuild(Upstream(settings["superuser_password"]), node)
         elif in_order(node.status()):  # it was copied anew by hand, or nothing had been changed yet
             MARKER.unlink()
+        return
+    if FAILED.exists() and reseed_former_primary(node, settings["superuser_password"]):
         return
     if not is_behind(node) or (first := awaited()) is None:
         return
@@ -292,7 +346,7 @@ def catch_up(node: Node) -> None:
         if sql("SELECT pg_is_wal_replay_paused()") == "t":
             return
     upstream = Upstream(settings["superuser_password"])
-    if not replay_archive(upstream, first, settings["archives"]) or is_stuck():
+    if not replay_archive(upstream, first) or is_stuck():
         rebuild(upstream, node)
 
 
@@ -300,6 +354,7 @@ def main() -> int:
     clean_up()
     with suppress(Refused):  # PostgreSQL is not up
         size_slots()
+        release_horizons()
     try:
         catch_up(Node.read())
     except Refused as why:

@@ -14,6 +14,9 @@ def patch_of(current: dict[str, Any], wanted: dict[str, Any], standby: dict[str,
     Whether a cluster is a standby one is decided by plans, not by a configuration run: `standby` only renews the
     source of a cluster that is one now. A promoted DR cluster stays promoted, a city that follows goes on following.
     """
+    if standby and not current.get("standby_cluster"):
+        # A promoted DR cluster has a slot for the city, which the failback removes.
+        wanted = {key: value for key, value in wanted.items() if key != "slots"}
     found = _patch(current, wanted)
     if current.get("standby_cluster") and standby:
         renewed = _patch(current["standby_cluster"], standby)

@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from patroni_dynamic import patch_of
-from patroni_rest import DATA, SETTINGS, Node, Refused, ask, in_order, role, systemctl, tls, wait
+from patroni_progress import measure_checkpoint, measure_node, measure_others, wait_with_progress
+from patroni_rest import DATA, SETTINGS, Node, Refused, ask, in_order, role, systemctl, tls
 
 REST_PORT = 8008
 VENV = Path("/opt/govcloud/patroni")
@@ -22,6 +23,7 @@ CERTIFICATE = Path("/etc/govcloud/tls/host.crt")
 UNIT = Path("/etc/systemd/system/patroni.service")
 # Its queue lies beside the data; a cloud without backups has no such unit.
 SENDER = "govcloud-archive"
+ARCHIVER = Path("/usr/local/lib/govcloud/pgbackrest-archive")
 # Touched when the running Patroni has read its settings anew.
 LOADED = Path("/run/govcloud-patroni-loaded")
 # How long PostgreSQL may take to start again before another node may take over.
@@ -45,6 +47,7 @@ def look(scope: str, peers: list[str]) -> dict[str, Any]:
         "promoted": None if (DATA / "PG_VERSION").exists() else promoted(scope, peers),
         "patroni": told.split()[-1] if told else "0",
         "debian": debian.split()[-1] if debian.startswith("install ok installed") else None,
+        "archiver": ARCHIVER.exists(),
         "leads": SETTINGS.exists() and role(Node.read().status()) in LEADERS,
         "memory_mb": memory // (CONTAINER_SHARE if Path("/run/systemd/container").exists() else 1),
     }
@@ -62,26 +65,29 @@ def promoted(scope: str, peers: list[str]) -> str | None:
     return found
 
 
-def settle(node: Node, wanted: dict[str, Any], standbys: int, deadline: float) -> list[str]:
+def settle(node: Node, wanted: dict[str, Any], standbys: int, timeout: float) -> list[str]:
     """Wait until the node is in order; a leader then gives its cluster what is declared. Return what changed.
 
     Args:
         node: this host's node.
         wanted: {dynamic, standby, databases, passwords} as the play declares them.
         standbys: how many other nodes of the cluster the play reached: one of them must become synchronous.
-        deadline: seconds since the epoch.
+        timeout: seconds that each wait may last without progress.
     """
     changes: list[str] = []
     if not in_order(node.status()) or lacks_peers():
         # What it or a new replica waits for may be in the settings it has not read yet.
         changes += reload(began())
-    lost = "" if (DATA / "PG_VERSION").exists() else "; if no copy has data any more: govcloud restore --rebuild"
+    seeded = (DATA / "PG_VERSION").exists() or any(m.get("state") in RUNNING for m in node.members())
+    lost = "" if seeded else "; if no copy has data any more: govcloud restore --rebuild"
     stuck = f"{node.name} is not in order: see 'journalctl -u patroni'{lost}"
-    wait(stuck, lambda: in_order(node.status()), deadline)
+    wait_with_progress(stuck, lambda: in_order(node.status()), timeout, lambda: measure_node(node))
     if role(node.status()) not in LEADERS:
         return changes
     # A leader may run for a moment before its cluster's settings are in the store; Patroni refuses changes until then.
-    wait(f"{node.scope} has no settings in its store: see /config", lambda: bool(node.get("/config")), deadline)
+    wait_with_progress(
+        f"{node.scope} has no settings in its store: see /config", lambda: bool(node.get("/config")), timeout
+    )
     patch = patch_of(node.get("/config"), wanted["dynamic"], wanted["standby"])
     if patch:
         changes += reload(began())  # the REST password may be new
@@ -91,7 +97,7 @@ def settle(node: Node, wanted: dict[str, Any], standbys: int, deadline: float) -
         changes.append(f"settings {', '.join(sorted(patch))}")
     if standbys:
         stuck = f"{node.name} leads {node.scope} without a synchronous standby: see /cluster, and the other nodes"
-        wait(stuck, lambda: bool(synchronous(node)), deadline)
+        wait_with_progress(stuck, lambda: bool(synchronous(node)), timeout, lambda: measure_others(node))
     if role(node.status()) == "primary":
         changes += provide(wanted)
     return changes
@@ -119,7 +125,7 @@ def provide(wanted: dict[str, Any]) -> list[str]:
     return list(json.loads(done.stdout))
 
 
-def turn(node: Node, wanted_role: str, standbys: int, deadline: float) -> list[str]:
+def turn(node: Node, wanted_role: str, standbys: int, timeout: float) -> list[str]:
     """Let this node run with its present settings, if it has `wanted_role`; a primary hands over before a stop.
 
     Nothing stops before as many others are in step as the play reached: where one did not come back, the rest stay up.
@@ -129,25 +135,26 @@ def turn(node: Node, wanted_role: str, standbys: int, deadline: float) -> list[s
     changes: list[str] = []
     since = began()
     if newest(UNIT, VENV / "requirements.sha256") > since:
-        others_in_step(node, standbys, deadline)
-        changes += reload(since) + hand_over(node, deadline)
+        others_in_step(node, standbys, timeout)
+        changes += reload(since) + hand_over(node, timeout)
         systemctl("restart", "patroni")
         changes.append("restarted Patroni")
     else:
         changes += reload(since)
-    wait(f"{node.name} did not come back: see 'journalctl -u patroni'", lambda: in_order(node.status()), deadline)
+    wait_until_back(node, timeout)
     if node.status().get("pending_restart"):
-        others_in_step(node, standbys, deadline)
+        others_in_step(node, standbys, timeout)
+        checkpoint(timeout)
         # In place: a smaller limit reaches the others only through a primary that was started with it.
         node.act("POST", "/restart", {"restart_pending": True, "timeout": RESTART_SECONDS})
         changes.append("restarted PostgreSQL")
-        wait(f"{node.name} did not come back: see 'journalctl -u patroni'", lambda: in_order(node.status()), deadline)
+        wait_until_back(node, timeout)
     return changes
 
 
-def stop(node: Node, deadline: float) -> list[str]:
+def stop(node: Node, timeout: float) -> list[str]:
     """Stop this node and its PostgreSQL; a primary hands over first."""
-    changes = hand_over(node, deadline)
+    changes = hand_over(node, timeout)
     systemctl("stop", "patroni")
     _words(["systemctl", "stop", SENDER])
     if (DATA / "postmaster.pid").exists():
@@ -155,26 +162,43 @@ def stop(node: Node, deadline: float) -> list[str]:
     return [*changes, "stopped"]
 
 
-def start(node: Node, deadline: float) -> list[str]:
+def start(node: Node, timeout: float) -> list[str]:
     """Start this node and wait until it is in order."""
     systemctl("start", "patroni")
     _words(["systemctl", "start", SENDER])
-    wait(f"{node.name} did not come back: see 'journalctl -u patroni'", lambda: in_order(node.status()), deadline)
+    wait_until_back(node, timeout)
     return ["started"]
 
 
-def others_in_step(node: Node, count: int, deadline: float) -> None:
+def checkpoint(timeout: float) -> None:
+    """Write dirty pages while the server still serves, so that the shutdown which follows is short at any size."""
+    argv = ["psql", "-XqAtc", "CHECKPOINT"]
+    with subprocess.Popen(argv, user="postgres", cwd="/", stdout=subprocess.DEVNULL) as process:
+        try:
+            failure = "a checkpoint does not finish: check the data volume"
+            wait_with_progress(failure, lambda: process.poll() is not None, timeout, measure_checkpoint)
+        finally:
+            process.kill()
+
+
+def wait_until_back(node: Node, timeout: float) -> None:
+    failure = f"{node.name} did not come back: see 'journalctl -u patroni'"
+    wait_with_progress(failure, lambda: in_order(node.status()), timeout, lambda: measure_node(node))
+
+
+def others_in_step(node: Node, count: int, timeout: float) -> None:
     """Return when so many other nodes of the cluster run; Refused with who does not, and what waits for it."""
 
     def running() -> int:
         return sum(m["name"] != node.name and m.get("state") in RUNNING for m in node.members())
 
     told = ", ".join(f"{m['name']} {m.get('state')}" for m in node.members())
-    wait(
+    wait_with_progress(
         f"{node.name} was not restarted: not all others of {node.scope} are in step ({told}). Its new settings wait;"
         " bring the others up ('journalctl -u patroni' there), then deploy again",
         lambda: running() >= count,
-        deadline,
+        timeout,
+        lambda: measure_others(node),
     )
 
 
@@ -193,14 +217,17 @@ def reload(since: int) -> list[str]:
     return ["reloaded"]
 
 
-def hand_over(node: Node, deadline: float) -> list[str]:
+def hand_over(node: Node, timeout: float) -> list[str]:
     """Let the synchronous standby lead before this primary restarts; nothing for others, or without one."""
     heirs = synchronous(node) if role(node.status()) == "primary" else []
     if not heirs:
         return []
+    checkpoint(timeout)
     node.act("POST", "/switchover", {"leader": node.name, "candidate": heirs[0]})
     stuck = f"{node.name} handed over to {heirs[0]} but does not follow it: see 'journalctl -u patroni'"
-    wait(stuck, lambda: role(node.status()) == "replica" and in_order(node.status()), deadline)
+    wait_with_progress(
+        stuck, lambda: role(node.status()) == "replica" and in_order(node.status()), timeout, lambda: measure_node(node)
+    )
     return [f"handed over to {heirs[0]}"]
 
 
@@ -229,19 +256,19 @@ def main(words: list[str] | None = None) -> int:
     parser.add_argument("--scope", default="")
     parser.add_argument("--peers", default="", help="addresses of the other nodes, by comma")
     parser.add_argument("--standbys", type=int, default=0)
-    parser.add_argument("--wait", type=float, default=120.0, metavar="SECONDS")
+    parser.add_argument("--wait", type=float, default=120.0, metavar="SECONDS", help="limit without progress")
     told = parser.parse_args(words)
     if told.verb == "look":
         print(json.dumps(look(told.scope, told.peers.split(","))))
         return 0
-    node, deadline = Node.read(), time.time() + told.wait
+    node, timeout = Node.read(), told.wait
     try:
         if told.verb == "settle":
-            changes = settle(node, json.loads(SETTINGS.read_text(encoding="utf-8")), told.standbys, deadline)
+            changes = settle(node, json.loads(SETTINGS.read_text(encoding="utf-8")), told.standbys, timeout)
         elif told.verb == "turn":
-            changes = turn(node, told.role, told.standbys, deadline)
+            changes = turn(node, told.role, told.standbys, timeout)
         else:
-            changes = {"stop": stop, "start": start}[told.verb](node, deadline)
+            changes = {"stop": stop, "start": start}[told.verb](node, timeout)
     except Refused as why:
         print(why, file=sys.stderr)
         return 2

@@ -69,6 +69,14 @@ class Node:
     def members(self) -> list[dict[str, Any]]:
         return list(self.get("/cluster").get("members", []))
 
+    def history(self) -> list[list[Any]]:
+        """Return [timeline, LSN, reason, time, new primary] of each past timeline; the last two may be absent."""
+        try:
+            with urllib.request.urlopen(f"{self.url}/history", None, ASK_SECONDS, context=self.context) as answer:  # noqa: S310 (as above)
+                return list(json.load(answer))
+        except (OSError, ValueError):
+            return []
+
 
 def tls() -> ssl.SSLContext:
     """Return TLS with the cloud's CA and this host's certificate."""

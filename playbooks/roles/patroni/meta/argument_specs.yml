@@ -32,5 +32,5 @@ argument_specs:
       patroni_archive_command: {type: str, description: Archives a WAL file}
       patroni_restore_command: {type: str, description: Fetches a WAL file}
       patroni_archive_timeout: {type: int, description: Seconds after which a WAL file is archived half full}
-      patroni_wait_seconds: {type: int, description: How long a node may take to be in order}
+      patroni_wait_seconds: {type: int, description: How long a node that is not yet streaming may make no progress}
       patroni_end_sessions: {type: str, description: Sessions from the network that began before this time are ended}

@@ -60,6 +60,12 @@
       would be a second one. Bring the data back first (docs/replication.md, failback)
     quiet: true
 
+# A new replica can be promoted as soon as it streams, also when this run has ended long before.
+- name: Install the archive command before PostgreSQL first starts
+  ansible.builtin.include_role:
+    name: backup
+  when: patroni_archive_command | length > 0 and not patroni_look.archiver
+
 - name: Write the settings
   govcloud_host:
     files: "{{ patroni_settings_files }}"
@@ -76,6 +82,8 @@
 - name: Wait until writes have a synchronous copy
   govcloud_run:
     argv: [/usr/bin/python3, /usr/local/lib/govcloud/patroni_node.py, settle, "--standbys={{ patroni_standbys }}", "--wait={{ patroni_wait_seconds }}"]
+    job: patroni-settle
+    stall: "{{ patroni_stall_seconds }}"
   vars:
     patroni_standbys: "{{ ansible_play_hosts | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
   register: patroni_copied
@@ -85,6 +93,8 @@
 - name: Load new settings at the replicas
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=replica'] }}"
+    job: patroni-turn
+    stall: "{{ patroni_stall_seconds }}"
   throttle: 1
   register: patroni_turned
   changed_when: "'changed' in patroni_turned.stdout"
@@ -92,6 +102,8 @@
 - name: Load new settings at the leader
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=leader'] }}"
+    job: patroni-turn
+    stall: "{{ patroni_stall_seconds }}"
   throttle: 1
   register: patroni_turned
   changed_when: "'changed' in patroni_turned.stdout"
@@ -99,6 +111,8 @@
 - name: Load at the replicas what the leader had to have first
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=replica'] }}"
+    job: patroni-turn
+    stall: "{{ patroni_stall_seconds }}"
   throttle: 1
   register: patroni_turned_again
   changed_when: "'changed' in patroni_turned_again.stdout"
@@ -116,14 +130,14 @@
   when: patroni_end_sessions | length > 0
 
 - name: Take the replicas' data from the root disk to their volumes
-  govcloud_run: {argv: "{{ patroni_moving }}"}
+  govcloud_run: {argv: "{{ patroni_moving }}", job: data-disk}
   throttle: 1
   register: patroni_moved
   changed_when: "'changed' in patroni_moved.stdout"
   when: disk_move | default(false) and disk_volume is defined and not patroni_look.leads
 
 - name: Take the leader's data to its volume
-  govcloud_run: {argv: "{{ patroni_moving }}"}
+  govcloud_run: {argv: "{{ patroni_moving }}", job: data-disk}
   throttle: 1
   register: patroni_moved
   changed_when: "'changed' in patroni_moved.stdout"

@@ -6,6 +6,8 @@ patroni_postgresql_port: 5432
 patroni_look: "{{ patroni_found.stdout | from_json }}"
 # Also those on which something has failed meanwhile: they must be up before another one stops.
 patroni_standby_count: "{{ ansible_play_hosts_all | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
+# Above the limits of patroni_node.py, whose messages say more.
+patroni_stall_seconds: "{{ 600 + 3 * patroni_wait_seconds | int }}"
 patroni_turn:
   - /usr/bin/python3
   - /usr/local/lib/govcloud/patroni_node.py
@@ -96,8 +98,12 @@ patroni_first_files:
   - {path: "{{ patroni_tools }}/patroni_basebackup", mode: "0755", content: "{{ patroni_basebackup }}"}
   - {path: /etc/sysusers.d/govcloud-postgres.conf, content: "m postgres govcloud-tls\n", run: [systemd-sysusers]}
   - {path: /usr/local/sbin/patronictl, mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patronictl', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_node.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_node.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_rest.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rest.py', rstrip=false) }}"}
+  - {path: /etc/patroni/archives.json, content: "{{ patroni_archives | to_json }}\n"}
+  - {path: "{{ patroni_tools }}/patroni_fetch.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_fetch.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_feedback.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_feedback.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_progress.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_progress.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_node.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_node.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_boot.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_boot.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_rewind.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rewind.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_dynamic.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_dynamic.py', rstrip=false) }}"}

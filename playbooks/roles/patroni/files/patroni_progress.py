@@ -1,0 +1,110 @@
+"""Measures the progress of a base backup, a rewind or WAL replay, and waits for as long as there is some."""
+
+from __future__ import annotations
+
+import os
+import re
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from patroni_rest import DATA, Node, Refused
+
+PROC = Path("/proc")
+MEASURE_SECONDS = 5.0
+WORKERS = {
+    "pg_basebackup": "base backup: {:,} MiB read and written",
+    "pg_verifybackup": "verifying the base backup: {:,} MiB read",
+    "pg_rewind": "pg_rewind: {:,} MiB read and written",
+    "postgres --single": "crash recovery: {:,} MiB read and written",
+}
+Measures = Mapping[str, int]
+"""Numbers that grow while work proceeds; each key is the format of its message."""
+
+
+def list_processes() -> Iterator[tuple[Path, str]]:
+    """Yield the /proc directory and the command line, without the program's directory, of each process."""
+    for process in PROC.glob("[0-9]*"):
+        with suppress(OSError):
+            program, _, rest = (process / "cmdline").read_text(errors="replace").partition("\0")
+            yield process, " ".join([os.path.basename(program), *rest.split("\0")]).strip()  # noqa: PTH119 (may be a title)
+
+
+def measure_io(process: Path) -> int:
+    """Return the MiB that a process has read and written; 0 once it has ended."""
+    try:
+        return sum(map(int, re.findall(r"^[rw]char: (\d+)", (process / "io").read_text(), re.MULTILINE))) >> 20
+    except OSError:
+        return 0
+
+
+def find_recovery() -> tuple[Path, str] | None:
+    """Return the /proc directory and the title of this server's startup process, while it is in recovery."""
+    with suppress(OSError):
+        parent = (DATA / "postmaster.pid").read_text().partition("\n")[0]
+        for process, title in list_processes():
+            if re.match(r"postgres: .*startup", title) and read_stat(process)[1] == parent:
+                return process, title
+    return None
+
+
+def read_stat(process: Path) -> list[str]:
+    """Return a process's state, its parent's pid, and the further fields of its stat file."""
+    return (process / "stat").read_text().rpartition(")")[2].split()
+
+
+def is_replaying() -> bool:
+    """Tell whether recovery is computing, waiting for the disk or waiting for a reader, rather than for WAL."""
+    with suppress(OSError):
+        if found := find_recovery():
+            return read_stat(found[0])[0] in "RD" or found[1].endswith(" waiting")
+    return False
+
+
+def measure_node(node: Node) -> Measures:
+    """Return how far this host has come with whatever keeps it from streaming."""
+    found: dict[str, int] = {}
+    for process, command in list_processes():
+        for worker, message in WORKERS.items():
+            if command.startswith(worker):
+                found[message] = found.get(message, 0) + measure_io(process)
+    # The title names the segment before the server accepts connections.
+    if (recovery := find_recovery()) and (segment := re.search(r"\b[0-9A-F]{8}([0-9A-F]{16})\b", recovery[1])):
+        found["replaying WAL segment {:016X}"] = int(segment[1], 16)
+    if replayed := node.status().get("xlog", {}).get("replayed_location"):
+        found["WAL replayed up to {:,} MiB"] = replayed >> 20
+    return found
+
+
+def measure_checkpoint() -> Measures:
+    writers = (process for process, title in list_processes() if re.match(r"postgres: .*checkpointer", title))
+    return {"checkpoint: {:,} MiB written since the server started": sum(map(measure_io, writers))}
+
+
+def measure_others(node: Node) -> Measures:
+    """Return the lag of the other members, negated: a replica that keeps its distance makes no progress."""
+    lags = {m["name"]: m.get("lag") for m in node.members() if m["name"] != node.name}
+    return {f"{name} is {{:,}} MiB behind": -(lag >> 20) for name, lag in lags.items() if type(lag) is int}
+
+
+def wait_with_progress(
+    failure: str, done: Callable[[], bool], timeout: float, measure: Callable[[], Measures] = dict
+) -> None:
+    """Return when `done`. Raises Refused with `failure` after `timeout` seconds without progress.
+
+    Only a measure's new maximum counts, so work that keeps starting again from nothing does not extend the wait.
+    """
+    best: dict[str, int] = {}
+    progressed, measured, last = time.monotonic(), -MEASURE_SECONDS, ""
+    while not done():
+        now = time.monotonic()
+        if now - measured >= min(MEASURE_SECONDS, timeout / 4):
+            measured = now
+            for message, value in measure().items():
+                if message not in best or value > best[message]:
+                    best[message], progressed, last = value, now, message.format(abs(value))
+                    print(f"progress: {last}", flush=True)
+        if now - progressed >= timeout:
+            raise Refused(f"{failure} (no progress for {timeout:g} s after: {last})" if last else failure)
+        time.sleep(min(0.5, timeout / 4))

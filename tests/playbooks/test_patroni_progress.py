@@ -1,0 +1,38 @@
+"""Waits end on lack of progress, however long the work takes."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from types import SimpleNamespace
+
+import pytest
+
+import patroni_progress
+from patroni_progress import wait_with_progress
+from patroni_rest import Refused
+
+
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+    """Give the module a clock on which each pause takes ten seconds."""
+    fake = SimpleNamespace(now=0.0, monotonic=lambda: fake.now, sleep=lambda _: setattr(fake, "now", fake.now + 10))
+    monkeypatch.setattr(patroni_progress, "time", fake)
+    return fake
+
+
+def test_wait_outlasts_its_timeout_while_there_is_progress(clock: SimpleNamespace, capsys) -> None:
+    """Each step is printed in the form that the playbook runner shows."""
+    copied = itertools.count(1)
+
+    wait_with_progress("stuck", lambda: clock.now >= 3600, 180, lambda: {"{} MiB": next(copied)})
+
+    assert capsys.readouterr().out.splitlines()[-1] == "progress: 360 MiB"
+
+
+@pytest.mark.parametrize("copied", [itertools.repeat(3), itertools.cycle([1, 2, 3])])
+def test_wait_ends_when_work_stands_still_or_keeps_restarting(clock: SimpleNamespace, copied: Iterator[int]) -> None:
+    """The error says how far the work came."""
+    with pytest.raises(Refused, match=r"stuck.*3 MiB"):
+        wait_with_progress("stuck", lambda: clock.now >= 3600, 180, lambda: {"{} MiB": next(copied)})
+    assert 180 <= clock.now <= 200
