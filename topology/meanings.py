@@ -280,6 +280,18 @@ KEYS: dict[str, dict[str, Text]] = {
             "The URL that a monitoring service posts alerts to, without password or query: a topology is not secret.",
             "监控服务推送告警的 URL；拓扑文件不保密，因此不得包含密码或查询参数。",
         ),
+        "connections": Text(
+            "Client connections that a database server accepts; 10 more are kept for its management.",
+            "每台数据库服务器接受的客户端连接数；另有 10 个保留用于管理。",
+        ),
+        "parameters": Text(
+            "PostgreSQL tuning parameters; they override those derived from flavor and volume.",
+            "PostgreSQL 调优参数；优先于根据规格与数据卷推算的值。",
+        ),
+        "pooler": Text(
+            "The pool mode of PgBouncer in front of the primary, on a proxy port of its own.",
+            "主库前 PgBouncer 的连接池模式，使用单独的代理端口。",
+        ),
         "ttl": Text("How long clients may keep a DNS answer.", "客户端可缓存 DNS 应答的时间。"),
         "zone": Text("The zone its servers stand in, one of `zones`.", "服务器所在的网络区，取自 `zones`。"),
         "flavor": _FLAVOR,

@@ -25,6 +25,7 @@ DURATION_PATTERN = r"^[0-9]{1,6}(s|m|h|d)$"
 NETWORK_PATTERN = r"^[0-9.]{7,15}/[0-9]{1,2}$"
 ADDRESS_PATTERN = r"^[0-9.]{7,15}$"
 DAY_PATTERN = r"^[0-9]{4}-[0-9]{2}-[0-9]{2}$"
+PARAMETER_PATTERN = r"^[A-Za-z0-9_./+-]{1,64}$"
 _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
@@ -90,6 +91,12 @@ def _plain(value: str) -> str:
     return value
 
 
+def _parameter_text(value: Any) -> Any:
+    if isinstance(value, bool):
+        return "on" if value else "off"
+    return str(value) if isinstance(value, int | float) else value
+
+
 Name = Annotated[str, StringConstraints(pattern=NAME_PATTERN)]
 ForeignName = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f{}]{1,255}$")]
 """A name or id that something has in an OpenStack already: what Nova, Neutron, Glance and Keystone take."""
@@ -138,6 +145,14 @@ Webhook = Annotated[
     StringConstraints(pattern=r"^https?://[A-Za-z0-9][A-Za-z0-9.-]{0,252}(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]{0,200})?$"),
     Field(examples=["http://10.250.0.20:8060/alerts"]),
 ]
+ParameterName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_.]{0,62}$")]
+ParameterValue = Annotated[
+    str,
+    StringConstraints(pattern=PARAMETER_PATTERN),
+    BeforeValidator(_parameter_text),
+    WithJsonSchema({"type": ["string", "number", "boolean"], "pattern": PARAMETER_PATTERN, "examples": ["64MB"]}),
+]
+"""The value of a PostgreSQL parameter, as text with no quotes, spaces or braces."""
 Login = Annotated[str, StringConstraints(pattern=r"^[a-z_][a-z0-9_-]{0,31}$")]
 Argument = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,255}$")]
 CommandLine = Annotated[tuple[Argument, ...], Field(min_length=1, max_length=32)]

@@ -228,10 +228,13 @@ def _proxies(tools: Tools) -> Iterator[Proof]:
             if app:
                 port = int(cluster["write_port"])
                 yield Proof("V05", proxy.service, f"{proxy.host}:{port}", partial(_leads_on, tools, proxy, app, port))
+                if pool := cluster.get("pool_port"):
+                    check = partial(_leads_on, tools, proxy, app, int(pool), pooled=True)
+                    yield Proof("V05", proxy.service, f"{proxy.host}:{pool}", check)
 
 
-def _leads_on(tools: Tools, proxy: Place, app: Place, port: int) -> Text:
-    if not tools.leads_to_primary(proxy, app, port):
+def _leads_on(tools: Tools, proxy: Place, app: Place, port: int, *, pooled: bool = False) -> Text:
+    if not tools.leads_to_primary(proxy, app, port, pooled=pooled):
         raise Disproved("it leads to a server that takes no writes", "指向不可写的服务器")
     return Text("it leads to the primary", "指向主库")
 

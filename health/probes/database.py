@@ -27,6 +27,7 @@ class Login:
     user: str
     port: int = PORT
     proxied: bool = False
+    pooled: bool = False
 
 
 def query(
@@ -77,6 +78,7 @@ def words(login: Login, authority: str, seconds: float, *, writes: bool) -> dict
     read_only = "off" if writes else "on"
     end = end_of(login.address, login.port)
     elsewhere = {} if end.host == login.address else {"hostaddr": end.host}  # the certificate is for `host`
+    options = f"-c statement_timeout={int(seconds * 1000)} -c default_transaction_read_only={read_only}"
     return {
         "host": login.address,
         **elsewhere,
@@ -89,5 +91,5 @@ def words(login: Login, authority: str, seconds: float, *, writes: bool) -> dict
         "connect_timeout": max(2, round(seconds)),
         "tcp_user_timeout": int(seconds * 1000),
         "application_name": "govcloud-probe",
-        "options": f"-c statement_timeout={int(seconds * 1000)} -c default_transaction_read_only={read_only}",
+        "options": "" if login.pooled else options,  # PgBouncer refuses them
     }

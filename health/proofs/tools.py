@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import secrets
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -88,10 +88,11 @@ class Tools:
         """Return whether a database server has a receipt. Raises NoAnswer."""
         return bool(query(self._login(copy.address, app), self.keys, HOLDS, [number], self.seconds)[0])
 
-    def leads_to_primary(self, proxy: Place, app: Place, port: int) -> bool:
+    def leads_to_primary(self, proxy: Place, app: Place, port: int, *, pooled: bool = False) -> bool:
         """Return whether a proxy's port leads to a server that takes writes. Raises NoAnswer."""
         question = "SELECT NOT pg_is_in_recovery()"
-        return bool(query(self._login(proxy.address, app, port), self.keys, question, [], self.seconds)[0])
+        login = replace(self._login(proxy.address, app, port), pooled=pooled)
+        return bool(query(login, self.keys, question, [], self.seconds)[0])
 
     def tidy(self) -> tuple[Row, ...]:
         """Take away what was written; a row for each database where that did not go well."""

@@ -6,8 +6,9 @@ from typing import Any
 
 from inventories.clusters import scope, store
 from inventories.hosts import Host, Register
-from topology.kinds.dns import databases, write_port
+from topology.kinds.dns import databases, pool_port, write_port
 from topology.model import SiteRole
+from topology.postgresql_parameters import count_pooler_clients
 
 
 def variables(register: Register, host: Host) -> dict[str, Any]:
@@ -24,10 +25,13 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
 def _cluster(register: Register, entrance: str, database: str) -> dict[str, Any]:
     city = register.of_role(database, SiteRole.ACTIVE)
     port = write_port(register.cloud, entrance, database)
+    service, pooled = register.cloud.services[database], pool_port(register.cloud, entrance, database)
     return {
         "service": database,
         "write_port": port,
         "read_port": port + 1,
+        "connections": service.connections,
+        **({"pool_port": pooled, "pool_clients": count_pooler_clients(service)} if pooled else {}),
         "city_scope": database,
         "city": [{**host.peer, "site": host.site} for host in city],
         "city_etcd": [member.peer for member in store(register, city[0])] if city else [],

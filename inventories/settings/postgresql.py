@@ -10,7 +10,8 @@ from inventories.hosts import MIB_PER_GIB, Host, Register
 from inventories.settings import backup, etcd
 from inventories.settings.disk import Data
 from inventories.uses import users
-from topology.model import SiteRole
+from topology.model import Service, SiteRole
+from topology.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
 from topology.timings import timings
 
 ROLES = ("patroni", "etcd", "backup")
@@ -36,7 +37,7 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
             map(str, (register.cloud.zones[host.zone].addresses, *register.cloud.management_at(host.site)))
         ),
         "patroni_databases": databases(register, host.service),
-        "patroni_memory_mb": register.service(host).flavor.ram_gb * MIB_PER_GIB,
+        **_derive_capacity(register, host),
         **backup.client(register, host),
     }
 
@@ -44,6 +45,32 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
 def databases(register: Register, service: str) -> list[dict[str, str]]:
     """Return a database for each application that keeps its data here."""
     return [{"name": sql(app), "owner": sql(app)} for app in users(register.cloud, service, "app")]
+
+
+def _derive_capacity(register: Register, host: Host) -> dict[str, Any]:
+    service = register.service(host)
+    parameters = service.parameters.items()
+    return {
+        "patroni_memory_mb": service.flavor.ram_gb * MIB_PER_GIB,
+        "patroni_disk_mb": (service.volume_gb or service.flavor.disk_gb) * MIB_PER_GIB,
+        "patroni_vcpus": service.flavor.vcpus,
+        "patroni_connections": service.connections,
+        "patroni_max_connections": service.connections + RESERVED_CONNECTIONS,
+        "patroni_parameters": {name: value for name, value in parameters if name not in CLUSTER_WIDE},
+        "patroni_cluster_parameters": {name: int(value) for name, value in parameters if name in CLUSTER_WIDE},
+        "patroni_pooler": _size_pooler(service, len(databases(register, host.service))),
+    }
+
+
+def _size_pooler(service: Service, pools: int) -> dict[str, Any]:
+    """Return PgBouncer's limits. All pools together leave a quarter of the connections to direct clients."""
+    if service.pooler == "none":
+        return {}
+    size = max(1, service.connections * 3 // 4 // max(1, pools))
+    if service.pooler == "transaction":
+        # More transactions at once than this only contend for processors and locks.
+        size = min(size, max(20, 8 * service.flavor.vcpus))
+    return {"mode": service.pooler, "clients": count_pooler_clients(service), "pool_size": size}
 
 
 def _timings(register: Register, host: Host) -> dict[str, Any]:

@@ -89,8 +89,14 @@ def read_recipe(cloud: Cloud, folder: Path, home: Path = HOME) -> Recipe:
 
 
 def _roles(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
-    """Return the package list of each role; a list with `only_with: KIND` only for a cloud that has such a service."""
+    """Return the package list of each role; a list with `only_with: KIND` only for a cloud that has such a service.
+
+    Packages under `with_pooler` count only for a cloud that has a connection pooler.
+    """
     lists = {path.parent.name: _mapping(path) for path in sorted(home.glob("roles/*/packages.yml"))}
+    if any(service.pooler != "none" for service in cloud.services.values()):
+        for found in lists.values():
+            found["debian"] = [*found.get("debian", ()), *found.get("with_pooler", ())]
     return {
         role: found for role, found in lists.items() if "only_with" not in found or cloud.of_kind(found["only_with"])
     }

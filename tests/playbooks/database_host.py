@@ -73,8 +73,8 @@ class Instance:
 
 
 @contextmanager
-def replicated_pair(primary_settings: str = "") -> Iterator[tuple[Instance, Instance]]:
-    """Yield a primary, whose data directory the relocated programs take for the host's, and its replica."""
+def relocated_programs() -> Iterator[Path]:
+    """Yield a directory with copies of the host programs, which keep their files there instead of in the system."""
     if not (PROGRAMS / "initdb").exists():
         pytest.skip("no PostgreSQL server is installed here")
     with tempfile.TemporaryDirectory(prefix="govcloud-pg-") as name:
@@ -87,6 +87,13 @@ def replicated_pair(primary_settings: str = "") -> Iterator[tuple[Instance, Inst
                 text = text.replace(directory, name)
             (root / program.name).write_text(text)
         (root / "archives.json").write_text("[]")
+        yield root
+
+
+@contextmanager
+def replicated_pair(primary_settings: str = "") -> Iterator[tuple[Instance, Instance]]:
+    """Yield a primary, whose data directory the relocated programs take for the host's, and its replica."""
+    with relocated_programs() as root:
         primary, replica = Instance(root, root / PROGRAMS.parent.name / "main", 1), Instance(root, root / "replica", 2)
         try:
             check_as_postgres("initdb", "-D", primary.data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "-N")

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import base64
+from contextlib import ExitStack
 
+import psycopg
 import pytest
 
-from patroni_databases import verifier, verifies
+from patroni_databases import reserve_connections, verifier, verifies
+from tests.playbooks.database_host import replicated_pair
 
 # RFC 7677, section 3.
 SALT = base64.b64decode("W22ZaJ0SNY7soEsUEjb6gQ==")
@@ -28,3 +31,26 @@ def test_verifier_is_the_standards() -> None:
 def test_verifies_tells_the_password_from_others(stored: str | None, password: str, *, same: bool) -> None:
     """No password, another kind of verifier, another password: all are to be set anew."""
     assert verifies(stored, password) is same
+
+
+@pytest.mark.slow
+def test_full_application_leaves_room_for_monitoring_and_rewind() -> None:
+    """The limit follows the topology up and down, except below a lower one that an operator has set."""
+    with replicated_pair("max_connections = 9") as (primary, _), ExitStack() as sessions:
+        primary.query(*(f"CREATE ROLE {name} LOGIN" for name in ("app", "metrics", "rewinder")))
+        primary.query("CREATE ROLE limited CONNECTION LIMIT 1")
+
+        def log_in(user: str) -> psycopg.Connection[tuple[object, ...]]:
+            return sessions.enter_context(psycopg.connect(primary.conninfo, user=user, autocommit=True))
+
+        admin, databases = log_in("postgres"), [{"owner": "app"}, {"owner": "limited"}]
+        changes = [reserve_connections(admin, {"databases": databases, "connections": n}) for n in (2, 3, 3)]
+        assert list(map(len, changes)) == [2, 1, 0]
+        for _ in range(3):
+            log_in("app")
+        with pytest.raises(psycopg.OperationalError, match="too many"):
+            log_in("app")
+        log_in("metrics")
+        with pytest.raises(psycopg.OperationalError, match="reserved"):
+            list(map(log_in, ["metrics"] * 3))
+        log_in("rewinder")

@@ -75,3 +75,15 @@ def test_promoted_dr_cluster_keeps_its_slot_for_the_city() -> None:
 
     assert patch_of(slots, {"slots": {}}, source) == {}
     assert patch_of({**slots, "standby_cluster": source}, {"slots": {}}, source) == {"slots": {"db_city": None}}
+
+
+def test_parameter_removed_from_the_topology_leaves_the_cluster() -> None:
+    """One that an operator added stays."""
+    parameters = {"max_worker_processes": 16, "work_mem": "8MB"}
+    current = {"declared_parameters": ["max_worker_processes"], "postgresql": {"parameters": parameters}}
+    wanted = {"declared_parameters": [], "postgresql": {"parameters": {}}}
+
+    assert patch_of(current, wanted, {}) == {
+        "declared_parameters": [],
+        "postgresql": {"parameters": {"max_worker_processes": None}},
+    }

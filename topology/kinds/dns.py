@@ -14,6 +14,7 @@ from topology.values import duration
 
 FIRST_PORT = 5000
 PORTS_EACH = 2
+FIRST_POOL_PORT = 6432
 
 
 def databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
@@ -33,6 +34,13 @@ def write_port(cloud: Cloud, entrance: str, database: str) -> int:
     return FIRST_PORT + PORTS_EACH * databases(cloud, entrance).index(database)
 
 
+def pool_port(cloud: Cloud, entrance: str, database: str) -> int | None:
+    """Return the port on which an entrance leads to the pooler of a database's primary; None without a pooler."""
+    if cloud.services[database].pooler == "none":
+        return None
+    return FIRST_POOL_PORT + databases(cloud, entrance).index(database)
+
+
 def _ways(cloud: Cloud, entrance: str) -> Iterator[Ingress]:
     for database in databases(cloud, entrance):
         port = write_port(cloud, entrance, database)
@@ -40,6 +48,9 @@ def _ways(cloud: Cloud, entrance: str) -> Iterator[Ingress]:
         yield Ingress("tcp", port + 1, ZONE, "the site's way to the replicas")
         yield Ingress("tcp", port, MANAGEMENT, "drills write as an application does")
         yield Ingress("tcp", port + 1, MANAGEMENT, "drills read as an application does")
+        if pooled := pool_port(cloud, entrance, database):
+            yield Ingress("tcp", pooled, ZONE, "the site's route to the connection pooler")
+            yield Ingress("tcp", pooled, MANAGEMENT, "smoke tests of the connection pooler")
 
 
 def _kept_answers(situation: Situation) -> Iterator[Flaw]:

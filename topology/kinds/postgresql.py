@@ -12,6 +12,7 @@ from topology.assess.hosts import Hosts, everywhere, placed, posts
 from topology.check import Check, Flaw
 from topology.kind import MANAGEMENT, ZONE, Ingress, Kind, Need
 from topology.model import Cloud, SiteRole
+from topology.postgresql_parameters import PARAMETER_CHECKS
 from topology.rules import Rule
 from topology.situation import Situation, doubt, flaw
 from topology.timings import LEAST_RTO, LEAST_TTL, timings
@@ -19,6 +20,7 @@ from topology.uses import candidates
 from topology.values import duration
 
 STRICT_COPIES = 3
+POOLER_PORT = 6432
 
 
 def _lonely(cloud: Cloud) -> Iterator[Flaw]:
@@ -165,6 +167,11 @@ def _other_release(situation: Situation) -> Iterator[Flaw]:
             yield Flaw(("services", user), message, fix)
 
 
+def _open_pooler(cloud: Cloud, name: str) -> Iterator[Ingress]:
+    if cloud.services[name].pooler != "none":
+        yield Ingress("tcp", POOLER_PORT, ZONE, "the proxies reach the connection pooler")
+
+
 KIND = Kind(
     needs=(
         Need("etcd", Text("who leads is kept in etcd", "主库租约保存在 etcd 中")),
@@ -179,6 +186,7 @@ KIND = Kind(
         Ingress("tcp", 8008, MANAGEMENT, "status, and plans that promote"),
         Ingress("tcp", 2379, MANAGEMENT, "status, and plans that promote"),
     ),
+    ingress_of=_open_pooler,
     keeps_data=True,
     drilled=True,
     shape=shape,
@@ -192,6 +200,7 @@ KIND = Kind(
             _lonely,
             needs_all=True,
         ),
+        *PARAMETER_CHECKS,
     ),
     reviews=(
         flaw(

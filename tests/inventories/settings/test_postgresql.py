@@ -72,3 +72,16 @@ def test_database_names_of_applications_need_no_quotes_in_sql() -> None:
 
     assert found["citizen-db-east-1"]["patroni_databases"] == [{"name": "old_permits", "owner": "old_permits"}]
     assert found["old-permits-east-1"]["app_database_user"] == "old_permits"
+
+
+def test_declared_capacity_reaches_servers_and_proxies() -> None:
+    """Parameters that Patroni reads only from etcd are kept apart from those of each node."""
+    parameters = {"work_mem": "8MB", "max_worker_processes": 16}
+    database = clouds.service("postgresql", connections=400, parameters=parameters, pooler="session")
+    found = derive(clouds.hosts(citizen_db=database)).variables
+    server, (proxy,) = found["citizen-db-east-1"], found["entrance-east-1"]["haproxy_clusters"]
+
+    assert (server["patroni_connections"], server["patroni_max_connections"], proxy["connections"]) == (400, 410, 400)
+    assert server["patroni_parameters"] == {"work_mem": "8MB"}
+    assert server["patroni_cluster_parameters"] == {"max_worker_processes": 16}
+    assert server["patroni_pooler"] == {"mode": "session", "clients": proxy["pool_clients"], "pool_size": 300}

@@ -14,6 +14,9 @@ argument_specs:
           service: {type: str, required: true, description: Name of the service}
           write_port: {type: int, required: true, description: Port to the primary}
           read_port: {type: int, required: true, description: Port to the replicas}
+          connections: {type: int, required: true, description: Client connections that each server accepts}
+          pool_port: {type: int, description: Port to the connection pooler of the primary}
+          pool_clients: {type: int, description: Clients that the pooler accepts}
           city_scope: {type: str, required: true, description: Cluster of the active sites}
           city: {type: list, elements: dict, required: true, description: "Its nodes: name, address, site"}
           city_etcd: {type: list, elements: dict, required: true, description: "Its consensus store: name and address of each member"}
@@ -24,6 +27,8 @@ argument_specs:
       haproxy_agent_interval_ms: {type: int, description: How often the agent asks and is asked}
       haproxy_lease_seconds: {type: float, description: How long one member of the store may take to answer}
       haproxy_maxconn: {type: int, description: Connections at a time}
+      haproxy_spare_connections: {type: int, description: Connections that a port admits beyond the limit of its servers}
+      haproxy_pooler_port: {type: int, description: Port of PgBouncer on the database hosts}
       haproxy_read_lag: {type: str, description: Lag beyond which a replica is not read from}
       haproxy_idle: {type: str, description: How long a connection may be silent}
       haproxy_rest_port: {type: int, description: Port of Patroni's REST interface}

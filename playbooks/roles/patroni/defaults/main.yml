@@ -1,7 +1,12 @@
 ---
 patroni_others: []
 patroni_synchronous_copies: 1
+patroni_connections: 190
 patroni_max_connections: 200
+patroni_parameters: {}
+patroni_cluster_parameters: {}
+# Empty: no connection pooler.
+patroni_pooler: {}
 # A crashed primary gives way to its synchronous standby at once: recovery in place has no bound in time.
 patroni_primary_start_timeout: "{{ 0 if patroni_synchronous else 300 }}"
 # A synchronous standby has every acknowledged write however far it lags on vacuum or open transactions, so it has no limit (2^62).

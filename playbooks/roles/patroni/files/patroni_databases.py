@@ -14,6 +14,7 @@ import psycopg
 from psycopg import sql
 
 ITERATIONS = 4096
+LIMIT_COMMENT = "connection limit {} set by govcloud"
 # A commit that waits longer has no synchronous standby to wait for.
 OPTIONS = "-c statement_timeout=20s -c lock_timeout=5s"
 
@@ -48,6 +49,24 @@ def provide(connection: psycopg.Connection[Any], wanted: dict[str, Any]) -> list
     return changes
 
 
+def reserve_connections(connection: psycopg.Connection[Any], wanted: dict[str, Any]) -> list[str]:
+    """Keep an application from using the last connections, and let pg_rewind use those reserved for superusers."""
+    changes: list[str] = []
+    # The account can read every file already, and logs in only from hosts that have the superuser's password.
+    if connection.execute("select from pg_roles where rolname = 'rewinder' and not rolsuper").rowcount:
+        connection.execute("alter role rewinder superuser")
+        changes.append("alter role rewinder")
+    limit, query = wanted["connections"], "select rolconnlimit, shobj_description(oid, 'pg_authid') from pg_roles"
+    for owner in dict.fromkeys(database["owner"] for database in wanted["databases"]):
+        [(present, comment)] = connection.execute(query + " where rolname = %s", [owner]).fetchall()
+        # A lower limit that an operator has set stays.
+        if present != limit and (not 0 <= present < limit or comment == LIMIT_COMMENT.format(present)):
+            change = sql.SQL("alter role {0} connection limit {1}; comment on role {0} is {2}")
+            connection.execute(change.format(sql.Identifier(owner), limit, LIMIT_COMMENT.format(limit)))
+            changes.append(f"alter role {owner} connection limit {limit}")
+    return changes
+
+
 def _owner(connection: psycopg.Connection[Any], owner: str, password: str) -> list[str]:
     row = connection.execute("select rolpassword from pg_authid where rolname = %s", [owner]).fetchone()
     if row and verifies(row[0], password):
@@ -74,4 +93,5 @@ def _database(connection: psycopg.Connection[Any], name: str, owner: str) -> lis
 
 if __name__ == "__main__":
     with psycopg.connect("user=postgres host=/var/run/postgresql", autocommit=True, options=OPTIONS) as primary:
-        print(json.dumps(provide(primary, json.load(sys.stdin))))
+        declared = json.load(sys.stdin)
+        print(json.dumps(provide(primary, declared) + reserve_connections(primary, declared)))

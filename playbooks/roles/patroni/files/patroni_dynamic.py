@@ -18,6 +18,9 @@ def patch_of(current: dict[str, Any], wanted: dict[str, Any], standby: dict[str,
         # A promoted DR cluster has a slot for the city, which the failback removes.
         wanted = {key: value for key, value in wanted.items() if key != "slots"}
     found = _patch(current, wanted)
+    # The cluster records which parameters came from the topology, so that those an operator added stay.
+    for name in sorted(set(current.get("declared_parameters", ())) - set(wanted.get("declared_parameters", ()))):
+        found.setdefault("postgresql", {}).setdefault("parameters", {})[name] = None
     if current.get("standby_cluster") and standby:
         renewed = _patch(current["standby_cluster"], standby)
         found |= {"standby_cluster": renewed} if renewed else {}
@@ -32,6 +35,6 @@ def _patch(current: dict[str, Any], wanted: dict[str, Any]) -> dict[str, Any]:
             gone = dict.fromkeys(have.keys() - value.keys()) if key in WHOLE else {}
             inner = _patch(have, value) | gone
             found |= {key: inner} if inner else {}
-        elif value != have and not (value == {} and have is None):
+        elif value != have and not (value in ({}, []) and have is None):
             found[key] = value
     return found

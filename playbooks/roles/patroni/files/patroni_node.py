@@ -5,7 +5,9 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import re
+import shutil
 import subprocess
 import sys
 import time
@@ -15,6 +17,7 @@ from typing import Any
 from patroni_dynamic import patch_of
 from patroni_progress import measure_checkpoint, measure_node, measure_others, wait_with_progress
 from patroni_rest import DATA, SETTINGS, Node, Refused, ask, in_order, role, systemctl, tls
+from patroni_sizing import HostSize, size_parameters
 
 REST_PORT = 8008
 VENV = Path("/opt/govcloud/patroni")
@@ -34,8 +37,8 @@ RUNNING = ("running", "streaming")
 CONTAINER_SHARE = 16
 
 
-def look(scope: str, peers: list[str]) -> dict[str, Any]:
-    """Return the versions that are installed (None: not), the memory to count on in MiB, and a cluster in our place.
+def look(scope: str, peers: list[str], declared: HostSize, max_connections: int) -> dict[str, Any]:
+    """Return the versions that are installed (None: not), parameters that fit the host, and a cluster in our place.
 
     `leads` tells whether this node leads its cluster now.
     """
@@ -43,13 +46,15 @@ def look(scope: str, peers: list[str]) -> dict[str, Any]:
     debian = _words(["dpkg-query", "-W", "-f", "${Status} ${Version}", "patroni"])
     total = re.search(r"MemTotal:\s+(\d+)", Path("/proc/meminfo").read_text(encoding="ascii"))
     memory = int(total[1]) // 1024 if total else 1024
+    share = CONTAINER_SHARE if Path("/run/systemd/container").exists() else 1
+    actual = HostSize(memory // share, shutil.disk_usage(DATA.parents[1]).total >> 20, os.cpu_count() or 1)
     return {
         "promoted": None if (DATA / "PG_VERSION").exists() else promoted(scope, peers),
         "patroni": told.split()[-1] if told else "0",
         "debian": debian.split()[-1] if debian.startswith("install ok installed") else None,
         "archiver": ARCHIVER.exists(),
         "leads": SETTINGS.exists() and role(Node.read().status()) in LEADERS,
-        "memory_mb": memory // (CONTAINER_SHARE if Path("/run/systemd/container").exists() else 1),
+        "sizing": size_parameters(declared.cap(actual), max_connections),
     }
 
 
@@ -115,7 +120,7 @@ def lacks_peers() -> bool:
 def provide(wanted: dict[str, Any]) -> list[str]:
     """Make the declared databases and owners, as the user postgres."""
     script = Path(__file__).with_name("patroni_databases.py")
-    asked = json.dumps({"databases": wanted["databases"], "passwords": wanted["passwords"]})
+    asked = json.dumps({key: wanted[key] for key in ("databases", "passwords", "connections")})
     words = [str(VENV / "bin" / "python"), str(script)]
     done = subprocess.run(
         words, input=asked, capture_output=True, text=True, timeout=90, check=False, user="postgres", cwd="/"
@@ -255,11 +260,14 @@ def main(words: list[str] | None = None) -> int:
     parser.add_argument("--role", choices=("replica", "leader"), default="replica")
     parser.add_argument("--scope", default="")
     parser.add_argument("--peers", default="", help="addresses of the other nodes, by comma")
+    parser.add_argument("--size", default="1024,10240,1", help="declared memory and disk in MiB, and processors")
+    parser.add_argument("--connections", type=int, default=200)
     parser.add_argument("--standbys", type=int, default=0)
     parser.add_argument("--wait", type=float, default=120.0, metavar="SECONDS", help="limit without progress")
     told = parser.parse_args(words)
     if told.verb == "look":
-        print(json.dumps(look(told.scope, told.peers.split(","))))
+        declared = HostSize(*map(int, told.size.split(",")))
+        print(json.dumps(look(told.scope, told.peers.split(","), declared, told.connections)))
         return 0
     node, timeout = Node.read(), told.wait
     try:

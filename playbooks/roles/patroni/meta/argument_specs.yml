@@ -21,6 +21,12 @@ argument_specs:
       patroni_clients: {type: list, elements: str, required: true, description: Networks that clients come from}
       patroni_databases: {type: list, elements: dict, required: true, description: "Databases: name and owner"}
       patroni_memory_mb: {type: int, required: true, description: Memory that the flavor promises}
+      patroni_disk_mb: {type: int, required: true, description: Declared size of the disk that holds the data}
+      patroni_vcpus: {type: int, required: true, description: Processors that the flavor promises}
+      patroni_connections: {type: int, description: Connections that the account of an application may hold}
+      patroni_parameters: {type: dict, description: Declared PostgreSQL parameters that each node sets for itself}
+      patroni_cluster_parameters: {type: dict, description: Declared PostgreSQL parameters that Patroni shares in etcd}
+      patroni_pooler: {type: dict, description: "PgBouncer: mode, clients, pool_size"}
       patroni_passwords: {type: dict, required: true, no_log: true, description: "By name: superuser, replication, rewind, restapi, each owner"}
       patroni_max_connections: {type: int, description: Connections that PostgreSQL accepts}
       patroni_primary_start_timeout: {type: int, description: Seconds a crashed primary may take to recover before another takes over}

@@ -23,6 +23,7 @@
       - {path: "{{ patroni_data_dir | dirname }}", owner: postgres, group: postgres, whole: true}
       - {path: /var/lib/postgresql/archive-queue, owner: postgres, group: postgres, mode: "0700", whole: true}
     files: "{{ patroni_first_files }}"
+    retire: "{{ [] if patroni_pooler else ['pgbouncer'] }}"
 
 - name: Install Patroni
   govcloud_run:
@@ -38,6 +39,8 @@
       - look
       - "--scope={{ patroni_scope }}"
       - "--peers={{ patroni_peers | map(attribute='address') | difference([patroni_address]) | join(',') }}"
+      - "--size={{ patroni_memory_mb }},{{ patroni_disk_mb }},{{ patroni_vcpus }}"
+      - "--connections={{ patroni_max_connections }}"
   register: patroni_found
   changed_when: false
   check_mode: false
@@ -60,6 +63,15 @@
       would be a second one. Bring the data back first (docs/replication.md, failback)
     quiet: true
 
+- name: Try the declared parameters before any server gets them
+  govcloud_run:
+    argv: [runuser, -u, postgres, --, "{{ patroni_tools }}/patroni_trial.py", "{{ govcloud_service }}", "{{ patroni_trial_parameters | to_json }}"]
+  changed_when: false
+  any_errors_fatal: true
+  when:
+    - patroni_parameters | length > 0 or patroni_cluster_parameters | length > 0 or patroni_max_connections > 200
+    - inventory_hostname == patroni_trial_host
+
 # A new replica can be promoted as soon as it streams, also when this run has ended long before.
 - name: Install the archive command before PostgreSQL first starts
   ansible.builtin.include_role:
@@ -77,6 +89,9 @@
 - name: Bring up the standby clusters
   ansible.builtin.include_tasks: settle.yml
   when: patroni_standby_of | length > 0
+
+- name: Configure the connection pooler
+  ansible.builtin.import_tasks: pooler.yml
 
 # Copies are chosen while the standby clusters come up.
 - name: Wait until writes have a synchronous copy

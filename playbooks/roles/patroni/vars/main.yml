@@ -3,6 +3,7 @@
 patroni_data_dir: /var/lib/postgresql/{{ base_release.postgresql }}/main
 patroni_rest_port: 8008
 patroni_postgresql_port: 5432
+patroni_pooler_port: 6432
 patroni_look: "{{ patroni_found.stdout | from_json }}"
 # Also those on which something has failed meanwhile: they must be up before another one stops.
 patroni_standby_count: "{{ ansible_play_hosts_all | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
@@ -14,8 +15,10 @@ patroni_turn:
   - turn
   - "--standbys={{ patroni_standby_count }}"
   - "--wait={{ patroni_wait_seconds }}"
-patroni_usable_mb: "{{ [patroni_memory_mb, patroni_look.memory_mb] | min }}"
-patroni_dynamic:
+patroni_dynamic: >-
+  {{ patroni_managed | combine({'postgresql': {'parameters': patroni_cluster_parameters},
+  'declared_parameters': patroni_cluster_parameters.keys() | sort}, recursive=true) }}
+patroni_managed:
   ttl: "{{ patroni_ttl }}"
   loop_wait: "{{ patroni_loop_wait }}"
   retry_timeout: "{{ patroni_retry_timeout }}"
@@ -67,11 +70,13 @@ patroni_standby:
   create_replica_methods: [basebackup]
 patroni_tls_client: {sslmode: verify-full, sslrootcert: /etc/govcloud/tls/ca.crt}
 # What each node keeps for itself: its memory may differ from its peers'.
-patroni_local:
-  shared_buffers: "{{ [[(patroni_usable_mb | int) // 4, 128] | max, 8192] | min }}MB"
-  effective_cache_size: "{{ (patroni_usable_mb | int) * 6 // 10 }}MB"
-  maintenance_work_mem: "{{ [[(patroni_usable_mb | int) // 20, 32] | max, 1024] | min }}MB"
-  work_mem: "{{ [[(patroni_usable_mb | int) // 4 // (patroni_max_connections | int), 4] | max, 64] | min }}MB"
+patroni_local: "{{ patroni_look.sizing | combine(patroni_local_defaults, patroni_parameters) }}"
+patroni_trial_parameters: "{{ patroni_local | combine(patroni_cluster_parameters, {'max_connections': patroni_max_connections}) }}"
+# One host of each service tries new parameters: a replica, if the play reached one.
+patroni_trial_host: >-
+  {% set hosts = ansible_play_hosts | map('extract', hostvars) | selectattr('govcloud_service', 'equalto', govcloud_service) -%}
+  {{ (hosts | rejectattr('patroni_found.stdout', 'search', '"leads": true') | list + hosts)[0].inventory_hostname }}
+patroni_local_defaults:
   unix_socket_directories: /var/run/postgresql
   log_checkpoints: "on"
   log_lock_waits: "on"
@@ -103,6 +108,8 @@ patroni_first_files:
   - {path: "{{ patroni_tools }}/patroni_fetch.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_fetch.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_feedback.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_feedback.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_progress.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_progress.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_sizing.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_sizing.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_trial.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_trial.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_node.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_node.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_boot.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_boot.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_rewind.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rewind.py', rstrip=false) }}"}
@@ -144,3 +151,33 @@ patroni_settings_files:
     # The volume may come from a server on which postgres had another number.
     run: [find, /var/lib/postgresql, -maxdepth, "1", -exec, chown, -h, "postgres:", "{}", +]
   - {path: /etc/systemd/system/patroni.service.d/boot.conf, content: "{{ patroni_boot }}"}
+patroni_pooler_unit: |
+  [Unit]
+  StartLimitIntervalSec=0
+  [Service]
+  Restart=always
+  RestartSec=1
+  LimitNOFILE=131072
+  # SIGINT would wait for open transactions while refusing new ones.
+  KillSignal=SIGQUIT
+patroni_pooler_files:
+  - {path: /etc/systemd/system/pgbouncer.service.d/govcloud.conf, content: "{{ patroni_pooler_unit }}"}
+  # The same rules as PostgreSQL's own, which sees every pooled client as local.
+  - path: /etc/pgbouncer/hba.conf
+    content: |
+      {% for database, network in patroni_databases | product(patroni_clients) %}
+      hostssl {{ database.name }} {{ database.owner }} {{ network }} scram-sha-256
+      {% endfor %}
+    run: &reload_pooler [systemctl, try-reload-or-restart, pgbouncer]
+  - path: /etc/pgbouncer/userlist.txt
+    owner: postgres
+    group: postgres
+    mode: "0600"
+    content: |
+      {% for owner in patroni_owners %}
+      "{{ owner }}" "{{ patroni_passwords[owner] | replace('"', '""') }}"
+      {% endfor %}
+    run: *reload_pooler
+  - path: /etc/pgbouncer/pgbouncer.ini
+    content: "{{ lookup('ansible.builtin.template', 'pgbouncer.ini.j2') }}"
+    run: *reload_pooler

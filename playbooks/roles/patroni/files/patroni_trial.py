@@ -1,0 +1,66 @@
+#!/usr/bin/python3
+"""Starts an empty PostgreSQL with the given parameters, before any server of the cluster gets them. Runs as postgres.
+
+Patroni would ignore an invalid value, and gives the cluster's shared settings to all servers at once.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from collections.abc import Mapping
+from pathlib import Path
+
+from patroni_rest import PROGRAMS, Refused
+
+SECONDS = 240
+MOST_SHARED_MEMORY = 0.75
+"""Of the host's memory. Linux grants more, and kills the server once it is used."""
+
+
+def run_program(name: str, *words: str | Path) -> str:
+    """Return the output of one of PostgreSQL's programs. Raises Refused with its error."""
+    argv, environ = [PROGRAMS / name, *words], {"LC_ALL": "C.UTF-8"}
+    try:
+        done = subprocess.run(argv, input="", capture_output=True, text=True, timeout=SECONDS, check=False, env=environ)
+    except subprocess.TimeoutExpired:
+        raise Refused(f"{name} did not finish within {SECONDS} s") from None
+    if done.returncode:
+        errors = re.findall(r"(?:FATAL|PANIC): +(.*)", done.stderr)
+        raise Refused(errors[0] if errors else done.stderr.strip()[-300:])
+    return done.stdout
+
+
+def try_parameters(parameters: Mapping[str, object]) -> None:
+    """Return if PostgreSQL starts with the parameters. Raises Refused."""
+    options = [f"--{name}={value}" for name, value in parameters.items()]
+    memory_mb = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
+    with tempfile.TemporaryDirectory(prefix="govcloud-trial-") as data:
+        run_program("initdb", "--no-sync", "-D", data)
+        shared_mb = int(run_program("postgres", "-C", "shared_memory_size", "-D", data, *options))
+        if shared_mb > memory_mb * MOST_SHARED_MEMORY:
+            raise Refused(f"they need {shared_mb} MB of shared memory, and the host has {memory_mb} MB in all")
+        # Single-user mode allocates the same shared memory, opens no port, and ends with its input.
+        run_program("postgres", "--single", "-F", "-D", data, *options, "postgres")
+
+
+def main(service: str, parameters: str) -> int:
+    os.chdir("/")
+    try:
+        try_parameters(json.loads(parameters))
+    except Refused as why:
+        print(
+            f"PostgreSQL does not start with the parameters and connections of services.{service}: {why}."
+            " No server was given them; correct the topology and deploy again",
+            file=sys.stderr,
+        )
+        return 2
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

@@ -1,0 +1,14 @@
+---
+# PgBouncer runs beside every server and knows only that one. The proxy chooses the lease holder's.
+- name: Run the connection pooler
+  govcloud_host:
+    packages: [pgbouncer]
+    files: "{{ patroni_pooler_files }}"
+    serve: {pgbouncer: [/etc/systemd/system/pgbouncer.service.d/govcloud.conf]}
+  when: patroni_pooler | length > 0
+
+- name: End the pooled sessions that may have logged in with a retired password
+  govcloud_run:
+    argv: [systemctl, restart, pgbouncer]
+  changed_when: true
+  when: patroni_pooler | length > 0 and patroni_end_sessions | length > 0
