@@ -24,6 +24,7 @@ has chromium-headless-shell chromium chromium-browser google-chrome chrome || in
 # Installing these would enable their servers.
 has promtool || unpacked="$unpacked prometheus"
 has etcd || unpacked="$unpacked etcd-server"
+has pgbackrest || unpacked="$unpacked pgbackrest"
 [ -n "$installed$unpacked" ] || exit 0
 if [ "$(id -u)" != 0 ] || ! has apt-get; then
     echo "some tests need these Debian packages, which only root can get:$installed$unpacked" >&2
@@ -48,6 +49,6 @@ for package in $unpacked; do
     apt_get download "$package"
     dpkg-deb --extract "$package"_*.deb .
 done
-for program in usr/bin/promtool usr/bin/etcd; do
+for program in usr/bin/promtool usr/bin/etcd usr/bin/pgbackrest; do
     [ ! -e "$program" ] || install "$program" "$tools"
 done
