@@ -5,6 +5,8 @@ base_identity_files:
   # Patroni makes clusters, and those who try a backup; PostgreSQL's package makes none.
   - {path: /etc/postgresql-common/createcluster.conf, content: "create_main_cluster = false\n"}
   - {path: /etc/hosts, content: "{{ lookup('ansible.builtin.template', 'hosts.j2') }}"}
+  # An image may let cloud-init rewrite /etc/hosts at every boot. Of these files, the last by name wins.
+  - {path: /etc/cloud/cloud.cfg.d/zz-govcloud.cfg, content: "manage_etc_hosts: false\n"}
   - {path: /usr/local/sbin/govcloud-parties, content: "{{ lookup('ansible.builtin.file', 'parties') }}\n", mode: "0755"}
   - path: /etc/sysusers.d/govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'sysusers.j2') }}"
@@ -56,6 +58,9 @@ base_system_files:
     content: "{{ lookup('ansible.builtin.template', 'sshd.conf.j2') }}"
     check: [/usr/sbin/sshd, -t, -f, "%s"]
     restart: ssh
+  # The unit starts before local file systems, and a pattern that matches nothing would load no fence without an error.
+  - path: /etc/systemd/system/nftables.service.d/govcloud.conf
+    content: "[Unit]\nRequiresMountsFor=/var/lib/govcloud/fences\n"
   - path: /etc/nftables.conf
     content: "{{ lookup('ansible.builtin.template', 'nftables.conf.j2') }}"
     check: [/usr/sbin/nft, -c, -f, "%s"]
