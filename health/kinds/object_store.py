@@ -54,7 +54,13 @@ class StoreView:
     @property
     def may_lose(self) -> int | None:
         """Count from the worst server that still writes: in a partition all may hang on the site in the middle."""
-        return min((count - self.quorum for count in self._writable() if count >= self.quorum), default=None)
+        spare = (count - self.quorum for count in self._writable() if count >= self.quorum)
+        return min(spare, default=0 if self.writes_alone else None)
+
+    @property
+    def writes_alone(self) -> bool:
+        """Return whether a site acknowledges writes with a single copy."""
+        return any(said.alone and said.free_bytes >= FULL_BYTES for said in self.answering.values())
 
     def _writable(self) -> Iterator[int]:
         usable = {host for host, said in self.answering.items() if said.free_bytes >= FULL_BYTES}
@@ -65,6 +71,11 @@ class StoreView:
     def summary(self) -> Text:
         room = [said.free_bytes for said in self.answering.values()]
         free = f"{min(room) / (1 << 30):.0f}" if room else "?"
+        if self.writes_alone:
+            return Text(
+                f"degraded: one site acknowledges writes with 1 of {self.copies} copies; {free} GiB free",
+                f"降级：单个中心仅以 {self.copies} 份副本中的 1 份确认写入；剩余 {free} GiB",
+            )
         return Text(
             f"{self.writable} of {self.copies} copies writable, a write needs {self.quorum}; {free} GiB free",
             f"{self.copies} 份副本中 {self.writable} 份可写，写入需要 {self.quorum} 份；剩余 {free} GiB",
@@ -121,7 +132,13 @@ def _has_room(view: StoreView) -> Iterator[Remark]:
 
 def _waits(view: StoreView) -> Iterator[Remark]:
     for host, said in view.answering.items():
-        if said.alone:
+        if said.takeover:
+            yield failed(
+                host,
+                "after the DR takeover new objects have one copy; this ends by itself once a city site is back",
+                "灾备接管后新对象只有一份副本；城内任一服务器恢复后自动结束",
+            )
+        elif said.alone:
             yield failed(
                 host,
                 "its site acknowledges writes alone: once another is back, remove /etc/govcloud/objects-alone and "

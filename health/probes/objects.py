@@ -25,13 +25,17 @@ VALID = timedelta(minutes=5)
 
 @dataclass(frozen=True)
 class ServerReading:
-    """`in_sync`: the others have all that it holds; `alone`: its site acknowledges writes without the others."""
+    """`in_sync`: the others have all that it holds; `alone`: its site acknowledges writes without the others.
+
+    `takeover`: it does so by itself because the DR site was promoted; servers of older versions do not report it.
+    """
 
     version: str
     unreachable: Collection[str]
     in_sync: bool
     free_bytes: int
     alone: bool
+    takeover: bool = False
 
 
 def object_stores(fleet: Fleet, keys: Keys | None = None) -> dict[str, tuple[Place, ...]]:
@@ -46,7 +50,7 @@ def read_server(web: Web, place: Place) -> ServerReading:
     page = web.get(f"{_endpoint(place)}/_status")
     if page.status != 200:
         raise NoAnswer(Text("its unit govcloud-objects is not running", "govcloud-objects 服务未运行"), shut=True)
-    said = page.document()
+    said = {"takeover": False, **page.document()}
     reading = ServerReading(*(said[field.name] for field in fields(ServerReading)))
     if reading.free_bytes and not reading.unreachable:
         _request(web, place, "HEAD", "", {200})

@@ -27,6 +27,7 @@ from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import STAGE, CityHall
 from tests.lab.test_drills import rehearsed
 from tests.lab.yard import LAB
+from topology.model import SiteRole
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
 
@@ -63,7 +64,14 @@ def until(holds: Callable[[], bool], seconds: float = 400.0) -> float:
 
 def healed(city: CityHall) -> float:
     web, places = Web(city.keys, 30.0), object_stores(city.fleet)["files"]
-    return until(lambda: all(objects.read_server(web, place).in_sync for place in places))
+
+    def is_in_sync() -> bool:
+        try:
+            return all(objects.read_server(web, place).in_sync for place in places)
+        except NoAnswer:  # a host that was just reconnected may not answer yet
+            return False
+
+    return until(is_in_sync)
 
 
 def status(city: CityHall) -> str:
@@ -136,6 +144,52 @@ def test_site_left_alone_reads_and_writes_only_when_told(city: CityHall, web: We
 
     assert '"S56"' in told
     assert copy_at(web, server(city, "north"), name) == b"alone"
+
+
+def try_put(web: Web, place: Place, name: str, content: bytes) -> bool:
+    """Return whether a write was acknowledged."""
+    try:
+        put_object(web, place, name, content)
+    except NoAnswer:
+        return False
+    return True
+
+
+def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHall, web: Web) -> None:
+    """New objects, an overwrite and a deletion reach the city; after the failback the isolated DR site refuses again."""
+    places = object_stores(city.fleet)["files"]
+    (dr,) = (place for place in places if city.cloud.sites[place.site].role is SiteRole.DR)
+    others, prefix = [place for place in places if place != dr], secrets.token_hex(4)
+    isolation = [f"--host={place.host}" for place in others]
+    expected: dict[str, bytes | None] = {f"{prefix}/{number}": os.urandom(4096) for number in range(50)}
+    overwritten, deleted, *_ = expected
+    try:
+        city.govcloud.run("switchover", city.path, "--to", dr.site, "--yes", expect=None)
+        for name in (overwritten, deleted):
+            put_object(web, dr, name, b"old")
+        assert any(copy_at(web, place, overwritten) == b"old" for place in others)
+        assert not objects.read_server(web, dr).alone
+        with cut(city, *isolation):
+            print(f"writable after {until(lambda: try_put(web, dr, f'{prefix}/first', b'first'), 60):.1f} s")
+            for name, content in expected.items():
+                put_object(web, dr, name, content or b"")
+                assert objects._request(web, dr, "GET", name, {200}).body == content
+            objects.delete_object(web, dr, deleted)
+            expected[deleted] = None
+            assert '"S56"' in status(city)
+        print(f"in sync {healed(city):.1f} s after healing")
+        assert not objects.read_server(web, dr).alone
+    finally:
+        city.govcloud.run("switchover", city.path, "--to", others[0].site, "--yes", expect=None)
+
+    for place in places:
+        assert {name: copy_at(web, place, name) for name in expected} == expected
+    with cut(city, *isolation):
+        until(lambda: len(objects.read_server(web, dr).unreachable) == len(others), 60)
+        time.sleep(3)  # a wrong switch would have taken effect by now
+        with pytest.raises(NoAnswer, match="503"):
+            put_object(web, dr, f"{prefix}/refused", b"refused")
+    healed(city)
 
 
 def test_full_disk_at_one_site_is_named_and_writes_go_on(city: CityHall, web: Web) -> None:

@@ -1,15 +1,17 @@
-"""Where the object store puts partitions, and when it replicates them."""
+"""Where the object store puts partitions, when it replicates them, and when one site writes alone."""
 
 from __future__ import annotations
 
 from collections import Counter
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from inventories.derive import derive
 from objectstore.schedule import FULL_PASS_SECONDS, Schedule
-from objectstore.settings import Server, assignment
+from objectstore.settings import Server, Settings, assignment
+from objectstore.takeover import is_takeover
 from tests.inventories import clouds
 
 
@@ -43,6 +45,48 @@ def test_new_server_takes_only_its_own_share() -> None:
 
     assert list(moved) == ["files-east-3"]
     assert 60 < moved["files-east-3"] < 110
+
+
+def settings_of(host: str, counts: tuple[int, ...] = (1, 1, 1), **services: Any) -> Settings:
+    """Return the settings that the inventory gives a server."""
+    own = derive(clouds.hosts(files=clouds.service("object-store", *counts), **services)).variables[host]
+    servers = tuple(Server(**one) for one in own["object_store_servers"])
+    databases = {one["name"]: one["tunnel"] for one in own.get("object_store_databases", ())}
+    return Settings(host, servers, {}, {}, 5, databases, alone=False)
+
+
+@pytest.mark.parametrize(
+    ("host", "counts", "unreachable", "promoted", "expected"),
+    [
+        ("far", (1, 1, 1), "east-1 west-1", True, True),
+        ("far", (1, 1, 1), "east-1 west-1", False, False),
+        ("far", (1, 1, 1), "east-1 west-1", None, False),
+        ("far", (1, 1, 1), "east-1", True, False),
+        ("far", (2, 1, 2), "east-1 east-2 west-1", True, True),
+        ("far", (2, 1, 2), "east-1 east-2", True, False),
+        ("far", (1, 0, 1), "east-1", True, False),
+        ("east", (1, 1, 1), "west-1 far-1", True, False),
+    ],
+)
+def test_only_a_promoted_dr_site_without_quorum_writes_alone(
+    host: str, counts: tuple[int, ...], unreachable: str, *, promoted: bool | None, expected: bool
+) -> None:
+    """Isolation, an unanswered query, a planned move with the city up and a primary in the city do not count."""
+    settings = settings_of(f"files-{host}-1", counts, citizen_db=clouds.service("postgresql", 1, 0, 1))
+    answers = {} if promoted is None else dict.fromkeys(("citizen-db-far-1", "citizen-db-east-1"), promoted)
+
+    assert is_takeover(settings, [f"files-{name}" for name in unreachable.split()], answers) is expected
+
+
+@pytest.mark.parametrize(("uses", "expected"), [(["citizen-db"], True), (["citizen-db", "other-db"], False)])
+def test_takeover_needs_every_database_of_the_apps(uses: list[str], *, expected: bool) -> None:
+    """While the city serves one of the store's apps, objects need two sites; unrelated databases have no say."""
+    app = clouds.service("app", uses=["citizen-db", "files"])
+    other = clouds.service("app", uses=[uses[-1], "files"])
+    settings = settings_of("files-far-1", other_db=clouds.service("postgresql"), permits=app, licences=other)
+    promoted = {"citizen-db-far-1": True, "other-db-far-1": False}
+
+    assert is_takeover(settings, ["files-east-1", "files-west-1"], promoted) is expected
 
 
 def test_schedule_replicates_only_when_there_is_a_reason(tmp_path: Path) -> None:

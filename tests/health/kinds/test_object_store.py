@@ -35,6 +35,7 @@ DARK = Unknown(Text("dark", "dark"))
         ({"a": replace(WELL, in_sync=False)}, 1, ["S54"]),
         ({"a": replace(WELL, free_bytes=0), "b": replace(WELL, in_sync=False)}, 0, ["S55"]),
         ({"a": replace(WELL, alone=True)}, 1, ["S56"]),
+        ({"a": DARK, "b": DARK, "c": replace(WELL, alone=True, takeover=True)}, 0, ["S53", "S53", "S56"]),
     ],
 )
 def test_store_is_judged_by_what_takes_writes(changed: dict[str, Any], may_lose: int | None, rules: list[str]) -> None:

@@ -1,2 +1,3 @@
 ---
 object_store_reserve_percent: 5
+object_store_databases: []

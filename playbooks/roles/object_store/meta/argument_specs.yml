@@ -13,6 +13,11 @@ argument_specs:
         elements: dict
         required: true
         description: "All servers: name, address, site, the replica that each helps to hold, and its loopback address in the ring."
+      object_store_databases:
+        type: list
+        elements: dict
+        default: []
+        description: "At a DR site, the database hosts whose promotion marks a takeover: name, Patroni's endpoint, and its local tunnel."
       object_store_buckets: {type: dict, required: true, description: The bucket that is created for each account.}
       object_store_keys: {type: dict, required: true, description: The secret key of each account; secret.}
       object_store_reserve_percent: {type: int, default: 5, description: The share of the disk that objects leave free for backups.}

@@ -27,6 +27,7 @@ object_store_settings:
   ports: "{{ object_store_ports }}"
   buckets: "{{ object_store_buckets }}"
   reserve_percent: "{{ object_store_reserve_percent }}"
+  databases: "{{ object_store_databases | items2dict(key_name='name', value_name='tunnel') }}"
 object_store_files:
   - {path: /etc/swift/swift.conf, content: "[swift-hash]\nswift_hash_path_suffix = {{ object_store_cluster }}\n"}
   - {path: /etc/swift/store.json, content: "{{ object_store_settings | to_nice_json }}\n"}

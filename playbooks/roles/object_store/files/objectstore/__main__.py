@@ -23,7 +23,7 @@ from swift.obj.updater import ObjectUpdater
 
 from objectstore.buckets import create_buckets
 from objectstore.replicator import Replicator
-from objectstore.rings import forbid_handoff_writes, write_rings
+from objectstore.rings import forbid_handoff_writes, shorten_ring_reload, write_rings
 from objectstore.settings import CONFIGURATION, Settings, load_settings
 
 DAEMONS = {
@@ -73,6 +73,7 @@ def main() -> None:
     settings = load_settings()
     write_rings(settings)
     forbid_handoff_writes()
+    shorten_ring_reload()
     monkey_patch()
     gc.freeze()
     children = {start(run): name for name, run in processes(settings)}

@@ -1,4 +1,4 @@
-"""Runs Swift's object replicator on demand, watches the other servers, and reports the state of this one."""
+"""Runs Swift's object replicator on demand, watches the other servers and for a takeover, and reports its state."""
 
 from __future__ import annotations
 
@@ -14,8 +14,10 @@ from eventlet import wsgi
 from eventlet.green.http import client
 from swift.obj.replicator import ObjectReplicator
 
+from objectstore.rings import write_rings_of
 from objectstore.schedule import Peers, Schedule
 from objectstore.settings import DEVICE, Server, load_settings
+from objectstore.takeover import is_takeover
 
 ASK_SECONDS = 5
 PASS_SECONDS = 20
@@ -28,6 +30,7 @@ class Replicator(ObjectReplicator):
         self.settings, self.started = load_settings(), time.time()
         self.others = [server for server in self.settings.servers if server != self.settings.own]
         self.peers: Peers = dict.fromkeys(server.name for server in self.others)
+        self.takeover = False
         self.schedule = Schedule(DEVICE / "objects", self._push)
         listener = eventlet.listen((self.settings.own.loopback, self.settings.ports["status"]))
         tasks = eventlet.spawn(wsgi.server, listener, self._status, log_output=False), eventlet.spawn(self._watch)
@@ -46,7 +49,30 @@ class Replicator(ObjectReplicator):
     def _watch(self) -> None:
         while True:
             self.peers = dict(zip(self.peers, eventlet.GreenPool().imap(self._ask, self.others), strict=True))
+            self._follow_takeover()
             eventlet.sleep(1 if None in self.peers.values() else ASK_SECONDS)
+
+    def _follow_takeover(self) -> None:
+        """Give the proxy the rings of this site during a takeover, and those of all sites after it."""
+        unreachable = [name for name, started in self.peers.items() if started is None]
+        databases = self.settings.databases if unreachable else {}
+        promoted = dict(zip(databases, eventlet.GreenPool().imap(self._is_primary, databases.values()), strict=True))
+        takeover = is_takeover(self.settings, unreachable, promoted)
+        if takeover != self.takeover:
+            write_rings_of("proxy", self.settings, site_only=takeover or self.settings.alone)
+            self.takeover = takeover
+            self.logger.warning("DR takeover: single-copy writes are %s", "on" if takeover else "off")
+
+    def _is_primary(self, tunnel: str) -> bool:
+        """Patroni answers 200 only as a primary that holds its lease, never as the leader of a standby cluster."""
+        connection = client.HTTPConnection(tunnel, timeout=ASK_SECONDS)
+        try:
+            connection.request("GET", "/primary")
+            return bool(connection.getresponse().status == client.OK)
+        except (OSError, client.HTTPException):
+            return False
+        finally:
+            connection.close()
 
     def _ask(self, server: Server) -> float | None:
         connection = client.HTTPConnection(server.loopback, self.settings.ports["status"], timeout=ASK_SECONDS)
@@ -66,10 +92,11 @@ class Replicator(ObjectReplicator):
             "unreachable": [name for name, started in self.peers.items() if started is None],
             "in_sync": self.schedule.in_sync(self.peers),
             "free_bytes": max(0, disk.free - disk.total * self.settings.reserve_percent // 100),
-            "alone": self.settings.alone,
+            "alone": self.settings.alone or self.takeover,
+            "takeover": self.takeover,
         }
         if request.get("QUERY_STRING") == "format=prometheus":
-            values = {name: state[name] for name in ("in_sync", "free_bytes", "alone")}
+            values = {name: state[name] for name in ("in_sync", "free_bytes", "alone", "takeover")}
             values["unreachable_servers"] = list(self.peers.values()).count(None)
             respond("200 OK", [("Content-Type", "text/plain; version=0.0.4")])
             return [f"govcloud_objects_{name} {int(value)}\n".encode() for name, value in values.items()]

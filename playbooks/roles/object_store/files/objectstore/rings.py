@@ -6,25 +6,37 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from swift.common.ring import RingData
+from swift.common.ring import RingData, ring
 from swift.proxy.controllers.base import NodeIter
 
 from objectstore.settings import CONFIGURATION, DEVICE, PARTITION_POWER, Settings, assignment
 
 RINGS = Path("/run/govcloud-objects")
+RELOAD_SECONDS = 1
 
 
 def write_rings(settings: Settings) -> None:
     """Write the rings of the storage servers and of both proxies; the site proxy sees this site alone."""
-    everyone = settings.servers
-    site = tuple(server for server in everyone if server.site == settings.own.site)
-    for user, servers in (("storage", everyone), ("proxy", site if settings.alone else everyone), ("site-proxy", site)):
+    for user, site_only in (("storage", False), ("proxy", settings.alone), ("site-proxy", True)):
         (RINGS / user).mkdir(exist_ok=True)
         shutil.copy(CONFIGURATION / "swift.conf", RINGS / user)
-        for kind in ("account", "container", "object"):
-            alike = {"port": settings.ports[kind], "device": DEVICE.name, "zone": 1, "weight": 1}
-            devices = [{"id": n, "region": one.replica, "ip": one.loopback, **alike} for n, one in enumerate(servers)]
-            RingData(assignment(servers), devices, 32 - PARTITION_POWER).save(str(RINGS / user / f"{kind}.ring.gz"))
+        write_rings_of(user, settings, site_only=site_only)
+
+
+def write_rings_of(user: str, settings: Settings, *, site_only: bool) -> None:
+    """Replace the rings of one process. Swift derives the write quorum from the number of replicas in them."""
+    servers = settings.servers
+    replicas = [row for row in assignment(servers) if not site_only or servers[row[0]].site == settings.own.site]
+    for kind in ("account", "container", "object"):
+        alike = {"port": settings.ports[kind], "device": DEVICE.name, "zone": 1, "weight": 1}
+        # Always all devices: a request that meets a reload may use an index of the former ring.
+        devices = [{"id": n, "region": one.replica, "ip": one.loopback, **alike} for n, one in enumerate(servers)]
+        RingData(replicas, devices, 32 - PARTITION_POWER).save(str(RINGS / user / f"{kind}.ring.gz"))
+
+
+def shorten_ring_reload() -> None:
+    """Let a new ring take effect within a second; Swift has no setting for its 15 s."""
+    ring.DEFAULT_RELOAD_TIME = RELOAD_SECONDS
 
 
 def forbid_handoff_writes() -> None:

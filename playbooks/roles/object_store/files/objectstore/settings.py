@@ -29,13 +29,17 @@ class Server:
 
 @dataclass(frozen=True)
 class Settings:
-    """`name` is this server; `buckets` are by account."""
+    """`name` is this server; `buckets` are by account.
+
+    `databases` maps the database hosts whose promotion marks a takeover to their tunnels; empty outside a DR site.
+    """
 
     name: str
     servers: tuple[Server, ...]
     ports: Mapping[str, int]
     buckets: Mapping[str, str]
     reserve_percent: int
+    databases: Mapping[str, str]
     alone: bool
 
     @property

@@ -1,0 +1,20 @@
+"""Decides whether the DR site acknowledges writes without the other sites."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+from objectstore.settings import Settings
+
+
+def is_takeover(settings: Settings, unreachable: Collection[str], promoted: Mapping[str, bool]) -> bool:
+    """Return whether this site has taken over from the city and cannot reach a write quorum.
+
+    `promoted` says of each database host of this site whether it is the primary now. Lost links alone never count: the
+    city may be serving. The promotion is the operators' decision that it is not.
+    """
+    replicas = {server.replica for server in settings.servers}
+    others = (server for server in settings.servers if server.site != settings.own.site)
+    missing = {server.replica for server in others if server.name in unreachable}
+    has_quorum = len(replicas - missing) >= (len(replicas) + 1) // 2
+    return not has_quorum and bool(settings.databases) and all(promoted.get(name) for name in settings.databases)
