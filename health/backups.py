@@ -10,7 +10,7 @@ from typing import Any
 from failures import Text
 from health.kind import Rule
 from health.probes.budget import Unknown
-from health.probes.exporter import Backup, HostReading, read_host
+from health.probes.exporter import Backup, BackupBudget, HostReading, read_host
 from health.probes.fleet import Fleet, Place
 from health.probes.patroni import PatroniReading, read_patroni
 from health.proofs.proof import Disproved, Proof
@@ -19,10 +19,27 @@ from health.status.readings import Readings
 from health.status.view import Remark, failed, silence, unknown
 
 HOUR = 3600.0
-NEWEST = 3 * HOUR
-"""Incremental backups are made every hour; one may fail, and one may be running."""
+NEWEST = 48 * HOUR
+"""A backup is made every day, and a full one may take a day."""
+MOST_FAILURES = 2
+HIGH_WATER = 0.9
+"""A repository frees space from this share of its budget on, so it stays above only if nothing more can go."""
+BUDGET_CHECKED, EXPIRED_EARLY = HOUR, 24 * HOUR
 FULLEST = {"weekly": 8 * 24 * HOUR, "daily": 2 * 24 * HOUR}
 """By how often full backups are made; one may take a day."""
+LOSSES = {
+    "dropped": Text("was dropped from a full archive queue", "因归档队列已满而被丢弃"),
+    "conflict": Text("conflicted with an archived file of the same name", "与已归档的同名文件冲突"),
+}
+
+
+@dataclass(frozen=True)
+class LostWal:
+    """The last WAL file of a database host that did not reach a repository: "dropped" or "conflict", and its age."""
+
+    host: str
+    reason: str
+    seconds: float
 
 
 @dataclass(frozen=True)
@@ -42,6 +59,8 @@ class BackupView:
     kind: str = "backup"
     may_lose: int | None = None
     versions: tuple[str, ...] = ()
+    budget: BackupBudget | None = None
+    lost_wal: tuple[LostWal, ...] = ()
 
     @property
     def newest(self) -> float | None:
@@ -62,8 +81,18 @@ class BackupView:
 
     def document(self) -> dict[str, Any]:
         ages = asdict(self.ages) if isinstance(self.ages, Backup) else {}
+        failures = ages.pop("failures", None)
         reason = self.ages.reason.en if isinstance(self.ages, Unknown) else None
-        return {"host": self.host, "site": self.site, "follows": self.follows, "ages_seconds": ages, "unknown": reason}
+        return {
+            "host": self.host,
+            "site": self.site,
+            "follows": self.follows,
+            "ages_seconds": ages,
+            "unknown": reason,
+            "failures": failures,
+            "budget": asdict(self.budget) if self.budget else None,
+            "lost_wal": list(map(asdict, self.lost_wal)),
+        }
 
 
 def backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
@@ -74,7 +103,17 @@ def backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
             name = str(stanza["name"])
             ages = told.backups.get(name) if isinstance(told, HostReading) else told
             often = stanza.get("full_backup", "weekly")
-            yield BackupView(name, place.host, place.site, ages, _follows(fleet, readings, name), often)
+            budget = told.backup_budget if isinstance(told, HostReading) else None
+            follows, lost = _follows(fleet, readings, name), tuple(_find_lost_wal(fleet, readings, name, place.host))
+            yield BackupView(name, place.host, place.site, ages, follows, often, budget=budget, lost_wal=lost)
+
+
+def _find_lost_wal(fleet: Fleet, readings: Readings, scope: str, repository: str) -> Iterator[LostWal]:
+    for place in fleet.clusters().get(scope, ()):
+        if isinstance(reading := readings.of(read_host)[place.host], HostReading):
+            for (target, reason), seconds in reading.lost_wal.items():
+                if target == repository:
+                    yield LostWal(place.host, reason, seconds)
 
 
 def _follows(fleet: Fleet, readings: Readings, scope: str) -> bool | None:
@@ -116,6 +155,50 @@ def _recent(view: BackupView) -> Iterator[Remark]:
     if full is not None and full > FULLEST[view.full_backup]:
         age, most = span(full), span(FULLEST[view.full_backup])
         yield failed(view.host, f"the last full one is {age} old, at most {most}", f"全量备份已 {age}，应不超过 {most}")
+    if isinstance(view.ages, Backup) and (failures := view.ages.failures) > MOST_FAILURES:
+        log = f"journalctl -u 'govcloud-backup-*@{view.name}.service'"
+        yield failed(view.host, f"a backup has failed {failures} times: {log}", f"备份已失败 {failures} 次：{log}")
+
+
+def _check_budget(view: BackupView) -> Iterator[Remark]:
+    if view.follows or view.budget is None:
+        return
+    used, most = (f"{size / 2**30:,.1f}" for size in (view.budget.used, view.budget.budget))
+    if view.budget.checked > BUDGET_CHECKED:
+        age, log = span(view.budget.checked), "journalctl -u govcloud-backup-budget"
+        yield unknown(view.host, Text(f"its budget was last enforced {age} ago: {log}", f"配额已 {age} 未执行：{log}"))
+    elif view.budget.used >= view.budget.budget:
+        yield failed(
+            view.host,
+            f"the repository has used its budget of {most} GiB and refuses WAL and backups: raise volume_gb",
+            f"备份库已用尽 {most} GiB 配额，拒绝接收 WAL 与备份：请增大 volume_gb",
+        )
+    elif view.budget.used > view.budget.budget * HIGH_WATER:
+        yield failed(
+            view.host,
+            f"the repository uses {used} of its {most} GiB and has nothing left to expire: raise volume_gb",
+            f"备份库已使用 {most} GiB 配额中的 {used} GiB，且没有可清理的备份：请增大 volume_gb",
+        )
+    elif view.budget.expired_early is not None and view.budget.expired_early < EXPIRED_EARLY:
+        yield failed(
+            view.host,
+            f"a full backup was expired early to stay within {most} GiB, shortening the history: raise volume_gb",
+            f"为不超出 {most} GiB 配额已提前清理一份全量备份，可恢复的时间范围缩短：请增大 volume_gb",
+        )
+
+
+def _check_lost_wal(view: BackupView) -> Iterator[Remark]:
+    if view.follows:
+        return
+    start = f"systemctl start govcloud-backup-incremental@{view.name}"
+    for lost in view.lost_wal:
+        if view.newest is not None and lost.seconds < view.newest:
+            what, age = LOSSES[lost.reason], span(lost.seconds)
+            yield failed(
+                view.host,
+                f"{age} ago, WAL of {lost.host} {what.en}; later times need a new backup here: {start}",
+                f"{age} 前，{lost.host} 的 WAL {what.zh}；恢复到此后的时刻需要新的备份：{start}",
+            )
 
 
 def _backups(tools: Tools) -> Iterator[Proof]:
@@ -143,5 +226,7 @@ def _backed_up(tools: Tools, place: Place, stanza: str) -> Text:
 RULES = (
     Rule("S51", Text("Every database has a full backup and its log.", "数据库有全量备份与日志归档。"), _made),
     Rule("S52", Text("Backups are recent.", "备份足够新。"), _recent),
+    Rule("S63", Text("Backups fit their share of the volume.", "备份未超出其在卷上的配额。"), _check_budget),
+    Rule("S64", Text("No WAL was lost since the last backup.", "上次备份以来没有丢失 WAL。"), _check_lost_wal),
 )
 PROOFS = (Rule("V08", Text("Every database is backed up in another city.", "每个数据库在另一城市有备份。"), _backups),)

@@ -25,6 +25,8 @@ MOST_FAILURES = 12
 """Of a server that has archived nothing yet: three tries a minute."""
 LEAST_FREE_BYTES = 512 << 20
 """What is always kept of the log."""
+MOST_XID_AGE = 1_000_000_000
+"""About half of the age at which PostgreSQL stops accepting writes."""
 HOLDERS = "SELECT usename, client_addr, state, count(*) FROM pg_stat_activity GROUP BY 1, 2, 3"
 
 
@@ -129,9 +131,23 @@ def _kept(view: DatabaseView) -> Iterator[Remark]:
             )
 
 
+def _check_xid_age(view: DatabaseView) -> Iterator[Remark]:
+    for host, reading in view.primaries.items():
+        if reading.xid_age is not None and reading.xid_age > MOST_XID_AGE:
+            vacuum = "sudo -u postgres vacuumdb --all --freeze"
+            yield failed(
+                host,
+                f"its oldest transaction id is {reading.xid_age:,} transactions old, and writes stop at 2.1 billion."
+                f" End old and prepared transactions, then run: {vacuum}",
+                f"其最旧事务 ID 的年龄为 {reading.xid_age:,}，达到 21 亿时将停止写入。"
+                f"请结束长事务与预备事务，然后执行：{vacuum}",
+            )
+
+
 RULES = (
     Rule("S08", Text("A commit waits for what is promised.", "提交等待所承诺的副本。"), _waits),
     Rule("S09", Text("The log is archived as it is written.", "日志随写随归档。"), _archived),
     Rule("S10", Text("The log has room, and is kept for every copy.", "日志空间充足，并为每份副本保留。"), _kept),
     Rule("S16", Text("A database takes new connections.", "数据库可接受新连接。"), _connections),
+    Rule("S17", Text("Transaction ids are far from wraparound.", "事务 ID 远未回卷。"), _check_xid_age),
 )

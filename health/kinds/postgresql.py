@@ -130,6 +130,7 @@ class DatabaseView:
             "primary": [copy.host for copy in self.leaders],
             "synchronous": list(self.synchronous),
             "standby": self.standby,
+            "xid_age": next((reading.xid_age for reading in self.primaries.values()), None),
             "servers": rows,
         }
 

@@ -14,6 +14,7 @@ from health.probes.web import Web
 
 PORT = 9100
 QUEUED = "govcloud_archive_queue_oldest_timestamp_seconds"
+LOST = "govcloud_archive_lost_timestamp_seconds"
 LINE = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$")
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 Sample = tuple[str, dict[str, str], float]
@@ -34,6 +35,17 @@ class Backup:
     full: float | None = None
     incremental: float | None = None
     archived: float | None = None
+    failures: int = 0
+
+
+@dataclass(frozen=True)
+class BackupBudget:
+    """A repository's bytes, and how many seconds ago the budget was enforced and last cost a full backup."""
+
+    used: float
+    budget: float
+    checked: float
+    expired_early: float | None = None
 
 
 @dataclass(frozen=True)
@@ -58,6 +70,7 @@ class HostReading:
     `free` are the bytes that are left, by the folder where a disk is mounted.
     `on_root`: its data lie on the root disk although it has a volume for them.
     `queued` is how many seconds its WAL has waited, by backup repository.
+    `lost_wal` is how many seconds ago it last lost a WAL file, by repository and reason.
     """
 
     skew: float
@@ -68,6 +81,8 @@ class HostReading:
     on_root: bool = False
     queued: Mapping[str, float] = field(default_factory=dict)
     system: System = field(default_factory=System)
+    backup_budget: BackupBudget | None = None
+    lost_wal: Mapping[tuple[str, str], float] = field(default_factory=dict)
 
     def free_at(self, path: str) -> float | None:
         """Return the bytes that are left for a file; None when the host does not tell."""
@@ -98,8 +113,18 @@ def parsed(text: str, now: float, began: float | None = None) -> HostReading:
     free = {row["mountpoint"]: value for name, row, value in found if name == "node_filesystem_avail_bytes"}
     on_root = any(name == "govcloud_data_on_root_disk" and value for name, _, value in found)
     queued = {row["repository"]: clock - value for name, row, value in found if name == QUEUED}
+    lost = {(row["repository"], row["reason"]): clock - value for name, row, value in found if name == LOST and value}
     return HostReading(
-        skew, version, _round_trips(found, clock), _backups(found, clock), free, on_root, queued, _system(found, clock)
+        skew,
+        version,
+        _round_trips(found, clock),
+        _backups(found, clock),
+        free,
+        on_root,
+        queued,
+        _system(found, clock),
+        backup_budget=_parse_backup_budget(found, clock),
+        lost_wal=lost,
     )
 
 
@@ -137,6 +162,14 @@ def _round_trips(found: list[Sample], clock: float) -> dict[str, RoundTrip]:
     }
 
 
+def _parse_backup_budget(found: list[Sample], clock: float) -> BackupBudget | None:
+    values = {name.removeprefix("govcloud_backup_"): value for name, _, value in found}
+    if not {"used_bytes", "budget_bytes", "budget_timestamp_seconds"} <= values.keys():
+        return None
+    checked, expired = values["budget_timestamp_seconds"], values.get("expired_early_timestamp_seconds")
+    return BackupBudget(values["used_bytes"], values["budget_bytes"], clock - checked, expired and clock - expired)
+
+
 def _backups(found: list[Sample], clock: float) -> dict[str, Backup]:
     ages: dict[str, dict[str, float]] = {}
     for name, labels, value in found:
@@ -145,6 +178,8 @@ def _backups(found: list[Sample], clock: float) -> dict[str, Backup]:
             ages.setdefault(stanza, {})[labels.get("kind", "")] = clock - value
         if name == "govcloud_archive_timestamp_seconds":
             ages.setdefault(stanza, {})["archived"] = clock - value
+    failures = {row["stanza"]: int(value) for name, row, value in found if name == "govcloud_backup_failures"}
     return {
-        stanza: Backup(age.get("full"), age.get("incremental"), age.get("archived")) for stanza, age in ages.items()
+        stanza: Backup(age.get("full"), age.get("incremental"), age.get("archived"), failures.get(stanza, 0))
+        for stanza, age in ages.items()
     }

@@ -40,7 +40,8 @@ SELECT
     (SELECT coalesce(json_agg(json_build_array(slot_name, wal_status, pg_wal_lsn_diff(lsn, restart_lsn))), '[]')
      FROM pg_replication_slots WHERE restart_lsn IS NOT NULL OR wal_status = 'lost'),
     current_setting('fsync')::bool,
-    current_setting('archive_command')
+    current_setting('archive_command'),
+    (SELECT max(greatest(age(datfrozenxid), mxid_age(datminmxid))) FROM pg_database)
 FROM here, pg_stat_archiver
 """
 FULL = re.compile("too many clients|connection slots are reserved|too many connections for")
@@ -68,6 +69,7 @@ class ServerReading:
 
     `archived` is how many seconds ago a piece of the log was archived, `failures` how many tries failed in all where
     the last one did, `unarchived` the bytes of log from that piece on; None where that is not known.
+    `xid_age` is the age of the oldest unfrozen transaction or multixact id in any database.
     """
 
     commits: tuple[Commits, ...]
@@ -79,6 +81,7 @@ class ServerReading:
     slots: tuple[Slot, ...]
     fsync: bool
     archive_command: str
+    xid_age: int | None = None
 
 
 def read_server(web: Web, login: Login) -> ServerReading:
@@ -92,7 +95,7 @@ def read_server(web: Web, login: Login) -> ServerReading:
         reason = error.strerror or str(error)
         shut = isinstance(error, ConnectionRefusedError)
         raise NotReached(Text(f"no answer: {reason}", f"没有应答：{reason}"), shut=shut) from error
-    commits, *log, slots, fsync, command = query(login, web.keys, ASK, (), web.seconds)
+    commits, *log, slots, fsync, command, xid_age = query(login, web.keys, ASK, (), web.seconds)
     standbys, archives, archived, failures, unarchived = log
     settings, kept = tuple(Commits(*row) for row in commits), tuple(Slot(*row) for row in slots)
-    return ServerReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command)
+    return ServerReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command, xid_age)

@@ -9,15 +9,19 @@ from inventories.clusters import scope
 from inventories.hosts import Host, Register
 from inventories.uses import used_by_choice
 from topology.backup_places import backup_sites, no_backup_site
+from topology.situation import held_gb
 from topology.time_zones import in_zone
 
 # a constant of role backup, which installs it: the stanza comes from a file there, no value of ours meets a shell;
 # pgBackRest refuses a command without its name in it
 ARCHIVE_COMMAND = "/usr/local/lib/govcloud/pgbackrest-archive %p"
 KEEP_FULL = 2
-FULL = "Sun *-*-* 01:30"
+FULL, SECOND_FULL = "Sun *-*-* 01:30", "Wed *-*-* 01:30"
+"""Only one repository can read a cluster at a time, so the two make their weekly full backups on different days."""
 DAILY_FULL, DAILY_KEEP_DAYS = "*-*-* 01:30", 7
-INCREMENTAL = "*-*-* *:30"
+INCREMENTAL = "*-*-* 02:30"
+MOST_PROCESSES = 8
+LEAST_QUEUE_GB = 16
 
 
 def repository(register: Register, host: Host) -> Host | None:
@@ -73,6 +77,8 @@ def client(register: Register, host: Host) -> dict[str, Any]:
         "backup_repositories": [place.peer for place in repositories(register, host)],
         "patroni_archives": archives(register, host.service),
         "backup_keep_full": KEEP_FULL,
+        "backup_processes": max(2, count_processes(register, host)),
+        "backup_queue_max": f"{max(LEAST_QUEUE_GB, held_gb(register.service(host)) // 4)}GiB",
         "patroni_archive_command": ARCHIVE_COMMAND,
     }
 
@@ -86,20 +92,31 @@ def server(register: Register, host: Host) -> dict[str, Any]:
     return {
         "backup_server": bool(stanzas),
         "backup_address": host.address,
-        "backup_stanzas": [_stanza(register, members) for members in stanzas.values()],
+        "backup_stanzas": [_stanza(register, host, members) for members in stanzas.values()],
         "backup_keep_full": KEEP_FULL,
         "backup_schedule_full": in_zone(register.cloud, FULL),
-        "backup_schedule_incremental": INCREMENTAL,
+        "backup_schedule_incremental": in_zone(register.cloud, INCREMENTAL),
     }
 
 
-def _stanza(register: Register, members: list[Host]) -> dict[str, Any]:
+def count_processes(register: Register, database: Host) -> int:
+    """Return how many processes may compress on a database host: half of its CPUs stay with the clients."""
+    return max(1, min(MOST_PROCESSES, register.service(database).flavor.vcpus // 2))
+
+
+def _stanza(register: Register, host: Host, members: list[Host]) -> dict[str, Any]:
     tier = register.cloud.tiers.get(register.service(members[0]).tier or "")
     daily = {"full_backup": "daily", "schedule_full": in_zone(register.cloud, DAILY_FULL), "days": DAILY_KEEP_DAYS}
     return {
         "name": scope(register, members[0]),
         "hosts": [member.peer for member in members],
         "family": list(dict.fromkeys(scope(register, host) for host in register.of(members[0].service))),
+        "processes": min(count_processes(register, members[0]), register.service(host).flavor.vcpus),
+        **(
+            {"schedule_full": in_zone(register.cloud, SECOND_FULL)}
+            if host != repositories(register, members[0])[0]
+            else {}
+        ),
         **(daily if tier and tier.full_backup == "daily" else {}),
         **({"days": tier.backup_days} if tier and tier.backup_days else {}),
     }

@@ -83,7 +83,21 @@ BackupMissing:
   govcloud_archive_timestamp_seconds{stanza="db"}: 1
 BackupOld:
   patroni_primary{stanza="db"}: 1
-  govcloud_backup_timestamp_seconds{stanza="db",kind="full"}: [-10000, -11000]
+  govcloud_backup_timestamp_seconds{stanza="db",kind="full"}: [-170000, -180000]
+BackupFailing:
+  patroni_primary{stanza="db"}: 1
+  govcloud_backup_failures{stanza="db"}: [2, 3]
+BackupBudgetTight:
+  govcloud_backup_used_bytes: [89, 91]
+  govcloud_backup_budget_bytes: 100
+  govcloud_backup_expired_early_timestamp_seconds: -90000
+BackupBudgetExhausted:
+  govcloud_backup_used_bytes: [99, 100]
+  govcloud_backup_budget_bytes: 100
+BackupBudgetNotEnforced:
+  govcloud_backup_budget_timestamp_seconds: [0, -4000]
+ArchiveWalLost:
+  govcloud_archive_lost_timestamp_seconds: [0, 1]
 RepositoryDown:
   probe_success{job="repository"}: [1, 0]
 SiteUnreachable:
@@ -111,6 +125,8 @@ ObjectsWrittenAlone:
   govcloud_objects_alone: [0, 1]
 ArchiveQueueOld:
   govcloud_archive_queue_oldest_timestamp_seconds: [0+30, 0]
+TransactionIdsOld:
+  govcloud_pg_xid_age: [999000000, 1001000000]
 ConnectionsNearlyUsed:
   govcloud_pg_connections: [170, 193]
   govcloud_pg_max_connections: 200

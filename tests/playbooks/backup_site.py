@@ -39,6 +39,7 @@ class BackupSite:
         done = subprocess.run(
             words, capture_output=True, text=True, timeout=200, check=False, env=self.environment, cwd="/", **account
         )
+        print(done.stdout, done.stderr)  # shown when a test fails
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout.strip()
 

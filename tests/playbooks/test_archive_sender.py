@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 import archive_sender
-from archive_sender import CONFLICT, drain, metrics, queued, size_of, trim
+from archive_sender import CONFLICT, Losses, drain, metrics, queued, size_of, trim
 from health.probes.exporter import parsed
+from tests.playbooks.backup_site import backup_site
 
 NAMES = ["00000002.history", "000000020000000000000001", "000000020000000000000002"]
 
@@ -24,28 +25,79 @@ def queue(tmp_path: Path) -> Path:
     return tmp_path / "queue"
 
 
-def test_repository_that_is_away_keeps_only_its_own_queue(queue: Path) -> None:
+@pytest.fixture
+def losses(tmp_path: Path) -> Losses:
+    return Losses(tmp_path / "losses.json")
+
+
+def read_losses(queue: Path) -> set[tuple[str, str]]:
+    """Return what status learns from a sender that was restarted."""
+    page = "node_time_seconds 1\n" + Losses(queue.with_name("losses.json")).format_metrics("far")
+    return set(parsed(page, 1).lost_wal)
+
+
+def test_repository_that_is_away_keeps_only_its_own_queue(queue: Path, losses: Losses) -> None:
     """The other one gets everything, in order; status sees which one waits."""
     sent = []
 
-    assert not drain(queue / "far", lambda _: 103)
-    assert drain(queue / "near", lambda file: sent.append(file.name) or 0)
+    assert not drain(queue / "far", lambda files: dict.fromkeys(files, 103), losses)
+    for _ in range(2):
+        assert drain(
+            queue / "near", lambda files: sent.append([f.name for f in files]) or dict.fromkeys(files, 0), losses
+        )
 
-    assert sent == NAMES == [file.name for file in queued(queue / "far")]
+    assert sent == [NAMES[:1], NAMES[1:]]
+    assert [file.name for file in queued(queue / "far")] == NAMES
     now = queue.stat().st_mtime + 400
     page = f"node_time_seconds {now}\n" + metrics(queue / "near", now) + metrics(queue / "far", now)
     assert parsed(page, now).queued == pytest.approx({"near": 0, "far": 400}, abs=60)
 
 
-def test_conflicting_file_is_kept_and_blocks_nothing(queue: Path) -> None:
+def test_conflicting_file_is_kept_and_counted(queue: Path, losses: Losses) -> None:
     """Two histories may have used the same name."""
-    assert drain(queue / "far", lambda file: CONFLICT * (file.name == NAMES[0]))
-    assert [file.name for file in (queue / "far").iterdir()] == [f"conflict-{NAMES[0]}"]
+    assert drain(queue / "far", lambda files: dict.fromkeys(files, CONFLICT), losses)
+
+    assert sorted(file.name for file in (queue / "far").iterdir()) == [*NAMES[1:], f"conflict-{NAMES[0]}"]
+    assert read_losses(queue) == {("far", "conflict")}
 
 
-@pytest.mark.parametrize(("limit", "left"), [("16GiB", NAMES), ("16KB", NAMES[::2])])
-def test_full_queue_drops_its_oldest_segments(queue: Path, limit: str, left: list[str]) -> None:
+@pytest.mark.parametrize(
+    ("limit", "left", "lost"), [("16GiB", NAMES, set()), ("16KB", NAMES[::2], {("far", "dropped")})]
+)
+def test_full_queue_drops_its_oldest_segments(queue: Path, losses: Losses, limit: str, left: list[str], lost) -> None:
     """History files stay: later restores need them."""
-    trim(queue / "far", size_of(limit), 1 << 40)
+    trim(queue / "far", size_of(limit), 1 << 40, losses)
 
     assert [file.name for file in queued(queue / "far")] == left
+    assert read_losses(queue) == lost
+
+
+@pytest.mark.slow
+def test_batch_reaches_a_real_repository_file_by_file() -> None:
+    """Nothing leaves the queue while the repository refuses, and a conflict does not hold up the other files."""
+    with backup_site() as site:
+        queue = site.folder / "queue"
+        site.run("mkdir", queue)
+        site.sql(f"ALTER SYSTEM SET archive_command = 'cp %p {queue}'")
+        site.sql("SELECT pg_reload_conf()")
+        site.sql(*["SELECT pg_sleep(0.2), txid_current()", "SELECT pg_switch_wal()"] * 3)
+        site.stop()
+        first, *others = sorted(queue.iterdir())
+        site.pgbackrest("archive-push", str(first))
+        with first.open("ab") as file:
+            file.truncate(1 << 20)
+        send = f"""
+import archive_sender as sender
+sender.WORK = Path("{site.folder}/work")
+push = lambda files: sender.push_batch(files, Path("{site.data}"), 2, ["--stanza=db"])
+result = sender.drain(Path("{queue}"), push, sender.Losses(Path("{site.folder}/losses.json")))
+"""
+        site.repository.chmod(0)
+        assert site.python(send, as_root=True) is False
+        assert sorted(queue.iterdir()) == [first, *others]
+        site.repository.chmod(0o750)
+
+        assert site.python(send, as_root=True) is True
+
+        assert [file.name for file in queue.iterdir()] == [f"conflict-{first.name}"]
+        assert {file.name for file in others} < {file.name[:24] for file in site.repository.rglob("*.zst")}

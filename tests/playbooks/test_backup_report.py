@@ -55,15 +55,16 @@ def test_archived_log_of_nothing_tells_nothing(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("segments", "backed_up", "age", "needed"),
     [
-        ([(1, 255), (1, 256), (2, 257)], True, 0, False),
-        ([(1, 255), (1, 257)], True, 0, True),
-        ([(1, 255), (3, 256)], True, 0, True),
+        ([(1, 255), (1, 256), (2, 257)], True, 60, False),
+        ([(1, 255), (1, 257)], True, 60, True),
+        ([(1, 255), (1, 257)], True, 0, False),
+        ([(1, 255), (3, 256)], True, 60, True),
         ([(2, 9)], False, 0, True),
         ([(2, 9)], False, 900, False),
     ],
 )
 def test_wal_that_no_backup_leads_to_asks_for_one(tmp_path: Path, segments, backed_up, age, needed) -> None:
-    """A gap, a failback and a take-over do; a failover, or a cluster that follows again, does not."""
+    """A gap, a failback and a take-over do; a failover, a follower or a batch in transit does not."""
     names = [f"{timeline:08X}{segment >> 8:08X}{segment & 255:08X}" for timeline, segment in segments]
     for name in names:
         file = tmp_path / "archive/db/15-1" / name[:16] / f"{name}-abc.zst"

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from math import ceil
 
 from failures import Text
 from topology.backup_places import backup_sites, no_backup_site
+from topology.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estimate_backup_space
 from topology.check import Flaw
 from topology.kind import kind_of
 from topology.model import Tier
@@ -186,6 +188,27 @@ def _small_store(situation: Situation) -> Iterator[Flaw]:
             yield Flaw(("services", store), message, Text("raise volume_gb", "请增大 volume_gb"))
 
 
+def _find_stores_below_estimate(situation: Situation) -> Iterator[Flaw]:
+    """Yield stores that cannot keep the backups for their retention; T536 reports those too small for even one."""
+    services, stores = situation.cloud.services, _databases(situation)
+    for store in dict.fromkeys(filter(None, stores.values())):
+        databases, size = [services[name] for name in stores if stores[name] == store], held_gb(services[store])
+        estimates = [estimate_backup_space(held_gb(one), situation.tier(one.tier)) for one in databases]
+        fulls, changes = sum(one.fulls for one in estimates), sum(one.changes for one in estimates)
+        wal, scratch = sum(one.wal for one in estimates), max(one.scratch for one in estimates)
+        kept = fulls + changes + wal
+        need = ceil(100 * max(kept / BUDGET_PERCENT, (kept + scratch) / USABLE_PERCENT))
+        if sum(map(held_gb, databases)) <= size < need:
+            message = Text(
+                f"its backups need a volume of about {need:,} GiB, not {size:,}: {fulls:,.0f} for full backups,"
+                f" {changes:,.0f} for changes, {wal:,.0f} for WAL, {scratch:,.0f} for a scratch copy, and a reserve",
+                f"其备份约需 {need:,} GiB 的卷，而现有 {size:,}：全量备份 {fulls:,.0f}，差异备份 {changes:,.0f}，"
+                f"WAL {wal:,.0f}，临时副本 {scratch:,.0f}，另加预留空间",
+            )
+            fix = Text("raise volume_gb, or lower backup_days", "请增大 volume_gb，或调低 backup_days")
+            yield Flaw(("services", store), message, fix)
+
+
 COPY_REVIEWS = (
     doubt(
         "T531",
@@ -237,5 +260,11 @@ COPY_REVIEWS = (
         "A backup store holds at least one copy of what it backs up.",
         "备份存储至少能容纳一份被备份的数据。",
         _small_store,
+    ),
+    doubt(
+        "T567",
+        "A backup store has space for full backups, changes and WAL over their retention, and for a scratch copy.",
+        "备份存储能容纳保留期内的全量备份、差异备份与 WAL，以及一份临时副本。",
+        _find_stores_below_estimate,
     ),
 )

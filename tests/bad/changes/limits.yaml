@@ -52,6 +52,8 @@
   passes: {departments.audit.applications.analysis.count: 0, departments.audit.applications.analysis.dr_count: 1}
 - {rule: T535, fails: {departments.data-bureau.sites: [donghai, anxi]}, passes: {departments.data-bureau.sites: [donghai, anxi, changle]}}
 - {rule: T536, fails: {services.files.volume_gb: 499}, passes: {services.files.volume_gb: 500}}
+- {rule: T567, fails: {services.files.volume_gb: 946}, passes: {services.files.volume_gb: 947}}
+- {rule: T567, fails: {tiers.critical.backup_days: 8}, passes: {tiers.critical.backup_days: 7}}
 - rule: T537
   fails: {sites.changle.city: quanzhou}
   passes: {sites.changle.city: quanzhou, tiers.critical.gbt20988: 4, tiers.important.gbt20988: 4}

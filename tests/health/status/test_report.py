@@ -15,7 +15,7 @@ from health.probes.application import HealthReading, read_health
 from health.probes.budget import Unknown
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import read_etcd, read_quota
-from health.probes.exporter import Backup, HostReading, RoundTrip, read_host
+from health.probes.exporter import Backup, BackupBudget, HostReading, RoundTrip, read_host
 from health.probes.patroni import Follower, read_patroni
 from health.probes.postgresql import Commits, Slot, read_server
 from health.probes.proxy import ProxyReading, read_proxy
@@ -190,6 +190,7 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
     "archive-fails": (server(PRIMARY, failures=7, unarchived=99 << 20), {("S09", "fail", "citizen-db", PRIMARY)}),
     "archive-command-is-true": (server(STANDBY, archive_command="/bin/true"), {("S09", "fail", "citizen-db", STANDBY)}),
     "fsync-off": (server(STANDBY, fsync=False), {S08_STANDBY}),
+    "wraparound-near": (server(PRIMARY, xid_age=1_100_000_000), {("S17", "fail", "citizen-db", PRIMARY)}),
     "connections-used-up": (
         swapped(read_server, {PRIMARY: Unknown(Text("FATAL: sorry, too many clients already", ""))}),
         {("S16", "fail", "citizen-db", PRIMARY)},
@@ -265,8 +266,16 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         {("S51", "fail", "citizen-db", "files-changle-1")},
     ),
     "old-backup": (
-        swapped(read_host, {"files-changle-1": host("files-changle-1", backups={"citizen-db": Backup(9e5, 2e4, 1.0)})}),
+        swapped(read_host, {"files-changle-1": host("files-changle-1", backups={"citizen-db": Backup(9e5, 2e5, 1.0)})}),
         {("S52", "fail", "citizen-db", "files-changle-1")},
+    ),
+    "backups-over-budget": (
+        swapped(read_host, {"files-changle-1": host("files-changle-1", backup_budget=BackupBudget(9, 9, 1))}),
+        {("S63", "fail", "citizen-db", "files-changle-1")},
+    ),
+    "wal-dropped": (
+        swapped(read_host, {PRIMARY: host(PRIMARY, lost_wal={("files-changle-1", "dropped"): 1.0})}),
+        {("S64", "fail", "citizen-db", "files-changle-1")},
     ),
     "wrong-clock": (
         swapped(read_host, {"quorum-anxi-1": host("quorum-anxi-1", skew=-3600.0)}),

@@ -85,3 +85,27 @@ def test_backups_pass_over_a_site_that_is_too_near() -> None:
     data["tiers"]["critical"]["backup_km"] = 112
 
     assert derive(clouds.hosts(data)).variables["citizen-db-far-1"]["backup_repository"]["name"] == "files-west-1"
+
+
+def test_repositories_make_full_backups_on_different_days() -> None:
+    """Only one of them can read the cluster at a time."""
+    found = derive(clouds.hosts()).variables
+
+    schedules = {
+        found[host]["backup_stanzas"][0].get("schedule_full", found[host]["backup_schedule_full"])
+        for host in ("files-far-1", "files-east-1")
+    }
+
+    assert len(schedules) == 2
+
+
+def test_parallelism_and_queue_follow_flavor_and_volume() -> None:
+    """A backup is also limited by the CPUs of its repository."""
+    data = clouds.topology()
+    data["services"]["citizen-db"] |= {"flavor": {"vcpus": 12, "ram_gb": 32, "disk_gb": 40}, "volume_gb": 400}
+    data["services"]["files"]["flavor"] = {"vcpus": 4, "ram_gb": 8, "disk_gb": 40}
+
+    found = derive(clouds.hosts(data)).variables
+
+    assert [found["citizen-db-east-1"][name] for name in ("backup_processes", "backup_queue_max")] == [6, "100GiB"]
+    assert found["files-far-1"]["backup_stanzas"][0]["processes"] == 4

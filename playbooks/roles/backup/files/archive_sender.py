@@ -3,30 +3,67 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from threading import Thread
+from threading import Lock, Thread
+
+from backup_archive import BATCH
 
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 SETTINGS = Path("/etc/pgbackrest")
+WORK = Path("/run/govcloud-archive")
+LOSSES = Path("/var/lib/govcloud-archive/losses.json")
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 CONFLICT = 45
 """pgBackRest's exit code for a file that the repository already has with other content."""
 LEAST_LIMIT = 256 << 20
+BATCH_SECONDS = 600
 HELP = """\
 # HELP govcloud_archive_queue_bytes WAL that waits for a repository.
 # TYPE govcloud_archive_queue_bytes gauge
 # HELP govcloud_archive_queue_oldest_timestamp_seconds Everything queued before this time has left the queue.
 # TYPE govcloud_archive_queue_oldest_timestamp_seconds gauge
+# HELP govcloud_archive_lost_files_total WAL files that were dropped from a full queue, or refused as conflicting.
+# TYPE govcloud_archive_lost_files_total counter
+# HELP govcloud_archive_lost_timestamp_seconds When that last happened; 0 for never.
+# TYPE govcloud_archive_lost_timestamp_seconds gauge
 """
+
+
+class Losses:
+    """Counts the WAL files that will never reach a repository. The counts outlast a restart."""
+
+    def __init__(self, file: Path) -> None:
+        self._file, self._lock = file, Lock()
+        self._counts: dict[str, list[int]] = {}
+        with suppress(FileNotFoundError, ValueError):
+            self._counts = json.loads(file.read_text())
+
+    def record(self, repository: str, reason: str) -> None:
+        with self._lock:
+            key = f"{repository} {reason}"
+            self._counts[key] = [self._counts.get(key, [0])[0] + 1, int(time.time())]
+            with suppress(OSError):  # a full disk is a usual cause of the loss
+                self._file.with_suffix(".new").write_text(json.dumps(self._counts))
+                self._file.with_suffix(".new").rename(self._file)
+
+    def format_metrics(self, repository: str) -> str:
+        lines = ""
+        for reason in ("dropped", "conflict"):
+            count, last = self._counts.get(f"{repository} {reason}", (0, 0))
+            labels = f'{{repository="{repository}",reason="{reason}"}}'
+            lines += f"govcloud_archive_lost_files_total{labels} {count}\n"
+            lines += f"govcloud_archive_lost_timestamp_seconds{labels} {last}\n"
+        return lines
 
 
 def queued(folder: Path) -> dict[Path, os.stat_result]:
@@ -38,29 +75,62 @@ def queued(folder: Path) -> dict[Path, os.stat_result]:
     return found
 
 
-def push(file: Path) -> int:
-    """Send a file to the repository that its folder is named after; return pgBackRest's exit code."""
-    stanza = (SETTINGS / "stanza").read_text().strip()
-    words = ["pgbackrest", f"--stanza={stanza}", f"--repo1-host={file.parent.name}", "archive-push", str(file)]
-    try:
-        return subprocess.run([*AS_POSTGRES, *words], timeout=600, check=False).returncode
-    except subprocess.TimeoutExpired:
-        return 1
+def push_batch(files: Sequence[Path], data: Path, processes: int, options: Sequence[str]) -> dict[Path, int]:
+    """Send files of one queue in parallel; return pgBackRest's exit code for each of them.
+
+    A repository allows one archive-push for a stanza at a time, so only pgBackRest's asynchronous mode is parallel.
+    That mode reads a folder laid out like the data directory `data`, and writes a status file for each WAL file.
+    """
+    work = WORK / files[0].parent.name
+    shutil.rmtree(work, ignore_errors=True)
+    (work / "wal/archive_status").mkdir(parents=True)
+    shutil.chown(work, "postgres")
+    (work / "global").symlink_to(data / "global")
+    for file in files:
+        (work / "wal" / file.name).symlink_to(file)
+        (work / "wal/archive_status" / f"{file.name}.ready").touch()
+    words = [
+        "pgbackrest",
+        *options,
+        "--archive-async",
+        f"--pg1-path={work}",
+        f"--spool-path={work}",
+        f"--lock-path={work}",
+    ]
+    words += [f"--process-max={min(processes, len(files))}", "archive-push:async", str(work / "wal")]
+    with suppress(subprocess.TimeoutExpired):  # what was sent until then counts
+        subprocess.run([*AS_POSTGRES, *words], timeout=BATCH_SECONDS, check=False)
+    codes = {}
+    for status in work.glob("archive/*/out/*"):
+        if status.suffix == ".ok":
+            codes[status.stem] = 0
+        elif status.suffix == ".error":
+            codes[status.stem] = int(status.read_text().partition("\n")[0])
+    return {file: codes.get(file.name, 1) for file in files}
 
 
-def drain(folder: Path, send: Callable[[Path], int] = push) -> bool:
-    """Send a queue in order; False at the first failure. A conflicting file is set aside, or it would block all."""
-    for file in queued(folder):
-        code = send(file)
-        if code == CONFLICT:
-            file.rename(file.with_name(f"conflict-{file.name}"))
-        elif code:
-            return False
-        file.unlink(missing_ok=True)
-    return True
+def drain(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: Losses) -> bool:
+    """Send the oldest batch of a queue; return whether all of it left the queue.
+
+    A conflicting file is set aside, because it could never be sent.
+    """
+    files = list(queued(folder))[:BATCH]
+    # A history file is sent alone: the segments of its timeline cannot be restored without it.
+    end = next((index for index, file in enumerate(files) if file.suffix == ".history"), BATCH)
+    files = files[: max(1, end)]
+    codes = send(files) if files else {}
+    for file, code in codes.items():
+        with suppress(FileNotFoundError):  # dropped meanwhile
+            if code == CONFLICT:
+                file.rename(file.with_name(f"conflict-{file.name}"))
+                losses.record(folder.name, "conflict")
+                print(f"{folder.name} has another {file.name}; ours is kept as conflict-{file.name}", flush=True)
+            elif not code:
+                file.unlink()
+    return set(codes.values()) <= {0, CONFLICT}
 
 
-def trim(folder: Path, most: int, free: int) -> None:
+def trim(folder: Path, most: int, free: int, losses: Losses) -> None:
     """Drop the oldest WAL beyond `most` bytes or a third of the room: a gap is better than a full database disk."""
     sizes = {file: stat.st_blocks * 512 for file, stat in queued(folder).items()}
     total = sum(sizes.values())
@@ -69,6 +139,7 @@ def trim(folder: Path, most: int, free: int) -> None:
         if total > limit and file.suffix != ".history":
             print(f"queue full: {file.name} dropped, the archive at {folder.name} will have a gap", flush=True)
             file.unlink(missing_ok=True)
+            losses.record(folder.name, "dropped")
             total -= size
 
 
@@ -89,23 +160,32 @@ def size_of(text: str) -> int:
     return int(found[1]) << 10 * " KMGTP".index(found[2] or " ")
 
 
-def keep_sending(folder: Path) -> None:
+def keep_sending(folder: Path, processes: int, losses: Losses) -> None:
+    options = [f"--stanza={(SETTINGS / 'stanza').read_text().strip()}", f"--repo1-host={folder.name}"]
+    data = Path((SETTINGS / "pgbackrest.conf").read_text().partition("\npg1-path=")[2].splitlines()[0])
+    send = partial(push_batch, data=data, processes=processes, options=options)
     while True:
-        time.sleep(0.5 if drain(folder) else 2)
+        if not drain(folder, send, losses):
+            time.sleep(2)
+        elif len(queued(folder)) < BATCH:
+            time.sleep(0.5)
 
 
 def main() -> int:
     most, target = size_of(sys.argv[1]), Path(sys.argv[2]) / "govcloud_archive_queue.prom"
+    processes, losses = int(sys.argv[3]), Losses(LOSSES)
     folders = [QUEUE / name for name in (SETTINGS / "repositories").read_text().split()]
-    senders = [Thread(target=partial(keep_sending, folder), daemon=True) for folder in folders]
+    senders = [Thread(target=partial(keep_sending, folder, processes, losses), daemon=True) for folder in folders]
     for sender in senders:
         sender.start()
     while all(sender.is_alive() for sender in senders):
         for folder in folders:
-            trim(folder, most, shutil.disk_usage(QUEUE.parent).free)
+            trim(folder, most, shutil.disk_usage(QUEUE.parent).free, losses)
         with suppress(OSError):  # a full root disk must not stop the sending; stale metrics show as an old queue
             fresh = target.with_suffix(".new")
-            fresh.write_text(HELP + "".join(metrics(folder, time.time()) for folder in folders))
+            fresh.write_text(
+                HELP + "".join(metrics(one, time.time()) + losses.format_metrics(one.name) for one in folders)
+            )
             fresh.rename(target)
         time.sleep(5)
     return 1

@@ -1,21 +1,43 @@
 #!/usr/bin/python3
-"""Exports when each cluster was last backed up and archived; starts a backup where new WAL cannot be replayed."""
+"""Exports the state of the backups, repeats those that failed, and starts one where new WAL cannot be replayed."""
 
 import json
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from backup_state import BUDGET, name_request, read_state
+
 KINDS = {"full": "full", "diff": "incremental", "incr": "incremental"}
 RECENT_SECONDS = 300
+SETTLE_SECONDS = 20
+"""Segments are sent in parallel, so a hole before a segment this young may still be filled."""
+PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 50, 3600
+BUDGET_METRICS = {
+    "used": "govcloud_backup_used_bytes",
+    "budget": "govcloud_backup_budget_bytes",
+    "checked": "govcloud_backup_budget_timestamp_seconds",
+    "expired_early": "govcloud_backup_expired_early_timestamp_seconds",
+}
 HELP = """\
 # HELP govcloud_backup_timestamp_seconds When the last good backup of a kind ended.
 # TYPE govcloud_backup_timestamp_seconds gauge
 # HELP govcloud_archive_timestamp_seconds When the newest piece of the log was archived.
 # TYPE govcloud_archive_timestamp_seconds gauge
+# HELP govcloud_backup_failures Failed attempts at a backup that is still due.
+# TYPE govcloud_backup_failures gauge
+# HELP govcloud_backup_used_bytes Disk space that the repository uses.
+# TYPE govcloud_backup_used_bytes gauge
+# HELP govcloud_backup_budget_bytes Disk space that the repository may use.
+# TYPE govcloud_backup_budget_bytes gauge
+# HELP govcloud_backup_budget_timestamp_seconds When the budget was last enforced.
+# TYPE govcloud_backup_budget_timestamp_seconds gauge
+# HELP govcloud_backup_expired_early_timestamp_seconds When a full backup was last expired to stay within the budget.
+# TYPE govcloud_backup_expired_early_timestamp_seconds gauge
 """
 
 
@@ -49,17 +71,36 @@ def needs_backup(home: Path, stanza: dict[str, Any], now: float) -> bool:
     files = [file for folder in folders for file in folder.glob("?" * 24 + "-*.zst") if file.name >= last]
     if not files or now - max(files).stat().st_mtime > RECENT_SECONDS:
         return False
+    files = [file for file in files if not last or now - file.stat().st_mtime > SETTLE_SECONDS] or [min(files)]
     timelines = {int(file.name[:8], 16) for file in files}
     segments = {int(file.name[8:16], 16) << 8 | int(file.name[16:24], 16) for file in files}
     return not last or any(max(numbers) - min(numbers) >= len(numbers) for numbers in (timelines, segments))
 
 
-def start_backup(stanza: str, kind: str) -> None:
-    """Start a backup, at most once a minute: each one that ends starts this report again."""
+def describe_state(stanzas: list[str]) -> Iterator[str]:
+    budget = read_state(BUDGET) or {}
+    yield from (f"{metric} {budget[key]:.0f}" for key, metric in BUDGET_METRICS.items() if key in budget)
+    for stanza in stanzas:
+        failures = max((read_state(name_request(stanza, kind)) or {}).get("failures", 0) for kind in ("full", "diff"))
+        yield f'govcloud_backup_failures{{stanza="{stanza}"}} {failures}'
+
+
+def list_due_backups(stanza: str) -> Iterator[tuple[str, int]]:
+    """Yield each kind of backup that is due, with the pause to keep after its last attempt."""
+    attempts = 0
+    for kind in ("full", "diff"):
+        if (state := read_state(name_request(stanza, kind))) is not None:
+            # A differential backup attempts a full one that is due, so it shares that one's pause.
+            attempts = max(attempts, state.get("attempts", 0))
+            yield KINDS[kind], min(LONGEST_PAUSE_SECONDS, PAUSE_SECONDS << attempts)
+
+
+def start_backup(stanza: str, kind: str, pause: int = PAUSE_SECONDS) -> None:
+    """Start a backup unless its last run ended less than `pause` seconds ago."""
     unit = f"govcloud-backup-{kind}@{stanza}.service"
     show = ["systemctl", "show", "--value", "--property=InactiveEnterTimestampMonotonic", unit]
     ended = int(subprocess.run(show, capture_output=True, check=True, timeout=10).stdout) / 1e6
-    if time.monotonic() - ended > 50:
+    if not ended or time.monotonic() - ended > pause:
         subprocess.run(["systemctl", "start", "--no-block", unit], check=True, timeout=10)
 
 
@@ -67,11 +108,15 @@ def main() -> None:
     home, target = Path(sys.argv[1]), Path(sys.argv[2]) / "govcloud_backup.prom"
     asked = subprocess.run(["pgbackrest", "info", "--output=json"], capture_output=True, check=True, timeout=50)
     lines = [line for stanza in json.loads(asked.stdout) for line in (*backups(stanza), *archived(home, stanza))]
-    fresh = target.with_suffix(".new")
-    fresh.write_text(HELP + "".join(f"{line}\n" for line in lines))
-    fresh.chmod(0o644)
-    fresh.rename(target)
+    lines += describe_state([stanza["name"] for stanza in json.loads(asked.stdout)])
+    with suppress(OSError):  # backups are repeated even if the root disk is full or no exporter is installed
+        fresh = target.with_suffix(".new")
+        fresh.write_text(HELP + "".join(f"{line}\n" for line in lines))
+        fresh.chmod(0o644)
+        fresh.rename(target)
     for stanza in json.loads(asked.stdout):
+        for kind, pause in list_due_backups(stanza["name"]):
+            start_backup(stanza["name"], kind, pause)
         if needs_backup(home, stanza, time.time()):
             start_backup(stanza["name"], "incremental" if stanza["backup"] else "full")
 

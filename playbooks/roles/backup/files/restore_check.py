@@ -170,7 +170,8 @@ class Scratch:
             (self.folder / name).mkdir(parents=True, mode=0o700)
         settings = self.folder / "pgbackrest.conf"
         settings.write_text(
-            f"[global]\nrepo1-path={self.home}\nlog-level-file=off\n[{self.stanza}]\npg1-path={self.data}\n"
+            f"[global]\nrepo1-path={self.home}\nlog-level-file=off\nlock-path={self.folder}\n"
+            f"[{self.stanza}]\npg1-path={self.data}\n"
         )
         words = [
             f"--config={settings}",

@@ -12,6 +12,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
+from backup_archive import find_end_before_hole, list_last_batch
 from restore_dump import dump
 from restore_process import RESTORE_PROCESSES, SEALS, Failed, count_bytes, run, run_while_progressing
 from restore_replay import find_replayed_segment, replay_wal
@@ -63,19 +64,26 @@ def backups(*stanzas: str) -> list[dict[str, Any]]:
 def newest(*stanzas: str) -> dict[str, Any] | None:
     """Return the last WAL segment of some stanzas, when it arrived, whose it is, and where its timeline came from."""
     ends = [
-        (archive["max"], stanza["name"], archive["id"], stanza["db"][-1]["system-id"])
+        (archive["max"], stanza["name"], archive["id"], stanza["db"][-1]["system-id"], _find_last_stop(stanza))
         for stanza in json.loads(run(["pgbackrest", "info", "--output=json"], seconds=60))
         for archive in stanza["archive"][-1:]
         if stanza["name"] in stanzas and archive["max"]
     ]
     if not ends:
         return None
-    segment, stanza, version, system = max(ends)
+    segment, stanza, version, system, backed_up = max(ends)
     folder = Path("archive", stanza, version)
+    # If the primary was lost while it sent a batch, a replay cannot get past the first segment that is missing.
+    batch = list_last_batch([repository() / folder.parent], segment)
+    segment = find_end_before_hole([one for one in batch if one >= backed_up]) or segment
     arrived = max(file.stat().st_mtime for file in (repository() / folder / segment[:16]).glob(f"{segment}-*"))
     history = folder / f"{segment[:8]}.history"
     known = run(["pgbackrest", f"--stanza={stanza}", "repo-get", history]) if (repository() / history).exists() else ""
     return {"segment": segment, "archived": arrived, "system": str(system), "forks": forks_of(known)}
+
+
+def _find_last_stop(stanza: dict[str, Any]) -> str:
+    return str(stanza["backup"][-1]["archive"]["stop"]) if stanza["backup"] else ""
 
 
 def write(path: Path, document: object) -> None:
@@ -139,7 +147,7 @@ def await_wal(folder: Path, order: dict[str, Any]) -> None:
     while segment and time.monotonic() < until:
         groups = sorted((one.name, one) for archive in archives for one in archive.glob("*/" + "[0-9A-F]" * 16))
         arrived = max((file.name[:24] for _, group in groups[-1:] for file in group.glob("*.zst")), default="")
-        if any(any(archive.glob(f"*/{segment[:16]}/{segment}-*.zst")) for archive in archives):
+        if find_end_before_hole(list_last_batch(archives, segment)) == segment:
             return
         if latest < arrived < segment:
             latest, until = arrived, time.monotonic() + ARRIVAL_SECONDS

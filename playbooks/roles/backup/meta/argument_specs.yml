@@ -16,6 +16,7 @@ argument_specs:
           days: {type: int, description: Days back that can be restored; replaces backup_keep_full.}
           full_backup: {type: str, choices: [daily], description: How old its last full backup may be; weekly when left out.}
           schedule_full: {type: str, description: Replaces backup_schedule_full.}
+          processes: {type: int, description: Files that a backup copies at once.}
           hosts:
             type: list
             elements: dict
@@ -34,7 +35,7 @@ argument_specs:
       backup_repositories: {type: list, elements: dict, description: "All hosts that keep them: name and address."}
       backup_keep_full: {type: int, default: 2, description: "Full backups to keep, each with its increments and log."}
       backup_schedule_full: {type: str, default: "Sun *-*-* 01:30", description: When full backups are made (systemd calendar).}
-      backup_schedule_incremental: {type: str, default: "*-*-* *:30", description: When incremental ones are made.}
+      backup_schedule_incremental: {type: str, default: "*-*-* 02:30", description: When differential ones are made.}
       backup_port: {type: int, default: 8432, description: The port of pgBackRest's server.}
       backup_data_dir: {type: path, description: The data directory of the databases.}
       backup_home: {type: path, default: /var/lib/pgbackrest/sealed, description: Where backups are kept.}
@@ -43,6 +44,7 @@ argument_specs:
         type: str
         default: 16GiB
         description: WAL queued for a repository that is away; beyond it, that archive has a gap.
+      backup_processes: {type: int, default: 2, description: WAL files that are sent to a repository at once.}
       backup_metrics_dir:
         type: path
         default: /var/lib/prometheus/node-exporter

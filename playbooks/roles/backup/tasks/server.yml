@@ -39,12 +39,13 @@
       - --units=pgbackrest
       - --stop=systemctl stop pgbackrest govcloud-backup-* govcloud-scratch@*
       - --start=systemctl start pgbackrest
+    job: data-disk
   register: backup_moved
   changed_when: "'changed' in backup_moved.stdout"
   when: disk_move | default(false) and disk_volume is defined
 - name: Back up by timer
   govcloud_host:
-    serve: "{{ dict((['govcloud-backup-report.timer'] + backup_timers) | zip_longest([], fillvalue=[])) }}"
+    serve: "{{ dict((['govcloud-backup-budget.timer', 'govcloud-backup-report.timer'] + backup_timers) | zip_longest([], fillvalue=[])) }}"
 - name: Make the first backup in the background
   ansible.builtin.systemd_service:
     name: "govcloud-backup-full@{{ item }}.service"

@@ -18,12 +18,23 @@ backup_folders:
   - {path: "{{ backup_home }}", owner: postgres, group: postgres, mode: "0750", whole: true}
   - {path: "{{ backup_scratch }}", owner: postgres, group: postgres, mode: "0750", whole: true}
   - {path: /var/lib/pgbackrest/scratch, owner: postgres, group: postgres, mode: "0700", whole: true}
+  - {path: /var/lib/govcloud-backup, owner: postgres, group: postgres, mode: "0755"}
 backup_seal_files:
   - path: "{{ backup_seal }}"
     group: postgres
     mode: "0640"
     content: "[global]\nrepo1-cipher-type=aes-256-cbc\nrepo1-cipher-pass={{ backup_passphrase }}\n"
-backup_modules: [restore_process.py, restore_replay.py, restore_locks.py, restore_objects.py, restore_dump.py, restore_load.py]
+backup_modules:
+  - backup_archive.py
+  - backup_budget.py
+  - backup_run.py
+  - backup_state.py
+  - restore_dump.py
+  - restore_load.py
+  - restore_locks.py
+  - restore_objects.py
+  - restore_process.py
+  - restore_replay.py
 backup_module_files: >-
   {% set files = [] -%}
   {% for name in backup_modules -%}
@@ -65,9 +76,10 @@ backup_client_files:
     content: "{{ lookup('ansible.builtin.file', 'pgbackrest-archive', rstrip=false) }}"
 backup_server_files: "{{ backup_seal_files + backup_tool_files + backup_report_files + backup_unit_files + backup_following_files }}"
 backup_tool_files:
-  - path: /usr/local/lib/govcloud/pgbackrest-backup
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'pgbackrest-backup', rstrip=false) }}"
+  - path: /etc/systemd/system/govcloud-backup-budget.service
+    content: "{{ lookup('ansible.builtin.template', 'budget.service.j2') }}"
+  - path: /etc/systemd/system/govcloud-backup-budget.timer
+    content: "{{ lookup('ansible.builtin.template', 'report.timer.j2') }}"
   - path: /etc/systemd/system/govcloud-scratch@.service
     content: "{{ lookup('ansible.builtin.template', 'scratch.service.j2') }}"
   # what a power cut leaves of a scratch copy
@@ -82,7 +94,7 @@ backup_report_files:
     content: "{{ lookup('ansible.builtin.template', 'report.timer.j2') }}"
 backup_kinds:
   - {kind: full, type: full, schedule: "{{ backup_schedule_full }}"}
-  - {kind: incremental, type: incr, schedule: "{{ backup_schedule_incremental }}"}
+  - {kind: incremental, type: diff, schedule: "{{ backup_schedule_incremental }}"}
 backup_unit_files: >-
   {% set files = [] -%}
   {% for kind in backup_kinds -%}

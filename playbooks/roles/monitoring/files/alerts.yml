@@ -131,6 +131,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses over 90% of max_connections"
           summary_zh: "{{ $labels.instance }} 的连接数已超过 max_connections 的 90%"
+      - alert: TransactionIdsOld
+        expr: govcloud_pg_xid_age > 1e9
+        labels: {rule: S17, severity: critical}
+        annotations:
+          summary: "Transaction ids on {{ $labels.instance }} are halfway to wraparound. Find what holds back vacuum"
+          summary_zh: "{{ $labels.instance }} 的事务 ID 已达回卷上限的一半。请查明阻碍 vacuum 的原因"
   - name: etcd
     rules:
       - alert: EtcdNoQuorum
@@ -235,12 +241,46 @@ groups:
       - alert: BackupOld
         expr: >-
           max by (service, stanza) (patroni_primary{stanza!=""}) == 1 and on (stanza) (
-          time() - max by (stanza, instance) (govcloud_backup_timestamp_seconds) > 3 * 3600
+          time() - max by (stanza, instance) (govcloud_backup_timestamp_seconds) > 2 * 86400
           or time() - govcloud_backup_timestamp_seconds{kind="full"} > 8 * 86400)
         labels: {rule: S52, severity: warning}
         annotations:
-          summary: "{{ $labels.stanza }} has had no backup for 3 hours, or no full one for 8 days"
-          summary_zh: "{{ $labels.stanza }} 已 3 小时没有备份，或 8 天没有全量备份"
+          summary: "{{ $labels.stanza }} has had no backup for 2 days, or no full one for 8 days"
+          summary_zh: "{{ $labels.stanza }} 已 2 天没有备份，或 8 天没有全量备份"
+      - alert: BackupFailing
+        expr: govcloud_backup_failures > 2 and on (stanza) patroni_primary == 1
+        labels: {rule: S52, severity: warning}
+        annotations:
+          summary: "A backup of {{ $labels.stanza }} at {{ $labels.instance }} has failed {{ $value }} times"
+          summary_zh: "{{ $labels.stanza }} 在 {{ $labels.instance }} 的备份已失败 {{ $value }} 次"
+      - alert: BackupBudgetTight
+        expr: >-
+          govcloud_backup_used_bytes > 0.9 * govcloud_backup_budget_bytes
+          or time() - govcloud_backup_expired_early_timestamp_seconds < 86400
+        for: 5m
+        labels: {rule: S63, severity: warning}
+        annotations:
+          summary: "The backups at {{ $labels.instance }} are near their budget or were expired early. Raise volume_gb"
+          summary_zh: "{{ $labels.instance }} 的备份接近配额或已被提前清理。请增大 volume_gb"
+      - alert: BackupBudgetExhausted
+        expr: govcloud_backup_used_bytes >= govcloud_backup_budget_bytes
+        labels: {rule: S63, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has used its backup budget and refuses WAL and backups. Raise volume_gb"
+          summary_zh: "{{ $labels.instance }} 的备份配额已用尽，拒绝接收 WAL 与备份。请增大 volume_gb"
+      - alert: BackupBudgetNotEnforced
+        expr: time() - govcloud_backup_budget_timestamp_seconds > 3600
+        for: 5m
+        labels: {rule: S63, severity: warning}
+        annotations:
+          summary: "govcloud-backup-budget has not completed on {{ $labels.instance }} for an hour"
+          summary_zh: "{{ $labels.instance }} 的 govcloud-backup-budget 已一小时未成功执行"
+      - alert: ArchiveWalLost
+        expr: time() - (govcloud_archive_lost_timestamp_seconds > 0) < 86400
+        labels: {rule: S64, severity: critical}
+        annotations:
+          summary: "WAL of {{ $labels.instance }} did not reach {{ $labels.repository }} ({{ $labels.reason }}): that archive has a gap"
+          summary_zh: "{{ $labels.instance }} 的 WAL 未送达 {{ $labels.repository }}（{{ $labels.reason }}）：该归档存在缺口"
       - alert: DailyBackupOld
         expr: >-
           max by (service, stanza) (patroni_primary{full_backup="daily"}) == 1

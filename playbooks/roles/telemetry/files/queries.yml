@@ -17,6 +17,7 @@ govcloud_pg:
       (SELECT sum(xact_commit)::float FROM pg_stat_database) AS commits_total,
       (SELECT sum(numbackends) FROM pg_stat_database) AS connections,
       current_setting('max_connections')::int AS max_connections,
+      (SELECT max(greatest(age(datfrozenxid), mxid_age(datminmxid))) FROM pg_database) AS xid_age,
       current_setting('fsync')::bool::int AS fsync,
       (current_setting('archive_command') = '/usr/local/lib/govcloud/pgbackrest-archive %p')::int AS archives_to_backups,
       pg_is_in_recovery()::int AS in_recovery
@@ -29,6 +30,7 @@ govcloud_pg:
     - commits_total: {usage: COUNTER, description: Committed transactions}
     - connections: {usage: GAUGE, description: Open connections}
     - max_connections: {usage: GAUGE, description: The most connections}
+    - xid_age: {usage: GAUGE, description: Age of the oldest transaction or multixact id that is not frozen}
     - fsync: {usage: GAUGE, description: 0 when commits wait for no disk}
     - archives_to_backups: {usage: GAUGE, description: 1 when archive_command is the one that leads to the repositories}
     - in_recovery: {usage: GAUGE, description: 0 on a primary}

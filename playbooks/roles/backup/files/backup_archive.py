@@ -1,0 +1,37 @@
+"""Finds the WAL segments in a repository's archive, and the holes between them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import pairwise
+from pathlib import Path
+
+BATCH = 64
+"""Segments that are sent in parallel, so they may arrive in any order."""
+HEX = "[0-9A-F]"
+
+
+def parse_segment_number(name: str) -> int:
+    """Return a segment's position in the WAL, whatever its timeline."""
+    return int(name[8:16], 16) << 8 | int(name[16:24], 16)
+
+
+def list_segments(archives: Iterable[Path], first: str, last: str) -> list[str]:
+    """Return the sorted names of the segments from `first` to `last` in the archives of some stanzas."""
+    groups = (one for archive in archives for one in archive.glob(f"*/{HEX * 16}"))
+    files = (file for one in groups if first[:16] <= one.name <= last[:16] for file in one.glob(f"{HEX * 24}-*.zst"))
+    return sorted({file.name[:24] for file in files if first <= file.name[:24] <= last})
+
+
+def list_last_batch(archives: Iterable[Path], last: str) -> list[str]:
+    """Return the segments of one timeline that may have been sent together with `last`, and the one before them."""
+    first = max(0, parse_segment_number(last) - BATCH)
+    return list_segments(archives, f"{last[:8]}{first >> 8:08X}{first & 255:08X}", last)
+
+
+def find_end_before_hole(segments: Sequence[str]) -> str:
+    """Return the last segment that a replay from the first one reaches, or an empty string if there is none."""
+    for one, following in pairwise(segments):
+        if parse_segment_number(following) != parse_segment_number(one) + 1:
+            return one
+    return segments[-1] if segments else ""

@@ -1,0 +1,187 @@
+#!/usr/bin/python3
+"""Keeps a repository within its share of the volume that also holds the object store. A timer runs it every minute."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import shutil
+import time
+from collections.abc import Iterator
+from configparser import ConfigParser
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass
+from itertools import pairwise
+from pathlib import Path
+from typing import Any
+
+import backup_state
+from backup_archive import find_end_before_hole, list_segments
+from backup_state import BUDGET, read_state, request_backup, write_state
+from restore_process import Failed, count_bytes, run
+
+SETTINGS = Path(os.environ.get("PGBACKREST_CONFIG", "/etc/pgbackrest/pgbackrest.conf"))
+BUDGET_PERCENT = 75
+UPLOAD_RESERVE_PERCENT = 10
+"""Backups leave this much of the volume free; the object store refuses uploads at 5%."""
+LEAST_BUDGET_PERCENT = 5
+"""What the object store never uses."""
+HIGH_WATER = 0.9
+"""The share of the budget from which the repository frees space."""
+KEEP_DIFFERENTIALS = 2
+
+Backup = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Usage:
+    """The bytes that a repository uses and may use."""
+
+    used: int
+    budget: int
+
+    def is_tight(self, extra: int = 0) -> bool:
+        return self.used + extra > self.budget * HIGH_WATER
+
+
+def compute_budget(total: int, available: int) -> int:
+    """Return the budget on a volume of which `available` bytes are free or used by the repository."""
+    wanted = min(total * BUDGET_PERCENT // 100, available - total * UPLOAD_RESERVE_PERCENT // 100)
+    return max(wanted, total * LEAST_BUDGET_PERCENT // 100)
+
+
+class Repository:
+    """The pgBackRest repository of this host; `days` is the declared restore window of each stanza, or 0."""
+
+    def __init__(self) -> None:
+        settings = ConfigParser(strict=False, interpolation=None)
+        settings.read(SETTINGS)
+        self.home = Path(settings["global"]["repo1-path"])
+        self.scratch = self.home.with_name("scratch")
+        self.days = {
+            name: int(own["repo1-retention-full"]) if own.get("repo1-retention-full-type") == "time" else 0
+            for name, own in settings.items()
+            if "pg1-path" in own
+        }
+
+    def measure(self) -> Usage:
+        """Scratch copies count as free space: a restore must not make the repository give up backups."""
+        used, disk = count_bytes(self.home), shutil.disk_usage(self.home)
+        return Usage(used, compute_budget(disk.total, used + disk.free + count_bytes(self.scratch)))
+
+    def list_backups(self, stanza: str) -> list[Backup]:
+        return list(json.loads(run(["pgbackrest", f"--stanza={stanza}", "info", "--output=json"]))[0]["backup"])
+
+    def find_redundant(self, stanza: str, keep: int) -> list[str]:
+        """Return the partial backups that only speed up a restore, except the newest `keep` of them.
+
+        The first backup after a hole in the archive or on a new timeline may be the only way to the times after it.
+        """
+        backups = self.list_backups(stanza)
+        partial = [one["label"] for one in backups if one["type"] != "full"]
+        needed = set(partial[-keep:])
+        for earlier, one in pairwise(backups):
+            first, last = earlier["archive"]["stop"], one["archive"]["start"]
+            segments = list_segments([self.home / "archive" / stanza], first, last)
+            reached = segments[:1] == [first] and find_end_before_hole(segments) == last
+            if earlier["error"] or first[:8] != last[:8] or not reached:
+                needed.add(one["label"])
+        for one in reversed(backups):
+            if one["label"] in needed:
+                needed.add(one["prior"])
+        return [label for label in partial if label not in needed]
+
+    def expire_redundant(self, stanza: str, keep: int = KEEP_DIFFERENTIALS) -> None:
+        while (labels := self.find_redundant(stanza, keep)) and self._expire(stanza, f"--set={labels[0]}"):
+            print(f"{stanza}: expired {labels[0]}; its times are restored from an earlier backup", flush=True)
+
+    def make_space(self, extra: int = 0) -> Usage:
+        """Expire backups until `extra` more bytes fit below the high-water mark, as far as that is safe.
+
+        The newest full backup and everything within a declared `backup_days` always stay.
+        """
+        usage = self.measure()
+        if not usage.is_tight(extra):
+            return usage
+        for stanza in self.days:
+            self.expire_redundant(stanza, keep=1)
+        while (usage := self.measure()).is_tight(extra) and self._expire_oldest_full():
+            pass
+        return usage
+
+    def _expire_oldest_full(self) -> bool:
+        candidates = []
+        for stanza, days in self.days.items():
+            fulls = [one for one in self.list_backups(stanza) if one["type"] == "full"]
+            if any(not one["error"] and one["timestamp"]["stop"] <= time.time() - days * 86400 for one in fulls[1:]):
+                candidates.append((fulls[0]["label"], stanza, len(fulls) - 1))
+        for label, stanza, left in sorted(candidates):
+            if self._expire(stanza, "--repo1-retention-full-type=count", f"--repo1-retention-full={left}"):
+                print(f"{stanza}: expired the full backup {label} and its WAL to stay within the budget", flush=True)
+                write_state(BUDGET, (read_state(BUDGET) or {}) | {"expired_early": time.time()})
+                return True
+        return False
+
+    def _expire(self, stanza: str, *options: str) -> bool:
+        """Return False if a restore may be reading the backup, or the stanza is busy."""
+        if self._is_restoring():
+            return False
+        suspended = (read_state(BUDGET) or {}).get("suspended")
+        try:
+            if suspended:
+                run(["pgbackrest", "start"])
+            run(["pgbackrest", f"--stanza={stanza}", *options, "expire"], seconds=86400)
+        except Failed as failed:
+            print(f"{stanza}: nothing was expired: {failed}", flush=True)
+            return False
+        finally:
+            if suspended:
+                run(["pgbackrest", "stop"])
+        return True
+
+    def _is_restoring(self) -> bool:
+        return any('"ready"' not in file.read_text() for file in self.scratch.glob("*/state"))
+
+    def request_early_full_backups(self, usage: Usage) -> None:
+        """Where WAL fills the budget, request a full backup while it still fits: the old WAL can then expire."""
+        for stanza, days in self.days.items():
+            sizes = [one["info"]["repository"]["delta"] for one in self.list_backups(stanza) if one["type"] == "full"]
+            if days or len(sizes) != 1 or not usage.is_tight(sizes[0]) or usage.used + sizes[0] > usage.budget:
+                continue
+            if count_bytes(self.home / "archive" / stanza) > max(sizes[0], usage.budget // 10):
+                request_backup(stanza, "full")
+
+
+@contextmanager
+def lock_budget() -> Iterator[None]:
+    with (backup_state.STATE / "budget.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def enforce_budget(repository: Repository, extra: int = 0) -> Usage:
+    """Free space, and refuse WAL and backups while the repository is still over its budget. Restores keep working."""
+    with lock_budget():
+        usage = repository.make_space(extra)
+        state, full = read_state(BUDGET) or {}, usage.used >= usage.budget
+        if state.get("suspended") and not full:
+            run(["pgbackrest", "start"])
+            print("the repository is within its budget again and accepts WAL and backups", flush=True)
+        write_state(BUDGET, state | asdict(usage) | {"suspended": full, "checked": time.time()})
+        if full:
+            run(["pgbackrest", "stop"])  # each time, because a reboot removes its stop file
+        if full and not state.get("suspended"):
+            print(f"the repository has used its {usage.budget >> 20} MB and refuses WAL: raise volume_gb", flush=True)
+        return usage
+
+
+def main() -> None:
+    repository = Repository()
+    usage = enforce_budget(repository)
+    if usage.used > usage.budget // 3:  # below that, one more full backup always fits
+        repository.request_early_full_backups(usage)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,37 @@
+"""What a repository host remembers between runs: the backups that are due, and the state of its budget."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+STATE = Path("/var/lib/govcloud-backup")
+BUDGET = "budget"
+
+
+def name_request(stanza: str, kind: str) -> str:
+    """Return the name of the record that exists from when a backup is due until one has succeeded."""
+    return f"{stanza}.{kind}.due"
+
+
+def read_state(name: str) -> dict[str, Any] | None:
+    try:
+        return dict(json.loads((STATE / name).read_text()))
+    except FileNotFoundError:
+        return None
+    except ValueError:  # cut short by a power failure
+        return {}
+
+
+def write_state(name: str, state: dict[str, Any]) -> None:
+    (STATE / f"{name}.new").write_text(json.dumps(state))
+    (STATE / f"{name}.new").rename(STATE / name)
+
+
+def request_backup(stanza: str, kind: str) -> None:
+    (STATE / name_request(stanza, kind)).touch()
+
+
+def clear_request(stanza: str, kind: str) -> None:
+    (STATE / name_request(stanza, kind)).unlink(missing_ok=True)

@@ -1,0 +1,47 @@
+"""Estimates the space that the backups of a database need in each repository."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import ceil
+
+from topology.model import Tier
+
+BUDGET_PERCENT = 75
+"""The share of the object store's volume that its hosts allow the backups."""
+USABLE_PERCENT = 94
+"""The share that the backups and a scratch copy may take together."""
+DATA_SHARE = 0.6
+"""Of a database's volume; the rest is for WAL, the archive queue and growth."""
+COMPRESSION = 3
+DIFFERENTIAL_SHARE, DIFFERENTIALS = 0.3, 3
+"""The size of a differential backup relative to a full one, and how many exist while a new one is made."""
+DAILY_WAL_SHARE = 0.1
+SCRATCH_FACTOR = 1.2
+DEFAULT_DAYS = 7
+
+
+@dataclass(frozen=True)
+class BackupSpace:
+    """Peak space in GiB."""
+
+    fulls: float
+    changes: float
+    wal: float
+    scratch: float
+
+
+def estimate_backup_space(volume_gb: int, tier: Tier | None) -> BackupSpace:
+    """Return the peak, which is reached just before a new full backup lets the oldest one expire."""
+    data = volume_gb * DATA_SHARE
+    daily = tier is not None and tier.full_backup == "daily"
+    days = (tier.backup_days if tier else None) or DEFAULT_DAYS
+    interval = 1 if daily else 7
+    intervals = ceil(days / interval) + 1
+    full = data / COMPRESSION
+    return BackupSpace(
+        fulls=(intervals + 1) * full,
+        changes=0 if daily else DIFFERENTIALS * DIFFERENTIAL_SHARE * full,
+        wal=intervals * interval * DAILY_WAL_SHARE * full,
+        scratch=data * SCRATCH_FACTOR,
+    )
