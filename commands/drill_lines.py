@@ -107,13 +107,18 @@ def _healed(data: Mapping[str, Any]) -> Text:
 def _step(data: Mapping[str, Any]) -> Text:
     due, limit = data["predicted_s"], data["budget_s"]
     return Text(
-        f"step {data['step']}: about {due:.0f} s, at most {limit:.0f} s",
-        f"步骤 {data['step']}：预计 {due:.0f} 秒，限时 {limit:.0f} 秒",
+        f"step {data['step']}: about {due:.0f} s, fails after {limit:.0f} s without progress",
+        f"步骤 {data['step']}：预计 {due:.0f} 秒，{limit:.0f} 秒无进展即失败",
     )
 
 
 def _step_over(data: Mapping[str, Any]) -> Text:
     step, took = data["step"], data["seconds"]
+    if "saved" in data:
+        detail = data["detail"]
+        return Text(
+            f"step {step}: done, {took:.1f} s: {detail['en']}", f"步骤 {step}：完成，{took:.1f} 秒：{detail['zh']}"
+        )
     return Text(f"step {step}: done, {took:.1f} s", f"步骤 {step}：完成，{took:.1f} 秒")
 
 

@@ -25,6 +25,7 @@ _STEPS = (
     Text("budget s", "预算（秒）"),
     Text("done", "完成"),
 )
+_SAVED = (Text("service", "服务"), Text("writes beyond the fork", "分叉点之后的写入"))
 _OUTAGES = (
     Text("client", "客户端"),
     Text("service", "服务"),
@@ -163,6 +164,8 @@ def report_tables(shown: Shown) -> Iterator[Table]:
     if "restore" in report:
         return
     yield Table(_STEPS, tuple(_step(row) for row in report["steps"]))
+    if "saved" in report:
+        yield Table(_SAVED, tuple((str(row["service"]), Text(row["en"], row["zh"])) for row in report["saved"]))
     yield Table(
         _OUTAGES,
         tuple(

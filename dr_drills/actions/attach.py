@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from dr_drills.actions.lease import same_revision, transact
-from dr_drills.actions.patroni import follow_dr, running, source_of
+from dr_drills.actions.patroni import build_dr_source, follow_dr, reserve_city_slot, running
 from dr_drills.actions.refused import Refused
 from dr_drills.actions.servers import start_all
 from dr_drills.actions.tools import CALL_SECONDS, Tools
@@ -23,6 +23,7 @@ def attach_city(tools: Tools, world: World, case: Case, step: Step) -> None:
     A city that runs is told through Patroni, which stops its primary cleanly. Raises Refused, OutsideFailed, NoAnswer.
     """
     del world, step
+    reserve_city_slot(tools)
     told = running(tools, tools.database.city)
     if told:
         follow_dr(tools)
@@ -34,12 +35,11 @@ def attach_city(tools: Tools, world: World, case: Case, step: Step) -> None:
 
 
 def _write_settings(tools: Tools, case: Case) -> None:
-    assert tools.database.dr is not None
     web = tools.web(CALL_SECONDS)
     address, keys = read_first(web, tools.database.city, case.to)
     if keys.follows is None:
         raise Refused(Text("its cluster has no settings in the store", "仲裁服务中没有其集群配置"), where=keys.scope)
-    if not transact(web, address, attached(keys, source_of(tools.database.dr))):
+    if not transact(web, address, attached(keys, build_dr_source(tools))):
         raise Refused(
             Text("the settings changed meanwhile; nothing was done", "配置已变化，未作任何更改"), where=keys.scope
         )

@@ -21,7 +21,7 @@ from topology.planning.world import World
 
 SECONDS = 20.0
 READ = (
-    f"{PATHS}cd $data/pg_wal 2>/dev/null || exit 0; "
+    f"{PATHS}[ -e $data/global/pg_control ] && cd $data/pg_wal 2>/dev/null || exit 0; "
     'for f in *.history; do if [ -e "$f" ]; then echo "## $f"; cat "$f"; echo; fi; done; '
     "$bin/pg_controldata $data"
 )
@@ -48,14 +48,16 @@ def compare_forks(tools: Tools, world: World, case: Case, step: Step) -> None:
     del world, step
     assert tools.database.dr is not None
     try:
-        city = _histories(tools, tools.database.city)
+        city = read_histories(tools, tools.database.city)
     except NoAnswer:
         _wake(tools, case)
         raise
-    dr = _histories(tools, tools.database.dr)
+    dr = read_histories(tools, tools.database.dr)
     if not all(history.now for history in dr):
         raise NoAnswer(Text("the DR site's history cannot be read", "无法读取灾备中心的历史"))
-    tools.note(tools.proven.compared(forked=any(parted(one, other) for one in city for other in dr)))
+    # A city without any data needs the rebuild too: until that resets the cluster, its servers wait for each other.
+    is_empty = not any(history.now for history in city)
+    tools.note(tools.proven.compared(forked=is_empty or any(parted(one, other) for one in city for other in dr)))
 
 
 def parted(city: History, dr: History) -> bool:
@@ -104,7 +106,8 @@ def _wake(tools: Tools, case: Case) -> None:
             power.start(host)
 
 
-def _histories(tools: Tools, cluster: Cluster) -> list[History]:
+def read_histories(tools: Tools, cluster: Cluster) -> list[History]:
+    """Return the history of each server of a cluster. Raises NoAnswer."""
     assert tools.hosts is not None
     run = tools.hosts.run
     told = ask({p: partial(run, p.host, ("sh", "-c", READ), SECONDS) for p in cluster.places}, SECONDS + 1)

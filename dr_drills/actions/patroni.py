@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 from typing import Any
@@ -15,6 +16,7 @@ from health.kinds.postgresql import LEADERS
 from health.probes.budget import NoAnswer, ask
 from health.probes.fleet import Place
 from health.probes.patroni import PORT, PatroniReading, read_patroni
+from inventories.clusters import sql
 from topology.planning.steps import Case, Step
 from topology.planning.world import NOBODY, World
 
@@ -81,13 +83,13 @@ def candidate(cluster: Cluster, keys: StoreKeys, site: str, *, promised: bool) -
 def promote_dr(tools: Tools, world: World, case: Case, step: Step) -> None:
     """Let the DR cluster follow nobody; what was compared before says nothing of the history that begins."""
     del world, case
-    tools.note(tools.proven.compared(forked=None))
+    tools.note(tools.proven.compared(forked=None).with_saved(None))
     act(
         tools,
         _answering(tools, tools.cluster_at(step.target)),
         "PATCH",
         "/config",
-        {"standby_cluster": None},
+        {"standby_cluster": None, "slots": _city_slots(tools)},
         CALL_SECONDS,
     )
 
@@ -107,20 +109,38 @@ def promote_city(tools: Tools, world: World, case: Case, step: Step) -> None:
     city = tools.database.city
     if world.holder not in {case.to, NOBODY}:
         _hand_over(tools, city, case.to, promised=False)
+    # The city has the last record, so its slot would only hold WAL. If this fails, the next deployment removes it.
+    with suppress(NoAnswer, Refused):
+        act(tools, _answering(tools, tools.cluster_at(world.dr)), "PATCH", "/config", {"slots": None}, CALL_SECONDS)
     act(tools, _answering(tools, city), "PATCH", "/config", {"standby_cluster": None}, CALL_SECONDS)
 
 
 def follow_dr(tools: Tools) -> None:
     """Let the city's running cluster follow the DR site: its clean stop ships its last record. Raises Refused."""
-    assert tools.database.dr is not None
     act(
         tools,
         _answering(tools, tools.database.city),
         "PATCH",
         "/config",
-        {"standby_cluster": source_of(tools.database.dr)},
+        {"standby_cluster": build_dr_source(tools)},
         CALL_SECONDS,
     )
+
+
+def reserve_city_slot(tools: Tools) -> None:
+    """Let the DR cluster hold WAL for the city in a permanent replication slot. Raises NoAnswer, Refused."""
+    assert tools.database.dr is not None
+    act(tools, _answering(tools, tools.database.dr), "PATCH", "/config", {"slots": _city_slots(tools)}, CALL_SECONDS)
+
+
+def build_dr_source(tools: Tools) -> dict[str, Any]:
+    """Return the settings with which the city streams from its slot at the DR site."""
+    assert tools.database.dr is not None
+    return {**source_of(tools.database.dr), "primary_slot_name": next(iter(_city_slots(tools)))}
+
+
+def _city_slots(tools: Tools) -> dict[str, dict[str, str]]:
+    return {sql(f"{tools.database.city.scope}-city"): {"type": "physical"}}
 
 
 def source_of(cluster: Cluster) -> dict[str, Any]:

@@ -35,7 +35,8 @@ STOP = (
     "$bin/pg_ctl -D $data -m fast -w -t 30 stop; fi; "
     f"{NOTHING_RUNS}"
 )
-WIPE = f"{PATHS}{NOTHING_RUNS} && rm -rf -- $data"
+# The control file goes first, so that a wipe that is interrupted leaves nothing that passes for a database.
+WIPE = f"{PATHS}{NOTHING_RUNS} && rm -f -- $data/global/pg_control && rm -rf -- $data"
 # The plan has seen who leads: the host need not ask for it again, as after a boot.
 START = (
     f"rm -f {KEPT_DOWN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "

@@ -6,7 +6,20 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 
-from dr_drills.actions import attach, fence, forks, lease, patroni, route, servers, stores, waits, write
+from dr_drills.actions import (
+    attach,
+    diverged,
+    fence,
+    forks,
+    lease,
+    patroni,
+    prepare,
+    route,
+    servers,
+    stores,
+    waits,
+    write,
+)
 from dr_drills.actions.tools import Tools
 from failures import GateRefused, Text
 from topology.planning.steps import Action, Case, Step
@@ -25,6 +38,15 @@ class Need(StrEnum):
     DR = "dr"
 
 
+class Watched(StrEnum):
+    """The database servers whose progress extends the wait of a step."""
+
+    NONE = "none"
+    TARGET = "target"
+    CITY = "city"
+    ALL = "all"
+
+
 @dataclass(frozen=True)
 class ActionRow:
     """`again`: it is tried again until its step is done; else once. Each is idempotent."""
@@ -32,30 +54,33 @@ class ActionRow:
     act: Act
     needs: frozenset[Need] = frozenset()
     again: bool = False
+    watched: Watched = Watched.NONE
 
 
 REST_DR = frozenset({Need.REST, Need.DR})
 HOSTS_DR = frozenset({Need.HOSTS, Need.DR})
 ROWS: dict[Action, ActionRow] = {
-    Action.AWAIT_LEASE: ActionRow(waits.wait),
-    Action.AWAIT_COPY: ActionRow(waits.wait),
-    Action.SWITCH: ActionRow(patroni.switch, frozenset({Need.REST})),
-    Action.VERIFY_WRITE: ActionRow(write.verify_write, frozenset({Need.CLIENT}), again=True),
+    Action.AWAIT_LEASE: ActionRow(waits.wait, watched=Watched.TARGET),
+    Action.AWAIT_COPY: ActionRow(waits.wait, watched=Watched.CITY),
+    Action.SWITCH: ActionRow(patroni.switch, frozenset({Need.REST}), watched=Watched.CITY),
+    Action.VERIFY_WRITE: ActionRow(write.verify_write, frozenset({Need.CLIENT}), again=True, watched=Watched.CITY),
     Action.FENCE: ActionRow(fence.fence, frozenset({Need.BORDERS}), again=True),
     Action.UNFENCE: ActionRow(fence.unfence, frozenset({Need.BORDERS}), again=True),
-    Action.RELEASE_LEASE: ActionRow(lease.release, again=True),
-    Action.PROVE_OFF: ActionRow(servers.prove_off, again=True),
+    Action.RELEASE_LEASE: ActionRow(lease.release, again=True, watched=Watched.TARGET),
+    Action.PROVE_OFF: ActionRow(servers.prove_off, again=True, watched=Watched.TARGET),
     Action.FORCE_STORE: ActionRow(stores.force_store, frozenset({Need.HOSTS})),
     Action.WIPE_MEMBER: ActionRow(stores.wipe_member, frozenset({Need.HOSTS}), again=True),
     Action.ADD_MEMBER: ActionRow(stores.add_member, frozenset({Need.HOSTS}), again=True),
-    Action.START: ActionRow(servers.start, frozenset({Need.HOSTS}), again=True),
+    Action.START: ActionRow(servers.start, frozenset({Need.HOSTS}), again=True, watched=Watched.TARGET),
     Action.COMPARE_FORKS: ActionRow(forks.compare_forks, HOSTS_DR, again=True),
     Action.REBUILD_CITY: ActionRow(servers.rebuild_city, HOSTS_DR, again=True),
-    Action.ATTACH_CITY: ActionRow(attach.attach_city, REST_DR | HOSTS_DR, again=True),
+    Action.ATTACH_CITY: ActionRow(attach.attach_city, REST_DR | HOSTS_DR, again=True, watched=Watched.ALL),
+    Action.SAVE_DIVERGED: ActionRow(diverged.save_diverged, HOSTS_DR, again=True, watched=Watched.CITY),
+    Action.PREPARE_MOVE: ActionRow(prepare.prepare_move, again=True, watched=Watched.ALL),
     Action.ROUTE: ActionRow(route.route, frozenset({Need.HOSTS}), again=True),
-    Action.PROMOTE_DR: ActionRow(patroni.promote_dr, REST_DR, again=True),
-    Action.DEMOTE_DR: ActionRow(patroni.demote_dr, REST_DR, again=True),
-    Action.PROMOTE_CITY: ActionRow(patroni.promote_city, REST_DR, again=True),
+    Action.PROMOTE_DR: ActionRow(patroni.promote_dr, REST_DR, again=True, watched=Watched.ALL),
+    Action.DEMOTE_DR: ActionRow(patroni.demote_dr, REST_DR, again=True, watched=Watched.ALL),
+    Action.PROMOTE_CITY: ActionRow(patroni.promote_city, REST_DR, again=True, watched=Watched.ALL),
 }
 
 NO_HOSTS = Text("no way into the hosts", "无法登录主机")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -39,7 +39,10 @@ class Power(Protocol):
 
 @dataclass
 class Tools:
-    """`vouched` are the sites that a person proved off, by site; `evidence` by service is shared with the observer."""
+    """`vouched` are the sites that a person proved off, by site; `evidence` by service is shared with the observer.
+
+    `show` prints the progress of a long step.
+    """
 
     fleet: Fleet
     database: Database
@@ -49,6 +52,7 @@ class Tools:
     power: Power | None = None
     vouched: Mapping[str, Proof] = field(default_factory=dict)
     evidence: dict[str, Evidence] = field(default_factory=dict)
+    show: Callable[[Text], None] = lambda _: None
 
     @classmethod
     def of(cls, fleet: Fleet, service: str, keys: Keys) -> Tools:

@@ -32,6 +32,8 @@ class Outage:
     when nothing failed, None when it never came back. The truth is between `low_s` and `high_s`, which are
     `resolution_s` apart. `held` is whether it was watched, and well, for all that time: without it nothing is passed.
     `first_failure_s`, `back_s`, `seen_s` (the last thing seen) and `spans` are times of the monotonic clock.
+    `observed` are the spans in which attempts failed or hung. The others are pauses of a client, during which the
+    service may have been up or down, so they raise `high_s` only.
     """
 
     seconds: float | None
@@ -48,10 +50,11 @@ class Outage:
     hold_s: float
     seen_s: float
     spans: tuple[Span, ...]
+    observed: tuple[Span, ...]
 
     def document(self) -> dict[str, Any]:
         """Return it as JSON values."""
-        return {**asdict(self), "spans": [span._asdict() for span in self.spans]}
+        return {**asdict(self), **{name: [s._asdict() for s in getattr(self, name)] for name in ("spans", "observed")}}
 
 
 def outage(attempts: Iterable[Attempt], fault_s: float, hold_s: float) -> Outage:
@@ -62,8 +65,10 @@ def outage(attempts: Iterable[Attempt], fault_s: float, hold_s: float) -> Outage
     everything = sorted(attempts, key=lambda attempt: (attempt.began_s, attempt.ended_s, not attempt.acknowledged))
     after = [attempt for attempt in everything if attempt.ended_s >= fault_s]
     seen_s = max((attempt.ended_s for attempt in after), default=fault_s)
+    prompt_s = _prompt(everything, fault_s)
     return _outage(
-        spans=merged(_interruptions(after, fault_s, _prompt(everything, fault_s))),
+        spans=merged(_interruptions(after, fault_s, prompt_s, pause_s=PAUSE_S)),
+        observed=merged(_interruptions(after, fault_s, prompt_s, pause_s=math.inf)),
         fault_s=fault_s,
         hold_s=hold_s,
         seen_s=seen_s,
@@ -82,6 +87,7 @@ def whole(outages: Sequence[Outage]) -> Outage:
         raise ValueError("a whole is made of the outages after one fault")
     return _outage(
         spans=merged(span for one in outages for span in one.spans),
+        observed=merged(span for one in outages for span in one.observed),
         fault_s=outages[0].fault_s,
         hold_s=max(one.hold_s for one in outages),
         seen_s=min(one.seen_s for one in outages),
@@ -97,6 +103,7 @@ def during(one: Outage, everything: Outage) -> Outage:
         return one
     narrowed = _outage(
         spans=tuple(span for span in one.spans if span.began_s <= everything.back_s),
+        observed=one.observed,
         fault_s=one.fault_s,
         hold_s=one.hold_s,
         seen_s=one.seen_s,
@@ -122,6 +129,7 @@ def merged(spans: Iterable[Span]) -> tuple[Span, ...]:
 
 def _outage(
     spans: tuple[Span, ...],
+    observed: tuple[Span, ...],
     fault_s: float,
     hold_s: float,
     seen_s: float,
@@ -130,7 +138,8 @@ def _outage(
     longest_gap_s: float,
 ) -> Outage:
     last = _until_it_holds(spans, hold_s) or Span(fault_s, fault_s, fault_s)
-    back_s, low_s = last.back_s, last.low_s - fault_s
+    certain = _until_it_holds(tuple(span for span in observed if span.began_s <= _end(last)), hold_s)
+    back_s, low_s = last.back_s, certain.low_s - fault_s if certain else 0.0
     seconds = None if back_s is None else back_s - fault_s
     high_s = seconds if spans else longest_gap_s
     return Outage(
@@ -148,6 +157,7 @@ def _outage(
         hold_s=hold_s,
         seen_s=seen_s,
         spans=spans,
+        observed=observed,
     )
 
 
@@ -163,14 +173,14 @@ def _end(span: Span) -> float:
     return math.inf if span.back_s is None else span.back_s
 
 
-def _interruptions(after: Sequence[Attempt], fault_s: float, prompt_s: float) -> Iterator[Span]:
-    """Yield a span for each failure, each answer that was long in coming, and each time in which nobody was trying."""
+def _interruptions(after: Sequence[Attempt], fault_s: float, prompt_s: float, *, pause_s: float) -> Iterator[Span]:
+    """Yield a span for each failure, each slow answer, and each time longer than `pause_s` without an attempt."""
     if not after:
         yield Span(fault_s, None, fault_s)
     last_s = fault_s
     for attempt, next_good in zip(after, _answered_next(after), strict=True):
         began_s = max(attempt.began_s, fault_s)
-        if began_s - last_s > PAUSE_S:
+        if began_s - last_s > pause_s:
             yield _span(last_s, next_good, prompt_s)
         if not attempt.acknowledged or attempt.ended_s - began_s > PAUSE_S:
             yield _span(began_s, next_good, prompt_s)

@@ -1,7 +1,16 @@
-"""Where PostgreSQL lies on a host, whichever major version it has."""
+"""Where PostgreSQL lies on a host, whichever major version it has, and how programs are sent there."""
+
+from functools import cache
+from pathlib import Path
 
 PATHS = (
     "version=$(ls -d /usr/lib/postgresql/*/bin/postgres | head -1 | cut -d/ -f5); "
     "bin=/usr/lib/postgresql/$version/bin; data=/var/lib/postgresql/$version/main; "
 )
 """The start of a shell script; it sets $bin and $data."""
+
+
+@cache
+def build_command(module: str) -> tuple[str, ...]:
+    """Return the command that runs a self-contained module of this package on a host, which need not have it."""
+    return ("python3", "-I", "-S", "-c", (Path(__file__).parent / f"{module}.py").read_text(encoding="utf-8"))

@@ -25,7 +25,7 @@ from stacks.rollout.working import alone
 TOOL = "/usr/local/sbin/govcloud-patch"
 PATCH_S, ASK_S = 3600.0, 20.0
 RESTARTED_S = 120.0
-"""How long services may take to be in step once their host runs."""
+"""How long services may be out of sync without progress once their host runs."""
 BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
 
 

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from threading import Event as Flag
 
 from dr_drills.actions.patroni import act
 from dr_drills.actions.tools import Tools
 from dr_drills.maintenance.running import LOOK_S, Running
+from dr_drills.observe.progress import ProgressWatch, watch_servers
+from dr_drills.session.cloud import hosts_of
 from failures import GateRefused, OutsideFailed, Text
 from health.kinds.etcd import QuorumView
 from health.kinds.postgresql import DatabaseView
@@ -24,11 +27,13 @@ PAUSE_S = 1.0
 WELL_S = 120.0
 """How long a service may take to be well before its first server stops: an earlier run may have been killed."""
 BACK_S = 600.0
-"""How long a server may take to boot and be in step: an emulated one needs minutes."""
+"""How long a server may take to boot and be in step: an emulated one needs minutes. Progress restarts both limits."""
 NO_HURDLE = frozenset({"S06", "S09", "S10", "S16", "S51", "S52", "S55", "S73", "S74"})
 """Rules on versions, archives, room and upkeep: they say nothing of who is in step, and a larger server may help."""
 SWITCH_S = 60.0
 HANDOVERS = 3
+HANDOVER_IDLE_S = 10.0
+"""How long a switchover that is under way may make no progress before it is requested again."""
 
 
 @dataclass(frozen=True)
@@ -87,9 +92,16 @@ class Turns:
         """Return who may stop now. Raises GateRefused or OutsideFailed when the service is not well in time."""
         if not self._runs(service):
             return servers[0] if servers else ""
-        until, handed = time.monotonic() + (self.back_s if service in self._begun else WELL_S), 0
+        with self._watch_progress(service) as progress:
+            return self._await_turn(service, servers, stop, progress)
+
+    def _await_turn(self, service: str, servers: Sequence[str], stop: Flag, progress: ProgressWatch) -> str:
+        limit_s = self.back_s if service in self._begun else WELL_S
+        until, handed = time.monotonic() + limit_s, 0
         while not stop.is_set():
             now = self.look(service)
+            if progress.has_advanced():
+                until = time.monotonic() + limit_s
             if now.wrong and time.monotonic() < until:
                 self._tell(service, now)
                 self.sleep(stop, PAUSE_S)
@@ -100,12 +112,31 @@ class Turns:
             if chosen and chosen == now.primary and now.heirs:
                 if handed == HANDOVERS:
                     raise _stuck(chosen)
-                handed, until = handed + 1, time.monotonic() + self.back_s
-                self._hand_over(service, chosen)
+                if not self._hand_over(service, chosen):
+                    self._await_handover(service, chosen, stop, progress)
+                handed, limit_s, until = handed + 1, self.back_s, time.monotonic() + self.back_s
                 continue
             self._begun.add(service)
             return chosen
         return ""
+
+    @contextmanager
+    def _watch_progress(self, service: str) -> Iterator[ProgressWatch]:
+        """Watch the servers of a database: replay, crash recovery and rewind take as long as the data requires."""
+        places = [place for place in self.cloud.fleet.running("patroni_scope") if place.service == service]
+        if not places or self.cloud.keys is None:
+            yield ProgressWatch()
+            return
+        with closing(hosts_of(self.cloud.opened)) as hosts:
+            yield watch_servers(self.cloud.keys, hosts, places, places, self.cloud.note)
+
+    def _await_handover(self, service: str, primary: str, stop: Flag, progress: ProgressWatch) -> None:
+        """Wait for a switchover that outlasts Patroni's answer: the primary first writes a checkpoint."""
+        until = time.monotonic() + HANDOVER_IDLE_S
+        while not stop.is_set() and time.monotonic() < until and self.look(service).primary == primary:
+            if progress.has_advanced():
+                until = time.monotonic() + HANDOVER_IDLE_S
+            self.sleep(stop, PAUSE_S)
 
     def _tell(self, service: str, now: Now) -> None:
         """Say once of each server that it is waited for."""
@@ -119,8 +150,8 @@ class Turns:
         if service in self._begun:
             return OutsideFailed(
                 Text(
-                    f"{where} is not back in step after {self.back_s:.0f} s: {first.message.en}",
-                    f"{where} 在 {self.back_s:.0f} 秒后仍未恢复同步：{first.message.zh}",
+                    f"{where} is not back in step after {self.back_s:.0f} s without progress: {first.message.en}",
+                    f"{where} 已 {self.back_s:.0f} 秒没有进展，仍未恢复同步：{first.message.zh}",
                 ),
                 where=service,
             )
@@ -132,8 +163,8 @@ class Turns:
             where=service,
         )
 
-    def _hand_over(self, service: str, primary: str) -> None:
-        """Let Patroni choose among the copies that have every acknowledged write; what became of it is looked at."""
+    def _hand_over(self, service: str, primary: str) -> bool:
+        """Let Patroni choose among the copies that have every acknowledged write; return whether it confirmed that."""
         self.cloud.note(
             Text(f"{service}: switchover, {primary} restarts last", f"{service}：主备切换，{primary} 最后重启")
         )
@@ -144,6 +175,8 @@ class Turns:
             act(tools, place, "POST", "/switchover", {"leader": place.own["patroni_name"]}, SWITCH_S)
         except NoAnswer as lost:
             self.cloud.note(lost.what)
+            return False
+        return True
 
     def _runs(self, service: str) -> bool:
         """Return whether any host of a service was ever configured: before that nothing runs that could suffer."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
+from typing import Any
 
 from failures import Text
 
@@ -39,6 +40,8 @@ class Evidence:
     """`off` by site; `forked` whether the histories of city and DR were compared and differ.
 
     `forced` is the site whose member of the store was restarted alone, `wiped` are those whose members hold nothing.
+    `prepared` is the site to which a planned move was prepared. `saved` lists the copies of the city's writes beyond
+    the fork; it is empty when there were none, and None until they were counted.
     """
 
     off: Mapping[str, Proof] = field(default_factory=dict)
@@ -46,12 +49,25 @@ class Evidence:
     wrote: Wrote | None = None
     forced: str = ""
     wiped: frozenset[str] = frozenset()
+    prepared: str = ""
+    checkpointed: bool = False
+    saved: tuple[Mapping[str, Any], ...] | None = None
+
+    def with_checkpoint(self) -> Evidence:
+        return replace(self, checkpointed=True)
+
+    def with_prepared(self, site: str) -> Evidence:
+        return replace(self, prepared=site, checkpointed=False)
+
+    def with_saved(self, copies: tuple[Mapping[str, Any], ...] | None) -> Evidence:
+        return replace(self, saved=copies)
 
     def proven_off(self, site: str, proof: Proof) -> Evidence:
         return replace(self, off={**self.off, site: proof})
 
     def with_write(self, wrote: Wrote | None) -> Evidence:
-        return replace(self, wrote=wrote)
+        """Return the evidence after a verified write, which ends a move: the next one is prepared again."""
+        return replace(self, wrote=wrote, prepared="")
 
     def compared(self, *, forked: bool | None) -> Evidence:
         return replace(self, forked=forked)
@@ -67,4 +83,5 @@ class Evidence:
 
     def started(self, *sites: str) -> Evidence:
         """Return the evidence without what no longer holds when the databases of sites are started again."""
-        return replace(self, off={site: proof for site, proof in self.off.items() if site not in sites}, forked=None)
+        off = {site: proof for site, proof in self.off.items() if site not in sites}
+        return replace(self, off=off, forked=None, saved=None)

@@ -12,7 +12,9 @@ from topology.planning.world import NodeView, Role, Seen, all_seen, seen
 
 Told = Mapping[str, PatroniReading | Unknown]
 Written = Mapping[str, int]
-"""How far the leader of each cluster was at the look before, in bytes, by scope."""
+"""How far the leader of each cluster was at the look before, in bytes, by scope; and each standby, by host."""
+SMALL_LAG = 16 << 20
+"""One WAL segment. A standby within this distance of its source counts as caught up."""
 RUNS = frozenset({"running", "streaming"})
 ROLES = {"primary": Role.PRIMARY, "standby_leader": Role.STANDBY_LEADER, "replica": Role.STANDBY}
 FIRST = (Role.PRIMARY, Role.UNKNOWN, Role.STANDBY_LEADER, Role.STANDBY)
@@ -40,9 +42,10 @@ def position(told: PatroniReading) -> int | None:
 
 
 def written(database: Database, told: Told) -> dict[str, int]:
-    """Return how far the leader of each cluster is."""
+    """Return how far the leader of each cluster is, and how far each standby has replayed."""
     leaders = {cluster.scope: leader_of(cluster, told) for cluster in database.clusters}
     found = {scope: position(said) for scope, said in leaders.items() if said}
+    found |= {host: said.replayed for host, said in told.items() if isinstance(said, PatroniReading)}
     return {scope: at for scope, at in found.items() if at is not None}
 
 
@@ -73,6 +76,9 @@ def _streaming(database: Database, mine: Cluster, place: Place, told: Told, befo
         return Seen.NO
     now = position(leader)
     if now is not None and said.replayed >= now:
+        return Seen.YES
+    # Under load a healthy standby is never level with its source, and may trail it by more than one look.
+    if now is not None and now - said.replayed <= SMALL_LAG and said.replayed > before.get(place.host, said.replayed):
         return Seen.YES
     return seen(None if scope not in before else said.replayed >= before[scope])
 

@@ -80,6 +80,8 @@ def world_of(fleet: Fleet, database: Database, sight: Sight) -> World:
         one_store=_one_store(database.city, sight.readings),
         follows=follows,
         forked=_forked(follows, evidence),
+        saved=seen(True if Seen.YES in follows.values() or evidence.saved is not None else None),
+        prepared=evidence.prepared,
         route=_route(fleet, database, sites, sight.readings),
         writes=_writes(database, nodes, sight, evidence),
     )

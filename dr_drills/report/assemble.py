@@ -58,6 +58,7 @@ def report_of(
         "outages": measured.get("outages") or [],
         "ledger": measured.get("ledger"),
         **({"objects": measured["objects"]} if "objects" in measured else {}),
+        **({"saved": list(record.saved)} if record.saved else {}),
         "rejoin_s": measured.get("rejoin_s"),
         "watcher": measured.get("watcher"),
         "phases": list(record.phases),

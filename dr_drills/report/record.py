@@ -107,6 +107,12 @@ class Record:
         return tuple(rows.values())
 
     @cached_property
+    def saved(self) -> tuple[Row, ...]:
+        """Return {service, copies, en, zh} for each service whose writes beyond the fork were counted."""
+        events = {event.data["service"]: event.data for event in self.of(EventKind.STEP_DONE) if "saved" in event.data}
+        return tuple({"service": name, "copies": data["saved"], **data["detail"]} for name, data in events.items())
+
+    @cached_property
     def decisions(self) -> tuple[Row, ...]:
         """Return {rule, passed, t, seconds, who, sites, observers, reason} of each decision to carry plans out.
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
@@ -12,6 +11,7 @@ from dr_drills.clients.attempts import Attempt
 from dr_drills.detection.witnesses import AGREEING
 from dr_drills.journal.event import JSON, EventKind
 from dr_drills.journal.verify import Finding
+from dr_drills.report.bounds import bound_longest_outage
 from dr_drills.report.lanes import SILENCE_S, by_client, longest_silence
 from dr_drills.report.record import Record
 from failures import Text
@@ -42,6 +42,15 @@ class Case:
     @property
     def ledger(self) -> Mapping[str, JSON]:
         return self.record.measured.get("ledger") or {}
+
+    @property
+    def tolerates_pauses(self) -> bool:
+        """Whether the bounds of the outage include the clients' pauses, and decide the RTO in spite of them.
+
+        Runs measured without `observed` keep the verdict they were given, so that their reports still verify.
+        """
+        is_bounded = "observed" in self.whole and self.expect.get("outage") != "none"
+        return is_bounded and _within_rto(self).verdict is not Verdict.UNKNOWN
 
 
 class Said(NamedTuple):
@@ -104,21 +113,13 @@ def _compared(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]], li
         return _failed("the service did not come back while it was watched", "观测期内服务未恢复")
     if not whole.get("held"):
         return _unknown("it came back but was not seen to stay", "服务恢复后未能确认其持续稳定")
-    later = [span for span in whole.get("spans") or () if float(span["began_s"]) > float(whole["back_s"])]
-    outages = [(float(whole["low_s"]), float(whole["high_s"])), *map(_by_itself, (*early, *later))]
-    low, high = (max(bounds) for bounds in zip(*outages, strict=True))
+    low, high, count = bound_longest_outage(whole, early)
     en, zh = f"{low:.2f} to {high:.2f} s, at most {limit:g} s", f"{low:.2f} 至 {high:.2f} 秒，上限 {limit:g} 秒"
-    if len(outages) > 1:
-        en, zh = f"{en}, the longest of {len(outages)}", f"{zh}，{len(outages)} 次中断中最长的一次"
+    if count > 1:
+        en, zh = f"{en}, the longest of {count}", f"{zh}，{count} 次中断中最长的一次"
     if low <= limit < high:
         return _unknown(f"{en}: too close to tell", f"{zh}：过于接近，无法判定")
     return _passed(en, zh) if high <= limit else _failed(en, zh)
-
-
-def _by_itself(span: Mapping[str, JSON]) -> tuple[float, float]:
-    """Return the bounds of an interruption before or after the outage that is looked for: from its own begin."""
-    began, back = float(span["began_s"]), span["back_s"]
-    return (math.inf, math.inf) if back is None else (float(span["low_s"]) - began, float(back) - began)
 
 
 def _unnoticed(whole: Mapping[str, JSON]) -> Said:
@@ -175,6 +176,10 @@ def _fine_enough(case: Case) -> Said:
         return _unknown("the resolution is not known", "测量分辨率未知")
     most = max(RESOLUTION_S, RESOLUTION_SHARE * float(limit))
     en, zh = f"{found:.2f} s, at most {most:g} s", f"{found:.2f} 秒，上限 {most:g} 秒"
+    if found > most and case.tolerates_pauses:
+        return _passed(
+            f"{found:.2f} s; both bounds lie on one side of the objective", f"{found:.2f} 秒；上下界位于目标的同一侧"
+        )
     return _passed(en, zh) if found <= most else _unknown(en, zh)
 
 
@@ -188,7 +193,12 @@ def _always_watched(case: Case) -> Said:
     worst = {name: longest_silence(of, min(of[0].began_s, fault), zero + held) for name, of in tried.items()}
     measured = {str(row.get("client")) for row in case.record.measured.get("outages") or ()}
     quiet = [f"{name} {seconds:.1f} s" for name, seconds in worst.items() if seconds > SILENCE_S]
-    quiet += sorted(measured - set(tried))
+    absent = sorted(measured - set(tried))
+    # A client that stopped for longer than the objective may have missed a whole outage.
+    if quiet and not absent and case.tolerates_pauses and max(worst.values()) <= float(case.expect["rto_s"]):
+        names = ", ".join(quiet)
+        return _passed(f"pauses are included in the bounds of the outage: {names}", f"停顿已计入中断的上下界：{names}")
+    quiet += absent
     if quiet:
         names = ", ".join(quiet)
         return _unknown(f"silent for more than {SILENCE_S:g} s: {names}", f"静默超过 {SILENCE_S:g} 秒：{names}")

@@ -36,11 +36,12 @@ def well_since(attempts: Sequence[Tried], now: float) -> float | None:
 
 @dataclass(frozen=True)
 class Waiter:
-    """Waits for what clients say."""
+    """Waits for what clients say. Without `needs_clients`, a cloud that has no clients is not waited for."""
 
     watching: Watching
     seconds: Callable[[], float]
     sleep: Callable[[float], None]
+    needs_clients: bool = True
 
     def for_trouble(self, limit_s: float) -> tuple[str, ...]:
         """Return the clients that are cut off as soon as there is one; nobody after `limit_s`."""
@@ -51,6 +52,8 @@ class Waiter:
 
     def for_all_well(self, hold_s: float, limit_s: float) -> bool:
         """Return True once every client was served without a break for `hold_s` from now on; False after `limit_s`."""
+        if not self.needs_clients and not self.watching.rates():
+            return True
         began = self.seconds()
         while not self._all_well(hold_s, began):
             if self.seconds() > began + limit_s:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 
-from dr_drills.actions.execute import StepResult, run_step
+from dr_drills.actions.execute import StepResult, run_step, watch_progress
 from dr_drills.actions.table import NO_HOSTS, require
 from dr_drills.actions.tools import Tools
 from dr_drills.clients.attempts import Client
@@ -20,6 +20,7 @@ from dr_drills.detection.looks import CONNECT_S, observers
 from dr_drills.detection.watch import Sighting
 from dr_drills.hosts.ssh import SshHosts
 from dr_drills.journal.event import Event
+from dr_drills.observe.progress import watch_servers
 from dr_drills.report.assemble import verdict_of
 from dr_drills.report.files import attempts_of
 from dr_drills.session.access import DrillPower, LabFaults, OutOfBandAccess
@@ -47,11 +48,12 @@ def operations_of(
     markers = Markers(opened.fleet, opened.keys, run)
     folder = drills_folder(opened.home) / run
     objects = Objects(opened.fleet, opened.keys, folder)
+    tools = cache(lambda service: replace(_tools(opened, service), show=note))
     return Operations(
         injector=LabFaults(opened.lab),
         out_of_band=OutOfBandAccess(opened.fleet, opened.networks, opened.lab, partial(_entered, opened)),
         observe=opened.observer.recent,
-        act=_actions(opened),
+        act=_actions(opened, tools),
         unwell=lambda: unwell(opened),
         watch=lambda record: _watched(opened, clients, record),
         sight=lambda sites: _sighting(opened, sites),
@@ -63,6 +65,11 @@ def operations_of(
         tell=tell,
         note=note,
         objects=objects if objects.clients else None,
+        watch_step=lambda service, step: watch_progress(tools(service), step),
+        watch_rejoin=lambda: [
+            watch_servers(opened.keys, opened.hosts, database.places, database.places, note)
+            for database in opened.observer.databases.values()
+        ],
     )
 
 
@@ -95,9 +102,7 @@ def _tools(opened: OpenCloud, service: str) -> Tools:
     )
 
 
-def _actions(opened: OpenCloud) -> Callable[[str, Step, Case], StepResult]:
-    tools = cache(partial(_tools, opened))
-
+def _actions(opened: OpenCloud, tools: Callable[[str], Tools]) -> Callable[[str, Step, Case], StepResult]:
     def act(service: str, step: Step, case: Case) -> StepResult:
         def look() -> World:
             return opened.observer.world(service)

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from dr_drills.journal.event import EventKind
+from dr_drills.observe.progress import ProgressWatch, join_texts
 from dr_drills.session.log import Log
 from dr_drills.session.mending import LOOK
 from dr_drills.session.operations import Operations
@@ -17,10 +18,11 @@ from topology.planning.steps import Action, Consent, Plan, Refusal, Step
 from topology.planning.world import Seen
 
 REFUSED_S = 60.0
-"""How long a guard may say no or unknown: just after a fault nobody knows much."""
+"""How long a guard may say no or unknown while nothing makes progress: just after a fault nobody knows much."""
 LOOK_S = 0.1
 TURNS = 3
 """How often one step may be tried before the plan is given up."""
+RETRY = Text("remove the cause, then run the command again", "请排除原因后重新执行该命令")
 SHARED = frozenset({Action.UNFENCE, Action.FORCE_STORE, Action.WIPE_MEMBER, Action.ADD_MEMBER, Action.ROUTE})
 
 
@@ -45,6 +47,7 @@ class Courses:
         another that are not stopped yet.
         """
         refused_since: float | None = None
+        watches: dict[str, ProgressWatch] = {}
         tries = Counter[tuple[str, str]]()
         while True:
             worlds = self._ops.observe()
@@ -55,16 +58,18 @@ class Courses:
                 due = {name: step for name, step in due.items() if step.rule.action not in SHARED}
             if due:
                 service, step = min(due.items(), key=lambda row: position(move.kind, row[1]))
-                refused_since = None
+                refused_since, watches = None, {}
                 tries[service, step.id] += 1
                 if tries[service, step.id] > TURNS:
                     raise _stuck(service, step)
                 self._log.enter(only_phase or PHASE_OF[step.rule.action])
                 self._do(service, step, move)
             elif refused:
-                refused_since = self._ops.seconds() if refused_since is None else refused_since
+                watches |= {name: self._ops.watch_step(name, one.step) for name, one in refused if name not in watches}
+                advanced = [watch.has_advanced() for watch in watches.values()]
+                refused_since = self._ops.seconds() if refused_since is None or any(advanced) else refused_since
                 if self._ops.seconds() - refused_since > REFUSED_S:
-                    raise _shut(*refused[0])
+                    raise _shut(*refused[0], watches[refused[0][0]].describe_stall())
                 self._ops.sleep(LOOK_S)
             else:
                 return
@@ -87,11 +92,17 @@ class Courses:
             seconds=round(result.seconds, 3),
             answer=str(result.answer),
             detail=result.detail._asdict(),
+            **result.facts,
         )
+        if result.is_final:
+            why_not = result.detail
+            what = Text(f"step {step.id} failed: {why_not.en}", f"步骤 {step.id} 失败：{why_not.zh}")
+            failure = GateRefused if result.answer is Seen.NO else OutcomeUnknown
+            raise failure(what, where=service, fix=RETRY)
 
 
-def _shut(service: str, refusal: Refusal) -> GateRefused:
-    step, why = refusal.step, refusal.unmet
+def _shut(service: str, refusal: Refusal, stall: Text) -> GateRefused:
+    step, why = refusal.step, join_texts([refusal.unmet, stall]) if stall.en else refusal.unmet
     return GateRefused(
         Text(
             f"step {step.id} must not be done: after {REFUSED_S:.0f} s, {why.en}",

@@ -13,6 +13,7 @@ from dr_drills.clients.objects import Objects
 from dr_drills.detection.witnesses import Heard
 from dr_drills.faults.table import Injector
 from dr_drills.journal.event import Event
+from dr_drills.observe.progress import ProgressWatch
 from failures import Text
 from topology.planning.steps import Case, Step
 from topology.planning.world import Seen, World
@@ -48,6 +49,10 @@ class Result(Protocol):
     def seconds(self) -> float: ...
     @property
     def detail(self) -> Text: ...
+    @property
+    def is_final(self) -> bool: ...
+    @property
+    def facts(self) -> Mapping[str, Any]: ...
 
 
 class Sighting(Protocol):
@@ -94,6 +99,7 @@ class Operations:
     `prepare` makes room for the clients' markers and `forget` takes all of them away.
     `sight` lets observers look at sites for the length of the block.
     `objects` writes and counts objects; None for a cloud without an object store.
+    `watch_step` watches the progress that a step of a service waits for, `watch_rejoin` that of all databases.
     `judge` returns the verdict and its reasons from the events; `tell` hears every event as it is written.
     """
 
@@ -114,3 +120,5 @@ class Operations:
     seconds: Callable[[], float] = time.monotonic
     sleep: Callable[[float], None] = time.sleep
     objects: Objects | None = None
+    watch_step: Callable[[str, Step], ProgressWatch] = lambda _service, _step: ProgressWatch()
+    watch_rejoin: Callable[[], Sequence[ProgressWatch]] = tuple

@@ -39,6 +39,7 @@ PHASE_OF: dict[Action, str] = {
     **dict.fromkeys((Action.FENCE, Action.PROVE_OFF), "fence"),
     **dict.fromkeys(
         (
+            Action.PREPARE_MOVE,
             Action.SWITCH,
             Action.RELEASE_LEASE,
             Action.AWAIT_LEASE,

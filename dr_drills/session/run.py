@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
@@ -40,6 +41,8 @@ BASELINE_LIMIT_S = 30.0
 HOLD_LIMIT_S = 180.0
 REJOIN_LIMIT_S = 300.0
 LOOK_S = 1.0
+BEYOND_PLANS = re.compile(r"S(?!0[1-5] )\d+ ")
+"""Matches the remarks of all status rules but those on the roles and replication of database servers."""
 
 
 @dataclass(frozen=True)
@@ -91,7 +94,7 @@ class Rehearsal:
         self._prepare()
         uploads = self._objects.watch() if self._objects else nullcontext()
         with uploads, self._ops.watch(self._folder / ATTEMPTS) as watching:
-            self._rehearse(Waiter(watching, self._ops.seconds, self._ops.sleep))
+            self._rehearse(Waiter(watching, self._ops.seconds, self._ops.sleep, not self._script.scenario.mends))
         self._count()
 
     def _prepare(self) -> None:
@@ -221,22 +224,32 @@ class Rehearsal:
         if self._script.leaves_sites_out:
             self._ops.note(way_back(self._log.events))
             return
+        if self._troubles and self._script.scenario.mends:  # the plan failed, so waiting would change nothing
+            return
         began = self._ops.seconds()
         with self._log.phase("rejoin"):
             self._try(self._script.afterwards, only_phase="rejoin")
-            while self._ops.unwell():
-                if self._ops.seconds() - began > REJOIN_LIMIT_S:
+            watches, advanced_s = self._ops.watch_rejoin(), self._ops.seconds()
+            while remarks := self._list_awaited_remarks():
+                if [watch for watch in watches if watch.has_advanced()]:
+                    advanced_s = self._ops.seconds()
+                if self._ops.seconds() - advanced_s > REJOIN_LIMIT_S:
                     raise OutsideFailed(
                         Text(
-                            f"not all is well {REJOIN_LIMIT_S:.0f} s after the faults were healed",
-                            f"故障撤除 {REJOIN_LIMIT_S:.0f} 秒后仍未全部恢复正常",
+                            f"not all is well after healing, and nothing advanced for {REJOIN_LIMIT_S:.0f} s",
+                            f"故障撤除后仍未全部恢复正常，且已 {REJOIN_LIMIT_S:.0f} 秒没有进展",
                         ),
-                        where="; ".join(self._ops.unwell())[:300],
+                        where="; ".join(remarks)[:300],
                         fix=way_back(self._log.events),
                     )
                 self._ops.sleep(LOOK_S)
             self._rejoin_s = round(self._ops.seconds() - began, 3)
             waiter.for_all_well(self._script.hold_s, REJOIN_LIMIT_S)
+
+    def _list_awaited_remarks(self) -> list[str]:
+        """Return what `status` reports; a real recovery waits only for what its plan can change."""
+        remarks = self._ops.unwell()
+        return [one for one in remarks if not (self._script.scenario.mends and BEYOND_PLANS.match(one))]
 
     def _count(self) -> None:
         with self._log.phase("count"):

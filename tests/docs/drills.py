@@ -94,7 +94,7 @@ def steps() -> str:
     rules = {rule.id: rule for rows in TABLE.values() for rule in rows}
     second = {Consent.SECOND_PERSON: "yes 是", Consent.START: ""}
     return table(
-        ("step 步骤", "predicted 预计", "at most 限时", "second person 第二人", "why 原因"),
+        ("step 步骤", "predicted 预计", "limit without progress 无进展时限", "second person 第二人", "why 原因"),
         (
             (
                 f"`{r.id}`",

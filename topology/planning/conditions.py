@@ -34,6 +34,7 @@ CONDITIONS: dict[Look, Text] = {
     looks.dr_streams: Text("the DR site streams from the city", "灾备中心正从同城复制"),
     looks.dr_is_complete: Text("the DR site has every write", "灾备中心已有全部写入"),
     looks.forks_are_known: Text("the timelines of all copies were read", "各副本的时间线均已读取"),
+    looks.diverged_writes_are_saved: Text("the city's writes beyond the fork are saved", "城内分叉点之后的写入已保存"),
     looks.histories_agree: Text("no copy has diverged", "没有副本发生分叉"),
 }
 _ANSWERS = {Seen.NO: Text("not true", "不成立"), Seen.UNKNOWN: Text("not known", "未知")}

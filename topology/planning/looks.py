@@ -100,6 +100,11 @@ def leads(world: World, case: Case, _target: str) -> Seen:
     return seen(world.holder == case.to and role is Role.PRIMARY)
 
 
+def holds_lease(world: World, case: Case, _target: str) -> Seen:
+    """Tell whether the new primary's site holds the lease, even if it is not promoted yet."""
+    return seen(None if world.holder == WHO_KNOWS else world.holder == case.to)
+
+
 def city_leads(world: World, _case: Case, _target: str) -> Seen:
     """Tell whether the city's cluster has a primary under a lease."""
     if world.holder == WHO_KNOWS:
@@ -157,6 +162,14 @@ def histories_agree(world: World, _case: Case, _target: str) -> Seen:
 
 def forks_are_known(world: World, _case: Case, _target: str) -> Seen:
     return seen(None if world.forked is Seen.UNKNOWN else True)
+
+
+def diverged_writes_are_saved(world: World, _case: Case, _target: str) -> Seen:
+    return world.saved
+
+
+def move_is_prepared(world: World, case: Case, _target: str) -> Seen:
+    return seen(world.prepared == case.to)
 
 
 def is_member(world: World, _case: Case, target: str) -> Seen:

@@ -12,6 +12,7 @@ from topology.planning.rows_shared import (
     PROVE_OFF,
     UNFENCE,
     VERIFY_WRITE,
+    build_preparation,
     led_by_new,
     the_lost,
     the_new,
@@ -202,7 +203,7 @@ START_STOPPED = replace(
         "为接管而停止，但接管并未发生：由持有租约或拥有全部写入的一方重新成为主库",
     ),
 )
-SWITCHOVER = (SWITCH, VERIFY_WRITE, AWAIT_COPY)
+SWITCHOVER = (build_preparation(looks.holds_lease), SWITCH, VERIFY_WRITE, AWAIT_COPY)
 FAILOVER = (FENCE, RELEASE_LEASE, VERIFY_WRITE)
 FAILOVER_BY_LEASE = (AWAIT_LEASE, VERIFY_WRITE)
 REPROTECT = (UNFENCE, AWAIT_COPY)

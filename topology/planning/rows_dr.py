@@ -11,6 +11,7 @@ from topology.planning.rows_shared import (
     FENCE,
     PROVE_OFF,
     VERIFY_WRITE,
+    build_preparation,
     city_sites,
     routed,
     the_dr,
@@ -27,7 +28,7 @@ COMING_BACK = looks.either(looks.city_follows, looks.dr_follows)
 def dr_promoted(world: World, _case: Case, _target: str) -> World:
     """Return the world in which the DR cluster writes; the city's history may have gone on without it."""
     alone = world.with_follows(Side.DR, Seen.NO).with_nodes({world.dr: Role.PRIMARY})
-    return replace(alone, writes=Seen.UNKNOWN, forked=Seen.UNKNOWN)
+    return replace(alone, writes=Seen.UNKNOWN, forked=Seen.UNKNOWN, saved=Seen.UNKNOWN)
 
 
 PROMOTE_DR = Rule(
@@ -96,11 +97,28 @@ COMPARE_FORKS = Rule(
         "两侧可能在不同位置分叉却取得相同的时间线编号：只有分叉位置可信",
     ),
 )
+SAVE_DIVERGED = Rule(
+    id="save-diverged",
+    action=Action.SAVE_DIVERGED,
+    targets=the_new,
+    guard=looks.both(looks.city_is_stopped, looks.dr_leads),
+    done=looks.either(looks.diverged_writes_are_saved, COMING_BACK),
+    expect=lambda world, _case, _target: replace(world, saved=Seen.YES),
+    undo=Undo.NONE,
+    consent=Consent.START,
+    predicted_s=3.0,
+    timeout_s=60.0,
+    serves=True,
+    reason=Text(
+        "transactions that never reached the DR site are counted and saved before a rewind or rebuild discards them",
+        "在回退或重建之前，先清点并保存未到达灾备中心的事务",
+    ),
+)
 REBUILD_CITY = Rule(
     id="rebuild-city",
     action=Action.REBUILD_CITY,
     targets=the_new,
-    guard=looks.both(looks.city_is_stopped, looks.dr_leads, looks.forks_are_known),
+    guard=looks.both(looks.city_is_stopped, looks.dr_leads, looks.forks_are_known, looks.diverged_writes_are_saved),
     done=looks.either(looks.histories_agree, COMING_BACK),
     expect=lambda world, _case, _target: replace(world, forked=Seen.NO),
     undo=Undo.PERSON,
@@ -128,7 +146,9 @@ ATTACH_CITY = Rule(
     id="attach-city",
     action=Action.ATTACH_CITY,
     targets=the_new,
-    guard=looks.both(looks.histories_agree, looks.dr_leads, looks.store_answers, looks.is_not_fenced),
+    guard=looks.both(
+        looks.histories_agree, looks.diverged_writes_are_saved, looks.dr_leads, looks.store_answers, looks.is_not_fenced
+    ),
     done=looks.either(looks.both(looks.city_follows, looks.city_streams), looks.dr_follows),
     expect=attached,
     undo=Undo.PERSON,
@@ -205,7 +225,7 @@ DR_TAKES_OVER = replace(
     PROMOTE_DR,
     id="dr-takes-over",
     guard=looks.both(looks.is_reached, looks.city_follows, looks.dr_is_complete),
-    expect=lambda world, case, target: replace(dr_promoted(world, case, target), forked=Seen.NO),
+    expect=lambda world, case, target: replace(dr_promoted(world, case, target), forked=Seen.NO, saved=Seen.YES),
     consent=Consent.START,
     predicted_s=3.9,
     reason=Text(
@@ -214,13 +234,15 @@ DR_TAKES_OVER = replace(
     ),
 )
 CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, routed(Side.DR), VERIFY_WRITE)
-CITY_SWITCHOVER = (CITY_STEPS_DOWN, DR_TAKES_OVER, routed(Side.DR), VERIFY_WRITE)
+CITY_SWITCHOVER = (build_preparation(looks.city_follows), CITY_STEPS_DOWN, DR_TAKES_OVER, routed(Side.DR), VERIFY_WRITE)
 FAILBACK = (
     STOP_CITY,
     UNFENCE_STOPPED,
     COMPARE_FORKS,
+    SAVE_DIVERGED,
     REBUILD_CITY,
     ATTACH_CITY,
+    build_preparation(looks.dr_follows),
     DEMOTE_DR,
     PROMOTE_CITY,
     routed(Side.CITY),

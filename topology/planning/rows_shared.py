@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from failures import Text
 from topology.planning import looks
-from topology.planning.steps import Action, Case, Consent, Rule, Undo
+from topology.planning.steps import Action, Case, Consent, Look, Rule, Undo
 from topology.planning.world import Role, Seen, Side, World
 
 
@@ -60,6 +60,35 @@ def routed(side: Side) -> Rule:
         reason=Text(
             "proxies and the entrance follow the side that was decided on, never a health check alone",
             "代理与统一入口只跟随已决定的一侧，不单凭健康检查",
+        ),
+    )
+
+
+def expect_prepared(world: World, case: Case, _target: str) -> World:
+    """Return the world in which the running standbys that take over have caught up."""
+    successors = world.city if case.to in world.city else (case.to,)
+    roles = {site: world.nodes[site].role for site in successors}
+    standbys = {site: role for site, role in roles.items() if role in {Role.STANDBY, Role.STANDBY_LEADER}}
+    return replace(world.with_nodes(standbys), prepared=case.to)
+
+
+def build_preparation(has_moved: Look) -> Rule:
+    """Return the rule that precedes the clean stop of a primary; it is not needed once `has_moved` holds."""
+    return Rule(
+        id="prepare-move",
+        action=Action.PREPARE_MOVE,
+        targets=the_new,
+        guard=looks.always,
+        done=looks.either(looks.move_is_prepared, has_moved),
+        expect=expect_prepared,
+        undo=Undo.NONE,
+        consent=Consent.START,
+        predicted_s=0.5,
+        timeout_s=30.0,
+        serves=True,
+        reason=Text(
+            "the standby catches up and the primary writes a checkpoint while clients are still served",
+            "在业务不中断时，先让备库追平，并在主库执行检查点",
         ),
     )
 

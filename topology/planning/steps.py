@@ -43,6 +43,8 @@ class Action(StrEnum):
     PROMOTE_CITY = "promote-city"
     COMPARE_FORKS = "compare-forks"
     REBUILD_CITY = "rebuild-city"
+    SAVE_DIVERGED = "save-diverged"
+    PREPARE_MOVE = "prepare-move"
     ROUTE = "route"
     START = "start"
     AWAIT_COPY = "await-copy"
@@ -80,7 +82,8 @@ Change = Callable[[World, Case, str], World]
 class Rule:
     """One row: for each target, do `action` unless `done`, only when `guard` holds; `expect` is the world afterwards.
 
-    `predicted_s` comes from measured runs (n in the reason where it is small), `timeout_s` ends the step as unknown.
+    `predicted_s` comes from measured runs (n in the reason where it is small). `timeout_s` without progress ends the
+    step as unknown; journals record it, so a run that began under another value does not resume.
     `usual_s` is what runs took of a step that is given more, since it may need somebody to go and look; 0: the same.
     `serves` is whether clients are served on while it is done: an outage does not count from it.
     """

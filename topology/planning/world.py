@@ -74,7 +74,8 @@ class World:
     `members` what a site's part of it is, `forced` where it was restarted alone, `one_store` whether every member of it
     answers and none leads but with a majority, `follows` which cluster follows the other, `forked` whether the two
     clusters' histories differ, `route` where the entrance points, `writes` whether a client's write was acknowledged
-    just now.
+    just now, `saved` whether the city's writes beyond the fork are saved or there are none, `prepared` the site to
+    which a planned move was prepared.
     """
 
     sites: Mapping[str, SiteView]
@@ -91,6 +92,8 @@ class World:
     forked: Seen = Seen.NO
     route: Side | None = Side.CITY
     writes: Seen = Seen.YES
+    saved: Seen = Seen.YES
+    prepared: str = NOBODY
 
     def following(self, side: Side) -> Seen:
         """Return whether a cluster follows the other one; in a healthy cloud the DR cluster does."""

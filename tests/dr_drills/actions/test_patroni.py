@@ -57,7 +57,9 @@ def test_promoted_dr_cluster_is_told_to_follow_nobody(monkeypatch: pytest.Monkey
         made.note(made.proven.compared(forked=False))
         patroni.promote_dr(made, LOST, CASE, step(PROMOTE_DR, "changle"))
 
-    assert asked == [("PATCH", "/config", {"standby_cluster": None})]
+    assert asked == [
+        ("PATCH", "/config", {"standby_cluster": None, "slots": {"citizen_db_city": {"type": "physical"}}})
+    ]
     assert made.proven.forked is None
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from pathlib import Path
 from threading import Event
 
@@ -11,6 +12,7 @@ import pytest
 from dr_drills.maintenance import turns
 from dr_drills.maintenance.running import Running
 from dr_drills.maintenance.turns import Now, Turns, ailing, choose, read
+from dr_drills.observe.progress import ProgressWatch
 from failures import GateRefused, OutsideFailed
 from health.probes.etcd import read_etcd
 from health.probes.patroni import read_patroni
@@ -73,6 +75,7 @@ class Scripted(Turns):
 
     def __init__(self, *seen: Now) -> None:
         super().__init__(Running(Path("city.yaml"), lambda _: None), lambda *_: None, 0.05)
+        self.progress = ProgressWatch()
         self.seen, self.handed = list(seen), list[str]()
 
     def _runs(self, service: str) -> bool:
@@ -81,8 +84,12 @@ class Scripted(Turns):
     def look(self, service: str) -> Now:
         return self.seen.pop(0) if len(self.seen) > 1 else self.seen[0]
 
-    def _hand_over(self, service: str, primary: str) -> None:
+    def _hand_over(self, service: str, primary: str) -> bool:
         self.handed.append(primary)
+        return True
+
+    def _watch_progress(self, service: str) -> nullcontext[ProgressWatch]:
+        return nullcontext(self.progress)
 
 
 @pytest.fixture(autouse=True)

@@ -75,7 +75,8 @@ def test_world_of_a_city_that_is_well_is_known_but_for_writes() -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "steps"), [(Kind.SWITCHOVER, ["switch/anxi", "verify-write/anxi", "await-copy/donghai"])]
+    ("kind", "steps"),
+    [(Kind.SWITCHOVER, ["prepare-move/anxi", "switch/anxi", "verify-write/anxi", "await-copy/donghai"])],
 )
 def test_world_that_is_well_can_be_planned_in(kind: Kind, steps: list[str]) -> None:
     """A switchover has all its steps."""
@@ -143,7 +144,12 @@ def test_switchover_can_be_planned_where_nothing_of_ours_can_fence() -> None:
 
     assert world.sites["donghai"].fenced is Seen.NO
     assert isinstance(told, Plan)
-    assert [step.id for step in told.steps] == ["switch/anxi", "verify-write/anxi", "await-copy/donghai"]
+    assert [step.id for step in told.steps] == [
+        "prepare-move/anxi",
+        "switch/anxi",
+        "verify-write/anxi",
+        "await-copy/donghai",
+    ]
 
 
 def test_world_with_a_proof_has_the_site_off_until_its_patroni_answers() -> None:

@@ -44,6 +44,8 @@ class Done:
     answer: Seen
     seconds: float = 0.1
     detail: Text = NOTHING
+    is_final: bool = False
+    facts: Mapping[str, Any] = field(default_factory=dict)
 
 
 @dataclass

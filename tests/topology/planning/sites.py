@@ -34,7 +34,8 @@ class Sites:
     """`minds` are sites that believe they lead, `names` what each leader waits for, `logs` which writes a site has.
 
     `booted` are sites whose database has not started since the hosts were off, `watched` those of which the DR site's
-    database ran all the while.
+    database ran all the while. `saved` are the rows in copies that a failback made, `discarded` those that it removed
+    from a disk of the city; `counted` and `prepared` are the controller's evidence, which dies with it.
     """
 
     up: frozenset[str] = frozenset(SITES)
@@ -58,6 +59,10 @@ class Sites:
     written: int = 0
     compared: bool = True
     wrote_last: bool = True
+    saved: frozenset[int] = frozenset()
+    discarded: frozenset[int] = frozenset()
+    counted: bool = False
+    prepared: str = NOBODY
     touched: frozenset[str] = field(default=frozenset())
 
     # what is so ------------------------------------------------------------------------------------------------------
@@ -133,6 +138,11 @@ class Sites:
     def with_log(self, site: str, log: tuple[int, ...]) -> Self:
         return replace(self, logs=tuple((s, log if s == site else has) for s, has in self.logs))
 
+    def rewind_to_dr(self, site: str) -> Self:
+        """Return the state in which a city site has the DR site's rows instead of its own."""
+        dropped = set(self.log(site)) - set(self.log(DR))
+        return replace(self, discarded=self.discarded | dropped).with_log(site, self.log(DR))
+
     def with_store(self, number: int, store: Store) -> Self:
         return replace(self, stores=tuple(store if n == number else s for n, s in enumerate(self.stores)))  # type: ignore[arg-type]  # two stay two
 
@@ -166,7 +176,7 @@ class Sites:
         if self.city_follows and self.dr_leads:
             for site in CITY:
                 if self.runs(site) and self.linked(site, DR) and self.log(site) != self.log(DR):
-                    yield f"city-streams-{site}", self.with_log(site, self.log(DR))
+                    yield f"city-streams-{site}", self.rewind_to_dr(site)
 
     def _city_events(self, site: str) -> Iterator[tuple[str, Self]]:
         if not self.runs(site):

@@ -67,7 +67,7 @@ def test_switchover_when_healthy_moves_the_primary_without_loss() -> None:
 
     after = finish(truth, made, "b", [])
 
-    assert [step.rule.id for step in made.steps] == ["switch", "verify-write", "await-copy"]
+    assert [step.rule.id for step in made.steps] == ["prepare-move", "switch", "verify-write", "await-copy"]
     assert after.primary_of_city() == "b"
     assert after.acked <= set(after.log("b"))
 
@@ -141,6 +141,42 @@ def test_failback_after_a_city_failover_returns_without_loss() -> None:
     assert after.primary_of_city() == "a"
     assert after.acked - after.excused <= set(after.log("a"))
     assert not after.acknowledges(DR)
+
+
+def diverge_and_fail_back() -> Truth:
+    """Return the state after a failback of a city that has one row which never reached the DR site."""
+    lost = cut(HEALTHY.write("a"), *CITY)
+    served = finish(lost, only_plan(Kind.CITY_FAILOVER, lost, Case(CITY, DR), DR), DR, []).write(DR)
+    return follow(settle(returned(served), []), Kind.FAILBACK, Case(CITY, "a"), DR, Random(1), [])[0]
+
+
+def test_failback_saves_the_rows_that_it_discards() -> None:
+    """The row is gone from the cluster and present in the copy."""
+    after = diverge_and_fail_back()
+
+    assert after.saved == after.discarded == {0}
+    assert 0 not in after.log("a")
+
+
+def test_failback_without_the_saving_step_breaks_the_invariant(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The negative control: the model notices an unsaved row."""
+    rows = (replace(row, guard=looks.always) for row in TABLE[Kind.FAILBACK] if row.id != "save-diverged")
+    monkeypatch.setitem(TABLE, Kind.FAILBACK, tuple(rows))
+
+    with pytest.raises(Broken, match="discarded"):
+        diverge_and_fail_back()
+
+
+@pytest.mark.parametrize("forked", [Seen.YES, Seen.NO])
+def test_failback_guards_refuse_a_rebuild_or_rewind_before_saving(forked: Seen) -> None:
+    """The guards hold by themselves, whatever the order of the steps."""
+    lost = cut(HEALTHY.write("a"), *CITY)
+    served = finish(lost, only_plan(Kind.CITY_FAILOVER, lost, Case(CITY, DR), DR), DR, [])
+    world = replace(replace(returned(served), stopped=frozenset(CITY), fences=frozenset()).observe(DR), forked=forked)
+    rule = next(r for r in TABLE[Kind.FAILBACK] if r.id == ("rebuild-city" if forked is Seen.YES else "attach-city"))
+
+    assert rule.guard(world, Case(CITY, "a"), "a") is Seen.UNKNOWN
+    assert rule.guard(replace(world, saved=Seen.YES), Case(CITY, "a"), "a") is Seen.YES
 
 
 def test_takeover_when_the_others_are_not_proven_off_does_not_begin_with_the_store() -> None:

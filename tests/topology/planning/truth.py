@@ -48,6 +48,8 @@ class Truth(Sites):
                 Side.DR: seen(self.dr_follows if near[DR] else None),
             },
             forked=seen(self._forked() if self.compared else None),
+            saved=seen(True if self.counted or self.city_follows or self.dr_follows else None),
+            prepared=self.prepared,
             route=self.route,
             writes=seen(self.wrote_last),
         )
@@ -177,15 +179,24 @@ class Truth(Sites):
             return self
         lost = self.acked - set(self.log(DR))
         promoted = replace(self, dr_leads=True, dr_follows=False, excused=self.excused | lost, compared=False)
-        return replace(promoted, wrote_last=False)
+        return replace(promoted, wrote_last=False, counted=False)
 
     def _compare_forks(self, _site: str, _case: Case, _seat: str) -> Truth:
         return replace(self, compared=True)
 
+    def _save_diverged(self, _site: str, _case: Case, _seat: str) -> Truth:
+        if not all(self.linked(OPERATOR, site) for site in SITES):
+            return self
+        beyond = {row for site in CITY for row in self.log(site)} - set(self.log(DR))
+        return replace(self, saved=self.saved | beyond, counted=True)
+
+    def _prepare_move(self, to: str, _case: Case, _seat: str) -> Truth:
+        return replace(self, prepared=to) if self.runs(to) else self
+
     def _rebuild_city(self, _site: str, _case: Case, _seat: str) -> Truth:
         rebuilt = self
         for site in CITY:
-            rebuilt = rebuilt.with_log(site, self.log(DR)[: len(self.log(DR))])
+            rebuilt = rebuilt.rewind_to_dr(site)
         return rebuilt
 
     def _attach_city(self, _site: str, _case: Case, _seat: str) -> Truth:
@@ -204,7 +215,7 @@ class Truth(Sites):
         after = replace(self, dr_leads=False, dr_follows=True, wrote_last=False)
         for site in CITY:
             if self.linked(site, DR) and self.runs(site):
-                after = after.with_log(site, self.log(DR))
+                after = after.rewind_to_dr(site)
         return after
 
     def _promote_city(self, to: str, _case: Case, seat: str) -> Truth:
@@ -222,4 +233,4 @@ class Truth(Sites):
         return self
 
     def _verify_write(self, to: str, _case: Case, _seat: str) -> Truth:
-        return self.write(to)
+        return replace(self.write(to), prepared=NOBODY)

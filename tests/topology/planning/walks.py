@@ -34,6 +34,8 @@ def guard_invariants(truth: Truth, history: list[str]) -> None:
     writers = [site for site in SITES if truth.acknowledges(site)]
     if len(writers) > 1:
         raise Broken(f"two sides acknowledge {writers}: {history}")
+    if unsaved := truth.discarded - truth.saved:
+        raise Broken(f"rows {sorted(unsaved)} were discarded without being saved: {history}")
     for site in writers:
         lacking = truth.acked - truth.excused - set(truth.log(site))
         if lacking:
@@ -104,6 +106,9 @@ def follow(truth: Truth, kind: Kind, case: Case, seat: str, random: Random, hist
         if not made.steps:
             return truth, True
         truth = perform(truth, made.steps[0], case, seat, history)
+        if kind is Kind.FAILBACK and random.random() < 0.15:
+            history.append("controller-dies")
+            truth = replace(truth, counted=False, prepared="")
         if random.random() < 0.6:
             truth = settle(truth, history)
         elif random.random() < 0.5:

@@ -1,0 +1,81 @@
+"""Lists the long-running PostgreSQL work on a host with its I/O counters; runs there with nothing but Python.
+
+Routine work, such as a timed checkpoint or the replay of a running standby, is left out. It never ends on a busy
+server, so it would keep a step that is stuck from failing.
+"""
+
+from __future__ import annotations
+
+import json
+import pwd
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+PROGRAMS = {
+    "pg_rewind": "rewind",
+    "pg_basebackup": "base-backup",
+    "pg_verifybackup": "verify",
+    "pg_waldump": "wal-scan",
+    "cp": "copy",
+    "diff": "verify",
+    "initdb": "flush",
+}
+AWAITS_CHECKPOINT = re.compile(r"^postgres: .* (CHECKPOINT|BASE_BACKUP|waiting for checkpoint)\b")
+STATUS_LINE = 7
+
+
+def classify_process(title: str, status: str, titles: Sequence[str]) -> str:
+    """Return the kind of work that a process does, or "" for routine work.
+
+    `status` is the postmaster's state from its pid file, and `titles` are those of all PostgreSQL processes.
+    """
+    words = title.split()
+    program = words[0].rpartition("/")[2] if words else ""
+    if program == "postgres" and "--single" in words:
+        return "recovery"
+    if program != "postgres:":
+        return PROGRAMS.get(program, "")
+    if "startup" in words[:3] and status == "starting":
+        return "recovery"
+    is_awaited = status in {"starting", "stopping"} or any(map(AWAITS_CHECKPOINT.match, titles))
+    return "checkpoint" if "checkpointer" in words[:3] and is_awaited else ""
+
+
+def list_activities(uid: int, status: str) -> Iterator[dict[str, Any]]:
+    """Yield the kind, pid, bytes moved and context switches of each working process of a user."""
+    titles: dict[Path, str] = {}
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):  # the process has ended
+            if int(_read_fields(process / "status")["Uid"].split()[0]) == uid:
+                titles[process] = (process / "cmdline").read_text(errors="replace").replace("\0", " ")
+    for process, title in titles.items():
+        if kind := classify_process(title, status, list(titles.values())):
+            with suppress(OSError):
+                io, state = _read_fields(process / "io"), _read_fields(process / "status")
+                yield {
+                    "kind": kind,
+                    "pid": int(process.name),
+                    "bytes": max(int(io["rchar"]), int(io["wchar"])),
+                    "switches": int(state["voluntary_ctxt_switches"]),
+                    "on_disk": state["State"].startswith("D"),
+                }
+
+
+def read_postmaster_status() -> str:
+    """Return starting, ready, standby or stopping; "" when no server runs."""
+    for file in Path("/var/lib/postgresql").glob("*/main/postmaster.pid"):
+        with suppress(OSError, IndexError):
+            return file.read_text(encoding="utf-8").splitlines()[STATUS_LINE].strip()
+    return ""
+
+
+def _read_fields(file: Path) -> dict[str, str]:
+    lines = (line.partition(":") for line in file.read_text(errors="replace").splitlines())
+    return {name: value.strip() for name, _, value in lines}
+
+
+if __name__ == "__main__":
+    print(json.dumps(list(list_activities(pwd.getpwnam("postgres").pw_uid, read_postmaster_status()))))

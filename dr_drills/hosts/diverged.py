@@ -1,0 +1,271 @@
+"""Counts and saves what a stopped server committed beyond the fork from the DR site's history.
+
+Runs on a database host as postgres, with nothing but Python: `count|save BIN DATA HISTORY`, where HISTORY is the DR
+primary's as JSON. It prints one JSON object. A call that the controller stops waiting for runs to its end; later calls
+answer `busy` meanwhile, and then return its result.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+History = list[tuple[int, int]]
+"""The timelines that lead to a server's own, oldest first, each with the WAL position at which it begins."""
+ENDLESS = 1 << 64
+RESERVE = 1 << 30
+"""Free space that must remain, for the rewind and for WAL."""
+WEEK = 7 * 86400
+MANIFEST = "diverged.json"
+SETTINGS = """\
+listen_addresses = ''
+autovacuum = off
+max_logical_replication_workers = 0
+allow_in_place_tablespaces = on
+restore_command = 'false'
+wal_retrieve_retry_interval = 1h
+max_prepared_transactions = {prepared}
+max_locks_per_transaction = {locks}
+"""
+QUERY = """\
+#!/bin/sh
+# Opens this copy read-only on a private socket, runs psql with the given arguments, and stops the server again.
+set -eu
+here=$(dirname "$(readlink -f "$0")")
+cd /
+exec 9<"$here/query"
+flock -n 9 || {{ echo "$here is open in another session" >&2; exit 1; }}
+PGHOST=$(mktemp -d) PGPORT=5432
+export PGHOST PGPORT
+stop() {{ {bin}/pg_ctl -D "$here/data" -s -m fast stop 2>/dev/null || :; }}
+trap 'stop; rm -rf "$PGHOST"' EXIT
+trap 'exit 1' HUP TERM
+trap : INT
+stop
+{bin}/pg_ctl -D "$here/data" -s -w -t 86400 -l "$here/server.log" -o "-k $PGHOST" start 9<&-
+{bin}/psql -X "$@"
+"""
+
+
+class SaveError(Exception):
+    """The data could not be counted or saved; `facts` are what the controller needs to explain why."""
+
+    def __init__(self, error: str, **facts: int) -> None:
+        super().__init__(error)
+        self.facts = {"error": error, **facts}
+
+
+def parse_lsn(text: str) -> int:
+    high, low = text.split("/")
+    return int(high, 16) << 32 | int(low, 16)
+
+
+def format_lsn(position: int) -> str:
+    return f"{position >> 32:X}/{position & 0xFFFFFFFF:X}"
+
+
+def find_fork(own: History, remote: History) -> int:
+    """Return the position up to which two histories hold the same WAL.
+
+    The DR site created its newest timeline, so a local one with the same number and start is still a different one.
+    """
+    fork = 0
+    for index, (mine, theirs) in enumerate(zip(own, remote[:-1], strict=False)):
+        if mine != theirs:
+            break
+        fork = min(own[index + 1][1] if index + 1 < len(own) else ENDLESS, remote[index + 1][1])
+    return fork
+
+
+@dataclass
+class StoppedServer:
+    """A data directory and its programs; `lock` is inherited by child processes, which may outlive this one."""
+
+    programs: Path
+    data: Path
+    lock: int
+
+    def run(self, *words: str | Path, check: bool = True) -> subprocess.CompletedProcess[str]:
+        done = subprocess.run(
+            words,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            env={"PATH": f"{self.programs}:/usr/bin:/bin", "LC_ALL": "C"},
+            pass_fds=(self.lock,),
+            timeout=WEEK,
+            check=False,
+        )
+        if check and done.returncode:
+            raise SaveError(f"{words[0]}: {(done.stderr or done.stdout).strip()[-400:]}")
+        return done
+
+    def read_control(self) -> dict[str, str]:
+        return dict(re.findall(r"^(.*?): +(.*)$", self.run("pg_controldata", self.data).stdout, re.MULTILINE))
+
+    def require_stopped(self) -> None:
+        with suppress(OSError):
+            pid = (self.data / "postmaster.pid").read_text().partition("\n")[0].lstrip("-")
+            if Path(f"/proc/{pid}/cwd").samefile(self.data):
+                raise SaveError(f"PostgreSQL is running in {self.data}")
+
+    def list_segments(self, size: int) -> dict[tuple[int, int], Path]:
+        """Return the WAL files by timeline and number, without those that were only preallocated or recycled."""
+        found = {}
+        for file in (self.data / "pg_wal").iterdir():
+            if name := re.fullmatch(r"([0-9A-F]{8})([0-9A-F]{8})([0-9A-F]{8})", file.name):
+                number = int(name[2], 16) * ((1 << 32) // size) + int(name[3], 16)
+                with file.open("rb") as segment:
+                    if int.from_bytes(segment.read(16)[8:], sys.byteorder) == number * size:  # the page's address
+                        found[int(name[1], 16), number] = file
+        return found
+
+    def read_history(self, timeline: int) -> History:
+        text = (self.data / f"pg_wal/{timeline:08X}.history").read_text() if timeline > 1 else ""
+        ends = re.findall(r"^(\d+)\s+(\w+/\w+)", text, re.MULTILINE)
+        return list(
+            zip([*(int(one) for one, _ in ends), timeline], [0, *(parse_lsn(at) for _, at in ends)], strict=True)
+        )
+
+    def count(self, remote: History) -> dict[str, Any]:
+        """Return the WAL and the commits beyond the fork; `exact` is false when some of that WAL is gone."""
+        control = self.read_control()
+        size = int(control["Bytes per WAL segment"])
+        segments = self.list_segments(size)
+        timeline = max([int(control["Latest checkpoint's TimeLineID"]), *(one for one, _ in segments)])
+        history = self.read_history(timeline)
+        fork = find_fork(history, remote)
+        # The segment in which a timeline begins also holds the end of the previous one, so the newest file counts.
+        own = {n: file for (one, n), file in sorted(segments.items()) if one in dict(history) and n >= fork // size}
+        applied = max(
+            parse_lsn(control[key]) for key in ("Latest checkpoint location", "Minimum recovery ending location")
+        )
+        start = max(fork, min(own, default=0) * size)
+        end, commits = self._scan(own, start, size) if own else (fork, 0)
+        return {
+            "history": history,
+            "fork_lsn": format_lsn(fork),
+            "wal_bytes": max(end, applied, fork) - fork,
+            "transactions": commits,
+            "exact": start == fork and applied <= end,
+        }
+
+    def _scan(self, files: dict[int, Path], start: int, size: int) -> tuple[int, int]:
+        """Return where the WAL ends and the commits in it. pg_waldump reads one timeline, so links rename the files."""
+        names: list[str] = []
+        with tempfile.TemporaryDirectory() as folder:
+            while file := files.get(start // size + len(names)):
+                names.append(f"00000001{file.name[8:]}")
+                Path(folder, names[-1]).symlink_to(file)
+            words = ("--stats=record", f"--path={folder}", f"--start={format_lsn(start)}", names[0], names[-1])
+            done = self.run("pg_waldump", *words, check=False)  # it always fails at the end of the WAL
+        if span := re.search(r"^WAL statistics between \S+ and (\w+/\w+):", done.stdout, re.MULTILINE):
+            commits = re.findall(r"^Transaction/COMMIT(?:_PREPARED)? +(\d+)", done.stdout, re.MULTILINE)
+            return parse_lsn(span[1]), sum(map(int, commits))
+        if not done.returncode or "could not find a valid record after" in done.stderr:
+            return start, 0
+        raise SaveError(f"pg_waldump: {done.stderr.strip()[-400:]}")
+
+    def save(self, counted: dict[str, Any], target: Path) -> dict[str, Any]:
+        """Copy the data, compare the copy, recover it, and only then give it its final name."""
+        draft = target.parent / "incomplete"
+        shutil.rmtree(draft, ignore_errors=True)
+        size = int(self.run("du", "-sbL", self.data).stdout.split()[0])
+        if (free := shutil.disk_usage(target.parent).free) < size + RESERVE:
+            raise SaveError("not enough free space", needed=size + RESERVE, free=free)
+        draft.mkdir(mode=0o700)
+        try:
+            # Links are followed: a link to a tablespace would let the copy's recovery write to the original.
+            self.run("cp", "-aL", "--reflink=auto", self.data, draft / "data")
+            self.run("diff", "-rq", self.data, draft / "data")
+            self._recover(draft / "data", counted["history"][-1][0])
+        except SaveError:
+            shutil.rmtree(draft)
+            raise
+        saved = {**counted, "path": str(target), "size_bytes": size}
+        (draft / "query").write_text(QUERY.format(bin=self.programs))
+        (draft / "query").chmod(0o700)
+        (draft / MANIFEST).write_text(json.dumps(saved))
+        self.run("sync", draft / "query", draft / MANIFEST, draft / "data/standby.signal", draft / "data", draft)
+        draft.rename(target)
+        self.run("sync", target.parent, target.parent.parent)
+        return saved
+
+    def _recover(self, copy: Path, timeline: int) -> None:
+        """Replay all WAL of the copy, cut off from the cluster and the archive, and leave it as a read-only standby."""
+        control = self.read_control()
+        for name in ("postmaster.pid", "standby.signal", "postgresql.auto.conf", "pg_hba.conf", "postgresql.conf"):
+            (copy / name).unlink(missing_ok=True)
+        for slot in (copy / "pg_replslot").iterdir():
+            shutil.rmtree(slot)
+        limits = {"prepared": control["max_prepared_xacts setting"], "locks": control["max_locks_per_xact setting"]}
+        (copy / "postgresql.conf").write_text(SETTINGS.format(**limits))
+        (copy / "pg_hba.conf").write_text("local all all peer\n")
+        (copy / "recovery.signal").touch()
+        # PostgreSQL flushes the whole directory before a recovery, but not after a clean shutdown.
+        self.run("initdb", "--sync-only", copy)
+        settings = (f"--recovery_target_timeline={timeline}", "--hot_standby=off")
+        self.run("postgres", "--single", "-D", copy, *settings, "template1")
+        (copy / "standby.signal").touch()
+
+
+def answer_request(server: StoppedServer, verb: str, remote: History, folder: Path) -> dict[str, Any]:
+    """Return the count or the saved copy; each is made once for one state of the data."""
+    control = server.data / "global/pg_control"
+    if not control.exists():  # wiped by a rebuild that was interrupted
+        copies = (json.loads(file.read_text()) for file in sorted(folder.glob(f"timeline-*/{MANIFEST}")))
+        return next((copy for copy in copies if copy["remote"] == json.dumps(remote)), {})
+    server.require_stopped()
+    digest = hashlib.sha256(control.read_bytes() + json.dumps(remote).encode()).hexdigest()[:8]
+    target, cache = folder / f"timeline-{remote[-1][0]}-{digest}", folder / ".count"
+    if (target / MANIFEST).exists():
+        return dict(json.loads((target / MANIFEST).read_text()))
+    counted: dict[str, Any] = {}
+    with suppress(OSError, ValueError):
+        counted = json.loads(cache.read_text())
+    if counted.get("digest") != digest:
+        counted = {**server.count(remote), "digest": digest, "remote": json.dumps(remote)}
+        cache.write_text(json.dumps(counted))
+    return server.save(counted, target) if verb == "save" else counted
+
+
+def main(verb: str, programs: str, data: str, history: str) -> dict[str, Any]:
+    """Answer one request under the folder's lock. A failure is stored, as its caller may have stopped waiting."""
+    os.umask(0o077)
+    folder = Path(data).parents[1] / "diverged"
+    folder.mkdir(exist_ok=True)
+    failure = folder / ".failure"
+    with (folder / ".lock").open("w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return {"busy": True}
+        if not failure.exists():
+            server = StoppedServer(Path(programs), Path(data), lock.fileno())
+            try:
+                return answer_request(server, verb, [(one, at) for one, at in json.loads(history)], folder)
+            except (SaveError, OSError) as error:
+                facts = error.facts if isinstance(error, SaveError) else {"error": str(error)}
+                if "needed" in facts:  # found at once, and a full disk could not store it
+                    return facts
+                failure.write_text(json.dumps(facts))
+                return {"busy": True}
+        text = failure.read_text()
+        failure.unlink()
+        return dict(json.loads(text or '{"error": "the disk is full"}'))
+
+
+if __name__ == "__main__":
+    print(json.dumps(main(*sys.argv[1:])))
