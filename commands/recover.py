@@ -195,6 +195,7 @@ class RecoverCommand:
         self._plans.append(planned)
         # A missed objective is reported; what counts here is whether something is left to do.
         self._plan_code = _rehearsed(voice, begun(planned, wanted.asked, voice.note), self.told)
+        self._progress.record_plan(time.monotonic())
         # An approval is of one plan.
         self._wanted = replace(wanted, asked=replace(wanted.asked, plan=""))
 

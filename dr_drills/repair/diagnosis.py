@@ -11,7 +11,7 @@ from dr_drills.repair.state import CloudState, Component, Finding, HostReport, H
 from failures import Text
 from health.status.upkeep import LEAST_DAYS
 from health.verdicts import Row
-from topology.planning.world import Seen
+from topology.planning.world import NOBODY, Seen
 
 FULL_BYTES = 32 << 20
 """Two WAL segments: PostgreSQL stops before the last byte is used."""
@@ -107,9 +107,7 @@ def _diagnose_server(state: CloudState, host: HostState) -> Iterator[Finding]:
         cause = Text("its server does not exist in Nova", "Nova 中不存在其云服务器")
         yield replace(found, id="server-deleted", cause=cause, command=DEPLOY, needs_operator=True)
     elif host.server == "SHUTOFF":
-        cause = Text("its server is shut off", "其云服务器已关机")
-        found = replace(found, id="server-off", cause=cause, repair=Repair(RepairAction.START_SERVER, host.name))
-        yield withhold_repair(found, _check_server_start(state, host))
+        yield _diagnose_stopped_server(state, host)
     elif verb := SERVER_VERBS.get(host.server):
         cause = Text(f"Nova reports its server as {host.server}", f"Nova 报告其云服务器状态为 {host.server}")
         hold = _check_server_start(state, host)
@@ -118,6 +116,20 @@ def _diagnose_server(state: CloudState, host: HostState) -> Iterator[Finding]:
     elif state.list_failing_rules(host.name):
         is_hung = host.server == "ACTIVE" and "S71" in state.list_failing_rules(host.name)
         yield replace(found, command=_format_server_command("reboot", host) if is_hung else "")
+
+
+def _diagnose_stopped_server(state: CloudState, host: HostState) -> Finding:
+    cause, hold = Text("its server is shut off", "其云服务器已关机"), _check_server_start(state, host)
+    found = Finding("server-off", Component.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name))
+    if hold is Hold.TAKEOVER and host.is_database and state.worlds[host.place.service].forced == NOBODY:
+        cause = Text(
+            "its server is shut off, and the DR site has taken over. Start it yourself when you want to fail back; "
+            "its database then waits for the plan",
+            "其云服务器已关机，且灾备中心已接管。准备回切时请自行启动；其数据库将等待回切方案",
+        )
+        command = _format_server_command("start", host)
+        return replace(found, cause=cause, repair=None, command=command, needs_operator=True)
+    return withhold_repair(found, hold)
 
 
 def _check_server_start(state: CloudState, host: HostState) -> Hold | None:

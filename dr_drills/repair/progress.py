@@ -17,18 +17,23 @@ COPIED_BYTES = 1 << 20
 
 
 class RecoveryProgress:
-    """Progress is a set of findings not seen before, a new lowest lag, or data being copied or replayed."""
+    """Progress is a finding that clears for the first time, a new lowest lag, or data being copied or replayed.
+
+    A check that flaps therefore extends the wait only once.
+    """
 
     def __init__(self, now: float) -> None:
         self._progress_at = now
         self._attempts: defaultdict[Repair, list[float]] = defaultdict(list)
-        self._seen: set[frozenset[tuple[str, ...]]] = set()
+        self._open: set[tuple[str, ...]] = set()
+        self._cleared: set[tuple[str, ...]] = set()
         self._lowest_lag: dict[str, int] = {}
         self._copied: Mapping[tuple[str, str], int] = {}
 
     def record_observation(self, state: CloudState, findings: Sequence[Finding], now: float) -> None:
         failing = {one.where for one in findings}
-        keys = frozenset((one.id, one.rule, one.where, one.unit) for one in findings)
+        keys = {(one.id, one.rule, one.where, one.unit) for one in findings}
+        cleared = self._open - keys - self._cleared
         lower = {
             host: lag
             for host, lag in state.lag_bytes.items()
@@ -43,9 +48,9 @@ class RecoveryProgress:
             for process, count in host.report.database.copied.items()
         }
         is_copying = any(count > self._copied.get(key, count) + COPIED_BYTES for key, count in copied.items())
-        if keys not in self._seen or lower or is_copying:
+        if cleared or lower or is_copying:
             self._progress_at = now
-        self._seen.add(keys)
+        self._open, self._cleared = set(keys), self._cleared | cleared
         self._lowest_lag |= lower
         self._copied = copied
 
@@ -58,6 +63,9 @@ class RecoveryProgress:
         """Return the findings whose repair has attempts left and was not tried just now."""
         tried = [(one, self._attempts.get(one.repair, [])) for one in findings if one.repair]
         return [one for one, times in tried if not times or (len(times) < ATTEMPTS and now - times[-1] >= RETRY_S)]
+
+    def record_plan(self, now: float) -> None:
+        self._progress_at = now
 
     def is_settling(self, findings: Sequence[Finding], now: float) -> bool:
         """Return whether repairs are still taking effect, so that a plan made now could be needless."""
@@ -72,7 +80,9 @@ class RecoveryProgress:
             return True
         if any(one.needs_operator for one in findings):
             return bool(self._attempts) and now - self._progress_at < BLOCKED_STALL_S
-        has_failed = any(len(self._attempts.get(one.repair, ())) >= ATTEMPTS for one in findings if one.repair)
+        # A re-seed is not over when it has been ordered, so it is judged by its progress alone.
+        starts = (one.repair for one in findings if one.repair and one.repair.action is not RepairAction.RESEED_REPLICA)
+        has_failed = any(len(self._attempts.get(repair, ())) >= ATTEMPTS for repair in starts)
         return now - self._progress_at < (BLOCKED_STALL_S if has_failed else STALL_S)
 
     def _is_booting(self, findings: Sequence[Finding], now: float) -> bool:

@@ -246,3 +246,12 @@ def test_replica_that_cannot_rewind_is_reseeded_only_from_a_primary() -> None:
     assert not diagnose(observe(CLOUD))
     assert [one.action for one in list_repairs(fail_check(observe(CLOUD), "S03", STANDBY))] == ["reseed-replica"]
     assert {one.host for one in list_repairs(fail_check(observe(without_primary), "S03", STANDBY))} == {PRIMARY}
+
+
+def test_city_server_that_is_off_after_a_dr_takeover_is_left_to_the_operator() -> None:
+    """A failback needs it, so the command is named."""
+    state = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(Failure(PRIMARY)).observe()
+
+    found = next(one for one in diagnose(change_host(state, PRIMARY, server_id="id-1")) if one.where == PRIMARY)
+
+    assert (found.repair, found.command) == (None, "openstack server start id-1")

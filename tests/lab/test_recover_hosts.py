@@ -1,0 +1,104 @@
+"""`recover` on real hosts and services: it names what is down, says what clients get, and starts it again."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from stacks.rollout.home import home_of
+from tests.lab.serve.cityhall import CityHall
+from tests.lab.yard import LAB
+
+pytestmark = [*LAB, pytest.mark.timeout(1500)]
+
+LIMIT_S, NOTICE_S = 600.0, 60.0
+
+
+@pytest.fixture
+def city(stage: CityHall, request: pytest.FixtureRequest) -> Iterator[CityHall]:
+    """The shared city; a test that fails does not leave it broken for the next."""
+    failed = request.session.testsfailed
+    yield stage
+    if request.session.testsfailed > failed:
+        stage.govcloud.run("recover", stage.path, "--yes", expect=None, limit=LIMIT_S)
+
+
+def recover(city: CityHall, option: str, code: int) -> dict[str, Any]:
+    return city.govcloud.run("recover", city.path, option, "--json", expect=code, limit=LIMIT_S).document
+
+
+def power_off(city: CityHall, *hosts: str) -> None:
+    city.govcloud.run("lab", "power", "off", city.path, *(f"--host={host}" for host in hosts))
+
+
+def run_on(city: CityHall, host: str, script: str) -> None:
+    city.govcloud.run("lab", "shell", city.path, host, "--", "sh", "-ec", script)
+
+
+def list_causes(document: dict[str, Any]) -> set[tuple[str, str]]:
+    return {(one["id"], one["where"]) for one in document["findings"] if one["repair"]}
+
+
+def list_repairs(document: dict[str, Any]) -> set[tuple[str, str]]:
+    return {(one["action"], one["host"]) for one in document["repairs"] if one["ok"]}
+
+
+def test_database_host_that_is_off_is_named_and_started(city: CityHall) -> None:
+    """It is not mistaken for what a takeover left behind, so no plan runs."""
+    host = "records-north-1"
+    power_off(city, host)
+
+    document = recover(city, "--yes", 0)
+
+    assert host in {one["where"] for one in document["findings"] if one["component"] == "host"}
+    assert (list_repairs(document), document["runs"]) == ({("start-server", host)}, [])
+    city.govcloud.run("status", city.path)
+
+
+def test_application_outage_is_reported_and_repaired(city: CityHall) -> None:
+    """The database has its primary all the while. A standby whose Patroni is stopped is started in the same run."""
+    apps = [place.host for place in city.fleet.of_kind("app")]
+    power_off(city, *apps)
+
+    outage = recover(city, "--plan-only", 1)
+    assert (outage["clients"]["permits"]["served"], outage["clients"]["records"]["served"]) == ("no", "yes")
+    assert outage["services"]["records"]["served"] == "no"
+
+    (standby,) = {"records-north-1", "records-south-1"} - {f"records-{outage['services']['records']['leader']}-1"}
+    run_on(city, standby, "systemctl stop patroni")
+    document = recover(city, "--yes", 0)
+
+    assert list_repairs(document) == {("start-service", standby), *(("start-server", host) for host in apps)}
+    assert document["clients"]["permits"]["served"] == "yes"
+
+
+@pytest.mark.city
+def test_etcd_member_is_replaced_although_recover_is_killed(city: CityHall) -> None:
+    """The kill comes after the journal entry, while the member is being replaced."""
+    host, journals = "quorum-north-1", home_of(city.cloud.name, city.govcloud.environ).folder / "repairs"
+    before = set(journals.glob("*/journal.jsonl"))
+    run_on(city, host, 'systemctl stop etcd; . /etc/default/etcd; rm -r "${ETCD_DATA_DIR:?}"')
+    assert list_causes(recover(city, "--plan-only", 1)) == {("etcd-data-lost", host)}
+
+    started, until = city.govcloud.start("recover", city.path, "--yes"), time.monotonic() + NOTICE_S
+    while not any("step-intent" in path.read_text() for path in set(journals.glob("*/journal.jsonl")) - before):
+        assert time.monotonic() < until
+        time.sleep(0.1)
+    started.process.kill()
+    started.ended()
+
+    assert recover(city, "--yes", 0)["runs"] == []
+    assert all("run-ended" in path.read_text() for path in journals.glob("*/journal.jsonl"))
+
+
+@pytest.mark.city
+def test_cloud_whose_hosts_are_all_off_comes_back(city: CityHall) -> None:
+    """No host accepts SSH when the command starts."""
+    hosts = [place.host for place in city.fleet.places]
+    power_off(city, *hosts)
+
+    assert list_repairs(recover(city, "--yes", 0)) == {("start-server", host) for host in hosts}
+    city.govcloud.run("status", city.path)
