@@ -1,0 +1,99 @@
+"""With pgbench running and no operator, the standby takes over and the old primary rejoins, also after bulk writes."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from health.probes import etcd
+from tests.lab.serve.cityhall import CityHall
+from tests.lab.yard import LAB
+from tests.soak import cluster
+from tests.soak.city import LabCity
+from tests.soak.cluster import Roles, observe_roles, require, wait_for
+from tests.soak.failover import lose_primary, wait_for_failover
+from tests.soak.jobs import BULK_UPDATE
+from tests.soak.load import READY_TIMEOUT_S, Load, LoadOptions, run_load
+from tests.soak.soak import verify_all_servers, wait_for_status
+
+pytestmark = [*LAB, pytest.mark.timeout(1200)]
+
+MIB = 2**20
+LAG_BYTES = 8 * MIB
+"""Well above the 1 MiB beyond which Patroni by default does not promote a standby."""
+SEGMENTS = 36
+"""More WAL than the 512 MiB that a fixed `wal_keep_size` would keep for pg_rewind."""
+UPDATE_ALL = f"SET search_path = soak; {BULK_UPDATE.format(0, 100_000)}"
+
+
+@pytest.fixture
+def load(stage: CityHall, tmp_path: Path) -> Iterator[Load]:
+    """A light load. Afterwards every server must hold every acknowledged write, and `status` must be healthy."""
+    city = LabCity(stage.path, stage.govcloud.environ, tmp_path)
+    cluster.reset_handover_limit(city)
+    with run_load(city, LoadOptions(scale=1, clients=2, rate=20, attempt_timeout_s=2.0)) as running:
+        yield running
+        assert verify_all_servers(running) == []
+    cluster.reset_handover_limit(city)
+    assert wait_for_status(city, READY_TIMEOUT_S, []) == []
+
+
+def wait_for_roles(city: LabCity) -> Roles:
+    return wait_for(lambda: observe_roles(city), READY_TIMEOUT_S)
+
+
+def move_primary_to_north(load: Load) -> Roles:
+    """The city's only proxy is at south, so only north can be cut while clients are served."""
+    if wait_for_roles(load.city).primary.site != "north":
+        ended = load.city.run_govcloud("switchover", "--to", "north", "--yes")
+        assert wait_for_roles(load.city).primary.site == "north", ended.text
+        load.wait_until_flowing()
+    return wait_for_roles(load.city)
+
+
+def require_published_lag(city: LabCity, roles: Roles) -> None:
+    """Patroni compares a candidate with the position that the primary last wrote to etcd."""
+    status = json.loads(str(etcd.get(city.web, city.etcd_hosts[0].address, f"/service/{city.scope}/status")))
+    received = int(city.run_sql_on(roles.standby.host, "SELECT pg_last_wal_receive_lsn() - '0/0'"))
+    require(status["optime"] - received > LAG_BYTES, f"the published lag is {status['optime'] - received} bytes")
+
+
+def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -> None:
+    """The standby lacks only WAL that nobody was acknowledged. The failover agent is stopped, so Patroni decides."""
+    city, before = load.city, wait_for_roles(load.city)
+    sender = city.run_sql_on(
+        before.primary.host, f"SELECT pid FROM pg_stat_replication WHERE application_name = '{before.standby.host}'"
+    )
+    try:
+        cluster.control_agents(city, "stop")
+        city.run_on(before.primary.host, "sh", "-c", f"kill -STOP {int(sender)}")
+        city.run_sql_on(before.primary.host, "BEGIN; CREATE TABLE lag AS SELECT generate_series(1, 300000); ROLLBACK")
+        city.run_sql_on(before.primary.host, "CHECKPOINT")
+        wait_for(lambda: require_published_lag(city, before), 30.0)
+        with lose_primary(city, before, "host-power"):
+            wait_for_failover(load, before)
+    finally:
+        cluster.control_agents(city, "start")
+
+    assert wait_for_roles(city).primary == before.standby
+
+
+def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: Load) -> None:
+    """pg_rewind needs all WAL since that checkpoint, which the old primary must not recycle when it stops."""
+    city, before = load.city, move_primary_to_north(load)
+    primary = before.primary.host
+    city.run_sql_on(primary, "CHECKPOINT")
+    city.run_sql_on(primary, UPDATE_ALL)  # dirty pages keep a checkpoint that the WAL may trigger from finishing
+    switch = "PERFORM pg_logical_emit_message(false, 'test', ''), pg_switch_wal()"
+    city.run_sql_on(primary, f"DO $$ BEGIN FOR n IN 1..{SEGMENTS} LOOP {switch}; END LOOP; END $$")
+    load.wait_until_flowing()
+    since_checkpoint = city.run_sql_on(primary, "SELECT pg_current_wal_lsn() - redo_lsn FROM pg_control_checkpoint()")
+    assert int(since_checkpoint) > 512 * MIB
+
+    with lose_primary(city, wait_for_roles(city), "site-cut"):
+        wait_for_failover(load, before)
+
+    assert wait_for_roles(city).standby == before.primary
