@@ -121,6 +121,22 @@ def run_table(runs: Iterable[Run]) -> Table:
     return Table(heads, rows)
 
 
+def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
+    """Return the automatic failovers for a reader."""
+    heads = (
+        Text("time", "时间"),
+        Text("service", "服务"),
+        Text("from", "原主库"),
+        Text("to", "新主库"),
+        Text("confirmed by", "确认者"),
+    )
+    rows = tuple(
+        (*(str(event[name] or "?") for name in ("at", "service", "from", "to")), ", ".join(event["observers"] or "?"))
+        for event in failovers
+    )
+    return Table(heads, rows, title=Text("\nAutomatic failovers", "\n自动切换记录"))
+
+
 def _verdict(run: Run) -> str | None:
     found = [event for event in run.events if event.kind == "run-ended"]
     return str(found[-1].data.get("verdict")) if found else None

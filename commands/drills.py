@@ -9,7 +9,15 @@ from typing import TYPE_CHECKING, Any
 
 from commands.drill_closing import closing, closing_table
 from commands.drill_live import Timeline
-from commands.drill_show import drill_table, foreseen_table, run_rows, run_table, scenario_table, timeline_table
+from commands.drill_show import (
+    build_failover_table,
+    drill_table,
+    foreseen_table,
+    run_rows,
+    run_table,
+    scenario_table,
+    timeline_table,
+)
 from commands.injector import lab_of
 from console import Voice
 from failures import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown, Text
@@ -144,14 +152,19 @@ def tell_faults(voice: Voice, path: Path) -> None:
 
 
 def history(voice: Voice, path: Path) -> int:
-    """Show the runs of a cloud."""
+    """Show the runs of a cloud, and the failovers that its agents have recorded in etcd."""
     from dr_drills.session.runs import drills_folder, runs
+    from dr_drills.session.stores import fetch_failovers
     from stacks.rollout.home import home_of
     from topology.load import load_cloud
 
-    found = runs(drills_folder(home_of(load_cloud(path).name, os.environ)))
-    voice.document({"ok": True, "exit_code": 0, "runs": run_rows(found)})
+    cloud = load_cloud(path)
+    found = runs(drills_folder(home_of(cloud.name, os.environ)))
+    failovers = fetch_failovers(cloud, path, voice.note)
+    voice.document({"ok": True, "exit_code": 0, "runs": run_rows(found), "failovers": failovers})
     voice.table(run_table(found))
+    if failovers:
+        voice.table(build_failover_table(failovers))
     return 0
 
 

@@ -289,7 +289,7 @@ WORDS: dict[str, Words] = {
         (f"govcloud drill heal {CITY}",),
     ),
     "drill history": Words(
-        Text("List the runs of a cloud and their verdicts.", "列出某个云的历次演练与结论。"),
+        Text("List the runs of a cloud and its automatic failovers.", "列出某个云的历次演练与自动切换记录。"),
         (f"govcloud drill history {CITY}",),
     ),
     "drill schedule": Words(

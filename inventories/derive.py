@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from inventories.hosts import Host, Register
-from inventories.settings import base, disk, metrics, telemetry
+from inventories.settings import base, disk, failover, metrics, telemetry
 from topology.kind import module_of
 
 
@@ -57,6 +57,7 @@ def _variables(register: Register, host: Host, volume: str | None) -> dict[str, 
         **metrics.variables(register, host),
         **telemetry.variables(register, host),
         **own.variables(register, host),
+        **failover.variables(register, host),
         **disk.variables(register, host, volume, getattr(own, "DATA", None)),
     }
 
@@ -68,6 +69,6 @@ def _groups(register: Register, host: Host, variables: Mapping[str, Any]) -> Ite
     yield f"role_{variables['govcloud_site_role']}"
     for duty, parties in (("operate", duties.operate), ("supervise", duties.supervise)):
         yield from (f"duty_{duty}_{party}" for party in parties)
-    for role in (*settings_of(register.service(host).kind).ROLES, "disk", "telemetry"):
+    for role in (*settings_of(register.service(host).kind).ROLES, "disk", "failover", "telemetry"):
         if any(name.startswith(f"{role}_") for name in variables):
             yield f"runs_{role}"

@@ -17,6 +17,8 @@
   ansible.builtin.import_playbook: backup.yml
 - name: Proxy
   ansible.builtin.import_playbook: haproxy.yml
+- name: Failover agent
+  ansible.builtin.import_playbook: failover.yml
 - name: Names
   ansible.builtin.import_playbook: dns.yml
 - name: Application

@@ -64,8 +64,9 @@ management: 10.250.0.0/16
 # `strict: true` (严格同步) would rather stop writing than go on with a single copy: then nothing is ever lost, but losing
 # one site stops writes until a second copy is back. Without it (the default) the database waits for both copies while
 # there are two, and goes on alone when one is gone.
+# `failover: fast` lets the hosts replace an unreachable primary within seconds, without waiting for its lease to expire.
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
   important: {rto: 30m, rpo: 5m, gbt20988: 5}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
 

@@ -35,6 +35,7 @@ REHEARSALS: dict[str, Rehearsal] = {
     "primary-crash": Rehearsal(),
     "site-network-loss": _SITE_LOST,
     "site-network-loss-fast": _SITE_LOST,
+    "site-network-loss-unattended": _SITE_LOST,
     "site-power-loss": _SITE_LOST,
     "slow-direct-line": Rehearsal(),
     "survivor-alone": Rehearsal(needs=("site",), levels=_NOT_A_PART, gone=("site", "dr-site")),

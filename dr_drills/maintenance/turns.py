@@ -28,7 +28,7 @@ WELL_S = 120.0
 """How long a service may take to be well before its first server stops: an earlier run may have been killed."""
 BACK_S = 600.0
 """How long a server may take to boot and be in step: an emulated one needs minutes. Progress restarts both limits."""
-NO_HURDLE = frozenset({"S06", "S09", "S10", "S16", "S51", "S52", "S55", "S73", "S74"})
+NO_HURDLE = frozenset({"S06", "S09", "S10", "S16", "S17", "S51", "S52", "S55", "S63", "S64", "S73", "S74", "S91"})
 """Rules on versions, archives, room and upkeep: they say nothing of who is in step, and a larger server may help."""
 SWITCH_S = 60.0
 HANDOVERS = 3

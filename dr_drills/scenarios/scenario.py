@@ -102,18 +102,20 @@ class Course(Strict):
 class Recovery(Strict):
     """`none`: nobody acts; `lease`: the cluster acts by itself and the drill watches; `plan`: the drill acts.
 
+    The failover agents leave a cluster alone during a drill, unless it is recovered by `agent`.
+
     `courses` run one after the other while the faults are in force, `afterwards` once they are healed. `decided` by a
     `person`: a fast failover does not wait for observers to agree that the site is lost.
     """
 
-    by: Literal["none", "lease", "plan"]
+    by: Literal["none", "agent", "lease", "plan"]
     decided: Literal["observers", "person"] = "observers"
     courses: tuple[Course, ...] = ()
     afterwards: tuple[Course, ...] = ()
 
     @model_validator(mode="after")
     def _courses(self) -> Self:
-        if (self.by == "none") == bool(self.courses):
+        if (self.by in {"none", "agent"}) == bool(self.courses):
             raise PydanticCustomError("recovery", "courses are needed for `lease` and `plan`, and only for them")
         if self.by == "lease" and any(course.plan is not Kind.FAILOVER_BY_LEASE for course in self.courses):
             raise PydanticCustomError("recovery", "by lease means the plan failover-by-lease")

@@ -14,6 +14,8 @@ from dr_drills.faults.table import InForce
 from dr_drills.journal.elsewhere import Elsewhere
 from dr_drills.journal.event import Event
 from dr_drills.journal.file import Journal
+from dr_drills.journal.quorum import quorums
+from dr_drills.journal.unattended import permit_agents
 from dr_drills.report.files import PAGE, write_report
 from dr_drills.report.publish import publish
 from dr_drills.session.access import FindLab, Lab, LabFaults, LabHosts, OutOfBandAccess
@@ -78,6 +80,8 @@ class OpenRun:
         """Run what is left of the drill; its report is written also when something stops it."""
         journal, page = self.journal, self.journal.folder / PAGE
         try:
+            if self.script.scenario.recovery.by == "agent":
+                permit_agents(quorums(self.opened.fleet, self.opened.keys)[0])
             operations = operations_of(self.opened, journal.folder.name, tell, note)
             verdict = Rehearsal(self.script, operations, journal, self.consents).run()
         except BaseException:

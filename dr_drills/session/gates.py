@@ -7,6 +7,7 @@ from dr_drills.session.cloud_operations import refuse_lacking
 from dr_drills.session.planned import Planned
 from failures import GateRefused, InputInvalid, Text
 from stacks.access import read_access
+from topology.timings import has_fast_failover
 
 
 def refuse_plan(planned: Planned, named: str) -> None:
@@ -19,6 +20,7 @@ def refuse_plan(planned: Planned, named: str) -> None:
         )
     if planned.script.scenario.mends and not planned.steps:
         raise GateRefused(Text("there is nothing to put right", "没有需要恢复的内容"), where=planned.opened.cloud.name)
+    _refuse_missing_agents(planned)
     refuse_lacking(planned.opened, planned.steps)
     for one in planned.steps:
         if one.refused:
@@ -31,6 +33,19 @@ def refuse_plan(planned: Planned, named: str) -> None:
                     f"请查看 `{status}`，待条件成立后重试；故障之后副本需要片刻才能恢复",
                 ),
             )
+
+
+def _refuse_missing_agents(planned: Planned) -> None:
+    cloud, script = planned.opened.cloud, planned.script
+    if script.scenario.recovery.by == "agent" and not any(has_fast_failover(cloud, name) for name in script.services):
+        raise GateRefused(
+            Text("this drill needs a database with `failover: fast`", "该演练需要有使用 `failover: fast` 的数据库"),
+            where=script.scenario.scenario,
+            fix=Text(
+                "set it in the database's tier and deploy, or run site-network-loss",
+                "请在数据库的等级中设置该项并部署，或改为运行 site-network-loss",
+            ),
+        )
 
 
 def refuse_foreign(planned: Planned) -> None:

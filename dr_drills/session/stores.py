@@ -15,14 +15,18 @@ from dr_drills.journal.event import parse
 from dr_drills.journal.local import JOURNAL
 from dr_drills.journal.quorum import Quorum, quorums
 from dr_drills.journal.shared import head_under
+from dr_drills.journal.unattended import read_failovers
 from dr_drills.journal.verify import Head
 from dr_drills.session.cloud import OpenCloud, fleet_of
 from failures import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, Text, WrongUsage
 from health.probes.trust import Keys
-from inventories.hosts import Register
+from inventories.hosts import Register, register
 from inventories.keys import operator_keys
 from inventories.opening import use_ways
 from stacks.rollout.home import clouds_at, home_of, root_folder
+from topology.ledger import plan_for
+from topology.model import Cloud
+from topology.timings import has_fast_failover
 
 Note = Callable[[Text], None]
 
@@ -45,6 +49,22 @@ def elsewhere_of(path: Path, hosts: Register, note: Note) -> Elsewhere:
     except GovcloudError as error:
         note(Text(error.say("en"), error.say("zh")))
         return Elsewhere.of((), places)
+
+
+def fetch_failovers(cloud: Cloud, path: Path, note: Note) -> list[dict[str, Any]] | None:
+    """Return the automatic failovers that etcd has recorded, or None with a note if they cannot be read."""
+    if not any(has_fast_failover(cloud, name) for name in cloud.of_kind("postgresql")):
+        return []
+    try:
+        keys = operator_keys(home_of(cloud.name, os.environ), os.environ, note)
+        if keys is None:
+            return None  # The cloud was never configured from this state directory.
+        hosts = register(cloud, plan_for(cloud, path))
+        use_ways(hosts, path, os.environ, note)
+        return read_failovers(fleet_of(hosts), Keys.of(keys))
+    except GovcloudError as error:
+        note(Text(f"automatic failovers cannot be read: {error.say('en')}", f"无法读取自动切换记录：{error.say('zh')}"))
+        return None
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from failures import Text
 from health.probes.budget import NoAnswer
+from health.probes.failover import AgentReading, parse_agent_metrics
 from health.probes.web import Web
 
 PORT = 9100
@@ -83,6 +84,7 @@ class HostReading:
     system: System = field(default_factory=System)
     backup_budget: BackupBudget | None = None
     lost_wal: Mapping[tuple[str, str], float] = field(default_factory=dict)
+    failover: AgentReading = field(default_factory=AgentReading)
 
     def free_at(self, path: str) -> float | None:
         """Return the bytes that are left for a file; None when the host does not tell."""
@@ -125,6 +127,7 @@ def parsed(text: str, now: float, began: float | None = None) -> HostReading:
         _system(found, clock),
         backup_budget=_parse_backup_budget(found, clock),
         lost_wal=lost,
+        failover=parse_agent_metrics(found, clock),
     )
 
 

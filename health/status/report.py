@@ -10,6 +10,7 @@ from health.kind import Rule, kinds
 from health.probes.fleet import Fleet, Variables
 from health.probes.trust import Keys
 from health.probes.web import Web
+from health.status.failover import FAILOVER_RULES, list_failover_views
 from health.status.lines import HOSTS_RULES, LINE_RULES, hosts_views, line_views
 from health.status.readings import Readings, read_all
 from health.status.upkeep import UPKEEP_RULES, upkeep_of
@@ -20,7 +21,13 @@ from topology.links import link_names
 from topology.model import Cloud, Link
 
 SUBJECTS = tuple(sorted((one for kind in kinds() for one in kind.subjects), key=lambda one: one.rules[0].id))
-RULES: tuple[Rule, ...] = (*(rule for one in SUBJECTS for rule in one.rules), *LINE_RULES, *HOSTS_RULES, *UPKEEP_RULES)
+RULES: tuple[Rule, ...] = (
+    *(rule for one in SUBJECTS for rule in one.rules),
+    *LINE_RULES,
+    *HOSTS_RULES,
+    *UPKEEP_RULES,
+    *FAILOVER_RULES,
+)
 
 
 @dataclass(frozen=True)
@@ -82,6 +89,7 @@ def assess(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Healt
 def _views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Iterator[tuple[View, tuple[Rule, ...]]]:
     for views, rules in SUBJECTS:
         yield from ((view, rules) for view in views(fleet, readings))
+    yield from ((view, FAILOVER_RULES) for view in list_failover_views(fleet, readings))
     yield from ((view, LINE_RULES) for view in line_views(fleet, readings, links))
     yield from ((view, HOSTS_RULES) for view in hosts_views(readings))
     if (upkeep := upkeep_of(fleet, readings)).systems:

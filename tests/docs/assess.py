@@ -67,6 +67,7 @@ DRILLS: dict[str, Drill] = {
 OUTSIDE = {
     "clock-step": "a process is killed and comes back",
     "primary-crash": "a process is killed and comes back",
+    "site-network-loss-unattended": "the assessment counts the lease, which the failover agents fall back to",
     "slow-direct-line": "lines are slow, not cut",
     "sync-lost-then-site-lost": "a site comes back while another is gone",
 }

@@ -15,6 +15,7 @@ from health.probes.budget import Unknown
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
 from health.probes.exporter import Backup, HostReading, RoundTrip, read_host
+from health.probes.failover import AgentReading
 from health.probes.fleet import Fleet
 from health.probes.patroni import Follower, PatroniReading, read_patroni
 from health.probes.postgresql import Commits, ServerReading, Slot, read_server
@@ -139,4 +140,4 @@ def _host(site: str, stanzas: list[dict[str, str]]) -> HostReading:
         if site in pair:
             trips[pair[0] if pair[1] == site else pair[1]] = RoundTrip(milliseconds / 1000, 5.0)
     backups = {stanza["name"]: Backup(full=86_400, incremental=1200, archived=30) for stanza in stanzas}
-    return HostReading(0.1, "1.5.0", trips, backups, {"/": 9e9})
+    return HostReading(0.1, "1.5.0", trips, backups, {"/": 9e9}, failover=AgentReading(2.0))

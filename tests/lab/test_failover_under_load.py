@@ -26,6 +26,9 @@ LAG_BYTES = 8 * MIB
 """Well above the 1 MiB beyond which Patroni by default does not promote a standby."""
 SEGMENTS = 36
 """More WAL than the 512 MiB that a fixed `wal_keep_size` would keep for pg_rewind."""
+IGNORE_PINGS = (
+    "table inet false_alarm { chain input { type filter hook input priority 0; icmp type echo-request drop; }; }"
+)
 UPDATE_ALL = f"SET search_path = soak; {BULK_UPDATE.format(0, 100_000)}"
 
 
@@ -54,11 +57,43 @@ def move_primary_to_north(load: Load) -> Roles:
     return wait_for_roles(load.city)
 
 
+def list_failovers(city: LabCity) -> list[tuple[str, str]]:
+    events = city.run_govcloud("drill", "history", "--json").document["failovers"]
+    return [(event["from"], event["to"]) for event in events]
+
+
 def require_published_lag(city: LabCity, roles: Roles) -> None:
     """Patroni compares a candidate with the position that the primary last wrote to etcd."""
     status = json.loads(str(etcd.get(city.web, city.etcd_hosts[0].address, f"/service/{city.scope}/status")))
     received = int(city.run_sql_on(roles.standby.host, "SELECT pg_last_wal_receive_lsn() - '0/0'"))
     require(status["optime"] - received > LAG_BYTES, f"the published lag is {status['optime'] - received} bytes")
+
+
+def test_agents_replace_a_primary_whose_site_is_cut_and_record_it(load: Load) -> None:
+    """No govcloud command runs during the fault. The record proves that the agents acted, and not the lease."""
+    city, before = load.city, move_primary_to_north(load)
+    earlier = list_failovers(city)
+
+    with lose_primary(city, before, "site-cut"):
+        wait_for_failover(load, before)
+
+    assert wait_for_roles(city).standby == before.primary
+    assert list_failovers(city)[len(earlier) :] == [(before.primary.host, before.standby.host)]
+
+
+def test_false_alarm_loses_no_write(load: Load) -> None:
+    """The primary ignores pings but keeps serving, so it is fenced while clients write to it."""
+    city, before = load.city, wait_for_roles(load.city)
+    earlier = list_failovers(city)
+
+    try:
+        city.run_on(before.primary.host, "nft", IGNORE_PINGS)
+        wait_for(lambda: require(len(list_failovers(city)) > len(earlier), "no handover is recorded"), 60.0)
+    finally:
+        city.run_on(before.primary.host, "nft", "delete table inet false_alarm")
+
+    load.wait_until_flowing()
+    wait_for_roles(city)
 
 
 def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -> None:

@@ -24,6 +24,12 @@ PatroniTooOld:
   patroni_version: [40100, 40006]
 FailoverPaused:
   patroni_is_paused: [0, 1]
+FailoverAgentDown:
+  govcloud_failover_agent_timestamp_seconds: [0+30, 0]
+AutomaticFailover:
+  govcloud_failover_last_timestamp_seconds: [-7200, 60]
+FailoverRateLimitReached:
+  govcloud_failovers_remaining: [1, 0]
 SynchronousCommitWeakened:
   govcloud_pg_weak_commit_settings{sync="city"}: [0, 1]
   govcloud_pg_weak_commit_settings{sync="none"}: 1

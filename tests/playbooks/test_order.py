@@ -105,6 +105,7 @@ def test_read_plays_of_the_shipped_site_knows_every_role_it_names() -> None:
     assert {group for play in plays for group in play.groups} == {
         "all",
         "runs_disk",
+        "runs_failover",
         "runs_telemetry",
         *(f"runs_{role}" for role in roles),
     }

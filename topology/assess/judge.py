@@ -10,8 +10,9 @@ from topology.assess.courses import Loss, Survival
 from topology.assess.fates import Fate
 from topology.assess.terms import Learned, of_this_cloud
 from topology.model import Tier
+from topology.planning.rows_city import AWAIT_LEASE
 from topology.planning.world import Seen, seen
-from topology.timings import MOST_LAG_SECONDS
+from topology.timings import MOST_LAG_SECONDS, SAFE_RTO
 
 
 class Grade(IntEnum):
@@ -54,8 +55,8 @@ _BY_SURVIVAL = {
 
 
 _BY_DELAY = {Seen.NO: Grade.KEPT, Seen.UNKNOWN: Grade.UNKNOWN, Seen.YES: Grade.BROKEN}
-SPREAD = 1.2
-"""Of twenty failovers by the lease the median took 22.5 s, the longest 26.0 s."""
+SPREAD = SAFE_RTO / AWAIT_LEASE.predicted_s
+"""How much longer than predicted an outage may be; the same allowance that `validate` makes for the shortest lease."""
 
 
 def worst(fates: Collection[Fate], tier: Tier | None, learned: Learned) -> Judged:

@@ -18,6 +18,7 @@ from topology.places import Places
 from topology.review.calendars import MOST, schedules
 from topology.review.copies import COPY_REVIEWS
 from topology.review.drills import DRILL_REVIEWS, clock
+from topology.review.failover import FAILOVER_REVIEWS
 from topology.review.image_files import image_files
 from topology.review.limits import LIMIT_REVIEWS
 from topology.review.lines import LINE_REVIEWS
@@ -31,6 +32,7 @@ from topology.situation import Review, Situation
 REVIEWS = (
     *LINE_REVIEWS,
     *PROMISE_REVIEWS,
+    *FAILOVER_REVIEWS,
     *COPY_REVIEWS,
     *ROOM_REVIEWS,
     *OPENING_REVIEWS,

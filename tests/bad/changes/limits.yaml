@@ -25,6 +25,11 @@
 - {rule: T515, fails: {sites.changle.role: active}, passes: {sites.changle.role: active, sites.changle.city: quanzhou}}
 - {rule: T521, fails: {services.citizen-db.sync: none}, passes: {services.citizen-db.sync: none, tiers.critical.rpo: 1s}}
 - {rule: T522, fails: {tiers.critical.rto: 24s}, passes: {tiers.critical.rto: 25s}}
+- {rule: T595, fails: {tiers.critical.rto: 34s}, passes: {tiers.critical.rto: 35s}}
+- {rule: T596, fails: {services.citizen-db.sync: none}, passes: {services.citizen-db.sync: none, tiers.critical.failover: lease}}
+- rule: T597
+  fails: {tiers.critical.failover: lease, drills.unattended: {scenario: site-network-loss-unattended, site: anxi}}
+  passes: {drills.unattended: {scenario: site-network-loss-unattended, site: anxi}}
 - {rule: T523, fails: {tiers.critical.strict: true, services.citizen-db.sync: none}, passes: {tiers.critical.strict: true}}
 - rule: T524
   fails: {tiers.critical.strict: true, services.citizen-db.placement: {donghai: 1, anxi: 1}}

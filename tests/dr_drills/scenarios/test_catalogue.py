@@ -23,7 +23,7 @@ ISSUED = {
     *("host-crash", "primary-crash", "site-network-loss", "site-power-loss", "one-line-cut", "city-partition"),
     *("dr-isolated", "carrier-loss", "both-active-lost", "slow-direct-line", "disk-full", "api-outage"),
     *("switchover-and-back", "full-failback", "survivor-alone", "frozen-primary", "sync-lost-then-site-lost"),
-    *("false-alarm", "site-network-loss-fast", "clock-step"),
+    *("false-alarm", "site-network-loss-fast", "site-network-loss-unattended", "clock-step"),
 }
 CATALOGUE = sorted(ISSUED | MENDING)
 NEEDED = {"site": "donghai", "carrier": "telecom"}

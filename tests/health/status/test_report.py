@@ -16,6 +16,7 @@ from health.probes.budget import Unknown
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import read_etcd, read_quota
 from health.probes.exporter import Backup, BackupBudget, HostReading, RoundTrip, read_host
+from health.probes.failover import AgentReading
 from health.probes.patroni import Follower, read_patroni
 from health.probes.postgresql import Commits, Slot, read_server
 from health.probes.proxy import ProxyReading, read_proxy
@@ -276,6 +277,10 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
     "wal-dropped": (
         swapped(read_host, {PRIMARY: host(PRIMARY, lost_wal={("files-changle-1", "dropped"): 1.0})}),
         {("S64", "fail", "citizen-db", "files-changle-1")},
+    ),
+    "failover-agent-frozen": (
+        swapped(read_host, {"quorum-anxi-1": host("quorum-anxi-1", failover=AgentReading(31.0))}),
+        {("S91", "fail", "citizen-db", "quorum-anxi-1")},
     ),
     "wrong-clock": (
         swapped(read_host, {"quorum-anxi-1": host("quorum-anxi-1", skew=-3600.0)}),

@@ -15,7 +15,7 @@ zones:
   edge: {cidr: 172.29.16.0/20, kind: edge}
 management: 10.252.0.0/16
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 services:

@@ -67,6 +67,25 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} will not fail over. Run patronictl resume"
           summary_zh: "{{ $labels.cluster }} 不会自动切换。请执行 patronictl resume"
+      - alert: FailoverAgentDown
+        expr: timestamp(govcloud_failover_agent_timestamp_seconds) - govcloud_failover_agent_timestamp_seconds > 30
+        for: 30s
+        labels: {rule: S91, severity: warning}
+        annotations:
+          summary: "The failover agent on {{ $labels.instance }} is not running"
+          summary_zh: "{{ $labels.instance }} 上的切换代理未运行"
+      - alert: AutomaticFailover
+        expr: max by (scope, from, to) (govcloud_failover_last_timestamp_seconds) > time() - 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }} failed over from {{ $labels.from }} to {{ $labels.to }} within the last hour"
+          summary_zh: "{{ $labels.scope }} 在一小时内由 {{ $labels.from }} 自动切换至 {{ $labels.to }}"
+      - alert: FailoverRateLimitReached
+        expr: max by (scope) (govcloud_failovers_remaining) == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.scope }} fails over repeatedly; its next failover waits for the lease"
+          summary_zh: "{{ $labels.scope }} 反复切换；下一次切换须等待租约到期"
       - alert: SynchronousCommitWeakened
         expr: govcloud_pg_weak_commit_settings{sync="city"} > 0
         labels: {rule: S08, severity: critical}

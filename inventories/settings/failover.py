@@ -1,0 +1,42 @@
+"""The failover agent's variables: which database clusters each etcd or database host observes."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from inventories.clusters import store
+from inventories.hosts import Host, Register
+from topology.distances import longest_round_trip
+from topology.model import SiteRole
+from topology.timings import PING_INTERVAL_SECONDS, compute_agent_timings, has_fast_failover
+
+OBSERVING_KINDS = frozenset({"etcd", "postgresql"})
+
+
+def variables(register: Register, host: Host) -> dict[str, Any]:
+    """Return the variables; a host that observes nothing gets an empty list, so that an earlier agent is stopped."""
+    if register.service(host).kind not in OBSERVING_KINDS:
+        return {}
+    clusters, round_trip_ms = [], 0.0
+    for name in register.cloud.of_kind("postgresql"):
+        databases = register.of_role(name, SiteRole.ACTIVE)
+        if not (databases and has_fast_failover(register.cloud, name)):
+            continue
+        members = store(register, databases[0])
+        if host.service == name or host in members:
+            clusters.append({"scope": name, "databases": _describe(databases), "etcd": _describe(members)})
+            sites = [member.site for member in members]
+            round_trip_ms = max(round_trip_ms, longest_round_trip(register.cloud, sites, f"services.{name}"))
+    if not clusters:
+        return {"failover_clusters": []}
+    pings, timeout = compute_agent_timings(round_trip_ms)
+    timings = {
+        "ping_interval_seconds": PING_INTERVAL_SECONDS,
+        "lost_after_pings": pings,
+        "etcd_timeout_seconds": timeout,
+    }
+    return {"failover_clusters": clusters, "failover_timings": timings}
+
+
+def _describe(hosts: tuple[Host, ...]) -> list[dict[str, Any]]:
+    return [{**host.peer, "site": host.site} for host in hosts]

@@ -1,0 +1,5 @@
+---
+- name: Failover agent
+  hosts: runs_failover
+  become: true
+  roles: [failover]

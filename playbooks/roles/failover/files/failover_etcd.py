@@ -1,0 +1,146 @@
+"""The failover agent's client for the JSON gateway of etcd, with short timeouts and fallback between members."""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import json
+import ssl
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+TLS = Path("/etc/govcloud/tls")
+PORT = 2379
+Connect = Callable[[str], http.client.HTTPConnection]
+
+
+class EtcdUnavailable(Exception):
+    """A request got no answer from a member that is part of a majority; a write may still have been applied."""
+
+
+@dataclass(frozen=True)
+class Entry:
+    """The value of a key, with the revisions of its last write and of its creation."""
+
+    value: str
+    revision: int
+    created: int = 0
+
+
+@dataclass(frozen=True)
+class Transaction:
+    """Deletes and then puts that are applied together if every key in `expected` still has that revision.
+
+    Revision 0 means that the key does not exist. A put is a key, a value and a lease id, which may be empty.
+    """
+
+    expected: Mapping[str, int]
+    deletes: tuple[str, ...] = ()
+    puts: tuple[tuple[str, str, str], ...] = ()
+
+
+def connect_with_host_certificate(address: str) -> http.client.HTTPConnection:
+    """Return a connection to a member; the files are read each time because certificates are renewed in place."""
+    context = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
+    context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
+    return http.client.HTTPSConnection(address, PORT, context=context)
+
+
+class EtcdClient:
+    """Sends each request to one member. Every method raises EtcdUnavailable, and the caller retries.
+
+    `list_members` returns the addresses of the members that are worth trying now, the nearest first.
+    """
+
+    def __init__(self, list_members: Callable[[], Sequence[str]], connect: Connect, timeout: float) -> None:
+        self._list_members, self._connect, self._timeout = list_members, connect, timeout
+        self._connections: dict[str, http.client.HTTPConnection] = {}
+        self._member = ""
+        self._failures = 0
+
+    def read(self, prefixes: Sequence[str]) -> dict[str, Entry]:
+        """Return all keys with these prefixes, linearizably and at one revision."""
+        answer = self._call("kv/txn", {"success": [{"requestRange": _build_range(prefix)} for prefix in prefixes]})
+        return {key: entry for part in answer["responses"] for key, entry in _parse(part["response_range"]).items()}
+
+    def read_last(self, prefix: str) -> tuple[int, Entry | None]:
+        """Return the number of keys with a prefix, and the one that was created last."""
+        order = {"sort_order": "DESCEND", "sort_target": "CREATE", "limit": "1"}
+        answer = self._call("kv/range", {**_build_range(prefix), **order})
+        return int(answer.get("count", 0)), next(iter(_parse(answer).values()), None)
+
+    def commit(self, transaction: Transaction) -> bool:
+        """Return whether the transaction was applied."""
+        compare = [
+            {"target": "MOD", "result": "EQUAL", "key": _encode(key), "mod_revision": str(revision)}
+            for key, revision in transaction.expected.items()
+        ]
+        deletes = [{"requestDeleteRange": {"key": _encode(key)}} for key in transaction.deletes]
+        puts = [
+            {"requestPut": {"key": _encode(key), "value": _encode(value), "lease": lease or "0"}}
+            for key, value, lease in transaction.puts
+        ]
+        return bool(self._call("kv/txn", {"compare": compare, "success": [*deletes, *puts]}).get("succeeded"))
+
+    def grant_lease(self, seconds: int) -> str:
+        return str(self._call("lease/grant", {"TTL": str(seconds)})["ID"])
+
+    def renew_lease(self, lease: str) -> None:
+        self._call("lease/keepalive", {"ID": lease})
+
+    def close(self) -> None:
+        for connection in self._connections.values():
+            connection.close()
+        self._connections.clear()
+
+    def _call(self, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
+        members = self._list_members()
+        if self._member not in members:
+            self._member = members[0]
+        try:
+            answer = self._send(method, body)
+        except (OSError, http.client.HTTPException, ValueError) as error:
+            failed, self._member = self._member, members[(members.index(self._member) + 1) % len(members)]
+            self._failures += 1
+            self.close()
+            raise EtcdUnavailable(f"{failed}: {error}") from error
+        self._failures = 0
+        return answer
+
+    def _send(self, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
+        if self._member not in self._connections:
+            self._connections[self._member] = self._connect(self._member)
+        connection = self._connections[self._member]
+        # A request that was forwarded to a lost etcd leader is never answered, so the first attempts are short. Later
+        # ones are longer, or an etcd that is merely slow would never be waited for.
+        connection.timeout = self._timeout if self._failures < 6 else 5 * self._timeout
+        if connection.sock is not None:
+            connection.sock.settimeout(connection.timeout)
+        connection.request("POST", f"/v3/{method}", json.dumps(body), {"Content-Type": "application/json"})
+        response = connection.getresponse()
+        text = response.read()
+        if response.status != http.client.OK:
+            raise ValueError(text[:200].decode(errors="replace"))
+        answer: dict[str, Any] = json.loads(text)
+        return answer
+
+
+def _encode(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+def _decode(text: str) -> str:
+    return base64.b64decode(text).decode(errors="replace")
+
+
+def _build_range(prefix: str) -> dict[str, str]:
+    return {"key": _encode(prefix), "range_end": _encode(prefix[:-1] + chr(ord(prefix[-1]) + 1))}
+
+
+def _parse(answer: Mapping[str, Any]) -> dict[str, Entry]:
+    return {
+        _decode(row["key"]): Entry(_decode(row.get("value", "")), int(row["mod_revision"]), int(row["create_revision"]))
+        for row in answer.get("kvs") or ()
+    }

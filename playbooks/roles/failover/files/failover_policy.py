@@ -1,0 +1,200 @@
+"""Decides whether the lease of an unreachable primary is handed over, and builds the etcd transaction that does it.
+
+There is no I/O and no clock here. The safety argument is in docs/failover.md.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from failover_etcd import Entry, Transaction
+
+PREFIX = "/govcloud/failover/"
+PLAN_LOCK = "/govcloud/drills/lock"
+"""Held by a controller while it runs a drill or a recovery plan."""
+PLAN_PERMIT = "/govcloud/drills/unattended"
+"""Holds the creation revision of the lock while its holder rehearses an unattended failover."""
+MAX_HANDOVERS = 3
+HANDOVER_WINDOW_SECONDS = 600
+REQUIRED_SITES = 2
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """The Patroni cluster of a database in the active sites, and the names of its keys in etcd."""
+
+    scope: str
+    sites: Mapping[str, str]
+    """The site of each database host."""
+
+    def patroni_key(self, name: str) -> str:
+        return f"/service/{self.scope}/{name}"
+
+    def agent_key(self, name: str) -> str:
+        return f"{PREFIX}{self.scope}/{name}"
+
+    @property
+    def prefixes(self) -> tuple[str, ...]:
+        """Everything that a decision depends on; it is read at one revision."""
+        return (self.patroni_key(""), self.agent_key("votes/"), self.agent_key("recent/"), PLAN_LOCK, PLAN_PERMIT)
+
+
+@dataclass(frozen=True)
+class Vote:
+    """An observer's report that it cannot reach the primary but can reach the hosts in `reachable`.
+
+    `term` is the revision of the leader key, so that a vote never counts against a later primary.
+    """
+
+    observer: str
+    site: str
+    term: int
+    reachable: tuple[str, ...]
+
+    def to_json(self) -> str:
+        return json.dumps(vars(self))
+
+
+@dataclass(frozen=True)
+class Handover:
+    """A decision to move the lease. `slot` is the free rate limit key that the handover occupies."""
+
+    primary: str
+    candidate: str
+    votes: Mapping[str, Vote]
+    slot: str
+
+
+@dataclass(frozen=True)
+class Refusal:
+    """The reason why the lease is left to Patroni for now; `code` is stable, `message` goes to the log."""
+
+    code: str
+    message: str
+
+
+@dataclass(frozen=True)
+class ClusterState:
+    """The keys of one cluster, read linearizably at one revision."""
+
+    cluster: Cluster
+    entries: Mapping[str, Entry]
+
+    @property
+    def leader(self) -> Entry | None:
+        return self.entries.get(self.cluster.patroni_key("leader"))
+
+    @property
+    def free_slots(self) -> list[str]:
+        slots = (self.cluster.agent_key(f"recent/{number}") for number in range(MAX_HANDOVERS))
+        return [slot for slot in slots if slot not in self.entries]
+
+    def get_revision(self, key: str) -> int:
+        """Return the revision of the last write to a key, or 0 if the key does not exist."""
+        return self.entries[key].revision if key in self.entries else 0
+
+    def parse_patroni_key(self, name: str) -> dict[str, Any]:
+        """Return one of Patroni's JSON keys; a missing or damaged key is empty, which permits nothing."""
+        entry = self.entries.get(self.cluster.patroni_key(name))
+        return _parse_object(entry.value) if entry else {}
+
+    def list_votes(self, term: int) -> dict[str, Vote]:
+        """Return the votes against the primary of a term, by key."""
+        prefix = self.cluster.agent_key("votes/")
+        fields = {key: _parse_object(entry.value) for key, entry in self.entries.items() if key.startswith(prefix)}
+        return {
+            key: Vote(str(vote.get("observer")), str(vote.get("site")), term, tuple(vote.get("reachable") or ()))
+            for key, vote in fields.items()
+            if vote.get("term") == term
+        }
+
+
+def _parse_object(text: str) -> dict[str, Any]:
+    try:
+        parsed = json.loads(text)
+    except ValueError:
+        return {}
+    return parsed if isinstance(parsed, dict) else {}
+
+
+def decide_handover(state: ClusterState) -> Handover | Refusal:
+    """Return the handover that the state permits, or the reason why it permits none."""
+    if state.leader is None:
+        return Refusal("no-leader", "no host holds the lease; Patroni is electing a primary")
+    if refusal := _check_cluster_mode(state):
+        return refusal
+    primary = state.leader.value
+    standbys = _list_synchronous_standbys(state, primary)
+    if not standbys:
+        return Refusal("no-synchronous-standby", "no running standby is known to have every acknowledged write")
+    if not state.free_slots:
+        limit = f"{MAX_HANDOVERS} handovers in {HANDOVER_WINDOW_SECONDS // 60} minutes"
+        return Refusal("rate-limit", f"the limit of {limit} is reached; Patroni fails over when the lease expires")
+    votes = state.list_votes(state.leader.revision)
+    for standby in standbys:
+        supporting = {key: vote for key, vote in votes.items() if standby in vote.reachable}
+        sites = {vote.site for vote in supporting.values()}
+        if len(sites) >= REQUIRED_SITES and state.cluster.sites[standby] in sites:
+            return Handover(primary, standby, supporting, state.free_slots[0])
+    return Refusal("not-confirmed", "waiting for observers at the standby's site and at a second site")
+
+
+def _check_cluster_mode(state: ClusterState) -> Refusal | None:
+    config = state.parse_patroni_key("config")
+    if config.get("pause"):
+        return Refusal("paused", "Patroni is paused; nothing fails over until `patronictl resume`")
+    if config.get("standby_cluster"):
+        return Refusal("standby-cluster", "this cluster replicates from the DR site and has no primary")
+    # Quorum commit is excluded too: there, a listed standby may lack an acknowledged write.
+    if config.get("synchronous_mode") is not True:
+        return Refusal("asynchronous", "commits do not wait for a named synchronous standby")
+    lock, permit = state.entries.get(PLAN_LOCK), state.entries.get(PLAN_PERMIT)
+    if lock and not (permit and permit.value == str(lock.created)):
+        return Refusal("plan-running", "a govcloud plan is running; Patroni fails over when the lease expires")
+    return None
+
+
+def _list_synchronous_standbys(state: ClusterState, primary: str) -> list[str]:
+    """Return the standbys that confirm every commit of the primary and that Patroni is able to promote."""
+    sync = state.parse_patroni_key("sync")
+    if sync.get("leader") != primary:
+        return []
+    names = (name.strip() for name in str(sync.get("sync_standby") or "").split(","))
+    members = {name: state.parse_patroni_key(f"members/{name}") for name in names if name in state.cluster.sites}
+    return [
+        name
+        for name, member in members.items()
+        if member.get("state") == "running" and not (member.get("tags") or {}).get("nofailover")
+    ]
+
+
+def build_transaction(state: ClusterState, handover: Handover, slot_lease: str, by: str, at: str) -> Transaction:
+    """Return the transaction that fences the primary, offers its lease to the candidate and records both.
+
+    It succeeds only if no key that the decision was based on has changed. `at` is for people and decides nothing.
+    """
+    cluster = state.cluster
+    leader, sync, config = (cluster.patroni_key(name) for name in ("leader", "sync", "config"))
+    compared = (leader, sync, config, PLAN_LOCK, PLAN_PERMIT, handover.slot, *handover.votes)
+    observers = {vote.observer: vote.site for vote in handover.votes.values()}
+    event = json.dumps({"at": at, "from": handover.primary, "to": handover.candidate, "by": by, "observers": observers})
+    return Transaction(
+        expected={key: state.get_revision(key) for key in compared},
+        deletes=(leader,),
+        puts=(
+            # The fence. The value stays, but its revision changes: the old primary can stop waiting for the candidate
+            # only by a compare-and-swap on the revision that it read while it held the lease.
+            (sync, state.entries[sync].value, ""),
+            # Patroni checks that the candidate is synchronous only if the old leader is named too.
+            (
+                cluster.patroni_key("failover"),
+                json.dumps({"leader": handover.primary, "member": handover.candidate}),
+                "",
+            ),
+            (cluster.agent_key(f"events/{state.get_revision(leader):020d}"), event, ""),
+            (handover.slot, at, slot_lease),
+        ),
+    )

@@ -1,0 +1,186 @@
+"""Agents against a real etcd: the handover, its limit and record, and an agent that stops at each of its requests."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import subprocess
+import time
+
+import pytest
+
+from failover_agent import Observer, Reachability, format_metrics
+from failover_etcd import EtcdUnavailable, Transaction
+from failover_policy import MAX_HANDOVERS, PLAN_LOCK
+from health.probes.exporter import parsed
+from tests.playbooks.failover.states import CLUSTER, CONFIG, FAILOVER, HEALTHY, LEADER, SYNC
+from tests.ports import free_port
+
+pytestmark = pytest.mark.slow
+
+LOST_AFTER = 7
+DESCRIPTION = {
+    "scope": "db",
+    "databases": [{"name": f"db-{site}", "address": f"db-{site}", "site": site} for site in "ab"],
+    "etcd": [{"name": "etcd", "address": "127.0.0.1", "site": "c"}],
+}
+REQUESTS_OF_A_HANDOVER = 6
+
+
+@pytest.fixture(scope="module")
+def etcd_port(etcd_program, tmp_path_factory):
+    port, peer = free_port(), f"http://127.0.0.1:{free_port()}"
+    url, folder = f"http://127.0.0.1:{port}", tmp_path_factory.mktemp("etcd")
+    options = [f"--listen-client-urls={url}", f"--advertise-client-urls={url}", f"--listen-peer-urls={peer}"]
+    with subprocess.Popen([etcd_program, f"--data-dir={folder}", *options], stderr=subprocess.DEVNULL) as server:
+        yield port
+        server.kill()
+
+
+class Agents:
+    """Starts observers whose pings are set by the test; `before_request` runs before each of their requests."""
+
+    def __init__(self, port):
+        self.port, self.started = port, []
+        self.etcd = self.start("test")[0].etcd
+
+    def start(self, site, before_request=lambda: None):
+        class Connection(http.client.HTTPConnection):
+            def request(self, *arguments):
+                before_request()
+                super().request(*arguments)
+
+        network = Reachability(LOST_AFTER, {"db-a": LOST_AFTER})
+        settings = {"name": f"agent-{site}-{len(self.started)}", "site": site, "etcd_timeout_seconds": 10}
+        self.started.append(Observer(settings, DESCRIPTION, network, lambda address: Connection(address, self.port)))
+        return self.started[-1], network
+
+    def put(self, keys):
+        self.etcd.commit(Transaction({}, puts=tuple((key, value, "") for key, value in keys.items())))
+
+    def read(self, prefix="/"):
+        return self.etcd.read([prefix])
+
+    def count_events(self):
+        return len(self.read(CLUSTER.agent_key("events/")))
+
+
+@pytest.fixture
+def agents(etcd_port, monkeypatch):
+    monkeypatch.setattr("failover_agent.VOTE_SECONDS", 600)  # A busy machine must not let votes expire.
+    made, deadline = Agents(etcd_port), time.monotonic() + 60
+    while True:
+        try:
+            made.etcd.commit(Transaction({}, deletes=tuple(made.read())))
+            break
+        except EtcdUnavailable:
+            assert time.monotonic() < deadline
+            time.sleep(0.1)
+    made.put(HEALTHY)
+    yield made
+    for observer in made.started:
+        observer.etcd.close()
+
+
+def test_second_site_completes_the_handover_and_status_sees_the_record(agents) -> None:
+    """One site alone changes nothing; afterwards the sync key has its old value at a new revision."""
+    before = agents.read()
+    assert agents.start("b")[0].check_primary() == "not-confirmed"
+    assert agents.read()[LEADER] == before[LEADER]
+
+    second = agents.start("c")[0]
+    assert second.check_primary() == "handed-over"
+
+    after = agents.read()
+    assert LEADER not in after
+    assert json.loads(after[FAILOVER].value) == {"leader": "db-a", "member": "db-b"}
+    assert after[SYNC].value == before[SYNC].value
+    assert after[SYNC].revision > before[SYNC].revision
+    second.refresh_metrics()
+    reading = parsed(f"node_time_seconds {time.time()}\n" + "".join(format_metrics([second])), time.time()).failover
+    count = reading.counts["db"]
+    assert (count.total, count.remaining, count.last.source, count.last.target) == (1, 2, "db-a", "db-b")
+    assert reading.silent_seconds < 5
+
+
+def test_flapping_link_never_adds_up_to_two_votes(agents) -> None:
+    """The two sites lose the primary in turn, and each withdraws its vote when the primary answers again."""
+    for observer, network in [agents.start("b"), agents.start("c")] * 3:
+        network.missed = {"db-a": LOST_AFTER}
+        assert observer.check_primary() == "not-confirmed"
+        network.missed = {"db-a": 0}
+        assert observer.check_primary() == "reachable"
+
+    assert agents.count_events() == 0
+
+
+def test_lost_standby_is_no_reason_to_vote(agents) -> None:
+    """Only the holder of the lease is voted against."""
+    observer, network = agents.start("c")
+    network.missed = {"db-b": LOST_AFTER}
+
+    assert observer.check_primary() == "primary-not-lost"
+    assert not agents.read(CLUSTER.agent_key("votes/"))
+
+
+def test_repeated_failovers_stop_at_the_limit(agents) -> None:
+    """Each time the primary gets the lease back and is lost again."""
+    first, second, outcomes = agents.start("b")[0], agents.start("c")[0], []
+    for _ in range(MAX_HANDOVERS + 1):
+        agents.put(HEALTHY)
+        first.check_primary()
+        outcomes.append(second.check_primary())
+
+    assert outcomes == ["handed-over"] * MAX_HANDOVERS + ["rate-limit"]
+    assert agents.count_events() == MAX_HANDOVERS
+
+
+def run_at_request(number, action):
+    """Return a hook that runs an action before the request of that number, and the list of the requests so far."""
+    requests = []
+
+    def hook():
+        requests.append(None)
+        if len(requests) == number:
+            action()
+
+    return hook, requests
+
+
+@pytest.mark.parametrize("request_number", range(1, REQUESTS_OF_A_HANDOVER + 1))
+def test_agent_killed_at_any_request_leaves_the_handover_to_another(agents, request_number) -> None:
+    """Nothing is half done, so the other host of its site can take over."""
+
+    def kill():
+        raise SystemExit
+
+    agents.start("b")[0].check_primary()
+    with pytest.raises(SystemExit):
+        agents.start("c", run_at_request(request_number, kill)[0])[0].check_primary()
+    assert LEADER in agents.read()
+
+    assert agents.start("c")[0].check_primary() == "handed-over"
+    assert agents.count_events() == 1
+
+
+@pytest.mark.parametrize("request_number", range(1, REQUESTS_OF_A_HANDOVER + 1))
+@pytest.mark.parametrize(
+    "meanwhile",
+    [
+        {SYNC: json.dumps({"leader": "db-a", "sync_standby": None})},
+        {LEADER: "db-b", SYNC: json.dumps({"leader": "db-b", "sync_standby": "db-a"})},
+        {CONFIG: json.dumps({"synchronous_mode": True, "pause": True})},
+        {PLAN_LOCK: "a controller"},
+    ],
+    ids=["standby-dropped", "failed-over", "paused", "plan-started"],
+)
+def test_agent_frozen_at_any_request_does_not_act_on_what_it_read_before(agents, request_number, meanwhile) -> None:
+    """The cluster changes while the agent is stopped."""
+    agents.start("b")[0].check_primary()
+    hook, requests = run_at_request(request_number, lambda: agents.put(meanwhile))
+
+    assert agents.start("c", hook)[0].check_primary() != "handed-over"
+
+    assert len(requests) >= request_number
+    assert {key: agents.read()[key].value for key in (LEADER, *meanwhile)} == {LEADER: "db-a", **meanwhile}
+    assert agents.count_events() == 0
