@@ -192,7 +192,9 @@ def main() -> int:
     parser.add_argument("settings", type=Path)
     settings = json.loads(parser.parse_args().settings.read_text(encoding="utf-8"))
     clusters, interval = settings["clusters"], settings["ping_interval_seconds"]
-    pinger = Pinger(host["address"] for cluster in clusters for host in (*cluster["databases"], *cluster["etcd"]))
+    hosts = (host for cluster in clusters for host in (*cluster["databases"], *cluster["etcd"]))
+    # A host that filters pings must not lose itself.
+    pinger = Pinger(host["address"] for host in hosts if host["name"] != settings["name"])
     network = Reachability(settings["lost_after_pings"], {})
     observers = [Observer(settings, cluster, network, connect_with_host_certificate) for cluster in clusters]
     threads = [threading.Thread(target=observer.run, daemon=True) for observer in observers]
