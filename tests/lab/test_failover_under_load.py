@@ -58,7 +58,7 @@ def move_primary_to_north(load: Load) -> Roles:
 
 
 def list_failovers(city: LabCity) -> list[tuple[str, str]]:
-    events = city.run_govcloud("drill", "history", "--json").document["failovers"]
+    events = city.run_govcloud("drill history", "--json").document["failovers"]
     return [(event["from"], event["to"]) for event in events]
 
 

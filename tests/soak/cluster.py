@@ -9,8 +9,8 @@ from typing import Any, TypeVar
 
 import psycopg
 
+from failures import OutsideFailed
 from health.probes import etcd
-from health.probes.budget import NoAnswer
 from health.probes.fleet import Place
 from tests.soak.city import LabCity
 from tests.soak.endpoints import Endpoint, NotAcknowledged, TimedConnection
@@ -43,7 +43,7 @@ def wait_for(probe: Callable[[], Result], timeout_s: float, pause_s: float = 0.3
     while True:
         try:
             return probe()
-        except (NotReady, NoAnswer, NotAcknowledged, psycopg.Error) as error:
+        except (NotReady, OutsideFailed, NotAcknowledged, psycopg.Error) as error:
             if time.monotonic() > deadline:
                 raise NotReady(f"after {timeout_s:.0f} s: {error}") from error
         time.sleep(pause_s)
@@ -106,9 +106,8 @@ def find_agent_hosts(city: LabCity) -> list[str]:
 
 
 def control_agents(city: LabCity, verb: str) -> None:
-    """Start or stop the failover agent on all running hosts."""
-    for host in find_agent_hosts(city):
-        city.run_on(host, "systemctl", verb, AGENT_UNIT)
+    """Start or stop the failover agent on all running hosts; one that was just powered on is waited for."""
+    wait_for(lambda: [city.run_on(host, "systemctl", verb, AGENT_UNIT) for host in find_agent_hosts(city)], 60.0)
 
 
 def reset_handover_limit(city: LabCity) -> None:

@@ -81,7 +81,7 @@ def test_scenario_aimed_at_quanzhou_can_be_foreseen(name: str, holder: str, site
 
     assert all(fault.kind in BY_ID[fault.fault].kinds for fault in script.faults)
     assert [one.step.id for one in steps if one.refused] == []
-    assert bool(script.courses) == (script.scenario.recovery.by != "none")
+    assert bool(script.courses) == (script.scenario.recovery.by in {"lease", "plan"})
     assert {row[0] for row in timeline(steps, script)} >= {"hold", "heal"}
 
 
