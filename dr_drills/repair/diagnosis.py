@@ -59,7 +59,10 @@ def diagnose(state: CloudState) -> tuple[Finding, ...]:
         elif host.place.site not in lost:
             causes += _diagnose_server(state, host)
     explained = {one.where for one in causes} | {host.name for host in state.hosts if host.place.site in lost}
-    checks = [_describe_check(row) for row in state.checks]
+    # A standby that rejoins streams for a moment before Patroni makes it synchronous. S08 reports that as a weakened
+    # setting, which would end the wait; S02 reports the same state, and S08 counts again once S02 has cleared.
+    unsynchronised = {row.where for row in state.checks if row.rule == "S02"}
+    checks = [_describe_check(row) for row in state.checks if not (row.rule == "S08" and row.where in unsynchronised)]
     named = {(one.component, one.where) for one in causes}
     rest = [
         one

@@ -202,6 +202,14 @@ def test_server_that_is_not_simply_off_is_not_started(server: str, name: str, co
     assert (found.id, found.command, found.repair) == (name, command, None)
 
 
+def test_standby_that_is_about_to_become_synchronous_needs_no_operator() -> None:
+    """Alone, the same check means that the commit settings were weakened."""
+    weakened = fail_check(CLOUD.observe(), "S08", STANDBY)
+
+    assert get_only_finding(weakened).needs_operator
+    assert not get_only_finding(fail_check(weakened, "S02", STANDBY)).needs_operator
+
+
 def test_failing_check_or_probe_without_a_known_cause_is_still_a_finding() -> None:
     """Also a rule that the diagnosis has never heard of, so that `recover` cannot pass where `status` fails."""
     state = CLOUD.observe()
