@@ -88,7 +88,7 @@ def take_over_at_dr_site(hall: CityHall, key: Path) -> None:
     plan = run("drill", "plan", *drill, "--json", expect=None).document["plan_sha256"]
     approval = key.with_suffix(".approval")
     run("drill", "approve", hall.path, "--plan", plan, "--as", key.name, "--key", key, "--to", approval)
-    signed = ("--plan", plan, "--approval", approval, "--allow-data-loss", "--yes")
+    signed = ("--plan", plan, "--approval", approval, "--allow-data-loss")
     print(run("drill", "run", *drill, *signed, expect=None, limit=LIMIT_S).text)
     assert query(hall, AWAY, "select pg_is_in_recovery()") == "f"
 
@@ -97,16 +97,18 @@ def test_failback_saves_the_writes_beyond_the_fork(stage: CityHall, tmp_path: Pa
     """Three acknowledged rows never reach the DR site; after the failback they are only in the saved copy."""
     key = enlist(tmp_path, stage.path, ["li.na"])["li.na"]
     primary, run = create_receipts(stage), stage.govcloud.run
+    # A fence is refused while a site has some hosts that answer and a database host that does not.
+    city_hosts = [f"--host={place.host}" for place in stage.fleet.places if place.active]
     run("lab", "cut", stage.path, "--site", "away")
     try:
         for row in (2, 3, 4):
             query(stage, primary, f"insert into receipts values ({row})")
-        run("lab", "power", "off", stage.path, "--host", NORTH, "--host", SOUTH)
+        run("lab", "power", "off", stage.path, *city_hosts)
     finally:
         run("lab", "heal", stage.path)
     take_over_at_dr_site(stage, key)
     query(stage, AWAY, "insert into receipts values (5)")
-    run("lab", "power", "on", stage.path, "--host", NORTH, "--host", SOUTH)
+    run("lab", "power", "on", stage.path, *city_hosts)
 
     report = switch_over(stage, "north")
 
