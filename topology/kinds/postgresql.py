@@ -15,7 +15,7 @@ from topology.model import Cloud, SiteRole
 from topology.postgresql_parameters import PARAMETER_CHECKS
 from topology.rules import Rule
 from topology.situation import Situation, doubt, flaw
-from topology.timings import LEAST_RTO, LEAST_TTL, timings
+from topology.timings import LEAST_RTO, LEAST_TTL, SAFE_RTO, timings
 from topology.uses import candidates
 from topology.values import duration
 
@@ -54,10 +54,10 @@ def _faster_than_lease(situation: Situation) -> Iterator[Flaw]:
         if tier is not None and situation.cloud.tiers[tier].rto < LEAST_RTO:
             rto = duration(situation.cloud.tiers[tier].rto)
             message = Text(
-                f"{service} is promised back within {rto}; its automatic failover takes up to {LEAST_RTO}s",
-                f"{service} 承诺在 {rto} 内恢复，而自动切换最长需要 {LEAST_RTO}s",
+                f"{service} is promised back within {rto}; a failover by the lease takes about {LEAST_RTO}s",
+                f"{service} 承诺在 {rto} 内恢复，而租约到期后的切换约需 {LEAST_RTO}s",
             )
-            fix = Text(f"promise an rto of at least {LEAST_RTO}s", f"请承诺不低于 {LEAST_RTO}s 的 rto")
+            fix = Text(f"promise an rto of at least {SAFE_RTO}s", f"请承诺不低于 {SAFE_RTO}s 的 rto")
             yield Flaw(("tiers", tier, "rto"), message, fix)
 
 
@@ -211,8 +211,8 @@ KIND = Kind(
         ),
         flaw(
             "T522",
-            "A database fails over when a lease of at least 20 s has run out: 25 s at most (measured).",
-            "数据库在至少 20 秒的租约到期后切换，实测最长 25 秒。",
+            "The RTO of a database is at least 25 s: its lease alone lasts 20 s or more.",
+            "数据库的 RTO 不得低于 25 秒：仅其租约就不少于 20 秒。",
             _faster_than_lease,
         ),
         flaw(
