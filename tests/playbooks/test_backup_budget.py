@@ -17,7 +17,7 @@ from topology import backup_space
 AMPLE = 1 << 40
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def site() -> Iterator[BackupSite]:
     with backup_site() as site:
         site.run("mkdir", site.folder / "state")
@@ -98,6 +98,7 @@ result = [backup_run.main("db", "diff", "0"), len(starts)]
 @pytest.mark.slow
 def test_old_differentials_expire_unless_they_follow_a_gap(site: BackupSite) -> None:
     """The times after a gap in the archive can only be restored from the next backup."""
+    site.pgbackrest("backup", "--type=full")
     site.pgbackrest("backup", "--type=diff")
     site.sql("SELECT txid_current()")
     lost = site.sql("SELECT pg_walfile_name(pg_switch_wal())")
@@ -116,7 +117,7 @@ def test_old_differentials_expire_unless_they_follow_a_gap(site: BackupSite) -> 
 @pytest.mark.slow
 def test_repository_over_budget_frees_itself_and_then_refuses(site: BackupSite) -> None:
     """It keeps a declared window and its newest full backup, still serves restores, and resumes when it has space."""
-    while list_kinds(site).count("full") < 2:
+    for _ in range(2):
         site.pgbackrest("backup", "--type=full")
     used, settings = count_bytes(site.repository), site.settings.read_text()
     site.settings.write_text(f"{settings}repo1-retention-full-type=time\nrepo1-retention-full=35\n")
