@@ -30,7 +30,7 @@ def devices(namespace: str) -> set[str]:
 
 
 def plug(host: str, edge: str, cards: Iterable[Card]) -> None:
-    """Give the host these cards, unless it has them, with their addresses and routes."""
+    """Give the host these cards, unless it has them, and bring them up with their addresses and routes."""
     have, bridges = devices(host), devices(edge)
     for card in cards:
         if card.bridge not in bridges:
@@ -38,6 +38,15 @@ def plug(host: str, edge: str, cards: Iterable[Card]) -> None:
             bridges.add(card.bridge)
         if card.device not in have:
             _pair(host, edge, card)
+        addresses = [f"address replace {address} dev {card.device}" for address in card.addresses]
+        routes = [f"route replace {route} dev {card.device}" for route in card.routes]
+        batch(host, [*addresses, f"link set {card.device} up", *routes])
+
+
+def take_down(host: str) -> None:
+    """Take the host's cards down. Its namespace outlives its processes, and would go on answering pings."""
+    if (NETNS / host).exists():
+        batch(host, [f"link set {device} down" for device in devices(host) - {"lo"}])
 
 
 def _bridge(edge: str, name: str) -> None:
@@ -55,9 +64,6 @@ def _pair(host: str, edge: str, card: Card) -> None:
         *("type", "veth", "peer", "name", card.tap, "mtu", str(card.mtu), "netns", edge),
     )
     batch(edge, [f"link set {card.tap} master {card.bridge} up"])
-    addresses = [f"address replace {address} dev {card.device}" for address in card.addresses]
-    routes = [f"route replace {route} dev {card.device}" for route in card.routes]
-    batch(host, [*addresses, f"link set {card.device} up", *routes])
 
 
 def unplug(host: str, card: Card) -> None:

@@ -22,12 +22,15 @@ START_S = 10.0
 CONSOLE_KEPT = 256 * 1024
 CLEAN_END = signal.SIGRTMIN + 4  # what systemd takes for "power off"
 # Enters the control groups, then runs the words in the file; again when the host reboots itself, which ends with 133.
+# A host that has powered itself off must not answer any longer, so its cards are taken down at the end.
 KEEPER = """
-words=$1; base=$2; shift 2
+namespace=$1; words=$2; base=$3; shift 3
 for group; do echo $$ > "$group/cgroup.procs"; done
 mkdir -p "$base/keeper" && echo $$ > "$base/keeper/cgroup.procs"
 run() { echo $BASHPID > "$base/cgroup.procs"; exec "${line[@]}"; }
 while mapfile -d "" line < "$words"; (run); [ $? -eq 133 ]; do :; done
+ip -n "$namespace" -brief link show type veth |
+    while IFS=@ read -r card _; do ip -n "$namespace" link set "$card" down; done
 """
 PROPAGATE = Path("/run/systemd/nspawn/propagate")
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -153,9 +156,10 @@ class Machine:
     def _start(self) -> None:
         self._trim_console()
         entered = [str(folder) for folder in groups.folders(self.group)]
+        arguments = (self.namespace, str(self.folder / "words"), entered[0], *entered)
         with self.console.open("ab") as output:
             subprocess.run(
-                ["setsid", "--fork", "bash", "-c", KEEPER, "keeper", self.folder / "words", entered[0], *entered],
+                ["setsid", "--fork", "bash", "-c", KEEPER, "keeper", *arguments],
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
@@ -196,6 +200,7 @@ class Machine:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(init, CLEAN_END)
             groups.emptied(self.group, grace)
+        cards.take_down(self.namespace)  # first: a host without power does not close its connections
         if not groups.kill(self.group):
             raise OutsideFailed(Text("the host cannot be killed", "主机无法终止"), where=self.uuid)
 

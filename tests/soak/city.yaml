@@ -19,7 +19,7 @@ tiers:
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 services:
-  records: {kind: postgresql, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}, sync: city, volume_gb: 60}
+  records: {kind: postgresql, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}, sync: city, volume_gb: 60, pooler: transaction}
   quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}}
   entrance: {kind: dns, tier: critical, department: town-hall, placement: {north: 1, south: 1}, ttl: 5s}
   packages: {kind: repository, tier: critical, department: town-hall, placement: {south: 1}}

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import shutil
 import signal
+import sys
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -109,6 +111,12 @@ def kill_all(machine: Machine) -> None:
             os.kill(pid, signal.SIGKILL)
 
 
+def responds(machine: Machine) -> bool:
+    """Return whether the host's kernel refuses a connection to a closed port."""
+    connect = f"import socket; s = socket.socket(); s.settimeout(2); print(s.connect_ex(({ADDRESS!r}, 9)))"
+    return int(run("ip", "netns", "exec", machine.edge, sys.executable, "-c", connect)) == errno.ECONNREFUSED
+
+
 def boot_id(machine: Machine) -> int:
     """Return the process that the host began with."""
     return machine.init() or 0
@@ -152,6 +160,17 @@ def test_poweroff_from_inside_ends_the_host(ground: Ground, host: Machine) -> No
     wait_until("the host has not ended", lambda: not host.running())
 
     assert host.init() is None
+    assert not responds(host)
+
+
+def test_host_without_power_is_silent_until_it_boots(ground: Ground, host: Machine) -> None:
+    """Its kernel is the machine's, which would go on refusing connections and answering pings."""
+    assert responds(host)
+    host.stop()
+    assert not responds(host)
+    host.boot()
+
+    assert ground.operator.run(ADDRESS, "hostname") == "tried"
 
 
 def test_stop_with_grace_ends_in_order(ground: Ground, host: Machine) -> None:
