@@ -8,6 +8,7 @@ EVERY_HOST = ("nftables", "chrony", "prometheus-node-exporter")
 BY_VARIABLE = {
     "etcd_": ("etcd",),
     "patroni_": ("patroni",),
+    "patroni_pooler": ("pgbouncer",),
     "failover_": ("govcloud-failover",),
     "backup_": ("pgbackrest",),
     "haproxy_": ("govcloud-lease-agent", "haproxy"),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from failures import Text
@@ -14,11 +14,12 @@ from health.probes.database import Login
 from health.probes.exporter import read_host
 from health.probes.fleet import Fleet, Place
 from health.probes.patroni import PatroniReading, read_patroni
-from health.probes.postgresql import ServerReading, read_server
+from health.probes.postgresql import ServerReading, probe_pooler, read_server
 from health.probes.web import Web
 from health.proofs.copies import PROOFS
 from health.status.readings import Readings
 from health.status.view import Remark, failed, known, silence, unknown
+from topology.kinds.postgresql import POOLER_PORT
 from topology.timings import MOST_LAG_SECONDS
 
 LEADERS = frozenset({"primary", "standby_leader"})
@@ -64,6 +65,7 @@ class DatabaseView:
     `servers` are what the databases themselves say, `free` the bytes that are left beside their data, by host.
     `queued` says for how many seconds WAL has waited, by host and repository.
     `archive_command` is the declared one, empty without backups.
+    `poolers` has the result of a query through each host's connection pooler.
     """
 
     name: str
@@ -75,6 +77,7 @@ class DatabaseView:
     kind: str = "postgresql"
     queued: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
     archive_command: str = ""
+    poolers: Mapping[str, bool | Unknown] = field(default_factory=dict)
 
     @property
     def leaders(self) -> tuple[Copy, ...]:
@@ -139,12 +142,16 @@ def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
     yield from asked(read_patroni, "patroni_scope")(fleet, web)
     for place in fleet.running("patroni_databases"):
         for row in place.own["patroni_databases"][:1]:  # one account is told of all
-            yield Question(read_server, place.host, (web, Login(place.address, row["name"], row["owner"])))
+            login = Login(place.address, row["name"], row["owner"])
+            yield Question(read_server, place.host, (web, login))
+            if place.own.get("patroni_pooler"):
+                yield Question(probe_pooler, place.host, (web, replace(login, port=POOLER_PORT, pooled=True)))
 
 
 def database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
     """Yield a view per cluster."""
     told, servers, hosts = readings.of(read_patroni), readings.of(read_server), readings.of(read_host)
+    poolers = readings.of(probe_pooler)
     for scope, places in fleet.clusters().items():
         mine = [said for p in places if (said := known(told[p.host]))]
         leader = next((said for said in mine if said.role in LEADERS), None)
@@ -163,6 +170,7 @@ def database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
             free={p.host: host.free_at(DATA) for p in places if (host := known(hosts[p.host]))},
             queued={p.host: host.queued for p in places if (host := known(hosts[p.host]))},
             archive_command=places[0].own.get("patroni_archive_command", ""),
+            poolers={p.host: poolers[p.host] for p in places if p.host in poolers},
         )
 
 
@@ -287,6 +295,14 @@ def _automatic(view: DatabaseView) -> Iterator[Remark]:
         yield failed("", "Patroni is paused: nobody takes over by itself", "Patroni 已暂停：不会自动切换")
 
 
+def _check_poolers(view: DatabaseView) -> Iterator[Remark]:
+    """Judge a pooler only while its server answers: otherwise the server's own finding explains both."""
+    for host, result in view.poolers.items():
+        if isinstance(result, Unknown) and isinstance(view.servers.get(host), ServerReading):
+            why = result.reason
+            yield failed(host, f"its connection pooler fails: {why.en}", f"其连接池不可用：{why.zh}")
+
+
 RULES = (
     Rule("S01", Text("A cluster has one primary.", "每个集群有且仅有一个主库。"), _one_primary),
     Rule("S02", Text("Where it is promised, writes are synchronous.", "承诺同步之处，写入须同步。"), _confirmed),
@@ -296,5 +312,6 @@ RULES = (
     Rule("S06", Text("Patroni is 4.1 or newer.", "Patroni 不低于 4.1。"), _recent),
     Rule("S07", Text("Failover is automatic.", "自动切换处于启用状态。"), _automatic),
     *durability.RULES,
+    Rule("S18", Text("Every connection pooler serves queries.", "每个连接池均可执行查询。"), _check_poolers),
 )
 KIND = Kind((Subject(database_views, RULES),), PROOFS, _questions)

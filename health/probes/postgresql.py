@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import socket
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, LiteralString, NamedTuple
 
 from failures import Text
 from health.probes.budget import NoAnswer, NotReached
@@ -86,16 +86,25 @@ class ServerReading:
 
 def read_server(web: Web, login: Login) -> ServerReading:
     """Return what a server says of its commits and its log, asked with an application's account. Raises NoAnswer."""
+    commits, *log, slots, fsync, command, xid_age = _query(web, login, ASK)
+    standbys, archives, archived, failures, unarchived = log
+    settings, kept = tuple(Commits(*row) for row in commits), tuple(Slot(*row) for row in slots)
+    return ServerReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command, xid_age)
+
+
+def probe_pooler(web: Web, login: Login) -> bool:
+    """Run a query through the connection pooler of a database host. Raises NoAnswer."""
+    return _query(web, login, "SELECT true") == (True,)
+
+
+def _query(web: Web, login: Login, statement: LiteralString) -> tuple[Any, ...]:
     if web.keys is None:
         raise NoAnswer(UNTRUSTED)
     end = end_of(login.address, login.port)
-    try:  # who takes no connection is given up sooner than the library would
+    try:  # libpq would wait longer for a host that accepts no connection
         socket.create_connection((end.host, end.port), web.reach).close()
     except OSError as error:
         reason = error.strerror or str(error)
         shut = isinstance(error, ConnectionRefusedError)
         raise NotReached(Text(f"no answer: {reason}", f"没有应答：{reason}"), shut=shut) from error
-    commits, *log, slots, fsync, command, xid_age = query(login, web.keys, ASK, (), web.seconds)
-    standbys, archives, archived, failures, unarchived = log
-    settings, kept = tuple(Commits(*row) for row in commits), tuple(Slot(*row) for row in slots)
-    return ServerReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command, xid_age)
+    return query(login, web.keys, statement, (), web.seconds)

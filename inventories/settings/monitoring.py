@@ -16,6 +16,7 @@ from inventories.uses import users
 from topology.kinds.dns import databases
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 from topology.kinds.object_store import PORT as S3_PORT
+from topology.kinds.postgresql import POOLER_PORT
 from topology.model import SiteRole
 
 ROLES = ("monitoring",)
@@ -85,6 +86,8 @@ def _database(register: Register, host: Host) -> Targets:
     yield _scrape(host, "patroni", "https", 8008, **labels, **backups)
     yield _scrape(host, "postgresql", "http", 9187, **labels)
     yield _probe(host, "certificate", "https", f"https://{host.address}:8008/liveness")
+    if register.service(host).pooler != "none":
+        yield _probe(host, "pooler", "connect", f"{host.address}:{POOLER_PORT}")
     if host in store(register, host):
         yield from _etcd(host, scope(register, host))
 

@@ -104,6 +104,8 @@ BackupBudgetNotEnforced:
   govcloud_backup_budget_timestamp_seconds: [0, -4000]
 ArchiveWalLost:
   govcloud_archive_lost_timestamp_seconds: [0, 1]
+PoolerDown:
+  probe_success{job="pooler"}: [1, 0]
 RepositoryDown:
   probe_success{job="repository"}: [1, 0]
 SiteUnreachable:

@@ -170,6 +170,7 @@ def _other_release(situation: Situation) -> Iterator[Flaw]:
 def _open_pooler(cloud: Cloud, name: str) -> Iterator[Ingress]:
     if cloud.services[name].pooler != "none":
         yield Ingress("tcp", POOLER_PORT, ZONE, "the proxies reach the connection pooler")
+        yield Ingress("tcp", POOLER_PORT, MANAGEMENT, "status logs in to the connection pooler")
 
 
 KIND = Kind(

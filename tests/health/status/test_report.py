@@ -18,7 +18,7 @@ from health.probes.etcd import read_etcd, read_quota
 from health.probes.exporter import Backup, BackupBudget, HostReading, RoundTrip, read_host
 from health.probes.failover import AgentReading
 from health.probes.patroni import Follower, read_patroni
-from health.probes.postgresql import Commits, Slot, read_server
+from health.probes.postgresql import Commits, Slot, probe_pooler, read_server
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
 from health.status.readings import Readings
@@ -191,6 +191,10 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
     "archive-fails": (server(PRIMARY, failures=7, unarchived=99 << 20), {("S09", "fail", "citizen-db", PRIMARY)}),
     "archive-command-is-true": (server(STANDBY, archive_command="/bin/true"), {("S09", "fail", "citizen-db", STANDBY)}),
     "fsync-off": (server(STANDBY, fsync=False), {S08_STANDBY}),
+    "pooler-stopped": (
+        swapped(probe_pooler, {PRIMARY: True, STANDBY: SHUT}),
+        {("S18", "fail", "citizen-db", STANDBY)},
+    ),
     "wraparound-near": (server(PRIMARY, xid_age=1_100_000_000), {("S17", "fail", "citizen-db", PRIMARY)}),
     "connections-used-up": (
         swapped(read_server, {PRIMARY: Unknown(Text("FATAL: sorry, too many clients already", ""))}),

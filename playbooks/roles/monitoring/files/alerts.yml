@@ -156,6 +156,13 @@ groups:
         annotations:
           summary: "Transaction ids on {{ $labels.instance }} are halfway to wraparound. Find what holds back vacuum"
           summary_zh: "{{ $labels.instance }} 的事务 ID 已达回卷上限的一半。请查明阻碍 vacuum 的原因"
+      - alert: PoolerDown
+        expr: probe_success{job="pooler"} == 0
+        for: 30s
+        labels: {rule: S18, severity: critical}
+        annotations:
+          summary: "The connection pooler on {{ $labels.instance }} accepts no connections"
+          summary_zh: "{{ $labels.instance }} 上的连接池不接受连接"
   - name: etcd
     rules:
       - alert: EtcdNoQuorum
