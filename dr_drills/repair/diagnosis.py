@@ -59,10 +59,7 @@ def diagnose(state: CloudState) -> tuple[Finding, ...]:
         elif host.place.site not in lost:
             causes += _diagnose_server(state, host)
     explained = {one.where for one in causes} | {host.name for host in state.hosts if host.place.site in lost}
-    # A standby that rejoins streams for a moment before Patroni makes it synchronous. S08 reports that as a weakened
-    # setting, which would end the wait; S02 reports the same state, and S08 counts again once S02 has cleared.
-    unsynchronised = {row.where for row in state.checks if row.rule == "S02"}
-    checks = [_describe_check(row) for row in state.checks if not (row.rule == "S08" and row.where in unsynchronised)]
+    checks = [_describe_check(row, state) for row in state.checks]
     named = {(one.component, one.where) for one in causes}
     rest = [
         one
@@ -175,13 +172,16 @@ def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[Finding
         yield Finding(name, Component.CERTIFICATE, host.name, cause, command=RENEW, needs_operator=True)
 
 
-def _describe_check(row: Row) -> Finding:
+def _describe_check(row: Row, state: CloudState) -> Finding:
+    # While a standby rejoins, commits wait for nobody just as if an operator had changed the setting. Only time tells
+    # the two apart, so the finding is shown but does not end the wait.
+    may_clear = row.rule == "S08" and "S02" in state.list_failing_rules(row.where)
     return Finding(
         "cluster-paused" if row.rule == "S07" else "check-failed",
         RULE_COMPONENTS.get(row.rule, Component.SERVICE),
         row.where or row.subject,
         row.message,
         command=OPERATOR_RULES.get(row.rule, "") if row.verdict == "fail" else "",
-        needs_operator=row.rule in OPERATOR_RULES and row.verdict == "fail",
+        needs_operator=row.rule in OPERATOR_RULES and row.verdict == "fail" and not may_clear,
         rule=row.rule,
     )

@@ -207,7 +207,8 @@ def test_standby_that_is_about_to_become_synchronous_needs_no_operator() -> None
     weakened = fail_check(CLOUD.observe(), "S08", STANDBY)
 
     assert get_only_finding(weakened).needs_operator
-    assert not get_only_finding(fail_check(weakened, "S02", STANDBY)).needs_operator
+    rejoining = diagnose(fail_check(weakened, "S02", STANDBY))
+    assert {(one.rule, one.needs_operator) for one in rejoining} == {("S02", False), ("S08", False)}
 
 
 def test_failing_check_or_probe_without_a_known_cause_is_still_a_finding() -> None:
