@@ -160,6 +160,9 @@ patroni_pooler_unit: |
   LimitNOFILE=131072
   # SIGINT would wait for open transactions while refusing new ones.
   KillSignal=SIGQUIT
+  # PgBouncer before 1.23 has no handler for it: that is no failure, and a core dump would hold passwords.
+  SuccessExitStatus=SIGQUIT
+  LimitCORE=0
 patroni_pooler_files:
   - {path: /etc/systemd/system/pgbouncer.service.d/govcloud.conf, content: "{{ patroni_pooler_unit }}"}
   # The same rules as PostgreSQL's own, which sees every pooled client as local.
