@@ -5,20 +5,18 @@ GOVCLOUD_TEST_TOPOLOGY names the topology of a running lab to use; without it a 
 
 from __future__ import annotations
 
-import os
 import re
 import resource
 import statistics
 import subprocess
 from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 
 import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
 
-from tests.soak.city import LabCity, open_city
+from tests.soak.city import LabCity, open_test_city
 from tests.soak.cluster import find_primary, observe_roles, require, wait_for
 from tests.soak.endpoints import Endpoint
 from tests.soak.pgbench import find_pgbench, provide_tables
@@ -31,8 +29,7 @@ ROUNDS, ROUND_S = 5, 8
 
 @pytest.fixture(scope="module")
 def city() -> Iterator[LabCity]:
-    topology = os.environ.get("GOVCLOUD_TEST_TOPOLOGY")
-    with open_city(Path(topology) if topology else None) as opened:
+    with open_test_city() as opened:
         yield opened
 
 
@@ -82,6 +79,19 @@ def test_pooler_requires_tls_and_the_application_login(pooler: Endpoint, wrong: 
     psycopg.connect(build_conninfo(pooler, **right)).close()
     with pytest.raises(psycopg.OperationalError):
         psycopg.connect(build_conninfo(pooler, **right | wrong))
+
+
+def test_stopped_pooler_of_the_standby_is_reported_and_started(city: LabCity) -> None:
+    """No client uses it, so only the next failover would show the fault."""
+    standby = wait_for(lambda: observe_roles(city), 120).standby.host
+    city.run_on(standby, "systemctl", "stop", "pgbouncer")
+
+    remarks = city.run_govcloud("status", "--json").document["remarks"]
+    recovered = city.run_govcloud("recover", "--yes", "--json")
+
+    assert ("S18", standby) in {(one["rule"], one["where"]) for one in remarks}
+    assert recovered.code == 0, recovered.text
+    assert [(one["action"], one["host"]) for one in recovered.document["repairs"]] == [("start-service", standby)]
 
 
 def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None:

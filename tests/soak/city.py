@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import tempfile
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 
 from health.probes.fleet import Fleet, Place
@@ -119,3 +119,9 @@ def open_city(topology: Path | None, environ: Mapping[str, str] = os.environ) ->
             return
         with deployed(CityHall(Path(name), TOPOLOGY)) as hall:
             yield LabCity(hall.path, hall.govcloud.environ, Path(name))
+
+
+def open_test_city() -> AbstractContextManager[LabCity]:
+    """Open the running lab city whose topology GOVCLOUD_TEST_TOPOLOGY names, or raise one."""
+    topology = os.environ.get("GOVCLOUD_TEST_TOPOLOGY")
+    return open_city(Path(topology) if topology else None)
