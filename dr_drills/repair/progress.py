@@ -12,6 +12,7 @@ STALL_S = 120.0
 BLOCKED_STALL_S = 30.0
 """Where an operator has to act anyway, only the effect of the repairs is awaited."""
 BOOT_S = 300.0
+CONFIRM_S = 15.0
 RETRY_S, ATTEMPTS = 20.0, 3
 COPIED_BYTES = 1 << 20
 
@@ -74,6 +75,9 @@ class RecoveryProgress:
 
     def should_wait(self, findings: Sequence[Finding], now: float) -> bool:
         """Return whether the cloud may still improve without an operator."""
+        if not findings:
+            # The database's state is read apart from the checks, so it can be a moment older than their last finding.
+            return now - self._progress_at < CONFIRM_S
         if all(one.needs_operator for one in findings):
             return False
         if self._is_booting(findings, now):

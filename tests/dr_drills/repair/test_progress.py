@@ -58,3 +58,8 @@ def test_server_that_was_started_gets_time_to_boot() -> None:
     silent = CloudState(()), [replace(BEHIND, id="host-unreachable")]
 
     assert (measure_wait(lambda _: silent, Failure(PLACE.host)), measure_wait(lambda _: silent)) == (BOOT_S, STALL_S)
+
+
+def test_wait_outlasts_the_last_finding_briefly() -> None:
+    """The database's state may still be from before the finding cleared, so it is observed again."""
+    assert measure_wait(lambda now: (build_state(0), [BEHIND] if now < 30 else [])) == 50
