@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from dr_drills.observe.nodes import SMALL_LAG
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.serve.people import enlist
 from tests.lab.yard import LAB
@@ -54,25 +55,29 @@ def list_begun_steps(report: dict[str, Any]) -> dict[str, str]:
 
 
 @contextmanager
-def paused_replay(hall: CityHall, host: str) -> Iterator[None]:
-    query(hall, host, "select pg_wal_replay_pause()")
+def stalled_replay(hall: CityHall, host: str, primary: str) -> Iterator[None]:
+    """Stop a standby's startup process and put it behind. Patroni would undo pg_wal_replay_pause() within seconds."""
+    pid = int(query(hall, host, "select pid from pg_stat_activity where backend_type = 'startup'"))
+    shell = ("lab", "shell", hall.path, host, "--", "sh", "-c")
+    hall.govcloud.run(*shell, f"kill -STOP {pid}")
     try:
+        query(hall, primary, f"select pg_logical_emit_message(true, 'test', repeat('x', {2 * SMALL_LAG}))")
         yield
     finally:
-        query(hall, host, "select pg_wal_replay_resume()")
+        hall.govcloud.run(*shell, f"kill -CONT {pid}")
 
 
-def test_moves_with_paused_replay_leave_the_primary_writing(stage: CityHall) -> None:
+def test_moves_with_stalled_replay_leave_the_primary_writing(stage: CityHall) -> None:
     """Each direction fails before it stops the primary, then succeeds once replay resumes; no row is lost."""
     primary = create_receipts(stage)
-    with paused_replay(stage, AWAY):
+    with stalled_replay(stage, AWAY, primary):
         query(stage, primary, "insert into receipts values (2)")
         assert list_begun_steps(switch_over(stage, "away")) == {"prepare-move": "unknown"}
         query(stage, primary, "insert into receipts values (3)")
     assert set(list_begun_steps(switch_over(stage, "away")).values()) == {"yes"}
     await_answer(stage, AWAY, "select active from pg_replication_slots where slot_name = 'records_city'", "t")
 
-    with paused_replay(stage, NORTH):
+    with stalled_replay(stage, NORTH, AWAY):
         query(stage, AWAY, "insert into receipts values (4)")
         assert "demote-dr" not in list_begun_steps(switch_over(stage, "north"))
         query(stage, AWAY, "insert into receipts values (5)")
