@@ -17,7 +17,7 @@ import yaml
 from tests.lab.command import Ended
 from tests.soak import cluster
 from tests.soak.city import LabCity, open_test_city
-from tests.soak.cluster import Roles, observe_roles, require, wait_for
+from tests.soak.cluster import require, wait_for, wait_for_roles
 from tests.soak.failover import lose_primary, wait_for_failover
 from tests.soak.load import Load, LoadOptions, run_load
 from tests.soak.soak import verify_all_servers
@@ -37,12 +37,8 @@ def _verify_writes(load: Load) -> Iterator[None]:
     """After each test, every server must hold every acknowledged write."""
     cluster.reset_handover_limit(load.city)
     yield
-    wait_for_roles(load.city)
+    wait_for_roles(load.city, TIMEOUT_S)
     assert verify_all_servers(load) == []
-
-
-def wait_for_roles(city: LabCity) -> Roles:
-    return wait_for(lambda: observe_roles(city), TIMEOUT_S)
 
 
 @contextmanager
@@ -96,7 +92,7 @@ def test_parameter_that_stops_postgresql_reaches_no_server(load: Load) -> None:
 
 def test_session_survives_a_stall_of_patroni(load: Load) -> None:
     """Patroni keeps its lease for that long, so the proxy has no reason to end sessions."""
-    city, primary = load.city, wait_for_roles(load.city).primary.host
+    city, primary = load.city, wait_for_roles(load.city, TIMEOUT_S).primary.host
     send_signal = ("systemctl", "kill", "--kill-whom=main", "patroni", "--signal")
 
     with city.proxies[0].connect() as session:
@@ -112,7 +108,7 @@ def test_session_survives_a_stall_of_patroni(load: Load) -> None:
 
 def test_former_primary_that_cannot_be_rewound_is_seeded_again(load: Load) -> None:
     """The WAL that pg_rewind needs is lost from its disk, and it can reach no archive. Nobody helps."""
-    city, before = load.city, wait_for_roles(load.city)
+    city, before = load.city, wait_for_roles(load.city, TIMEOUT_S)
     host, identify = before.primary.host, ("sh", "-c", "stat -c %i /var/lib/postgresql/*/main")
     directory, archives = city.run_on(host, *identify), city.run_on(host, "cat", "/etc/patroni/archives.json")
     city.run_sql_on(host, "CHECKPOINT")
@@ -131,7 +127,7 @@ def test_former_primary_that_cannot_be_rewound_is_seeded_again(load: Load) -> No
             stopped = "pg_controldata $(echo /var/lib/postgresql/*/main) | grep 'cluster state: *shut down'"
             wait_for(lambda: city.run_on(host, "sh", "-c", f"/usr/lib/postgresql/*/bin/{stopped}"), TIMEOUT_S)
             city.run_on(host, "sh", "-c", f"rm -f /var/lib/postgresql/*/main/pg_wal/{segment}")
-        assert wait_for_roles(city).standby == before.primary
+        assert wait_for_roles(city, TIMEOUT_S).standby == before.primary
     finally:
         city.run_on(host, *write_archives, archives.strip())
 
@@ -140,7 +136,7 @@ def test_former_primary_that_cannot_be_rewound_is_seeded_again(load: Load) -> No
 
 def test_backup_that_a_failover_interrupts_is_repeated(load: Load) -> None:
     """The full backup that results comes from the new primary."""
-    city, before = load.city, wait_for_roles(load.city)
+    city, before = load.city, wait_for_roles(load.city, TIMEOUT_S)
     repository = next(host for host in city.backup_hosts if city.find_host(host).site != before.primary.site)
     running = "SELECT count(*) FROM pg_stat_activity WHERE application_name ~ 'pgBackRest .backup'"
 

@@ -13,7 +13,7 @@ from tests.lab.serve.cityhall import CityHall
 from tests.lab.yard import LAB
 from tests.soak import cluster
 from tests.soak.city import LabCity
-from tests.soak.cluster import Roles, observe_roles, require, wait_for
+from tests.soak.cluster import Roles, require, wait_for, wait_for_roles
 from tests.soak.failover import lose_primary, wait_for_failover
 from tests.soak.jobs import BULK_UPDATE
 from tests.soak.load import READY_TIMEOUT_S, Load, LoadOptions, run_load
@@ -44,17 +44,13 @@ def load(stage: CityHall, tmp_path: Path) -> Iterator[Load]:
     assert wait_for_status(city, READY_TIMEOUT_S, []) == []
 
 
-def wait_for_roles(city: LabCity) -> Roles:
-    return wait_for(lambda: observe_roles(city), READY_TIMEOUT_S)
-
-
 def move_primary_to_north(load: Load) -> Roles:
     """The city's only proxy is at south, so only north can be cut while clients are served."""
-    if wait_for_roles(load.city).primary.site != "north":
+    if wait_for_roles(load.city, READY_TIMEOUT_S).primary.site != "north":
         ended = load.city.run_govcloud("switchover", "--to", "north", "--yes")
-        assert wait_for_roles(load.city).primary.site == "north", ended.text
+        assert wait_for_roles(load.city, READY_TIMEOUT_S).primary.site == "north", ended.text
         load.wait_until_flowing()
-    return wait_for_roles(load.city)
+    return wait_for_roles(load.city, READY_TIMEOUT_S)
 
 
 def list_failovers(city: LabCity) -> list[tuple[str, str]]:
@@ -77,13 +73,13 @@ def test_agents_replace_a_primary_whose_site_is_cut_and_record_it(load: Load) ->
     with lose_primary(city, before, "site-cut"):
         wait_for_failover(load, before)
 
-    assert wait_for_roles(city).standby == before.primary
+    assert wait_for_roles(city, READY_TIMEOUT_S).standby == before.primary
     assert list_failovers(city)[len(earlier) :] == [(before.primary.host, before.standby.host)]
 
 
 def test_false_alarm_loses_no_write(load: Load) -> None:
     """The primary ignores pings but keeps serving, so it is fenced while clients write to it."""
-    city, before = load.city, wait_for_roles(load.city)
+    city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
     earlier = list_failovers(city)
 
     try:
@@ -93,12 +89,12 @@ def test_false_alarm_loses_no_write(load: Load) -> None:
         city.run_on(before.primary.host, "nft", "delete table inet false_alarm")
 
     load.wait_until_flowing()
-    wait_for_roles(city)
+    wait_for_roles(city, READY_TIMEOUT_S)
 
 
 def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -> None:
     """The standby lacks only WAL that nobody was acknowledged. The failover agent is stopped, so Patroni decides."""
-    city, before = load.city, wait_for_roles(load.city)
+    city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
     sender = city.run_sql_on(
         before.primary.host, f"SELECT pid FROM pg_stat_replication WHERE application_name = '{before.standby.host}'"
     )
@@ -113,7 +109,7 @@ def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -
     finally:
         cluster.control_agents(city, "start")
 
-    assert wait_for_roles(city).primary == before.standby
+    assert wait_for_roles(city, READY_TIMEOUT_S).primary == before.standby
 
 
 def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: Load) -> None:
@@ -128,7 +124,7 @@ def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: 
     since_checkpoint = city.run_sql_on(primary, "SELECT pg_current_wal_lsn() - redo_lsn FROM pg_control_checkpoint()")
     assert int(since_checkpoint) > 512 * MIB
 
-    with lose_primary(city, wait_for_roles(city), "site-cut"):
+    with lose_primary(city, wait_for_roles(city, READY_TIMEOUT_S), "site-cut"):
         wait_for_failover(load, before)
 
-    assert wait_for_roles(city).standby == before.primary
+    assert wait_for_roles(city, READY_TIMEOUT_S).standby == before.primary

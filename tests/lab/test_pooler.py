@@ -17,7 +17,7 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from tests.soak.city import LabCity, open_test_city
-from tests.soak.cluster import find_primary, observe_roles, require, wait_for
+from tests.soak.cluster import find_primary, require, wait_for, wait_for_roles
 from tests.soak.endpoints import Endpoint
 from tests.soak.pgbench import find_pgbench, provide_tables
 from topology.kinds.dns import pool_port
@@ -83,7 +83,7 @@ def test_pooler_requires_tls_and_the_application_login(pooler: Endpoint, wrong: 
 
 def test_stopped_pooler_of_the_standby_is_reported_and_started(city: LabCity) -> None:
     """No client uses it, so only the next failover would show the fault."""
-    standby = wait_for(lambda: observe_roles(city), 120).standby.host
+    standby = wait_for_roles(city, 120).standby.host
     city.run_on(standby, "systemctl", "stop", "pgbouncer")
 
     remarks = city.run_govcloud("status", "--json").document["remarks"]
@@ -97,7 +97,7 @@ def test_stopped_pooler_of_the_standby_is_reported_and_started(city: LabCity) ->
 def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None:
     """A session from before is ended, so it cannot stay on the former primary."""
     conninfo = build_conninfo(pooler, password=pooler.password, connect_timeout="5")
-    wait_for(lambda: observe_roles(city), 120)
+    wait_for_roles(city, 120)
     primary, timeline = find_primary(city, city.proxies[0])
 
     def write_on_new_timeline() -> None:
@@ -114,7 +114,7 @@ def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None
         wait_for(write_on_new_timeline, 60)
         with pytest.raises(psycopg.OperationalError):
             earlier.execute("SELECT 1")
-    wait_for(lambda: observe_roles(city), 180)
+    wait_for_roles(city, 180)
 
 
 def test_proxy_keeps_nine_tenths_of_direct_throughput(city: LabCity) -> None:

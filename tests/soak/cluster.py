@@ -91,6 +91,11 @@ def observe_roles(city: LabCity) -> Roles:
     return Roles(primary, standbys[0], timeline)
 
 
+def wait_for_roles(city: LabCity, timeout_s: float) -> Roles:
+    """Return the roles once the cluster could survive the next failure. Raises NotReady."""
+    return wait_for(lambda: observe_roles(city), timeout_s)
+
+
 def wait_for_replay(city: LabCity, timeout_s: float) -> None:
     """Wait until every server, the DR site's included, has replayed what the primary has written by now."""
     position = wait_for(lambda: query_value(city.proxies[0], "SELECT pg_current_wal_lsn()"), timeout_s)

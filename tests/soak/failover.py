@@ -13,7 +13,7 @@ from typing import Any
 
 from tests.soak import cluster
 from tests.soak.city import LabCity
-from tests.soak.cluster import NotReady, Roles, observe_roles, wait_for
+from tests.soak.cluster import NotReady, Roles, wait_for, wait_for_roles
 from tests.soak.load import Load
 from tests.soak.writers import Acknowledgement
 
@@ -90,11 +90,11 @@ def wait_for_failover(load: Load, before: Roles) -> float:
 def wait_for_standby(city: LabCity) -> tuple[Roles, bool]:
     """Return the roles once a synchronous standby is back, and whether that took `govcloud recover`."""
     try:
-        return wait_for(lambda: observe_roles(city), REJOIN_TIMEOUT_S), False
+        return wait_for_roles(city, REJOIN_TIMEOUT_S), False
     except NotReady as error:
         print(f"No synchronous standby {error}. Running `govcloud recover`.", flush=True)
         city.run_govcloud("recover", "--yes")
-        return wait_for(lambda: observe_roles(city), REJOIN_TIMEOUT_S), True
+        return wait_for_roles(city, REJOIN_TIMEOUT_S), True
 
 
 def run_trial(load: Load, fault: str, mode: str) -> Trial:
@@ -107,7 +107,7 @@ def run_trial(load: Load, fault: str, mode: str) -> Trial:
     load.wait_until_flowing()
     loaded_at = time.monotonic()
     time.sleep(2.0 + random.uniform(0.0, JITTER_S))
-    before = wait_for(lambda: observe_roles(city), REJOIN_TIMEOUT_S)
+    before = wait_for_roles(city, REJOIN_TIMEOUT_S)
     tps, fault_at = load.pgbench.measure_tps(loaded_at), time.monotonic()
     with lose_primary(city, before, fault):
         injected_at = time.monotonic()

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from tests.soak.checker import Checker, CheckResult
 from tests.soak.city import LabCity
-from tests.soak.cluster import Roles, observe_roles, require, wait_for
+from tests.soak.cluster import Roles, require, wait_for, wait_for_roles
 from tests.soak.pgbench import Pgbench, provide_tables
 
 READY_TIMEOUT_S = 180.0
@@ -55,7 +55,7 @@ class Load:
 @contextmanager
 def run_load(city: LabCity, options: LoadOptions) -> Iterator[Load]:
     """Create the tables on a healthy cluster and keep the load running for the length of the block."""
-    wait_for(lambda: observe_roles(city), READY_TIMEOUT_S)
+    wait_for_roles(city, READY_TIMEOUT_S)
     with (
         provide_tables(city.proxies[0], options.scale, keep=options.keep_data),
         Checker(city.proxies, city.servers, options.attempt_timeout_s) as checker,

@@ -9,7 +9,7 @@ from typing import Any
 
 from tests.soak import cluster, failover
 from tests.soak.city import LabCity
-from tests.soak.cluster import observe_roles, wait_for
+from tests.soak.cluster import observe_roles, wait_for, wait_for_roles
 from tests.soak.load import Load, LoadOptions, run_load
 from tests.soak.pgbench import MB_PER_SCALE
 from tests.soak.soak import verify_all_servers
@@ -30,19 +30,19 @@ class SizeResult:
 
 def time_rejoin(load: Load) -> float:
     """Cut the primary's site, and return the time from healing it until its host is the synchronous standby."""
-    before = wait_for(lambda: observe_roles(load.city), TIMEOUT_S)
+    before = wait_for_roles(load.city, TIMEOUT_S)
     cluster.reset_handover_limit(load.city)
     with failover.lose_primary(load.city, before, "site-cut"):
         failover.wait_for_failover(load, before)
     started_at = time.monotonic()
-    wait_for(lambda: observe_roles(load.city), TIMEOUT_S)
+    wait_for_roles(load.city, TIMEOUT_S)
     return time.monotonic() - started_at
 
 
 def time_new_replica(load: Load) -> float:
     """Discard the standby's data, and return the time until it is the synchronous standby again."""
     city = load.city
-    standby = wait_for(lambda: observe_roles(city), TIMEOUT_S).standby.host
+    standby = wait_for_roles(city, TIMEOUT_S).standby.host
     started_at, started_epoch = time.monotonic(), time.time()
     city.run_on(standby, "patronictl", "reinit", city.scope, standby, "--force")
 
@@ -80,7 +80,7 @@ OPERATIONS: dict[str, Callable[[Load], float]] = {
 
 def wait_until_settled(city: LabCity) -> None:
     """Wait for replication and archiving to catch up, so that no operation is charged for the work before it."""
-    primary = wait_for(lambda: observe_roles(city), TIMEOUT_S).primary.host
+    primary = wait_for_roles(city, TIMEOUT_S).primary.host
     city.run_sql_on(primary, "CHECKPOINT", timeout_s=TIMEOUT_S)
     cluster.wait_for_replay(city, TIMEOUT_S)
     backlog = ("sh", "-c", ARCHIVE_BACKLOG)

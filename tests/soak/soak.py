@@ -12,7 +12,7 @@ from typing import Any
 
 from tests.soak import cluster
 from tests.soak.city import LabCity
-from tests.soak.cluster import NotReady, Roles, observe_roles, wait_for
+from tests.soak.cluster import NotReady, Roles, wait_for, wait_for_roles
 from tests.soak.evidence import save_evidence
 from tests.soak.faults import FaultRound, survey_targets
 from tests.soak.jobs import HeavyJobs
@@ -105,7 +105,7 @@ def run_round(
 ) -> None:
     city = load.city
     try:
-        before: Roles = wait_for(lambda: observe_roles(city), READY_TIMEOUT_S)
+        before: Roles = wait_for_roles(city, READY_TIMEOUT_S)
         # Rounds follow each other faster than real failures, and a blocked agent would go untested.
         cluster.reset_handover_limit(city)
         played = FaultRound(city, before)
@@ -116,7 +116,7 @@ def run_round(
         result.kinds, healed_at = [fault.kind for fault in played.injected], time.monotonic()
         restore_health(city, played, result, timeout_s)
         result.recovery_s = round(time.monotonic() - healed_at, 1)
-        result.failovers = wait_for(lambda: observe_roles(city), READY_TIMEOUT_S).timeline - before.timeline
+        result.failovers = wait_for_roles(city, READY_TIMEOUT_S).timeline - before.timeline
         result.failures += verify_all_servers(load)
     except NotReady as error:
         result.failures.append(str(error))
@@ -147,7 +147,7 @@ def run_soak(load: Load, options: SoakOptions) -> dict[str, Any]:
     city = load.city
     if complaints := wait_for_status(city, READY_TIMEOUT_S, []):
         return {"failures": [f"the city is unhealthy before the first fault: {'; '.join(complaints)}"]}
-    targets = survey_targets(city, wait_for(lambda: observe_roles(city), READY_TIMEOUT_S))
+    targets = survey_targets(city, wait_for_roles(city, READY_TIMEOUT_S))
     rounds: list[RoundResult] = []
     with HeavyJobs(city, options.scale) as jobs:
         failures = jobs.run_each_once()

@@ -46,7 +46,7 @@ def run_stability(load: Load, minutes: float, loss: float) -> dict[str, Any]:
     city, client = load.city, load.checker.client
     cluster.control_agents(city, "start")
     cluster.reset_handover_limit(city)  # an agent that has reached its limit could not raise a false alarm
-    before = cluster.wait_for(lambda: cluster.observe_roles(city), READY_TIMEOUT_S)
+    before = cluster.wait_for_roles(city, READY_TIMEOUT_S)
     with drop_packets(city, loss), saturate_processors(minutes * 60):
         started_at = time.monotonic()
         psutil.cpu_percent()
@@ -58,7 +58,7 @@ def run_stability(load: Load, minutes: float, loss: float) -> dict[str, Any]:
             if timeline != before.timeline:
                 break
         cpu_percent, ended_at = psutil.cpu_percent(), time.monotonic()
-    after = cluster.wait_for(lambda: cluster.observe_roles(city), READY_TIMEOUT_S)
+    after = cluster.wait_for_roles(city, READY_TIMEOUT_S)
     result = load.verify_primary(after)
     moments = sorted(one.received_at for one in load.checker.list_acknowledgements())
     moments = [started_at, *(moment for moment in moments if started_at < moment < ended_at), ended_at]
