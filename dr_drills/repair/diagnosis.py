@@ -173,8 +173,8 @@ def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[Finding
 
 
 def _describe_check(row: Row, state: CloudState) -> Finding:
-    # While a standby rejoins, commits wait for nobody just as if an operator had changed the setting. Only time tells
-    # the two apart, so the finding is shown but does not end the wait.
+    # While a standby rejoins, commits wait for no standby, as they do if an operator has changed the setting. One
+    # observation cannot distinguish the two, so the finding is shown but does not end the wait.
     may_clear = row.rule == "S08" and "S02" in state.list_failing_rules(row.where)
     return Finding(
         "cluster-paused" if row.rule == "S07" else "check-failed",

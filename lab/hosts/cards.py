@@ -44,7 +44,7 @@ def plug(host: str, edge: str, cards: Iterable[Card]) -> None:
 
 
 def take_down(host: str) -> None:
-    """Take the host's cards down. Its namespace outlives its processes, and would go on answering pings."""
+    """Take the host's cards down. Its namespace outlives its processes, and would keep answering pings."""
     if (NETNS / host).exists():
         batch(host, [f"link set {device} down" for device in devices(host) - {"lo"}])
 
