@@ -13,8 +13,8 @@ from commands.lab_group import lab
 from commands.secrets_group import secrets
 from commands.terminal import terminal
 from commands.words import ABOUT
-from console import Voice
-from failures import Text
+from govcloud.console import Voice
+from govcloud.errors import Text
 
 app = application(ABOUT)
 state, report = group("state"), group("report")
@@ -37,7 +37,7 @@ def everywhere(
 
 @command(app, "init")
 def init(voice: Voice, folder: o.Folder = Path()) -> None:
-    from topology.init import write_template
+    from topology.language.init import write_template
 
     written = write_template(folder)
     for path in written:
@@ -47,7 +47,7 @@ def init(voice: Voice, folder: o.Folder = Path()) -> None:
 
 @command(app, "schema")
 def schema(voice: Voice) -> None:
-    from topology.schema import schema_text
+    from topology.language.schema import schema_text
 
     voice.raw(schema_text())
 
@@ -177,7 +177,7 @@ def recover(
     vouched: o.SeenOff = [],
 ) -> int:
     from commands import recover as c
-    from dr_drills.session.planned import Asked
+    from dr_drills.drills.planning import Asked
 
     asked = Asked(approval=approval, allow_data_loss=allow_data_loss, plan=plan, vouched=tuple(vouched))
     return c.recover(voice, path, c.Wanted(asked, to, plan_only, watch, yes))
@@ -188,7 +188,7 @@ def switchover(
     voice: Voice, path: o.Topology, to: o.ToLead = "", plan_only: o.PlanOnly = False, yes: o.Yes = False
 ) -> int:
     from commands import recover as c
-    from dr_drills.session.planned import Asked
+    from dr_drills.drills.planning import Asked
 
     return c.switchover(voice, path, c.Wanted(Asked(), to, plan_only, yes=yes))
 
@@ -214,9 +214,9 @@ def restore(
     from datetime import UTC, datetime
 
     from commands import restore as c
-    from dr_drills.restore.moment import moment_of
-    from dr_drills.restore.run import Request
-    from dr_drills.restore.service import open_service
+    from operations.restore.moment import moment_of
+    from operations.restore.run import Request
+    from operations.restore.service import open_service
 
     what = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
     what |= {"--rebuild": rebuild}

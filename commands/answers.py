@@ -12,20 +12,20 @@ from commands.assess import assess_tables
 from commands.formats import FORMATS, Answer, Wanted, give, write
 from commands.options import Format
 from commands.since import closing, since_answer, since_tables
-from console import Table, Voice
-from failures import Text, TopologyInvalid
-from topology.findings import Severity
+from govcloud.console import Table, Voice
+from govcloud.errors import Text, TopologyInvalid
+from topology.diagnostics.findings import Severity
 from topology.formats.junit import Case, Suite
 from topology.formats.repository import in_repository
 
 if TYPE_CHECKING:
-    from topology.acceptance import Acceptance
     from topology.assess.findings import Struck
     from topology.assess.report import Report
     from topology.assess.since import Side, Since
     from topology.assess.terms import Learned
+    from topology.language.positions import Places
     from topology.model import Cloud
-    from topology.places import Places
+    from topology.review.acceptance import Acceptance
     from topology.validate import Checked
 
 _FINDINGS = (Text("is", "级别"), Text("rule", "规则"), Text("where", "位置"), Text("what", "问题"), Text("do", "处理"))
@@ -34,7 +34,7 @@ _NO = frozenset({Severity.ERROR, Severity.WARNING})
 
 def validate(voice: Voice, paths: Sequence[Path], base: str | None, wanted: Wanted, *, strict: bool) -> int:
     """Check topologies, or what a change brought since a revision, and return the exit code."""
-    from topology.differences import validate_since
+    from topology.formats.differences import validate_since
     from topology.validate import validate as check
 
     voice.as_json |= wanted.shape is Format.JSON
@@ -44,8 +44,8 @@ def validate(voice: Voice, paths: Sequence[Path], base: str | None, wanted: Want
 
 def checked_answer(command: str, checked: Checked, subject: str = "") -> Answer:
     """Return what was found in topologies."""
-    from topology.catalogue import RULES
-    from topology.render import counted, document, lines, remarks, suites
+    from topology.formats.catalogue import RULES
+    from topology.formats.render import counted, document, lines, remarks, suites
 
     rows = ((str(one.severity), one.id, str(one.place), one.message, one.fix) for one in checked.findings)
     return Answer(
@@ -97,8 +97,8 @@ def assess(voice: Voice, path: Path, base: str | None, wanted: Wanted) -> int:
 
 def assessed(cloud: Cloud, digest: str) -> Report:
     """Return the report on a cloud, with what drills have shown of it on this machine."""
-    from dr_drills.report.kept import drilled, kept_reports, measured
-    from stacks.rollout.home import home_of
+    from dr_drills.evidence.report.kept import drilled, kept_reports, measured
+    from govcloud.home import home_of
     from topology.assess.assessment import assess as judge
     from topology.assess.report import Report
 
@@ -108,7 +108,7 @@ def assessed(cloud: Cloud, digest: str) -> Report:
 
 def _tell_invalid(voice: Voice, path: Path, invalid: TopologyInvalid, wanted: Wanted) -> None:
     """Give the errors of a topology to whoever reads the answer by machine; people are told on stderr."""
-    from topology.source import printable
+    from topology.language.source import printable
     from topology.validate import Checked
 
     answer = checked_answer("assess", Checked(((printable(path), invalid.findings),)), in_repository(str(path)))
@@ -119,9 +119,9 @@ def _tell_invalid(voice: Voice, path: Path, invalid: TopologyInvalid, wanted: Wa
 
 def _compared(voice: Voice, path: Path, report: Report, revision: str) -> Since | None:
     """Return what has changed since a revision; None, and a note, where that had no topology to compare with."""
+    from topology.addressing.ledger import plan_for
     from topology.assess.since import Side, Since
-    from topology.ledger import plan_for
-    from topology.revision import NotThere, at_revision
+    from topology.language.revision import NotThere, at_revision
 
     try:
         with at_revision(path, revision) as old:
@@ -139,9 +139,9 @@ def _compared(voice: Voice, path: Path, report: Report, revision: str) -> Since 
 
 
 def _side(old: Path, learned: Learned) -> Side:
+    from topology.addressing.ledger import plan_for
     from topology.assess.assessment import assess as judge
     from topology.assess.since import Side
-    from topology.ledger import plan_for
     from topology.load import load_cloud
 
     cloud = load_cloud(old)
@@ -198,6 +198,6 @@ def _details(report: Report) -> tuple[Text | Table, ...]:
 
 def _suite(path: Path, failures: Iterable[Struck]) -> Suite:
     """Return a question for each failure: is every promise kept?"""
-    from topology.source import printable
+    from topology.language.source import printable
 
     return Suite(printable(path), tuple(Case(name, one.findings) for one in failures for name in one.failures))

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from commands.durations import span
-from console import Cell, Table
-from failures import Text
+from govcloud.console import Cell, Table
+from govcloud.errors import Text
 from topology.assess.labels import of_part, several
 from topology.assess.parts import Part, PartKind
 

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 from commands.assess import assess_tables
 from commands.matrix import LOOKS, SIGNS, matrix
-from console import Table, Voice
-from failures import Text
+from govcloud.console import Table, Voice
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
     from commands.formats import Wanted
-    from dr_drills.report.centres import Picture
+    from dr_drills.evidence.report.centres import Picture
     from topology.assess.report import Report
     from topology.model import Cloud
 
@@ -33,7 +33,7 @@ _MARKS = {"broken": "lost", "down": "lost", "unknown": "hit", "person": "hit"}
 
 def publish(voice: Voice, report: Report, changes: Sequence[Text | Table], wanted: Wanted) -> None:
     """Write the page to its file, else to one below the home of govcloud, and open it where that is asked."""
-    from stacks.rollout.home import root_folder
+    from govcloud.home import root_folder
 
     file = wanted.page or root_folder(os.environ) / "pages" / f"{report.assessment.cloud.name}.html"
     if wanted.page is None:
@@ -48,12 +48,12 @@ def page(report: Report, lang: str, changes: Sequence[Text | Table] = ()) -> str
     """Return the HTML; `lang` is shown first, and `changes` stand above everything else."""
     from jinja2 import ChoiceLoader, PackageLoader
 
-    from dr_drills.report.centres import BOX_H, BOX_W
-    from dr_drills.report.page import PAGES, style_hash
+    from dr_drills.evidence.report.centres import BOX_H, BOX_W
+    from dr_drills.evidence.report.page import PAGES, style_hash
     from topology.assess.summary import summary
-    from topology.links import link_names
+    from topology.derived.links import link_names
 
-    pages = PAGES.overlay(loader=ChoiceLoader([PackageLoader("commands"), PackageLoader("dr_drills.report")]))
+    pages = PAGES.overlay(loader=ChoiceLoader([PackageLoader("commands"), PackageLoader("dr_drills.evidence.report")]))
     document, cloud = report.document(), report.assessment.cloud
     css = "".join(pages.get_template(name).render() for name in ("style.css", "assessment.css"))
     return pages.get_template("assessment.html").render(
@@ -80,7 +80,7 @@ def page(report: Report, lang: str, changes: Sequence[Text | Table] = ()) -> str
 
 def _map(cloud: Cloud, document: Mapping[str, Any]) -> Picture:
     """Return the centres and lines, marked where the failure of one alone ends something or needs people."""
-    from dr_drills.report.centres import layout_of, picture
+    from dr_drills.evidence.report.centres import layout_of, picture
 
     grades = {
         (part["kind"], part["name"]): failure["grade"]

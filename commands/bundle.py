@@ -7,8 +7,8 @@ import time
 from pathlib import Path
 
 from commands.durations import span
-from console import Table, Voice
-from failures import Text
+from govcloud.console import Table, Voice
+from govcloud.errors import Text
 
 UPDATES = (Text("package", "软件包"), Text("was", "原版本"), Text("is", "新版本"), Text("advisories", "安全公告"))
 
@@ -16,10 +16,10 @@ UPDATES = (Text("package", "软件包"), Text("was", "原版本"), Text("is", "�
 def fill(voice: Voice, path: Path | None, *, refresh: bool) -> None:
     """Fill the bundle of a topology, or only check it when it is there."""
     import topology
-    from playbooks.bundle.fill import bundle
-    from playbooks.bundle.recipe import read_recipe
-    from playbooks.stock import cache_folder, read_installed
-    from stacks.rollout.home import home_of
+    from govcloud.home import home_of
+    from playbooks.controller.bundle.fill import bundle
+    from playbooks.controller.bundle.recipe import read_recipe
+    from playbooks.controller.find_bundle import cache_folder, read_installed
     from topology.load import load_cloud
 
     began = time.monotonic()

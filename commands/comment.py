@@ -8,8 +8,8 @@ from html import escape
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from console import Cell, Table
-from failures import Text
+from govcloud.console import Cell, Table
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
     from commands.formats import Answer

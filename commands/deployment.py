@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 from commands.maintenance import Maintenance, rollout_tables
 from commands.plays import PlayTerminal, configure_tables
 from commands.tables import run_tables
-from console import Table
-from failures import GovcloudError, Interrupted, Text
+from govcloud.console import Table
+from govcloud.errors import GovcloudError, Interrupted, Text
 
 if TYPE_CHECKING:
-    from dr_drills.maintenance.rollout import Rollout
     from health.proofs.verify import VerifyReport
-    from playbooks.report import ConfigureReport
+    from operations.maintenance.rollout import Rollout
+    from playbooks.controller.report import ConfigureReport
     from stacks.rollout.options import RunOptions
     from stacks.rollout.report import RunReport
 
@@ -91,8 +91,8 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: PlayTerm
     configuring left nothing open.
     """
     from health.preflight.preflight import refuse_unbuildable
-    from playbooks.configure import configure
-    from playbooks.selection import Options
+    from playbooks.controller.configure import configure
+    from playbooks.controller.selection import Options
     from stacks.rollout.deploy import deploy as build_cloud
 
     work = Maintenance(path, terminal, yes=build.yes)
@@ -129,9 +129,9 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: PlayTerm
 
 def prove(path: Path, terminal: PlayTerminal) -> VerifyReport | None:
     """Let every service prove itself all of whose hosts are configured; None where there is none."""
-    from dr_drills.maintenance.running import Running
     from health.proofs.verify import verify
-    from playbooks.configured import complete_services
+    from operations.maintenance.running import Running
+    from playbooks.controller.configured import complete_services
 
     cloud = Running(path, terminal.note)
     if cloud.keys is None or not (services := complete_services(cloud.opened)):

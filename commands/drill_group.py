@@ -6,7 +6,7 @@ from pathlib import Path
 
 from commands import options as o
 from commands.frame import command, group
-from console import Voice
+from govcloud.console import Voice
 
 drill = group("drill")
 
@@ -39,7 +39,7 @@ def drill_plan(
     service: o.OneService = "",
 ) -> int:
     from commands import drills as c
-    from dr_drills.session.planned import Asked, declared
+    from dr_drills.drills.planning import Asked, declared
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
     scenario, chosen, named = declared(path, scenario, level, named)
@@ -65,7 +65,7 @@ def drill_run(
     vouched: o.SeenOff = [],
 ) -> int:
     from commands import drills as c
-    from dr_drills.session.planned import Asked, declared
+    from dr_drills.drills.planning import Asked, declared
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
     scenario, chosen, named = declared(path, scenario, level, named)
@@ -114,7 +114,7 @@ def drill_resume(
     vouched: o.SeenOff = [],
 ) -> int:
     from commands import drills as c
-    from dr_drills.session.planned import Asked
+    from dr_drills.drills.planning import Asked
 
     asked = Asked(approval=approval, plan=plan, break_glass=break_glass, signed=tuple(signed), vouched=tuple(vouched))
     return c.resume(voice, path, run, asked)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from failures import NOTHING, Text
-from topology.words import TARGETS, VERDICTS
+from govcloud.errors import NOTHING, Text
+from topology.language.labels import TARGETS, VERDICTS
 
 if TYPE_CHECKING:
-    from dr_drills.journal.event import Event
+    from dr_drills.evidence.journal.event import Event
 
 NEVER = Text("did not come back", "没有恢复")
 NOT_MEASURED = Text("not measured", "未测得")
@@ -46,7 +46,7 @@ def lost_of(ledger: Mapping[str, Any] | None) -> Text:
 
 
 def _other(event: Event) -> Text:
-    from dr_drills.report.words import KINDS
+    from dr_drills.evidence.report.words import KINDS
 
     word = KINDS.get(event.kind, Text(event.kind, event.kind))
     told = "; ".join(f"{name} {value}" for name, value in event.data.items() if isinstance(value, str | int | float))
@@ -68,14 +68,14 @@ def _gate(data: Mapping[str, Any]) -> Text:
 
 
 def _phase(data: Mapping[str, Any]) -> Text:
-    from dr_drills.session.phases import TITLES
+    from dr_drills.evidence.phases import TITLES
 
     title = TITLES[data["phase"]]
     return Text(f"== {title.en}", f"== {title.zh}")
 
 
 def _phase_over(data: Mapping[str, Any]) -> Text:
-    from dr_drills.session.phases import TITLES
+    from dr_drills.evidence.phases import TITLES
 
     title, verdict, seconds = TITLES[data["phase"]], VERDICTS[data["verdict"]], data["seconds"]
     return Text(f"-- {title.en}: {verdict.en}, {seconds:.1f} s", f"-- {title.zh}：{verdict.zh}，{seconds:.1f} 秒")

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Protocol, Self
 
 from commands.drill_lines import line_of
 from commands.drill_states import WIDTH, doings, failing, lines
-from failures import Text
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
-    from console import Voice
-    from dr_drills.clients.attempts import Attempt, Client
-    from dr_drills.journal.event import Event
+    from dr_drills.evidence.journal.event import Event
+    from dr_drills.workloads.attempts import Attempt, Client
+    from govcloud.console import Voice
 
 LOOK_S = 0.2
 PLAIN_S, LIVE_S = 10.0, 2.0

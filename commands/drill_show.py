@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from console import Table
-from failures import NOTHING, Text
-from topology.values import duration
+from govcloud.console import Table
+from govcloud.errors import NOTHING, Text
+from topology.language.values import duration
 
 if TYPE_CHECKING:
-    from dr_drills.scenarios.scenario import Scenario
-    from dr_drills.session.forecast import Foreseen
-    from dr_drills.session.runs import Run
-    from dr_drills.session.script import Script
+    from dr_drills.drills.forecast import Foreseen
+    from dr_drills.drills.runs import Run
+    from dr_drills.drills.scenarios.scenario import Scenario
+    from dr_drills.drills.script import Script
     from topology.model import Drill
 
 
@@ -65,8 +65,8 @@ def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Ta
 
 def timeline_table(steps: Sequence[Foreseen], script: Script) -> Table:
     """Return when each phase is expected, in seconds from the first fault."""
-    from dr_drills.session.forecast import timeline
-    from dr_drills.session.phases import TITLES
+    from dr_drills.drills.forecast import timeline
+    from dr_drills.evidence.phases import TITLES
 
     heads = (Text("from", "起"), Text("takes", "历时"), Text("phase", "阶段"), Text("what", "内容"))
     rows = tuple((f"{at:.1f} s", f"{s:.1f} s", TITLES[phase], what) for phase, at, s, what in timeline(steps, script))

@@ -9,10 +9,10 @@ from itertools import takewhile
 from statistics import median
 from typing import TYPE_CHECKING
 
-from failures import Text
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
-    from dr_drills.clients.attempts import Attempt, Client
+    from dr_drills.workloads.attempts import Attempt, Client
 
 WIDTH = 120
 WINDOW_S = 3.0
@@ -56,7 +56,7 @@ def doings(clients: Iterable[Client], attempts: Callable[[str], Sequence[Attempt
 
 
 def _doing(service: str, kind: str, lanes: Sequence[Sequence[Attempt]], now_s: float) -> Doing:
-    from dr_drills.session.clients import SILENT_S, last_acknowledged
+    from dr_drills.workloads.waiting import SILENT_S, last_acknowledged
 
     unserved = [now_s - (last_acknowledged(lane) or lane[0].began_s) for lane in lanes]
     lately = [a for lane in lanes for a in takewhile(lambda a: now_s - a.ended_s < WINDOW_S, reversed(lane))]

@@ -6,19 +6,19 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from console import Voice
-from failures import Text
+from govcloud.console import Voice
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
-    from stacks.rollout.home import Home
+    from govcloud.home import Home
 
 
 def schedule(voice: Voice, path: Path, folder: Path) -> int:
     """Write a systemd service and timer for each drill of the topology that has a schedule."""
     from commands.timers import caller, write_units
-    from dr_drills.scenarios.catalogue import named
-    from dr_drills.session.timers import may_lose, units
-    from stacks.rollout.home import home_of
+    from dr_drills.drills.scenarios.catalogue import named
+    from dr_drills.drills.timers import may_lose, units
+    from govcloud.home import home_of
     from topology.load import load_cloud
 
     cloud = load_cloud(path)

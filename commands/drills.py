@@ -19,12 +19,12 @@ from commands.drill_show import (
     timeline_table,
 )
 from commands.injector import lab_of
-from console import Voice
-from failures import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown, Text
+from govcloud.console import Voice
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown, Text
 
 if TYPE_CHECKING:
-    from dr_drills.session.drill import Ended, OpenRun
-    from dr_drills.session.planned import Asked
+    from dr_drills.drills.drill import Ended, OpenRun
+    from dr_drills.drills.planning import Asked
 
 VERDICTS: dict[str, GovcloudError | None] = {
     "pass": None,
@@ -35,9 +35,9 @@ VERDICTS: dict[str, GovcloudError | None] = {
 
 def listing(voice: Voice, path: Path | None = None) -> int:
     """Show the scenarios there are, and the drills that a topology has of them."""
-    from dr_drills.scenarios.catalogue import named, names
+    from dr_drills.drills.scenarios.catalogue import named, names
+    from topology.language.time_zones import drill_calendars
     from topology.load import load_cloud
-    from topology.time_zones import drill_calendars
 
     found, cloud = [named(name) for name in names()], load_cloud(path) if path else None
     asked = dict(cloud.drills) if cloud else {}
@@ -50,7 +50,7 @@ def listing(voice: Voice, path: Path | None = None) -> int:
 
 
 def show(voice: Voice, name: str) -> int:
-    from dr_drills.scenarios.catalogue import find, named
+    from dr_drills.drills.scenarios.catalogue import find, named
 
     scenario = named(name)
     voice.document({"ok": True, "exit_code": 0, "scenario": scenario.model_dump(mode="json")})
@@ -60,7 +60,7 @@ def show(voice: Voice, name: str) -> int:
 
 def plan(voice: Voice, path: Path, name: str, asked: Asked) -> int:
     """Show what a drill would do and how long it should take; touches nothing."""
-    from dr_drills.session.planned import plan_drill
+    from dr_drills.drills.planning import plan_drill
 
     planned = plan_drill(path, name, asked, lab_of, voice.note)
     refused = [one for one in planned.steps if one.refused]
@@ -84,8 +84,8 @@ def plan(voice: Voice, path: Path, name: str, asked: Asked) -> int:
 
 def run(voice: Voice, path: Path, name: str, asked: Asked) -> int:
     """Run a drill and write its report; the exit code says its verdict."""
-    from dr_drills.session.drill import begun
-    from dr_drills.session.planned import plan_drill
+    from dr_drills.drills.drill import begun
+    from dr_drills.drills.planning import plan_drill
 
     if asked.level == "tabletop":
         return plan(voice, path, name, asked)
@@ -95,7 +95,7 @@ def run(voice: Voice, path: Path, name: str, asked: Asked) -> int:
 
 def approve(voice: Voice, path: Path, plan: str, who: str, key: Path, to: Path | None) -> int:
     """Sign a plan as a second person and write the approval."""
-    from dr_drills.session.consents import approve_plan
+    from dr_drills.drills.consents import approve_plan
 
     file, made = approve_plan(path, plan, who, key, to, voice.note)
     voice.document({"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement})
@@ -105,7 +105,7 @@ def approve(voice: Voice, path: Path, plan: str, who: str, key: Path, to: Path |
 
 def vouch(voice: Voice, path: Path, site: str, who: str, key: Path, to: Path | None) -> int:
     """Sign that the databases of a lost site are off, as who saw it."""
-    from dr_drills.session.vouching import vouch as sign
+    from dr_drills.drills.attestation import vouch as sign
 
     file = sign(path, site, who, key, to)
     voice.document({"ok": True, "exit_code": 0, "vouched": str(file)})
@@ -115,7 +115,7 @@ def vouch(voice: Voice, path: Path, site: str, who: str, key: Path, to: Path | N
 
 def resume(voice: Voice, path: Path, name: str, asked: Asked) -> int:
     """Go on with a run whose controller died."""
-    from dr_drills.session.drill import resumed
+    from dr_drills.drills.drill import resumed
 
     with resumed(path, name, asked, lab_of, voice.note) as there:
         return _rehearse(voice, there)
@@ -123,7 +123,7 @@ def resume(voice: Voice, path: Path, name: str, asked: Asked) -> int:
 
 def heal(voice: Voice, path: Path, name: str) -> int:
     """Undo every fault of a run, or of all that are not over, and say what is left or unknown."""
-    from dr_drills.session.drill import heal as undo
+    from dr_drills.drills.drill import heal as undo
 
     healed = undo(path, name, lab_of, Timeline(voice, lambda: None).tell, voice.note)
     code = 5 if healed.left or healed.unasked else 0
@@ -142,8 +142,8 @@ def heal(voice: Voice, path: Path, name: str) -> int:
 
 def tell_faults(voice: Voice, path: Path) -> None:
     """Say on one line what a drill has broken here and not undone; what is wrong with the topology others say."""
-    from dr_drills.session.runs import drills_folder, in_force_since
-    from stacks.rollout.home import home_of
+    from dr_drills.drills.runs import drills_folder, in_force_since
+    from govcloud.home import home_of
     from topology.load import load_cloud
 
     with suppress(GovcloudError):
@@ -153,9 +153,9 @@ def tell_faults(voice: Voice, path: Path) -> None:
 
 def history(voice: Voice, path: Path) -> int:
     """Show the runs of a cloud, and the failovers that its agents have recorded in etcd."""
-    from dr_drills.session.runs import drills_folder, runs
-    from dr_drills.session.stores import fetch_failovers
-    from stacks.rollout.home import home_of
+    from dr_drills.drills.runs import drills_folder, runs
+    from dr_drills.drills.stores import fetch_failovers
+    from govcloud.home import home_of
     from topology.load import load_cloud
 
     cloud = load_cloud(path)

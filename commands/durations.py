@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from failures import Text
+from govcloud.errors import Text
 
 
 def span(seconds: float) -> str:

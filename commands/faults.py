@@ -7,8 +7,8 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from console import Table, Voice
-from failures import Text
+from govcloud.console import Table, Voice
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
     from lab.cut import Slowness, Targets

@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.options import Format
-from console import Table, Voice
-from failures import GovcloudError, Text, WrongUsage
+from govcloud.console import Table, Voice
+from govcloud.errors import GovcloudError, Text, WrongUsage
 
 if TYPE_CHECKING:
-    from topology.acceptance import Acceptance
-    from topology.findings import Finding, Severity
+    from topology.diagnostics.findings import Finding, Severity
+    from topology.diagnostics.rules import Rule
     from topology.formats.junit import Suite
-    from topology.rules import Rule
+    from topology.review.acceptance import Acceptance
 
 
 @dataclass(frozen=True)

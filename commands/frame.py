@@ -14,9 +14,9 @@ import typer
 from typer.exceptions import TyperException
 
 from commands.words import GROUPS, WORDS, Words
-from console import Voice, language
-from failures import GovcloudError, Interrupted, Text, WrongUsage, of_system
-from interrupts import listen
+from govcloud.console import Voice, language
+from govcloud.errors import GovcloudError, Interrupted, Text, WrongUsage, of_system
+from govcloud.interrupts import listen
 
 LANG = language(os.environ, terminal=sys.stdout)
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from dr_drills.session.access import Lab
+    from dr_drills.drills.lab_access import Lab
     from topology.model import Cloud
 
 
 def lab_of(cloud: Cloud) -> Lab | None:
     """Return what can break and fence the cloud's lab, None where it is not up on this machine."""
-    from dr_drills.session.access import Lab
+    from dr_drills.drills.lab_access import Lab
     from lab.injector import LabInjector
     from lab.place import find_place
     from lab.up import known_sites

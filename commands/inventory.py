@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from console import Voice
-from failures import OutsideFailed, Text, WrongUsage
+from govcloud.console import Voice
+from govcloud.errors import OutsideFailed, Text, WrongUsage
 
 if TYPE_CHECKING:
     from inventories.ansible import Door
@@ -21,7 +21,7 @@ def answer(voice: Voice, path: Path, *, listing: bool, host: str | None, out: Pa
     from inventories.ansible import document, host_document
     from inventories.opening import open_inventory
     from inventories.owned import asker
-    from playbooks.stock import find_bundle
+    from playbooks.controller.find_bundle import find_bundle
 
     if [listing, host is not None, out is not None].count(True) != 1:
         raise WrongUsage(

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from commands.durations import span
-from console import Table, Voice
-from failures import Text
+from govcloud.console import Table, Voice
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
     from lab.hosts.roster import HostStatus

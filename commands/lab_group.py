@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from commands import options as o
 from commands.frame import command, group
-from console import Voice
+from govcloud.console import Voice
 
 lab = group("lab")
 

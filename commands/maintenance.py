@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Any
 from commands.durations import span
 from commands.plays import PlayTerminal
 from commands.tables import plan_tables, touched_table
-from console import Table
-from failures import GateRefused, GovcloudError, Text
+from govcloud.console import Table
+from govcloud.errors import GateRefused, GovcloudError, Text
 
 if TYPE_CHECKING:
-    from dr_drills.maintenance.rollout import Rollout
-    from dr_drills.maintenance.running import Running
-    from dr_drills.maintenance.turns import Turns
-    from playbooks.selection import Options
+    from operations.maintenance.rollout import Rollout
+    from operations.maintenance.running import Running
+    from operations.maintenance.turns import Turns
+    from playbooks.controller.selection import Options
     from stacks.rollout.options import RunOptions
     from stacks.rollout.plan import PlanReport
 
@@ -39,8 +39,8 @@ class Maintenance:
     def prepare(self, cloud: str) -> None:
         """Do what has to be done before servers are stopped or deleted."""
         if _has_hosts(cloud):
-            from dr_drills.maintenance.etcd_space import reclaim_all
-            from dr_drills.maintenance.turns import hand_over_removed
+            from operations.maintenance.etcd_space import reclaim_all
+            from operations.maintenance.turns import hand_over_removed
 
             running = self._open()
             reclaim_all(running)
@@ -48,27 +48,27 @@ class Maintenance:
 
     def reclaim(self, cloud: str) -> None:
         if _has_hosts(cloud):
-            from dr_drills.maintenance.etcd_space import reclaim_all
+            from operations.maintenance.etcd_space import reclaim_all
 
             reclaim_all(self._open())
 
     def other_release(self) -> frozenset[str]:
-        from dr_drills.maintenance.reimage import other_release
         from health.probes.exporter import read_host
+        from operations.maintenance.reimage import other_release
 
         cloud = self._open()
         return frozenset(other_release(cloud.opened.register, cloud.read(read_host)))
 
     def reimage(self, options: Options) -> Rollout:
-        from dr_drills.maintenance.reimage import reimage
-        from playbooks.selection import chosen_hosts
+        from operations.maintenance.reimage import reimage
+        from playbooks.controller.selection import chosen_hosts
 
         cloud = self._open()
         return reimage(cloud, chosen_hosts(cloud.opened, options), self.terminal, self.confirm)
 
     def patch(self, options: Options) -> Rollout | None:
-        from dr_drills.maintenance.patches import patch
-        from playbooks.selection import chosen_hosts
+        from operations.maintenance.patches import patch
+        from playbooks.controller.selection import chosen_hosts
 
         cloud = self._open()
         return patch(cloud, chosen_hosts(cloud.opened, options), self.confirm)
@@ -87,7 +87,7 @@ class Maintenance:
     def _outlook(self, cloud: str, sites: tuple[str, ...]) -> list[dict[str, Any]] | None:
         if not _has_hosts(cloud):
             return []
-        from dr_drills.maintenance.outlook import outlook
+        from operations.maintenance.outlook import outlook
 
         try:
             return [effect.document() for effect in outlook(self._open(), sites)]
@@ -104,20 +104,20 @@ class Maintenance:
 
     @cached_property
     def _turns(self) -> Turns:
-        from dr_drills.maintenance.turns import Turns
+        from operations.maintenance.turns import Turns
 
         return Turns(self._open())
 
     def _open(self) -> Running:
         """Open the cloud anew: each phase changes what is built and configured."""
-        from dr_drills.maintenance.running import Running
+        from operations.maintenance.running import Running
 
         return Running(self.path, self.terminal.note)
 
 
 def _has_hosts(cloud: str) -> bool:
+    from govcloud.home import home_of
     from inventories.vault import SECRETS
-    from stacks.rollout.home import home_of
 
     return (home_of(cloud, os.environ).folder / SECRETS).exists()
 

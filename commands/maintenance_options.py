@@ -8,7 +8,7 @@ from typing import Annotated, Any
 import typer
 
 from commands.frame import LANG
-from failures import Text
+from govcloud.errors import Text
 
 
 class Secret(StrEnum):

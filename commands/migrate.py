@@ -7,14 +7,14 @@ from pathlib import Path
 
 from commands.maintenance import Maintenance
 from commands.plays import play_terminal
-from console import Table, Voice
-from failures import Text, WrongUsage
+from govcloud.console import Table, Voice
+from govcloud.errors import Text, WrongUsage
 
 HEADS = (Text("table", "表"), Text("rows, equal on both sides", "行数（两端一致）"))
 
 
 def migrate(voice: Voice, path: Path, app: str, to: str, *, cut_over: bool, cancel: bool, yes: bool) -> None:
-    from dr_drills.maintenance import migrate as steps
+    from operations.maintenance import migrate as steps
 
     if cut_over and cancel:
         raise WrongUsage(Text("--cut-over and --cancel do not go together", "--cut-over 与 --cancel 不能同时使用"))

@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 import typer
 
 from commands.frame import LANG
-from failures import Text
+from govcloud.errors import Text
 
 
 class Engine(StrEnum):

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from commands.durations import span
 from commands.terminal import ConsoleTerminal
-from console import Cell, Table, Voice
-from failures import Text
+from govcloud.console import Cell, Table, Voice
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
-    from playbooks.board import PlayBoard, PlayTally
-    from playbooks.report import ConfigureReport
+    from playbooks.controller.progress import PlayBoard, PlayTally
+    from playbooks.controller.report import ConfigureReport
 
 _PLAYS = (
     Text("play", "步骤"),

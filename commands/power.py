@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from console import Voice
-from failures import Text
-from interrupts import interruptions
+from govcloud.console import Voice
+from govcloud.errors import Text
+from govcloud.interrupts import interruptions
 
 if TYPE_CHECKING:
     from lab.power import Targets

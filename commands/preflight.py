@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.terminal import terminal
-from console import Cell, Table, Voice
-from failures import Text
-from topology.words import VERDICTS
+from govcloud.console import Cell, Table, Voice
+from govcloud.errors import Text
+from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:
     from health.preflight.check import Result

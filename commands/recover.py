@@ -17,16 +17,16 @@ from commands.drill_show import foreseen_table
 from commands.drills import VERDICTS, ended_run
 from commands.injector import lab_of
 from commands.terminal import terminal
-from console import Voice
-from failures import AnswerNo, GateRefused, Text, WrongUsage
+from govcloud.console import Voice
+from govcloud.errors import AnswerNo, GateRefused, Text, WrongUsage
 from topology.planning.recovery import advise
 
 if TYPE_CHECKING:
-    from dr_drills.repair.observe import CloudInspector
-    from dr_drills.repair.state import ClientImpact, Finding, Repair
-    from dr_drills.session.drill import OpenRun
-    from dr_drills.session.planned import Asked, Planned
-    from dr_drills.session.recovery import Outlook
+    from dr_drills.drills.drill import OpenRun
+    from dr_drills.drills.planning import Asked, Planned
+    from dr_drills.drills.recovery import Outlook
+    from dr_drills.failover.repair.observe import CloudInspector
+    from dr_drills.failover.repair.state import ClientImpact, Finding, Repair
 
 WATCH_S, POLL_S = 5.0, 2.0
 MOST = 5
@@ -76,9 +76,9 @@ class Diagnosis:
 
 def recover(voice: Voice, path: Path, wanted: Wanted) -> int:
     """Repair a cloud and run the plans it needs. Return 0 only if it is healthy in the end."""
-    from dr_drills.repair.observe import CloudInspector
-    from dr_drills.session.cloud import open_cloud
-    from dr_drills.session.script import refuse_unknown_site
+    from dr_drills.drills.cloud import open_cloud
+    from dr_drills.drills.script import refuse_unknown_site
+    from dr_drills.failover.repair.observe import CloudInspector
 
     if wanted.watch and voice.as_json:
         raise WrongUsage(Text("--watch and --json do not go together", "--watch 与 --json 不能同时使用"))
@@ -95,7 +95,7 @@ class RecoverCommand:
     """One invocation. Repairs come before plans, because a repair loses nothing and may make the plan needless."""
 
     def __init__(self, voice: Voice, path: Path, wanted: Wanted, inspector: CloudInspector) -> None:
-        from dr_drills.repair.progress import RecoveryProgress
+        from dr_drills.failover.repair.progress import RecoveryProgress
 
         self._voice, self._path, self._wanted, self._inspector = voice, path, wanted, inspector
         self._progress = RecoveryProgress(time.monotonic())
@@ -107,9 +107,9 @@ class RecoverCommand:
 
     def resume_interrupted(self) -> None:
         """Continue the plan, and close the journals of the repairs, whose controller died."""
-        from dr_drills.repair.execute import close_interrupted, list_interrupted, lock_for_repairs
-        from dr_drills.session.drill import resumed
-        from dr_drills.session.recovery import unfinished
+        from dr_drills.drills.drill import resumed
+        from dr_drills.drills.recovery import unfinished
+        from dr_drills.failover.repair.execute import close_interrupted, list_interrupted, lock_for_repairs
 
         voice, opened = self._voice, self._inspector.opened
         if left := unfinished(opened):
@@ -167,7 +167,7 @@ class RecoverCommand:
         return True
 
     def _repair(self, due: Sequence[Finding]) -> None:
-        from dr_drills.repair.execute import lock_for_repairs, run_repairs
+        from dr_drills.failover.repair.execute import lock_for_repairs, run_repairs
 
         voice, inspector = self._voice, self._inspector
         repairs = {one.repair for one in due if one.repair}
@@ -186,7 +186,7 @@ class RecoverCommand:
             voice.note(Text(f"could not {text.en}: {error.en}", f"未能{text.zh}：{error.zh}"))
 
     def _run_plan(self, found: Diagnosis, planned: Planned) -> None:
-        from dr_drills.session.drill import begun
+        from dr_drills.drills.drill import begun
 
         voice, wanted = self._voice, self._wanted
         self._show(found)
@@ -200,9 +200,9 @@ class RecoverCommand:
         self._wanted = replace(wanted, asked=replace(wanted.asked, plan=""))
 
     def _diagnose(self) -> Diagnosis:
-        from dr_drills.repair.diagnosis import diagnose
-        from dr_drills.repair.guards import is_plan_needed
-        from dr_drills.session.recovery import plan_recovery
+        from dr_drills.drills.recovery import plan_recovery
+        from dr_drills.failover.repair.diagnosis import diagnose
+        from dr_drills.failover.repair.guards import is_plan_needed
 
         state, path = self._inspector.observe(), shlex.quote(str(self._path))
         findings = tuple(replace(one, command=one.command.replace("TOPOLOGY", path)) for one in diagnose(state))
@@ -235,11 +235,11 @@ class RecoverCommand:
 
 def switchover(voice: Voice, path: Path, wanted: Wanted) -> int:
     """Let another site lead, in order."""
-    from dr_drills.repair.client_probes import probe_clients
-    from dr_drills.session.cloud import open_cloud
-    from dr_drills.session.drill import begun
-    from dr_drills.session.recovery import Outlook, observe_worlds
-    from dr_drills.session.recovery import switchover as plan
+    from dr_drills.drills.cloud import open_cloud
+    from dr_drills.drills.drill import begun
+    from dr_drills.drills.recovery import Outlook, observe_worlds
+    from dr_drills.drills.recovery import switchover as plan
+    from dr_drills.failover.repair.client_probes import probe_clients
 
     opened, told = open_cloud(path, lab_of, voice.note), Told()
     planned = plan(opened, wanted.to)

@@ -7,15 +7,15 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from commands.drill_show import foreseen_table
-from console import Voice
-from failures import Text
+from govcloud.console import Voice
+from govcloud.errors import Text
 from topology.planning.world import Seen, all_seen
 
 if TYPE_CHECKING:
-    from dr_drills.observe.loss import Loss
-    from dr_drills.repair.state import ClientImpact, Finding, Repair
-    from dr_drills.session.planned import Planned
-    from dr_drills.session.recovery import Outlook
+    from dr_drills.drills.planning import Planned
+    from dr_drills.drills.recovery import Outlook
+    from dr_drills.failover.observe.loss import Loss
+    from dr_drills.failover.repair.state import ClientImpact, Finding, Repair
     from topology.planning.recovery import Advice
 
 PROVE_OFF = "prove-off"

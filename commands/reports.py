@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from console import Table, Voice
-from failures import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, Text
-from topology.words import VERDICTS
+from govcloud.console import Table, Voice
+from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, Text
+from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:
-    from dr_drills.journal.verify import Finding
+    from dr_drills.evidence.journal.verify import Finding
 
 _EXITS = {"pass": 0, "fail": 1, "unknown": 5}
 _RULES = (Text("rule", "规则"), Text("is", "判定"), Text("what must hold", "要求"), Text("finding", "依据"))
@@ -91,9 +91,9 @@ class Checked:
 
 def show(voice: Voice, run: str, html: Path | None) -> int:
     """Print a run's report as its journal gives it now; with `html`, write its page there too."""
-    from dr_drills.journal.heads import put_whole
-    from dr_drills.report.files import PAGE, document_of
-    from dr_drills.report.page import render
+    from dr_drills.evidence.journal.heads import put_whole
+    from dr_drills.evidence.report.files import PAGE, document_of
+    from dr_drills.evidence.report.page import render
 
     folder = folder_of(run)
     shown = Shown(document_of(folder))
@@ -110,8 +110,8 @@ def verify(
     voice: Voice, path: Path, head: Path | None, head_from: str | None = None, supervisor: Path | None = None
 ) -> int:
     """Check a run's folder or a journal with heads that others kept: a file, or what a place has of it."""
-    from dr_drills.report.files import audit
-    from dr_drills.session.stores import kept_heads
+    from dr_drills.drills.stores import kept_heads
+    from dr_drills.evidence.report.files import audit
 
     kept = kept_heads(path, head_from, voice.note) if head_from else ()
     checked = Checked(path, audit(path, head, kept, _key_in(supervisor) if supervisor else ""))
@@ -121,7 +121,7 @@ def verify(
 
 
 def _key_in(path: Path) -> str:
-    from dr_drills.approvals.signing import fingerprint
+    from dr_drills.evidence.approvals.signing import fingerprint
 
     found = fingerprint(path.read_text(encoding="utf-8", errors="replace"))
     if found is None:
@@ -131,8 +131,8 @@ def _key_in(path: Path) -> str:
 
 def folder_of(run: str) -> Path:
     """Return the folder of a run that is named by its path or its id. Raises InputInvalid."""
-    from dr_drills.report.kept import FOLDER, RESTORES
-    from stacks.rollout.home import clouds_at, home_of, root_folder
+    from dr_drills.evidence.report.kept import FOLDER, RESTORES
+    from govcloud.home import clouds_at, home_of, root_folder
 
     named = Path(run)
     if named.is_dir():
@@ -198,8 +198,8 @@ def _number(value: float | None) -> str:
 
 
 def metrics(voice: Voice, path: Path) -> None:
-    from dr_drills.report.metrics import metrics_of
-    from stacks.rollout.home import home_of
+    from dr_drills.evidence.report.metrics import metrics_of
+    from govcloud.home import home_of
     from topology.load import load_cloud
 
     text = metrics_of(home_of(load_cloud(path).name, os.environ))

@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.terminal import terminal
-from console import Table, Voice
-from failures import GateRefused, OutsideFailed, Text, WrongUsage
+from govcloud.console import Table, Voice
+from govcloud.errors import GateRefused, OutsideFailed, Text, WrongUsage
 
 if TYPE_CHECKING:
-    from dr_drills.restore.report import Report
-    from dr_drills.restore.run import Request
-    from dr_drills.restore.service import Service
+    from operations.restore.report import Report
+    from operations.restore.run import Request
+    from operations.restore.service import Service
 
 OF_A_COPY = ("--database", "--table", "--put-back", "--keep")
 NEEDS = {
@@ -61,7 +61,7 @@ def check_usage(given: Mapping[str, object]) -> None:
 
 
 def listing(voice: Voice, service: Service) -> int:
-    from dr_drills.restore.moment import shown
+    from operations.restore.moment import shown
 
     rows, found = [], service.backups()
     for host, backups in found.items():
@@ -80,7 +80,7 @@ def listing(voice: Voice, service: Service) -> int:
 
 
 def restore(voice: Voice, service: Service, request: Request, *, yes: bool) -> int:
-    from dr_drills.restore import run
+    from operations.restore import run
 
     confirm = partial(_confirm, voice, Text("Put it back? (yes/no)", "放回现网？（yes/no）"), yes=yes)
     report = run.restore(service, request, partial(_show, voice), confirm)
@@ -96,7 +96,7 @@ def restore(voice: Voice, service: Service, request: Request, *, yes: bool) -> i
 
 
 def rebuild(voice: Voice, service: Service, at: datetime | None, approval: Path | None, *, yes: bool) -> int:
-    from dr_drills.restore.rebuild import rebuild as run
+    from operations.restore.rebuild import rebuild as run
 
     confirm = partial(_confirm, voice, Text("Rebuild it? (yes/no)", "确认重建？（yes/no）"), yes=yes)
     report = run(service, at, approval, partial(_show, voice), confirm)
@@ -110,7 +110,7 @@ def rebuild(voice: Voice, service: Service, at: datetime | None, approval: Path 
 
 
 def rehearse(voice: Voice, service: Service) -> int:
-    from dr_drills.restore import run
+    from operations.restore import run
 
     report = run.rehearse(service)
     _show(voice, report)
@@ -120,8 +120,8 @@ def rehearse(voice: Voice, service: Service) -> int:
 
 def schedule(voice: Voice, service: Service, calendar: str, repository: str, folder: Path) -> int:
     from commands.timers import caller, write_units
-    from dr_drills.restore.timer import units
-    from topology.time_zones import in_zone
+    from operations.restore.timer import units
+    from topology.language.time_zones import in_zone
 
     line = ["restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
     line += ["--from", repository] if repository else []
@@ -136,7 +136,7 @@ def _confirm(voice: Voice, question: Text, *, yes: bool) -> None:
 
 
 def _show_done(voice: Voice, report: Report) -> None:
-    from dr_drills.report.words import change
+    from dr_drills.evidence.report.words import change
 
     for one in report.changes:
         if one["state"] == "done":
@@ -146,7 +146,7 @@ def _show_done(voice: Voice, report: Report) -> None:
 
 
 def _show(voice: Voice, report: Report) -> None:
-    from dr_drills.report.words import TABLE_STATES, change
+    from dr_drills.evidence.report.words import TABLE_STATES, change
 
     for copy in report.copies:
         title = Text(

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from console import Cell, Table
-from failures import Text
+from govcloud.console import Cell, Table
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
     from inventories.routes import Route, RoutesReport

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from commands import maintenance_options as m
 from commands import options as o
 from commands.frame import command, group
-from console import Table, Voice
-from failures import GateRefused, Text, WrongUsage
+from govcloud.console import Table, Voice
+from govcloud.errors import GateRefused, Text, WrongUsage
 
 if TYPE_CHECKING:
     from inventories.credentials import Credentials
@@ -67,8 +67,8 @@ def renew(
     from commands.plays import configure_tables, play_terminal
     from inventories.credentials import Stage
     from inventories.renewal import SECRETS
-    from playbooks.configure import configure
-    from playbooks.selection import Options
+    from playbooks.controller.configure import configure
+    from playbooks.controller.selection import Options
 
     if due and (what or step):
         raise WrongUsage(Text("--due takes neither WHAT nor --step", "--due 不能与 WHAT 或 --step 同时使用"))
@@ -96,7 +96,7 @@ def renew(
 @command(secrets, "schedule", "secrets")
 def schedule(voice: Voice, path: o.Topology, to: o.MaybeTimerFolder = None) -> None:
     from commands.timers import caller, write_units
-    from dr_drills.session.timers import service_unit, timer_unit
+    from dr_drills.drills.timers import service_unit, timer_unit
     from topology.load import load_cloud
 
     name, note = load_cloud(path).name, "# Written by `govcloud secrets schedule`.\n"
@@ -109,8 +109,8 @@ def schedule(voice: Voice, path: o.Topology, to: o.MaybeTimerFolder = None) -> N
 
 
 def _kept(voice: Voice, path: Path) -> Credentials:
+    from govcloud.home import home_of
     from inventories.keys import read_credentials
-    from stacks.rollout.home import home_of
     from topology.load import load_cloud
 
     name = load_cloud(path).name

@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.tables import stack_tables
-from console import Table
-from failures import Text
+from govcloud.console import Table
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
-    from stacks.rollout.home import Home
+    from govcloud.home import Home
     from stacks.rollout.options import RunOptions
     from stacks.rollout.recovered import RecoverReport
     from stacks.rollout.terminal import Terminal
@@ -24,8 +24,8 @@ _LEFT = (Text("site", "数据中心"), Text("in no stack, left as it is", "不�
 
 def recover(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Terminal) -> RecoverReport:
     """Rebuild what can be, and say what has to come from a copy."""
+    from govcloud.home import home_of
     from inventories.vault import SECRETS
-    from stacks.rollout.home import home_of
     from stacks.rollout.private_keys import read_key
     from stacks.rollout.recover import RecoverInputs
     from stacks.rollout.recover import recover as rebuild
@@ -50,7 +50,7 @@ def recover(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Ter
 
 def _remember(home: Home, servers: Mapping[str, str]) -> None:
     """Count hosts, name -> server, as configured with secrets that are not here: new ones would lock them out."""
-    from playbooks.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
+    from playbooks.controller.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
 
     hosts = ConfiguredHosts(home.folder / CONFIGURED)
     known, now = hosts.read(), datetime.now().astimezone().isoformat(timespec="seconds")

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.tables import status_tables
-from console import Cell, Table
-from failures import GovcloudError, OutsideFailed, Text
+from govcloud.console import Cell, Table
+from govcloud.errors import GovcloudError, OutsideFailed, Text
 
 if TYPE_CHECKING:
     from health.status.report import HealthReport, Seen
@@ -87,7 +87,7 @@ def _services(workspace: Workspace) -> tuple[HealthReport | None, GovcloudError 
     from inventories.hosts import register
     from inventories.keys import operator_keys
     from inventories.opening import use_ways
-    from playbooks.stock import find_bundle
+    from playbooks.controller.find_bundle import find_bundle
     from stacks.budget import budget_of
 
     keys, trouble, bundle = None, None, None

@@ -8,8 +8,8 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from commands.durations import paused, span
-from console import Cell, Table
-from failures import Text
+from govcloud.console import Cell, Table
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.drift import DriftReport

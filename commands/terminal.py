@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from commands.durations import span
 from commands.tables import confirm_tables
-from console import Table, Voice
-from failures import GateRefused, Text
+from govcloud.console import Table, Voice
+from govcloud.errors import GateRefused, Text
 
 if TYPE_CHECKING:
     from stacks.rollout.plan import PlanReport

@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from console import Voice
-from failures import Text
+from govcloud.console import Voice
+from govcloud.errors import Text
 
 if TYPE_CHECKING:
-    from dr_drills.session.timers import Caller
+    from dr_drills.drills.timers import Caller
 
 PLACES = (
     *("HOME", "GOVCLOUD_HOME", "GOVCLOUD_CACHE", "GOVCLOUD_LAB_ROOT", "OS_CLIENT_CONFIG_FILE"),
@@ -32,8 +32,8 @@ SECRET_FILES = {
 
 def caller() -> Caller:
     """Return how this command was called, for a timer to do the same."""
-    from dr_drills.approvals.people import operator_name
-    from dr_drills.session.timers import Caller
+    from dr_drills.drills.timers import Caller
+    from dr_drills.evidence.approvals.people import operator_name
 
     beside = Path(sys.executable).with_name("govcloud")
     environ = {name: str(Path(os.environ[name]).absolute()) for name in PLACES if os.environ.get(name)}

@@ -7,9 +7,9 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kind import Rule
-from health.probes.budget import Unknown
 from health.probes.exporter import Backup, BackupBudget, HostReading, read_host
 from health.probes.fleet import Fleet, Place
 from health.probes.patroni import PatroniReading, read_patroni

@@ -6,9 +6,9 @@ import shlex
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kind import Rule
-from health.probes.budget import Unknown
 from health.probes.postgresql import FULL, ServerReading
 from health.status.view import Remark, failed, silence
 

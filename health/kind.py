@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from functools import cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from failures import Text
-from topology.kind import module_of
+from govcloud.errors import Text
+from topology.derived.service_kind import module_of
 from topology.kinds import NAMES
 
 if TYPE_CHECKING:

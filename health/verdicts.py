@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
 
 
 class Verdict(StrEnum):

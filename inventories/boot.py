@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from failures import Text
+from govcloud.errors import Text
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from inventories.hosts import Host, Register
 from inventories.uses import used
-from topology.kind import module_of
+from topology.derived.service_kind import module_of
 from topology.model import SiteRole
 
 

@@ -9,7 +9,7 @@ from typing import Any, Protocol
 
 from inventories.hosts import Host, Register
 from inventories.settings import base, disk, failover, metrics, telemetry
-from topology.kind import module_of
+from topology.derived.service_kind import module_of
 
 
 class Settings(Protocol):

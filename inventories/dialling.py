@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from threading import Lock
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from inventories.jumps import Jump, open_jump, run
 from inventories.owned import END
 

@@ -8,11 +8,11 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from stacks.fixed import fixed_addresses
 from stacks.slices import service_zone
-from topology.addresses import AddressPlan
-from topology.hostnames import server_name
+from topology.addressing.addresses import AddressPlan
+from topology.derived.hostnames import server_name
 from topology.model import Cloud, Service, SiteRole
 
 MIB_PER_GIB = 1024

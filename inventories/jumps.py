@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from hashlib import sha256
 from pathlib import Path
 
-from failures import InputInvalid, OutsideFailed, Text
+from govcloud.errors import InputInvalid, OutsideFailed, Text
 from inventories.runtime import write_private
 
 CONFIG = "ssh_config"

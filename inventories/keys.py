@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.home import Home
 from inventories.authority import Pair, new_certificate
 from inventories.credentials import Credentials
 from inventories.opening import Opened
 from inventories.vault import SECRETS, Vault
-from stacks.rollout.home import Home
 from stacks.rollout.sealing import open_secrets
 from stacks.store.sharing import look
 

@@ -9,7 +9,8 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
+from govcloud.home import Home, home_of
 from inventories.ansible import Door
 from inventories.derive import Inventory, derive
 from inventories.dialling import Way, follow
@@ -20,11 +21,10 @@ from inventories.owned import folder_of, own_folder
 from inventories.runtime import runtime_folder, write_private
 from inventories.vault import SECRETS, Vault
 from stacks.rollout.engines import PULUMI
-from stacks.rollout.home import Home, home_of
 from stacks.rollout.sealing import open_secrets
 from stacks.rollout.stack_index import known_stacks
 from stacks.store.sharing import look
-from topology.ledger import plan_for
+from topology.addressing.ledger import plan_for
 from topology.load import load_cloud
 from topology.model import Cloud
 

@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network
 
-from failures import Text
+from govcloud.errors import Text
 from inventories.routes import subnets
-from topology.addresses import AddressPlan
+from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
 DISCARD = 9

@@ -8,14 +8,14 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
-from failures import GovcloudError, Text
+from govcloud.errors import GovcloudError, Text
 from inventories.opening import outputs_of
 from stacks import names
 from stacks.budget import allowed
 from stacks.rollout.sites import ask_all
 from stacks.rollout.workspace import open_workspace
 from stacks.slices import zones_of
-from topology.addresses import AddressPlan
+from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
 

@@ -8,7 +8,7 @@ import stat
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from failures import GateRefused, Text
+from govcloud.errors import GateRefused, Text
 
 IN_MEMORY = frozenset({"tmpfs", "ramfs"})
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
+from topology.derived.dependencies import candidates
 from topology.model import Cloud
-from topology.uses import candidates
 
 
 def used(cloud: Cloud, service: str, kind: str) -> str:

@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from failures import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.home import write_durably
 from inventories.authority import Pair
 from inventories.credentials import Credentials, Renewal, Stage
 from stacks.engine.secrets import Secrets
 from stacks.engine.values import reveal, wrap
-from stacks.rollout.home import write_durably
 
 SECRETS = "secrets.json"
 """The file in the cloud's folder."""

@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import Protocol
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 
 FAKETIME = Path(f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}/faketime/libfaketime.so.1")
 PRELOADED = "usr/local/lib/govcloud-drill-clock.so"

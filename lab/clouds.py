@@ -9,7 +9,7 @@ from typing import Any
 
 import yaml
 
-from failures import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid, Text
 from lab.locks import locked
 from lab.passwords import write_private
 from lab.place import Place

@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 
 TAIL = 800
 _INHERITED = re.compile(

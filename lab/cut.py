@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 
-from failures import Text, WrongUsage
-from interrupts import act_or_undo
+from govcloud.errors import Text, WrongUsage
+from govcloud.interrupts import act_or_undo
 from lab.hosts.roster import find
 from lab.place import Place
 from lab.up import known_sites, not_up
 from lab.wan.faults import Fault, Kind, healed, injected
 from lab.wan.settle import read_faults, read_wiring, settle
 from lab.wan.wiring import Wiring
+from topology.language.labels import TARGETS
 from topology.model import Cloud
-from topology.words import TARGETS
 
 KINDS = {kind: Text(kind, TARGETS[kind].zh) for kind in ("site", "link", "carrier", "host")}
 """In English they are named as their options are."""

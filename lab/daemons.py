@@ -7,7 +7,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from lab.commands import inherited
 from lab.openstack.install import PYTHON
 from lab.processes import holder

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from failures import Text, WrongUsage
+from govcloud.errors import Text, WrongUsage
 from lab import clock, cut, power
 from lab.commands import run
 from lab.hosts import groups

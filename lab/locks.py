@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
-from failures import GateRefused, Text
+from govcloud.errors import GateRefused, Text
 from lab.processes import holder
 
 

@@ -11,7 +11,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab import daemons
 from lab.addresses import MachineRoute
 from lab.commands import run
@@ -24,7 +24,7 @@ from lab.processes import holder, kill
 from lab.site import INSIDE, LabSite
 from lab.wan.settle import settle
 from lab.wan.wiring import Line, Node, Wiring, wiring_file
-from topology.links import link_names
+from topology.derived.links import link_names
 from topology.model import Cloud
 
 

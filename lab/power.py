@@ -6,7 +6,7 @@ import time
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from failures import GateRefused, OutsideFailed, Text, WrongUsage
+from govcloud.errors import GateRefused, OutsideFailed, Text, WrongUsage
 from lab import cut
 from lab.hosts import groups
 from lab.hosts.machine import Machine

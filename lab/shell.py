@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from lab.hosts.machine import PATH
 from lab.hosts.roster import find
 from lab.namespaces import NETNS, exists

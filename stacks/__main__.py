@@ -11,9 +11,9 @@ sys.path[:] = [str(ROOT), *(entry for entry in sys.path if Path(entry or ".").re
 
 import pulumi  # noqa: E402 - the path must be set first
 
-from failures import GovcloudError  # noqa: E402 - as above
+from govcloud.errors import GovcloudError  # noqa: E402 - as above
 from stacks.program import build  # noqa: E402 - as above
-from topology.ledger import plan_for  # noqa: E402 - as above
+from topology.addressing.ledger import plan_for  # noqa: E402 - as above
 from topology.load import load_cloud  # noqa: E402 - as above
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from stacks import names
 from stacks.inputs import Edge, Net, ProvidedEdge
 from stacks.seats import edge_vlans
-from topology.addresses import AddressPlan, edge_gateway, edge_pool
+from topology.addressing.addresses import AddressPlan, edge_gateway, edge_pool
 from topology.model import Cloud, External
 
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from failures import InputInvalid, Text
-from topology.addresses import AddressPlan, fixed_range
+from govcloud.errors import InputInvalid, Text
+from topology.addressing.addresses import AddressPlan, fixed_range
+from topology.addressing.server_slots import assign, servers_by_subnet
 from topology.model import Cloud
-from topology.server_slots import assign, servers_by_subnet
 
 
 def fixed_addresses(

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from pathlib import Path
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from topology.model import Cloud
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from failures import GateRefused, GovcloudError, InputInvalid, SiteUnreachable, Text
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, SiteUnreachable, Text
 
 
 def distinct(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[GovcloudError]:

@@ -6,11 +6,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from stacks.inputs import Opening
-from topology.addresses import AddressPlan
-from topology.kind import ANY, DEPARTMENT, MANAGEMENT, SERVICE, TENANTS, ZONE, Ingress, accepted
+from topology.addressing.addresses import AddressPlan
+from topology.addressing.server_slots import servers_by_subnet
+from topology.derived.service_kind import ANY, DEPARTMENT, MANAGEMENT, SERVICE, TENANTS, ZONE, Ingress, accepted
 from topology.model import Cloud
 from topology.model import Opening as Declared
-from topology.server_slots import servers_by_subnet
 
 OPERATOR_NEEDS = (
     Ingress("tcp", 22, MANAGEMENT, "operators and Ansible"),

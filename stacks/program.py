@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pulumi
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from stacks import names
 from stacks.access import SiteAccess, read_access
 from stacks.department import build_department
@@ -17,7 +17,7 @@ from stacks.image_files import image_contents, require_images
 from stacks.inputs import FoundationInputs, ShardInputs
 from stacks.marks import marking
 from stacks.slices import department_inputs, foundation_inputs
-from topology.addresses import AddressPlan
+from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
 PARTS = ("blockstorage", "compute", "identity", "images", "networking")

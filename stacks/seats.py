@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from topology.server_slots import seat
+from topology.addressing.server_slots import seat
 
 FIRST_VLAN, LAST_VLAN = 100, 3900
 """Of the ids that a site's physical network `public` must offer: the lowest are often its own."""

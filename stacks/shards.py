@@ -9,12 +9,12 @@ from functools import cached_property
 from hashlib import sha256
 from typing import Literal
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from stacks import names
 from stacks.inputs import DepartmentInputs, FoundationInputs, Plain, ServerSet, ShardInputs
 from stacks.program_version import PROGRAM_VERSION
 from stacks.slices import department_inputs, foundation_inputs
-from topology.addresses import AddressPlan
+from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
 __all__ = ["MOST_RESOURCES", "PROGRAM_VERSION", "Shard", "count_resources", "plan_shards"]

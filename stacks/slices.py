@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Network
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from stacks import duties, names, openings
 from stacks.edges import edge_network, edges_of
 from stacks.fixed import fixed_addresses
@@ -24,8 +24,8 @@ from stacks.inputs import (
     ServerSet,
 )
 from stacks.openings import Place
-from topology.addresses import AddressPlan, gateway, pool
-from topology.hostnames import server_name
+from topology.addressing.addresses import AddressPlan, gateway, pool
+from topology.derived.hostnames import server_name
 from topology.model import Application, Cloud, Department, DutyName, FlavorSize, Service, Site
 
 PORTS_PER_SERVER = 2

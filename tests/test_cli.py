@@ -15,8 +15,17 @@ from typer.main import get_command
 import cli
 from commands.frame import Defect, run, start
 from commands.words import GROUPS, WORDS
-from console import Voice, language, printable
-from failures import AnswerNo, GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed, Text, WrongUsage
+from govcloud.console import Voice, language, printable
+from govcloud.errors import (
+    AnswerNo,
+    GateRefused,
+    GovcloudError,
+    InputInvalid,
+    OutcomeUnknown,
+    OutsideFailed,
+    Text,
+    WrongUsage,
+)
 from tests.stacks.city import write_city
 
 HEAVY = ("pulumi", "openstack", "ansible_runner", "pydantic", "yaml", "rich", "topology", "stacks", "lab")

@@ -6,16 +6,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from failures import TopologyInvalid
+from govcloud.errors import TopologyInvalid
 from topology.checks import check
-from topology.compose import compose
-from topology.findings import Finding, Severity
-from topology.merge import merge
+from topology.diagnostics.findings import Finding, Severity
+from topology.language.compose import compose
+from topology.language.merge import merge
+from topology.language.parts import NEEDED, gathered, is_part, part, second_clouds
+from topology.language.positions import Places
+from topology.language.schema_errors import parse
+from topology.language.source import Source, digest, printable, sources
 from topology.model import Cloud
-from topology.parts import NEEDED, gathered, is_part, part, second_clouds
-from topology.places import Places
-from topology.schema_errors import parse
-from topology.source import Source, digest, printable, sources
 
 
 @dataclass(frozen=True)

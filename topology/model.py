@@ -10,9 +10,20 @@ from typing import TYPE_CHECKING, Annotated, Literal
 from pydantic import Field, StringConstraints
 
 from topology.kinds import NAMES
-from topology.model_sites import Access, Capacity, External, Limits, Link, Location, PowerOff, RoleName, Site, SiteRole
-from topology.releases import DEFAULT, RELEASES, Suite
-from topology.values import (
+from topology.language.model_sites import (
+    Access,
+    Capacity,
+    External,
+    Limits,
+    Link,
+    Location,
+    PowerOff,
+    RoleName,
+    Site,
+    SiteRole,
+)
+from topology.language.releases import DEFAULT, RELEASES, Suite
+from topology.language.values import (
     Count,
     Day,
     Duration,

@@ -7,14 +7,14 @@ from dataclasses import dataclass, replace
 from datetime import date
 from pathlib import Path
 
-from failures import Text, TopologyInvalid
-from topology.acceptance import Acceptance, accept
-from topology.findings import Finding, Place, Severity
-from topology.ledger import plan_for
+from govcloud.errors import Text, TopologyInvalid
+from topology.addressing.ledger import plan_for
+from topology.diagnostics.findings import Finding, Place, Severity
+from topology.language.source import linked_folders, printable
+from topology.language.text_rules import LINKED
 from topology.load import read
 from topology.review import Reviewed, Unseen, review
-from topology.source import linked_folders, printable
-from topology.textrules import LINKED
+from topology.review.acceptance import Acceptance, accept
 
 _FIRST = Unseen(Text("anything but errors: they come first", "错误以外的内容：请先更正错误"), frozenset())
 

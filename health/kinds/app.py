@@ -8,12 +8,12 @@ from functools import partial
 from itertools import permutations
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.durability import WAITS_FOR_NOBODY
 from health.kind import Kind, Question, Rule, Subject
 from health.kinds.postgresql import SYNCHRONOUS
 from health.probes.application import HealthReading, fetch_scan, look_up, read_health
-from health.probes.budget import Unknown
 from health.probes.database import Login
 from health.probes.fleet import Fleet, Place
 from health.probes.postgresql import read_server

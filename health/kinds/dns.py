@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kind import Kind, Question, Rule, Subject, asked
 from health.probes.application import HealthReading, read_health
-from health.probes.budget import Unknown
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.fleet import Fleet, Place
 from health.probes.patroni import PatroniReading, read_patroni

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kind import Kind, Question, Rule, Subject, asked
 from health.probes import etcd
-from health.probes.budget import Unknown
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
 from health.probes.fleet import Fleet, Place
 from health.probes.web import Web

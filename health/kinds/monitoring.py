@@ -9,9 +9,9 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer, Unknown
 from health.kind import Kind, Question, Rule, Subject, asked
-from health.probes.budget import NoAnswer, Unknown
 from health.probes.exporter import samples
 from health.probes.fleet import Fleet, Place
 from health.probes.web import Page, Web

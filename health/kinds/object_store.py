@@ -8,10 +8,10 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health import backups
 from health.kind import Kind, Question, Rule, Subject
-from health.probes.budget import Unknown
 from health.probes.fleet import Fleet, Place
 from health.probes.objects import ServerReading, copy_at, delete_object, object_stores, put_object, read_server
 from health.probes.web import Web

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health import durability
 from health.kind import Kind, Question, Rule, Subject, asked
-from health.probes.budget import Unknown
 from health.probes.database import Login
 from health.probes.exporter import read_host
 from health.probes.fleet import Fleet, Place
@@ -19,8 +19,8 @@ from health.probes.web import Web
 from health.proofs.copies import PROOFS
 from health.status.readings import Readings
 from health.status.view import Remark, failed, known, silence, unknown
+from topology.derived.timings import MOST_LAG_SECONDS
 from topology.kinds.postgresql import POOLER_PORT
-from topology.timings import MOST_LAG_SECONDS
 
 LEADERS = frozenset({"primary", "standby_leader"})
 WELL = frozenset({"running", "streaming"})

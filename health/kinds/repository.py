@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kind import Kind, Rule, Subject, asked
-from health.probes.budget import Unknown
 from health.probes.fleet import Fleet, Place
 from health.probes.repository import RepositoryReading, read_repository
 from health.proofs.proof import Disproved, Proof

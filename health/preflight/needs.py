@@ -12,7 +12,7 @@ from stacks.names import zone_network
 from stacks.rollout.records import Record, Result
 from stacks.seats import edge_vlans
 from stacks.shards import Shard
-from topology.addresses import AddressPlan
+from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud, External, Image, RoleName, Site
 
 LONGEST_NAME = 26

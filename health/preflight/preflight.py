@@ -9,7 +9,7 @@ from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
-from failures import GateRefused, GovcloudError, Text
+from govcloud.errors import GateRefused, GovcloudError, Text
 from health.preflight.check import Check, Result, judged
 from health.preflight.checks import CHECKS, QUICK
 from health.preflight.facts import Facts
@@ -20,7 +20,7 @@ from health.preflight.rows.ways import TRIAL_CHECK, UNTRIED
 from health.preflight.survey import read_site
 from health.preflight.trial import try_out
 from health.verdicts import Verdict
-from playbooks.stock import find_bundle
+from playbooks.controller.find_bundle import find_bundle
 from stacks.rollout.former import dated, void
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.terminal import Terminal

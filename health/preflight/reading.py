@@ -8,7 +8,7 @@ from functools import partial
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
-from failures import GovcloudError, OutsideFailed
+from govcloud.errors import GovcloudError, OutsideFailed
 from health.preflight.apis import Apis
 from health.preflight.facts import (
     Host,

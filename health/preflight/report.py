@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from failures import GovcloudError, Text
+from govcloud.errors import GovcloudError, Text
 from health.preflight.check import Check, Remark, Result
 from health.verdicts import exit_code
 

@@ -10,7 +10,7 @@ from functools import partial
 from ipaddress import IPv4Address
 from typing import Any
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from health.preflight.apis import Apis
 from health.preflight.facts import Facts, ImageFile, Login
 from health.preflight.needs import Needs

@@ -13,16 +13,16 @@ from typing import Any
 
 import yaml
 
-from failures import GovcloudError, Interrupted, OutsideFailed, Text
+from govcloud.errors import GovcloudError, Interrupted, OutsideFailed, Text
+from govcloud.home import home_of
 from health.preflight.facts import Trial
 from health.preflight.needs import trial_name
 from inventories.opening import open_inventory
 from inventories.runtime import sweep, write_private
-from playbooks.entry import Ways, enter_all
+from playbooks.controller.login import Ways, enter_all
 from stacks.names import zone_network
 from stacks.rollout.deploy import deploy
 from stacks.rollout.destroy import destroy
-from stacks.rollout.home import home_of
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
 from stacks.rollout.progress import Board
@@ -32,10 +32,10 @@ from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace
 from stacks.store.address import LOCAL
 from stacks.store.memory import Memory
-from topology import ledger
-from topology.addresses import plan
+from topology.addressing import ledger
+from topology.addressing.addresses import plan
+from topology.addressing.slots import Ledger
 from topology.model import Cloud, Department, FlavorSize
-from topology.slots import Ledger
 
 SERVICE = "server"
 FILE = "trial.yaml"

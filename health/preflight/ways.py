@@ -7,12 +7,12 @@ import re
 import subprocess
 from ipaddress import IPv4Address
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from inventories.jumps import OPEN_SECONDS, Jump, environment, open_jump, write_config
 from inventories.origin import Origin, judged, origin, towards
 from inventories.routes import subnets
 from inventories.runtime import runtime_folder
-from topology.addresses import AddressPlan
+from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
 FOLDER = "preflight"

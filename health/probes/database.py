@@ -9,8 +9,8 @@ from typing import Any, LiteralString, TypeVar
 
 import psycopg
 
-from failures import Text
-from health.probes.budget import NoAnswer
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer
 from health.probes.ends import end_of
 from health.probes.trust import Keys, in_memory
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from failures import OutsideFailed
-from health.probes.budget import NotReached
+from govcloud.errors import OutsideFailed
+from govcloud.parallel import NotReached
 from inventories import dialling
 from inventories.dialling import End
 

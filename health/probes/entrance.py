@@ -12,8 +12,8 @@ import dns.rcode
 import dns.rdatatype
 import dns.rrset
 
-from failures import Text
-from health.probes.budget import NoAnswer
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer
 from health.probes.ends import end_of
 
 PORT = 53

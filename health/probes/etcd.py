@@ -6,8 +6,8 @@ from base64 import b64decode, b64encode
 from dataclasses import dataclass
 from typing import Any
 
-from failures import Text
-from health.probes.budget import NoAnswer
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer
 from health.probes.exporter import samples
 from health.probes.web import Web
 

@@ -8,8 +8,8 @@ import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from failures import Text
-from health.probes.budget import NoAnswer
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer
 from health.probes.failover import AgentReading, parse_agent_metrics
 from health.probes.web import Web
 

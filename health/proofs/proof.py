@@ -7,8 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from failures import GovcloudError, Text
-from health.probes.budget import NoAnswer, Unknown, ask
+from govcloud.errors import GovcloudError, Text
+from govcloud.parallel import NoAnswer, Unknown, ask
 from health.verdicts import Row, Verdict
 
 PAUSE = 1.0

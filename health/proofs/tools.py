@@ -7,9 +7,9 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer, NotReached, Unknown, ask
 from health.probes.application import NotReceived, ReceiptReading, apply
-from health.probes.budget import NoAnswer, NotReached, Unknown, ask
 from health.probes.database import Login, query
 from health.probes.fleet import Fleet, Place
 from health.probes.patroni import PatroniReading, read_patroni

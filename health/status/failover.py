@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kind import Rule
-from health.probes.budget import Unknown
 from health.probes.exporter import read_host
 from health.probes.failover import AgentReading, FailoverCount
 from health.probes.fleet import Fleet

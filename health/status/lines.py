@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from itertools import combinations
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kind import Rule
-from health.probes.budget import Unknown
 from health.probes.exporter import HostReading, RoundTrip, read_host
 from health.probes.fleet import Fleet
 from health.status.readings import Readings

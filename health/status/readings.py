@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, TypeVar
 
+from govcloud.parallel import Unknown, ask
 from health.kind import Question, kinds
-from health.probes.budget import Unknown, ask
 from health.probes.exporter import read_host
 from health.probes.fleet import Fleet
 from health.probes.web import Web

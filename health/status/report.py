@@ -17,7 +17,7 @@ from health.status.upkeep import UPKEEP_RULES, upkeep_of
 from health.status.view import View
 from health.verdicts import Row, Verdict, exit_code, worst
 from stacks.budget import REACH_SECONDS, Budget
-from topology.links import link_names
+from topology.derived.links import link_names
 from topology.model import Cloud, Link
 
 SUBJECTS = tuple(sorted((one for kind in kinds() for one in kind.subjects), key=lambda one: one.rules[0].id))

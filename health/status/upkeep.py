@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
 from health.kind import Rule
 from health.probes.exporter import HostReading, System, read_host
 from health.probes.fleet import Fleet
 from health.status.readings import Readings
 from health.status.view import Remark, failed
-from playbooks.bundle.versions import behind, index_of, newest
+from playbooks.controller.bundle.versions import behind, index_of, newest
 
 LEAST_DAYS = 30
 

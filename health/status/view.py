@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple, Protocol, TypeVar
 
-from failures import Text
-from health.probes.budget import Unknown
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.verdicts import Verdict
 
 Told = TypeVar("Told")

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from inventories.clusters import scope
 from inventories.hosts import Host, Register
 from inventories.uses import used_by_choice
-from topology.backup_places import backup_sites, no_backup_site
-from topology.situation import held_gb
-from topology.time_zones import in_zone
+from topology.derived.backup_sites import backup_sites, no_backup_site
+from topology.language.time_zones import in_zone
+from topology.review.context import held_gb
 
 # a constant of role backup, which installs it: the stanza comes from a file there, no value of ours meets a shell;
 # pgBackRest refuses a command without its name in it

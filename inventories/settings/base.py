@@ -6,8 +6,8 @@ from typing import Any
 
 from inventories.fences import networks_of, rules_of, table_of
 from inventories.hosts import Host, Register
+from topology.language.releases import RELEASES
 from topology.model import SiteRole
-from topology.releases import RELEASES
 from topology.review.parties import is_taken
 
 

@@ -8,8 +8,8 @@ from inventories.hosts import Host, Register
 from inventories.settings import haproxy
 from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
 from inventories.uses import users
+from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.model import Cloud, SiteRole
-from topology.timings import DNS_CHECK_SECONDS
 
 ROLES = ("dns", "haproxy")
 ETCD_CLIENT = True

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from inventories.clusters import is_etcd_client
 from inventories.hosts import Host, Register
-from topology.distances import longest_round_trip
-from topology.timings import MOST_ELECTION_MS, store_timings
+from topology.derived.distances import longest_round_trip
+from topology.derived.timings import MOST_ELECTION_MS, store_timings
 
 ROLES = ("etcd",)
 ETCD_CLIENT = True

@@ -6,9 +6,9 @@ from typing import Any
 
 from inventories.clusters import store
 from inventories.hosts import Host, Register
-from topology.distances import longest_round_trip
+from topology.derived.distances import longest_round_trip
+from topology.derived.timings import PING_INTERVAL_SECONDS, compute_agent_timings, has_fast_failover
 from topology.model import SiteRole
-from topology.timings import PING_INTERVAL_SECONDS, compute_agent_timings, has_fast_failover
 
 OBSERVING_KINDS = frozenset({"etcd", "postgresql"})
 

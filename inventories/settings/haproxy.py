@@ -7,8 +7,8 @@ from typing import Any
 from inventories.clusters import scope, store
 from inventories.hosts import Host, Register
 from topology.kinds.dns import databases, pool_port, write_port
+from topology.language.postgresql_parameters import count_pooler_clients
 from topology.model import SiteRole
-from topology.postgresql_parameters import count_pooler_clients
 
 
 def variables(register: Register, host: Host) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from inventories.hosts import Host, Register
-from topology.distances import round_trips
+from topology.derived.distances import round_trips
 
 
 def variables(register: Register, host: Host) -> dict[str, Any]:

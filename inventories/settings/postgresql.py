@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from inventories.clusters import scope, sql, standby_scope, store
 from inventories.hosts import MIB_PER_GIB, Host, Register
 from inventories.settings import backup, etcd
 from inventories.settings.disk import Data
 from inventories.uses import users
+from topology.derived.timings import timings
+from topology.language.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
 from topology.model import Service, SiteRole
-from topology.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
-from topology.timings import timings
 
 ROLES = ("patroni", "etcd", "backup")
 ETCD_CLIENT = True

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from lab.services import PORTS
 
 ANSWER_S = 15.0

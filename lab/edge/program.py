@@ -7,7 +7,7 @@ import time
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab.commands import run
 from lab.edge.picture import TAP
 from lab.edge.plan import Leg, RouterPlan, SitePlan

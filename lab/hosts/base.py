@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from failures import GovcloudError, InputInvalid, Text
+from govcloud.errors import GovcloudError, InputInvalid, Text
 from lab.commands import run
 from lab.hosts import finish
 from lab.hosts.recipe import Recipe, parse

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab.commands import run
 from lab.hosts.spec import Card
 from lab.namespaces import NETNS

@@ -8,7 +8,7 @@ import stat
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab.commands import run
 from lab.hosts.spec import Volume
 

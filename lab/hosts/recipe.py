@@ -8,9 +8,9 @@ from typing import Annotated, Literal
 import yaml
 from pydantic import Field, StringConstraints, ValidationError
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
+from topology.language.values import Strict
 from topology.model import Cloud
-from topology.values import Strict
 
 SUFFIXES = (".yaml", ".yml")
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
 
-from failures import Text, WrongUsage
+from govcloud.errors import Text, WrongUsage
 from lab.hosts import groups
 from lab.hosts.machine import Machine
 

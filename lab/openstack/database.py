@@ -6,7 +6,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from lab.commands import QUICK_S, run
 from lab.processes import holder
 from lab.site import LabSite

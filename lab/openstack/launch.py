@@ -8,7 +8,7 @@ import time
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from lab import namespaces
 from lab.commands import inherited
 from lab.openstack.probe import ask, ask_all

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from lab.namespaces import NETNS
 from lab.stock import guest, site
 from lab.stock.machine import entering

@@ -14,7 +14,7 @@ import openstack.config
 import yaml
 from openstack.exceptions import SDKException
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from lab.namespaces import seated
 from lab.passwords import write_private
 from lab.stock.place import API, ENTRY, EXTERNAL, GATEWAY, OPERATOR_NETNS, PHYSICAL, POOL, REGION

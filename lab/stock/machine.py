@@ -11,7 +11,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from lab.commands import QUICK_S, run
 from lab.hosts import groups
 from lab.hosts.machine import PATH, PROPAGATE

@@ -7,7 +7,7 @@ import json
 from collections.abc import Collection, Iterable
 from typing import Any, NamedTuple
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab.commands import run
 
 WAN, SITE = 77, 78

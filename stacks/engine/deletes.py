@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from queue import SimpleQueue
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.engine.deployment import Resource, dependencies, ordered
 from stacks.engine.events import Op
 from stacks.engine.provider import BROKEN, AnswerLost, RefusedByApi, Unsupported, repeated

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from stacks.engine.urns import provider_urn
 
 Resource = dict[str, Any]

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Literal
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 
 
 class Op(StrEnum):

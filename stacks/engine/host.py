@@ -5,7 +5,7 @@ from __future__ import annotations
 import traceback
 from collections.abc import Callable
 
-from failures import GovcloudError, OutsideFailed
+from govcloud.errors import GovcloudError, OutsideFailed
 from stacks.engine.builder import Builder, Executor, Preview
 from stacks.engine.deletes import Deletes
 from stacks.engine.deployment import now

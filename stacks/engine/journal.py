@@ -10,7 +10,7 @@ import zlib
 from pathlib import Path
 from typing import Any
 
-from failures import InputInvalid, OutsideFailed, Text
+from govcloud.errors import InputInvalid, OutsideFailed, Text
 
 Record = dict[str, Any]
 _CHECK_WIDTH = 8

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import engine_pb2, resource_pb2
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.engine import urns
 from stacks.engine.builder import Executor, Task
 from stacks.engine.deployment import Resource, now

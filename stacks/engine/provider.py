@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeVar
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 
 Result = TypeVar("Result")
 

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import UTC, datetime
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.engine.deletes import Deletes, uses_provider
 from stacks.engine.deployment import Intent, Resource, now
 from stacks.engine.drift import compare, observe

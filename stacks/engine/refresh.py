@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.engine.deletes import has_object
 from stacks.engine.deployment import Resource, now
 from stacks.engine.drift import observe

@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.pbkdf2 import PBKDF2HMAC
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
 from stacks.engine.values import SECRET, SIGNATURE, is_secret
 
 _ROUNDS = 1_000_000

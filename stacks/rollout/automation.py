@@ -13,7 +13,8 @@ import pulumi
 from pulumi import automation
 from pulumi.automation import errors
 
-from failures import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.home import Home, passphrase
 from stacks import names
 from stacks.access import read_access
 from stacks.engine.events import Failed, Op, Outcome
@@ -23,7 +24,6 @@ from stacks.inputs import FoundationInputs
 from stacks.program import build_shard, import_resources
 from stacks.rollout.cli_events import Told
 from stacks.rollout.engines import PULUMI, Run, require_pulumi
-from stacks.rollout.home import Home, passphrase
 from stacks.shards import Shard
 from stacks.stateful import is_stateful
 

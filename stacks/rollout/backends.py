@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Mapping
 from threading import Lock
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.budget import allowed
 from stacks.rollout.claims import read_claims
 from stacks.rollout.engines import PULUMI, Engine, engine_name, refuse_other

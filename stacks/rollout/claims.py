@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.inputs import FoundationInputs
 from stacks.rollout.owners import claim, owner, told_by
 from stacks.rollout.sites import Connection, answered, ask_all

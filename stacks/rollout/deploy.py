@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from threading import Event
 
-from failures import GateRefused, Interrupted, Text
+from govcloud.errors import GateRefused, Interrupted, Text
 from stacks.engine.events import Op
 from stacks.image_files import image_contents
 from stacks.rollout.act import Building
@@ -27,7 +27,7 @@ from stacks.rollout.terminal import Terminal
 from stacks.rollout.working import at_work
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.store.joining import keep_topology
-from topology import ledger
+from topology.addressing import ledger
 from topology.load import read
 
 MakeBackends = Callable[[Workspace, RunOptions, Terminal], Backends]

@@ -11,7 +11,7 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-from failures import AnswerNo, GovcloudError, Interrupted
+from govcloud.errors import AnswerNo, GovcloudError, Interrupted
 from stacks.engine.events import Change, Op, Outcome
 from stacks.messages import distinct
 from stacks.rollout.backends import backends_of

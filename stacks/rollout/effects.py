@@ -8,11 +8,11 @@ from enum import StrEnum
 from ipaddress import IPv4Address
 from typing import Any, NamedTuple
 
-from failures import Text
+from govcloud.errors import Text
 from stacks.engine.events import Change, Op
 from stacks.engine.urns import name_of
 from stacks.inputs import ServerSet
-from topology.addresses import FIXED_HOSTS
+from topology.addressing.addresses import FIXED_HOSTS
 from topology.assess.touched import ACTS, Pause, paused
 
 FLAVOR = "openstack:compute/flavor:Flavor"

@@ -6,10 +6,10 @@ import shutil
 from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.home import Home
 from stacks.engine.journal import state_files, sync_folder
 from stacks.rollout.engines import EMBEDDED
-from stacks.rollout.home import Home
 from stacks.rollout.records import Record, Records
 from stacks.rollout.workspace import Workspace
 

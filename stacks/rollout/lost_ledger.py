@@ -7,17 +7,17 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
 
-from failures import GateRefused, GovcloudError, Text, TopologyInvalid
+from govcloud.errors import GateRefused, GovcloudError, Text, TopologyInvalid
 from stacks.inputs import FoundationInputs
 from stacks.rollout.owners import claim, told_by
 from stacks.rollout.sites import Connection, answered, ask_all
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.shards import Shard
-from topology import addresses
-from topology.addresses import AddressPlan
-from topology.ledger import path_for
+from topology.addressing import addresses
+from topology.addressing.addresses import AddressPlan
+from topology.addressing.ledger import path_for
+from topology.addressing.slots import SITE_BITS, Ledger
 from topology.model import Cloud, Zone
-from topology.slots import SITE_BITS, Ledger
 
 SUBNET = "openstack:networking/subnet:Subnet"
 SUBNET_SECONDS = 30.0

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from failures import GateRefused, GovcloudError, StateMissing, Text
+from govcloud.errors import GateRefused, GovcloudError, StateMissing, Text
 from stacks.engine.events import Change, Op
 from stacks.messages import distinct
 from stacks.rollout.effects import Effect, Touched

@@ -8,7 +8,7 @@ from functools import cache, partial
 from threading import Event
 from typing import TYPE_CHECKING, Any
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.access import refuse_shared_keystone
 from stacks.engine.events import Change, Op, Outcome
 from stacks.engine.provider import BROKEN

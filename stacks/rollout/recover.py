@@ -11,7 +11,7 @@ from pathlib import Path
 from threading import Event, Lock
 from typing import TYPE_CHECKING, Any, cast
 
-from failures import GateRefused, GovcloudError, StateMissing, Text
+from govcloud.errors import GateRefused, GovcloudError, StateMissing, Text
 from stacks.engine.events import Op, Outcome
 from stacks.image_files import require_images
 from stacks.rollout.act import outputs_hash
@@ -36,7 +36,7 @@ from stacks.rollout.terminal import Terminal
 from stacks.rollout.working import at_work
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.shards import Shard, count_resources
-from topology import ledger
+from topology.addressing import ledger
 
 if TYPE_CHECKING:
     from stacks.rollout.embedded import Embedded

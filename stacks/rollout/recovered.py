@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from failures import GovcloudError, Interrupted, Text
+from govcloud.errors import GovcloudError, Interrupted, Text
 from stacks.messages import distinct
 from stacks.rollout.drift import Drifted
 from stacks.rollout.report import error_document

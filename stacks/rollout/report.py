@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from failures import GovcloudError, Interrupted, Text
+from govcloud.errors import GovcloudError, Interrupted, Text
 from stacks.engine.events import Op
 from stacks.messages import distinct
 from stacks.rollout.plan import change_document, is_object

@@ -9,7 +9,7 @@ from enum import IntEnum, StrEnum
 from itertools import groupby
 from threading import Event
 
-from failures import (
+from govcloud.errors import (
     NOTHING,
     GovcloudError,
     InputInvalid,

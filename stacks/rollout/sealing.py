@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.home import Home, passphrase, write_durably
 from stacks.engine.secrets import Secrets
-from stacks.rollout.home import Home, passphrase, write_durably
 
 
 def open_secrets(home: Home, environ: Mapping[str, str], note: Callable[[Text], None]) -> Secrets:

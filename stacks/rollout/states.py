@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from failures import AnswerNo, GateRefused, GovcloudError, InputInvalid, Text, WrongUsage
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, Text, WrongUsage
+from govcloud.home import Home, clouds_at, home_of, root_folder
 from stacks.engine.deployment import dependencies
 from stacks.engine.secrets import Secrets
 from stacks.engine.state import StackState
 from stacks.rollout.engines import EMBEDDED, PULUMI
-from stacks.rollout.home import Home, clouds_at, home_of, root_folder
 from stacks.rollout.plan import is_object
 from stacks.rollout.records import Record, Records, Result
 from stacks.rollout.sealing import open_secrets

@@ -14,7 +14,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any, NamedTuple
 
-from failures import GovcloudError, OutsideFailed
+from govcloud.errors import GovcloudError, OutsideFailed
 from stacks.access import unverified
 from stacks.budget import SLOW_SECONDS, allowed
 from stacks.rollout.ownership import stands_unknown

@@ -12,8 +12,8 @@ from threading import Event
 from types import FrameType
 from typing import Any
 
-from failures import Interrupted, Text
-from interrupts import SIGNALS
+from govcloud.errors import Interrupted, Text
+from govcloud.interrupts import SIGNALS
 
 ASKED = Text(
     "stopping: nothing new is started, running operations are finished (Ctrl-C again stops at once)",

@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from threading import Event
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.home import Home
+from govcloud.locks import hold
 from stacks.access import unverified
 from stacks.rollout.former import set_aside
-from stacks.rollout.home import Home
-from stacks.rollout.locks import hold
 from stacks.rollout.stop import stoppable
 from stacks.rollout.workspace import Workspace
 from stacks.store.sharing import Share, shared

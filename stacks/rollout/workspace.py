@@ -7,15 +7,15 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from failures import GovcloudError, Text, TopologyInvalid, WrongUsage
+from govcloud.errors import GovcloudError, Text, TopologyInvalid, WrongUsage
+from govcloud.home import Home, home_of
 from stacks.access import read_generations
 from stacks.image_files import image_contents
-from stacks.rollout.home import Home, home_of
 from stacks.rollout.records import Record, Records
 from stacks.shards import PROGRAM_VERSION, Shard, plan_shards
-from topology.addresses import AddressPlan
-from topology.findings import Severity
-from topology.ledger import plan_for
+from topology.addressing.addresses import AddressPlan
+from topology.addressing.ledger import plan_for
+from topology.diagnostics.findings import Severity
 from topology.load import read
 from topology.model import Cloud
 

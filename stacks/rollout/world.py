@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import cache, partial
 from typing import Any
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.names import PROJECT as MARK
 from stacks.rollout.owners import owner
 from stacks.rollout.parity import DepartmentSummary, SiteSummary

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
+from govcloud.home import write_durably
 from stacks.engine.journal import STATE_SUFFIXES
-from stacks.rollout.home import write_durably
 from stacks.store.history import TOGETHER
 
 Files = Mapping[str, str]

@@ -8,16 +8,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from failures import InputInvalid, Text
-from stacks.rollout.home import Home, root_folder, write_durably
+from govcloud.errors import InputInvalid, Text
+from govcloud.home import Home, root_folder, write_durably
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.workspace import Workspace
 from stacks.store.address import VARIABLE, open_store
 from stacks.store.seal import KEYS
 from stacks.store.sharing import bring, store_of
 from stacks.store.turn import Note
-from topology.ledger import path_for
-from topology.source import sources
+from topology.addressing.ledger import path_for
+from topology.language.source import sources
 
 FOLDER = "topology"
 _LARGEST = 1024 * 1024

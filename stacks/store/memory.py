@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
-from failures import InputInvalid, Text
-from stacks.rollout.home import write_durably
+from govcloud.errors import InputInvalid, Text
+from govcloud.home import write_durably
 from stacks.store.history import NO_VERSION, Version
 
 FILE = "shared.json"

@@ -12,10 +12,10 @@ from collections.abc import Callable, Mapping
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from failures import InputInvalid, Text
+from govcloud.errors import InputInvalid, Text
+from govcloud.home import Home, brought_passphrase
 from stacks.engine.secrets import Secrets
 from stacks.engine.values import SECRET, SIGNATURE
-from stacks.rollout.home import Home, brought_passphrase
 from stacks.rollout.sealing import open_secrets
 from stacks.store.store import Store
 

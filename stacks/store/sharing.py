@@ -12,9 +12,9 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from threading import Event, Thread
 
-from failures import GateRefused, GovcloudError, Text
-from stacks.rollout.home import Home
-from stacks.rollout.locks import LOOKING, hold, myself
+from govcloud.errors import GateRefused, GovcloudError, Text
+from govcloud.home import Home
+from govcloud.locks import LOOKING, hold, myself
 from stacks.store.address import LOCAL, VARIABLE, open_store
 from stacks.store.history import History
 from stacks.store.memory import memory_of

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Protocol
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 
 CONTENTS = "contents/"
 """What the names of contents begin with: unlike versions, they can be given again."""

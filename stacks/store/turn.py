@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from threading import Event, RLock, Thread
 
-from failures import GateRefused, GovcloudError, Text, of_system
+from govcloud.errors import GateRefused, GovcloudError, Text, of_system
 from stacks.store.folder import Folder, merge
 from stacks.store.history import History, Version
 from stacks.store.memory import Memory

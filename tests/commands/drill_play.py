@@ -7,10 +7,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from commands.drill_live import LOOK_S, Timeline
-from console import Voice
-from dr_drills.clients.attempts import Attempt, Kind
-from dr_drills.journal.event import Event
-from tests.dr_drills.report.runs import CLIENTS, CLOCK_S
+from dr_drills.evidence.journal.event import Event
+from dr_drills.workloads.attempts import Attempt, Kind
+from govcloud.console import Voice
+from tests.dr_drills.evidence.report.runs import CLIENTS, CLOCK_S
 
 
 @dataclass(frozen=True)

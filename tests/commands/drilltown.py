@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from console import Voice
+from govcloud.console import Voice
 from tests.dr_drills import city
 
 NAME = "drilltown"

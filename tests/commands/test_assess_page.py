@@ -17,7 +17,7 @@ import cli
 from commands.answers import assessed
 from commands.assess_page import page
 from commands.frame import start
-from tests.dr_drills.report.test_page import BROWSERS, NASTY, Elements, drawn_by_a_browser
+from tests.dr_drills.evidence.report.test_page import BROWSERS, NASTY, Elements, drawn_by_a_browser
 from tests.topology.town import ROOT, town
 from topology.load import load_cloud
 

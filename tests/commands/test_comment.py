@@ -9,9 +9,9 @@ import pytest
 from commands.answers import checked_answer
 from commands.comment import MOST_CHARACTERS, MOST_ROWS, comment, escaped
 from commands.formats import Answer
-from failures import Text
-from tests.topology.test_render import HOSTILE, NOTE, checked
-from topology.findings import Finding
+from govcloud.errors import Text
+from tests.topology.formats.test_render import HOSTILE, NOTE, checked
+from topology.diagnostics.findings import Finding
 
 
 def said(*findings: Finding, subject: str = "", lang: str = "en") -> str:

@@ -11,10 +11,10 @@ import pytest
 from commands import deployment
 from commands.deployment import DeployReport, HostOptions, deploy
 from commands.plays import PlayTerminal
-from console import Voice
-from dr_drills.maintenance.rollout import Rollout
-from failures import InputInvalid, OutsideFailed, Text
-from playbooks.report import ConfigureReport, HostEnd, Verdict
+from govcloud.console import Voice
+from govcloud.errors import InputInvalid, OutsideFailed, Text
+from operations.maintenance.rollout import Rollout
+from playbooks.controller.report import ConfigureReport, HostEnd, Verdict
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackPlan, Standing
 from stacks.rollout.report import RunReport
@@ -42,7 +42,7 @@ def phases(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
         return give
 
     monkeypatch.setattr("stacks.rollout.deploy.deploy", answer("build"))
-    monkeypatch.setattr("playbooks.configure.configure", answer("configure"))
+    monkeypatch.setattr("playbooks.controller.configure.configure", answer("configure"))
     monkeypatch.setattr(deployment, "prove", answer("verify"))
     monkeypatch.setattr(deployment.Maintenance, "patch", answer("patch"))
     return answers
@@ -56,7 +56,7 @@ def test_deploy_whose_configuring_cannot_begin_says_what_building_met_too(
     def refuse(*_: Any) -> Any:
         raise InputInvalid(Text("no line between them", "没有线路"))
 
-    monkeypatch.setattr("playbooks.configure.configure", refuse)
+    monkeypatch.setattr("playbooks.controller.configure.configure", refuse)
     with pytest.raises(InputInvalid):
         go()
     busy = OutsideFailed(Text("network answers 503", "network 应答 503"))

@@ -7,9 +7,9 @@ import re
 from typing import Any
 
 from commands.drill_closing import closing, closing_table
-from console import Voice
-from dr_drills.report.assemble import report_of
-from tests.dr_drills.report.runs import CLIENTS, measured, site_lost
+from dr_drills.evidence.report.assemble import report_of
+from govcloud.console import Voice
+from tests.dr_drills.evidence.report.runs import CLIENTS, measured, site_lost
 
 PAGE = "/evidence/report.html"
 

@@ -12,11 +12,11 @@ from rich.cells import cell_len
 
 from commands.drill_live import LIVE_S, LOOK_S, PLAIN_S, Pace, Timeline, clipped
 from commands.drill_states import WIDTH
-from console import Voice
-from dr_drills.clients.attempts import Kind
+from dr_drills.workloads.attempts import Kind
+from govcloud.console import Voice
 from tests.commands.drill_play import Seen, Somebody, Terminal, people, play
-from tests.dr_drills.clients.attempting import paced
-from tests.dr_drills.report.runs import attempts, site_lost
+from tests.dr_drills.evidence.report.runs import attempts, site_lost
+from tests.dr_drills.workloads.attempting import paced
 
 GOLDEN = Path(__file__).parent.parent / "golden" / "drills"
 RENEW = "GOVCLOUD_RENEW_GOLDEN"

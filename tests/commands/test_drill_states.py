@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from commands.drill_states import WIDTH, Doing, doings, failing, lines
-from dr_drills.clients.attempts import Attempt, Kind
+from dr_drills.workloads.attempts import Attempt, Kind
 from tests.commands.drill_play import Somebody
-from tests.dr_drills.clients.attempting import paced
+from tests.dr_drills.workloads.attempting import paced
 
 NOW_S = 20.0
 

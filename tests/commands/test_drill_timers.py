@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from commands import drill_timers, timers
-from console import Voice
-from failures import TopologyInvalid
+from govcloud.console import Voice
+from govcloud.errors import TopologyInvalid
 from tests.commands.drilltown import NAME, voice
 from tests.dr_drills import city
 from topology.load import load_cloud

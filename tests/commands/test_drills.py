@@ -14,20 +14,20 @@ import pytest
 import cli
 from commands import drills
 from commands.frame import start
-from console import Voice
-from dr_drills.journal.elsewhere import NOWHERE
-from dr_drills.journal.event import EventKind
-from dr_drills.journal.file import Journal
-from dr_drills.session.access import Lab
-from dr_drills.session.planned import Asked, declared
-from dr_drills.session.runs import alone, drills_folder, new_name, refuse_open, runs
-from dr_drills.session.script import Choice
-from dr_drills.session.stores import Unasked
-from dr_drills.session.window import next_elapse, refuse_outside
-from failures import GateRefused, InputInvalid, OutsideFailed, WrongUsage
-from stacks.rollout.home import PASSPHRASE, home_of
+from dr_drills.drills.lab_access import Lab
+from dr_drills.drills.planning import Asked, declared
+from dr_drills.drills.runs import alone, drills_folder, new_name, refuse_open, runs
+from dr_drills.drills.script import Choice
+from dr_drills.drills.stores import Unasked
+from dr_drills.drills.window import next_elapse, refuse_outside
+from dr_drills.evidence.journal.elsewhere import NOWHERE
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.journal.file import Journal
+from govcloud.console import Voice
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
+from govcloud.home import PASSPHRASE, home_of
 from tests.commands.drilltown import NAME, voice
-from tests.dr_drills.session.stand import BY_LEASE
+from tests.dr_drills.drills.stand import BY_LEASE
 from tests.topology.changes import flagship
 
 
@@ -191,9 +191,9 @@ def test_store_without_a_majority_is_not_taken_for_no_run(topology: Path, monkey
     """What another controller may have left is unknown, and unknown is neither over nor healed."""
     unasked = Unasked("quorum", ("run-7",))
     opened = SimpleNamespace(home=home_of(NAME, {"GOVCLOUD_HOME": str(topology.parent / "home")}))
-    monkeypatch.setattr("dr_drills.session.drill.fetch_runs", lambda *_: unasked)
-    monkeypatch.setattr("dr_drills.session.drill.elsewhere_at", lambda _: NOWHERE)
-    monkeypatch.setattr("dr_drills.session.drill.open_cloud", lambda *_: opened)
+    monkeypatch.setattr("dr_drills.drills.drill.fetch_runs", lambda *_: unasked)
+    monkeypatch.setattr("dr_drills.drills.drill.elsewhere_at", lambda _: NOWHERE)
+    monkeypatch.setattr("dr_drills.drills.drill.open_cloud", lambda *_: opened)
     spoken = voice()
 
     with pytest.raises(OutsideFailed) as unknown:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import io
 
 from commands.plays import PlayTerminal, configure_tables, plays_table
-from console import Voice
-from failures import OutsideFailed, Text
-from playbooks.board import PlayBoard, PlayTally
-from playbooks.events import PlayBegan
-from playbooks.report import ConfigureReport, HostEnd, Verdict
+from govcloud.console import Voice
+from govcloud.errors import OutsideFailed, Text
+from playbooks.controller.events import PlayBegan
+from playbooks.controller.progress import PlayBoard, PlayTally
+from playbooks.controller.report import ConfigureReport, HostEnd, Verdict
 
 
 def report(*ends: HostEnd) -> ConfigureReport:

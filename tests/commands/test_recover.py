@@ -16,19 +16,19 @@ import pytest
 
 from commands import recover
 from commands.recover import Wanted
-from console import Voice
-from dr_drills.observe.loss import Loss
-from dr_drills.repair import observe
-from dr_drills.repair.state import ClientImpact, CloudState
-from dr_drills.session import recovery
-from dr_drills.session.forecast import foresee
-from dr_drills.session.planned import Asked, Planned
-from dr_drills.session.script import Move
-from failures import GateRefused, WrongUsage
+from dr_drills.drills import recovery
+from dr_drills.drills.forecast import foresee
+from dr_drills.drills.planning import Asked, Planned
+from dr_drills.drills.script import Move
+from dr_drills.failover.observe.loss import Loss
+from dr_drills.failover.repair import observe
+from dr_drills.failover.repair.state import ClientImpact, CloudState
+from govcloud.console import Voice
+from govcloud.errors import GateRefused, WrongUsage
+from govcloud.home import home_of
 from health.verdicts import Row, Verdict
-from stacks.rollout.home import home_of
-from tests.dr_drills.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host
-from tests.dr_drills.session.stand import script
+from tests.dr_drills.drills.stand import script
+from tests.dr_drills.failover.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host
 from tests.topology.planning.sites import SITES
 from tests.topology.planning.test_recovery import STATES
 from topology.planning.world import Seen, World, seen

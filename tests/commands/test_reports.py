@@ -10,12 +10,12 @@ import pytest
 
 import cli
 from commands.frame import start
-from dr_drills.journal.copies import put_head
-from dr_drills.journal.deposits import Deposit
-from dr_drills.journal.file import HEAD, JOURNAL
-from dr_drills.journal.heads import read_head
-from tests.dr_drills.report.folders import good_run
-from tests.dr_drills.report.runs import measured
+from dr_drills.evidence.journal.copies import put_head
+from dr_drills.evidence.journal.deposits import Deposit
+from dr_drills.evidence.journal.file import HEAD, JOURNAL
+from dr_drills.evidence.journal.heads import read_head
+from tests.dr_drills.evidence.report.folders import good_run
+from tests.dr_drills.evidence.report.runs import measured
 
 pytestmark = pytest.mark.slow
 

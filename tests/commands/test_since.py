@@ -9,7 +9,7 @@ import pytest
 
 import cli
 from commands.frame import start
-from tests.topology.test_revision import git
+from tests.topology.language.test_revision import git
 from tests.topology.town import town
 
 PORTAL = "portal: {template: small, tier: standard, count: 2}"

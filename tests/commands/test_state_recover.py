@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from commands import state_recover
-from failures import GateRefused
+from govcloud.errors import GateRefused
+from govcloud.home import Home
 from inventories.keys import SECRETS
 from inventories.vault import Vault
-from playbooks.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
+from playbooks.controller.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
 from stacks.engine.secrets import Secrets
-from stacks.rollout.home import Home
 from stacks.rollout.options import RunOptions
 from stacks.rollout.recover import RecoverInputs
 from stacks.rollout.recovered import RecoverReport

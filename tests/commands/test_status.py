@@ -14,8 +14,9 @@ import pytest
 import health.status.report
 import stacks.rollout.status
 from commands.status import CloudStatus, cloud_tables, look
-from console import Voice
-from failures import GateRefused, GovcloudError, SiteUnreachable, Text
+from govcloud.console import Voice
+from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable, Text
+from govcloud.home import home_of
 from health.probes.patroni import read_patroni
 from health.status.readings import Readings
 from health.status.report import assess
@@ -23,14 +24,13 @@ from inventories.credentials import renewed
 from inventories.hosts import register
 from inventories.keys import SECRETS
 from inventories.vault import Vault
-from stacks.rollout.home import home_of
 from stacks.rollout.sealing import open_secrets
 from stacks.rollout.status import Seen, SiteStatus, StatusReport, status_of
 from tests.dr_drills import city
 from tests.dr_drills.city import NAME
 from tests.dr_drills.pretence import NOW
-from topology.ledger import plan_for
-from topology.links import link_names
+from topology.addressing.ledger import plan_for
+from topology.derived.links import link_names
 
 PHRASE = "a phrase of the tests"
 

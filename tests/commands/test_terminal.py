@@ -9,9 +9,9 @@ import pytest
 
 from commands.plays import PlayTerminal
 from commands.terminal import ConsoleTerminal
-from console import Voice
-from playbooks.board import PlayBoard
-from playbooks.events import PlayBegan, TaskBegan
+from govcloud.console import Voice
+from playbooks.controller.events import PlayBegan, TaskBegan
+from playbooks.controller.progress import PlayBoard
 from stacks.rollout.progress import Board
 from tests.commands.drill_play import Terminal
 

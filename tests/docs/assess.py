@@ -6,8 +6,8 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
-from dr_drills.scenarios.catalogue import named
-from dr_drills.session.forecast import DETECT_PREDICTED_S
+from dr_drills.drills.forecast import DETECT_PREDICTED_S
+from dr_drills.drills.scenarios.catalogue import named
 from tests.docs.drills import table
 from tests.house.sources import ROOT
 from topology.assess.damage import Post
@@ -16,12 +16,12 @@ from topology.assess.parts import Effect
 from topology.assess.search import Search
 from topology.assess.subjects import subjects_of
 from topology.assess.terms import by_plan
-from topology.links import link_names
+from topology.derived.links import link_names
+from topology.language.drill_requirements import REHEARSALS
 from topology.load import load_cloud
 from topology.planning.plan import plan
 from topology.planning.steps import Case, Kind, Plan
 from topology.planning.world import NodeView, SiteView, World, seen
-from topology.rehearsals import REHEARSALS
 
 PAGE = ROOT / "docs" / "assess.md"
 PART = re.compile(r"<!-- made: measured -->\n.*?<!-- /made -->", re.DOTALL)

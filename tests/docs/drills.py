@@ -5,18 +5,18 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable
 
-from dr_drills.faults.table import FAULTS
-from dr_drills.scenarios.catalogue import named, names
-from dr_drills.scenarios.scenario import Scenario
-from dr_drills.session.phases import PHASES
+from dr_drills.drills.scenarios.catalogue import named, names
+from dr_drills.drills.scenarios.faults import FAULTS
+from dr_drills.drills.scenarios.scenario import Scenario
+from dr_drills.evidence.phases import PHASES
 from tests.docs.by_hand import PAGE as BY_HAND
 from tests.docs.by_hand import WAYS, link
 from tests.docs.plans import diagram, edges
 from tests.house.sources import ROOT
+from topology.language.values import duration
 from topology.planning.plan import TABLE
 from topology.planning.recovery import SITUATIONS
 from topology.planning.steps import Consent
-from topology.values import duration
 
 PAGE = ROOT / "docs" / "drills.md"
 PAGES = (PAGE, ROOT / "docs" / "recover.md", BY_HAND)

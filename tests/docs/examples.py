@@ -11,7 +11,7 @@ from topology.assess.assessment import assess
 from topology.assess.document import document
 from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
-from topology.situation import Situation
+from topology.review.context import Situation
 
 PAGE = ROOT / "docs" / "examples.md"
 PART = re.compile(r"<!-- made: clouds -->\n.*?<!-- /made -->", re.DOTALL)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from dr_drills.session.forecast import mended, struck
-from dr_drills.session.script import PlannedFault
+from dr_drills.drills.forecast import mended, struck
+from dr_drills.drills.script import PlannedFault
 from topology.planning.plan import plan
 from topology.planning.steps import Case, Kind, Plan
 from topology.planning.world import NodeView, Role, Seen, Side, SiteView, World

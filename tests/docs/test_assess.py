@@ -6,7 +6,7 @@ from statistics import median
 
 import pytest
 
-from dr_drills.scenarios.catalogue import named, names
+from dr_drills.drills.scenarios.catalogue import named, names
 from tests.docs.assess import DRILLS, OUTSIDE, PAGE, outage, predicted, refreshed
 
 

@@ -18,7 +18,7 @@ import pytest
 import yaml
 
 from tests.house.sources import ROOT
-from tests.topology.test_revision import WHO, git
+from tests.topology.language.test_revision import WHO, git
 from tests.topology.town import town
 
 PIPELINES = ROOT / "docs" / "ci"

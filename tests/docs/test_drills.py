@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dr_drills.scenarios.catalogue import names
+from dr_drills.drills.scenarios.catalogue import names
 from tests.docs.drills import PAGE, PAGES, PART, PARTS, refreshed
 from tests.docs.plans import diagram, edges
 from topology.planning.plan import TABLE

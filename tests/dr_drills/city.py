@@ -9,9 +9,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.probes.application import HealthReading, read_health
-from health.probes.budget import Unknown
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
 from health.probes.exporter import Backup, HostReading, RoundTrip, read_host
@@ -25,7 +25,7 @@ from health.status.readings import Readings
 from inventories.derive import derive
 from inventories.hosts import Register, register
 from inventories.settings.backup import ARCHIVE_COMMAND
-from topology.ledger import plan_for
+from topology.addressing.ledger import plan_for
 from topology.load import load_cloud
 from topology.model import Cloud
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from playbooks.order import read_plays
+from playbooks.controller.order import read_plays
 from tests.house.sources import ROOT
 from topology.kinds import NAMES
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 import hashlib
 from pathlib import Path
 
+from govcloud.home import Home
 from inventories.hosts import Host, Register, register
 from stacks import names
 from stacks.engine.secrets import Secrets
 from stacks.engine.state import StackState
 from stacks.engine.urns import STACK_TYPE
 from stacks.engine.values import wrap
-from stacks.rollout.home import Home
 from stacks.rollout.sealing import open_secrets
-from topology.ledger import plan_for
+from topology.addressing.ledger import plan_for
 from topology.load import load_cloud
 
 ROOT = Path(__file__).parents[2]

@@ -12,15 +12,15 @@ from typing import Any
 import pytest
 import yaml
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from inventories.derive import Inventory, derive
 from inventories.hosts import Register, register
 from stacks.slices import department_inputs
 from tests.house.sources import ROOT
 from tests.topology.assess.random_clouds import random_city
-from topology.findings import Severity
-from topology.kind import accepted
-from topology.ledger import plan_for
+from topology.addressing.ledger import plan_for
+from topology.derived.service_kind import accepted
+from topology.diagnostics.findings import Severity
 from topology.load import load_cloud
 from topology.validate import validate
 

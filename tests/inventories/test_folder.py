@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from failures import GateRefused, InputInvalid
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.home import home_of
 from inventories.ansible import Door
 from inventories.derive import derive
 from inventories.dialling import Way
@@ -19,7 +20,6 @@ from inventories.folder import write_folder
 from inventories.jumps import Jump
 from inventories.opening import Opened
 from inventories.outputs import Built
-from stacks.rollout.home import home_of
 from tests.inventories import clouds
 
 FAKE = '#!/bin/sh\necho "$PWD $*"\n[ "$4" != quorum-west-1 ]\n'

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from tests.inventories import clouds
 
 

@@ -18,9 +18,9 @@ from threading import Thread
 import dns.message
 import pytest
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
+from govcloud.parallel import NoAnswer
 from health.probes import entrance
-from health.probes.budget import NoAnswer
 from health.probes.database import Login, query
 from health.probes.web import Web
 from inventories import jumps as module
@@ -29,7 +29,7 @@ from inventories.derive import Inventory
 from inventories.dialling import Way, end_of, follow
 from inventories.jumps import Jump, open_jump, write_config
 from inventories.owned import own_folder
-from playbooks.reach import reach
+from playbooks.controller.readiness import reach
 from tests import bastions
 from tests.bastions import SERVER, Bastions
 from tests.dr_drills.pretence import KEYS, _guarded, _reply, certified, serving

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
+from govcloud.home import home_of
 from inventories.dialling import is_forwarded
 from inventories.opening import Opened, open_inventory, use_ways
 from inventories.outputs import built
 from inventories.runtime import file_system
-from stacks.rollout.home import home_of
 from tests.inventories.recorded import QUANZHOU, quanzhou, record, server_of
 
 KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\nfor tests\n-----END OPENSSH PRIVATE KEY-----"

@@ -7,7 +7,7 @@ from itertools import pairwise, permutations
 
 import pytest
 
-from failures import GateRefused
+from govcloud.errors import GateRefused
 from inventories.authority import days_left, is_below
 from inventories.credentials import BACKUPS, Stage, secret_texts
 from inventories.renewal import SECRETS, advance, begin, due, is_urgent

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from commands.routes import routes_tables
-from failures import GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, SiteUnreachable, Text
 from inventories import routes as module
 from inventories.routes import RoutesReport, routes
 from tests.inventories.recorded import QUANZHOU

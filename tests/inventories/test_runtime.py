@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import GateRefused
+from govcloud.errors import GateRefused
 from inventories.runtime import file_system, runtime_folder, write_private
 
 SHM = Path("/dev/shm")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import GateRefused, InputInvalid, OutsideFailed
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from inventories.credentials import Credentials, renewed, secret_texts
 from inventories.vault import Vault
 from stacks.engine.secrets import Secrets

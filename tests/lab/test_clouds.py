@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
-from failures import GateRefused, InputInvalid
+from govcloud.errors import GateRefused, InputInvalid
 from lab import clouds
 from lab.place import Place
 from lab.site import plan_sites

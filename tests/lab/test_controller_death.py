@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 import pytest
 
-from dr_drills.session.runs import drills_folder
-from stacks.rollout.home import home_of
+from dr_drills.drills.runs import drills_folder
+from govcloud.home import home_of
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.serve.deaths import Controller
 from tests.lab.serve.leftovers import left, picture

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab import daemons
 from lab.openstack.install import PYTHON
 from lab.processes import command_line, holder

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from dr_drills.observe.nodes import SMALL_LAG
+from dr_drills.failover.observe.nodes import SMALL_LAG
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.serve.people import enlist
 from tests.lab.yard import LAB

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from dr_drills.faults.table import BY_ID
-from failures import WrongUsage
+from dr_drills.drills.scenarios.faults import BY_ID
+from govcloud.errors import WrongUsage
 from lab.injector import LabInjector
 from lab.namespaces import inside
 from tests.lab.wires import eventually, latency, silent

@@ -14,7 +14,7 @@ from pathlib import Path
 import openstack
 import pytest
 
-from failures import GateRefused
+from govcloud.errors import GateRefused
 from lab import cut, namespaces
 from lab.check import check
 from lab.down import down

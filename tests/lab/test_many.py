@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 import yaml
 
-from dr_drills.clients.attempts import Kind
-from dr_drills.clients.clients import clients_of
-from dr_drills.clients.markers import Markers
-from dr_drills.clients.watch import Watch
+from dr_drills.workloads.attempts import Kind
+from dr_drills.workloads.clients import clients_of
+from dr_drills.workloads.markers import Markers
+from dr_drills.workloads.watch import Watch
 from health.kinds.monitoring import query
 from health.probes import etcd
 from health.probes.patroni import read_patroni

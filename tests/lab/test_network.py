@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from failures import GateRefused, WrongUsage
+from govcloud.errors import GateRefused, WrongUsage
 from lab import cut, network
 from lab.cut import Slowness, Targets
 from lab.down import down

@@ -15,10 +15,10 @@ from pathlib import Path
 import pytest
 from obstore import sign
 
-from dr_drills.clients.objects import REACH_S, Uploader
+from dr_drills.workloads.objects import REACH_S, Uploader
+from govcloud.parallel import NoAnswer
 from health.probes import objects
 from health.probes.application import NotReceived, apply, fetch_scan
-from health.probes.budget import NoAnswer
 from health.probes.fleet import Place
 from health.probes.objects import copy_at, object_stores, put_object
 from health.probes.trust import context

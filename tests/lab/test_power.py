@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import OutsideFailed, Text, WrongUsage
+from govcloud.errors import OutsideFailed, Text, WrongUsage
 from lab import power
 from lab.outages import dark, write_dark
 from lab.place import Place

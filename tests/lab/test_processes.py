@@ -13,7 +13,7 @@ from typing import IO
 
 import pytest
 
-from failures import GateRefused
+from govcloud.errors import GateRefused
 from lab.locks import locked
 from lab.processes import alive, command_line, holder, kill, of_lab
 

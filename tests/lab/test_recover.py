@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from health.probes.budget import NoAnswer
+from govcloud.parallel import NoAnswer
 from health.probes.patroni import read_patroni
 from lab.up import known_sites
 from tests.lab.command import Govcloud

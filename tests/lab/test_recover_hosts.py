@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from stacks.rollout.home import home_of
+from govcloud.home import home_of
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.yard import LAB
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from govcloud.parallel import NoAnswer
 from health.probes.application import apply, look_up
-from health.probes.budget import NoAnswer
 from health.probes.fleet import Place
 from health.probes.patroni import read_patroni
 from tests.lab.serve.citizen import Citizen

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import OutsideFailed, WrongUsage
+from govcloud.errors import OutsideFailed, WrongUsage
 from lab.hosts.machine import Machine
 from lab.place import Place, find_place
 from lab.shell import way_in

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.clients.attempts import Kind, Outcome
-from dr_drills.clients.clients import clients_of
-from dr_drills.clients.markers import Markers
-from dr_drills.clients.watch import Watch
+from dr_drills.workloads.attempts import Kind, Outcome
+from dr_drills.workloads.clients import clients_of
+from dr_drills.workloads.markers import Markers
+from dr_drills.workloads.watch import Watch
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
 from tests.lab.yard import LAB

@@ -10,8 +10,8 @@ from dataclasses import replace
 
 import pytest
 
+from govcloud.parallel import NoAnswer
 from health.probes import etcd
-from health.probes.budget import NoAnswer
 from health.probes.database import Login, query
 from health.probes.web import Web
 from tests.lab import test_restore as backups

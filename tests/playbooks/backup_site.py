@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from playbooks.order import HOME
+from playbooks.controller.order import HOME
 from restore_process import PROGRAMS
 
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []}

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from health.status.report import RULES
-from playbooks.order import HOME
+from playbooks.controller.order import HOME
 
 FILE = HOME / "roles/monitoring/files/alerts.yml"
 ALERTS = [rule for group in yaml.safe_load(FILE.read_text(encoding="utf-8"))["groups"] for rule in group["rules"]]

@@ -12,7 +12,7 @@ from backup_report import list_due_backups
 from backup_state import name_request, write_state
 from restore_process import count_bytes
 from tests.playbooks.backup_site import BackupSite, backup_site
-from topology import backup_space
+from topology.derived import backup_space
 
 AMPLE = 1 << 40
 

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from failures import GateRefused
-from playbooks import configure as module
-from playbooks.selection import Options
-from stacks.rollout.home import Home
-from tests.playbooks import test_configure
-from tests.playbooks.test_configure import APP, BASE, ETCD, SERVERS, Stage, go
+from govcloud.errors import GateRefused
+from govcloud.home import Home
+from playbooks.controller import configure as module
+from playbooks.controller.selection import Options
+from tests.playbooks.controller import test_configure
+from tests.playbooks.controller.test_configure import APP, BASE, ETCD, SERVERS, Stage, go
 
 pytestmark, home, memory = test_configure.pytestmark, test_configure.home, test_configure.memory
 

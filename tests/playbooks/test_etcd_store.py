@@ -16,13 +16,13 @@ import pytest
 from jinja2 import Environment
 
 import etcd_member
-from dr_drills.maintenance.etcd_space import reclaim
 from etcd_member import Gateway, Member, Settings, Unanswered
+from govcloud.parallel import NoAnswer
 from health.probes import etcd
-from health.probes.budget import NoAnswer
 from health.probes.trust import Keys
 from health.probes.web import Web
 from inventories.authority import NO_ETCD, etcd_anchor, new_authority, new_certificate
+from operations.maintenance.etcd_space import reclaim
 from tests.house.sources import ROOT
 
 TEMPLATE = ROOT / "playbooks" / "roles" / "etcd" / "templates" / "etcd.env.j2"

@@ -15,10 +15,10 @@ from typing import Any
 import pytest
 
 import govcloud_job
-from playbooks import runner
-from playbooks.board import PlayBoard
-from playbooks.events import Event, HostProgress, HostTask, Outcome, PlayBegan
-from playbooks.runner import Run, run_plays
+from playbooks.controller import runner
+from playbooks.controller.events import Event, HostProgress, HostTask, Outcome, PlayBegan
+from playbooks.controller.progress import PlayBoard
+from playbooks.controller.runner import Run, run_plays
 
 UNTIL_GO = "echo started >>starts; until [ -e go ]; do echo progress: $((n+=1)); sleep 0.1; done; echo finished"
 

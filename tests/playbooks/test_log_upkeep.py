@@ -7,7 +7,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from playbooks.order import HOME
+from playbooks.controller.order import HOME
 
 
 def test_upkeep_deletes_only_logs_past_their_time(tmp_path: Path) -> None:

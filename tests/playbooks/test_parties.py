@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from playbooks.order import HOME
+from playbooks.controller.order import HOME
 
 PARTIES = HOME / "roles/base/files/parties"
 pytestmark = pytest.mark.skipif(os.geteuid() or not shutil.which("systemd-sysusers"), reason="needs root and systemd")

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 
+from govcloud.home import home_of
 from health.probes.fleet import Fleet, Place
 from health.probes.trust import Keys
 from health.probes.web import Web
@@ -16,7 +17,6 @@ from inventories.opening import open_inventory
 from lab import power
 from lab.injector import LabInjector
 from lab.place import find_place
-from stacks.rollout.home import home_of
 from tests.lab.command import Ended, Started
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import CityHall

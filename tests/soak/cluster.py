@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import psycopg
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from health.probes import etcd
 from health.probes.fleet import Place
 from tests.soak.city import LabCity

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab.commands import run
 from lab.hosts.roster import find
 from lab.up import known_sites

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab import cut
 from lab.injector import FILL
 from tests.soak.city import LabCity

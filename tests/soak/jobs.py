@@ -13,7 +13,7 @@ from typing import Self
 
 import psycopg
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from tests.soak.city import LabCity
 from tests.soak.endpoints import Endpoint
 

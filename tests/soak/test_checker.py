@@ -11,7 +11,7 @@ from itertools import count
 import pytest
 
 from inventories.authority import new_authority, new_certificate
-from tests.dr_drills.clients.server import DATABASE, PASSWORD, USER, Server, running
+from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, Server, running
 from tests.soak.checker import Checker, find_split_brain
 from tests.soak.cluster import require, wait_for
 from tests.soak.endpoints import SCHEMA, Endpoint, NotAcknowledged, TimedConnection

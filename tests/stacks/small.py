@@ -6,9 +6,9 @@ from hashlib import sha256
 from typing import Any
 
 from stacks.shards import Shard, plan_shards
-from topology.addresses import AddressPlan, plan
+from topology.addressing.addresses import AddressPlan, plan
+from topology.addressing.slots import Ledger
 from topology.model import Cloud
-from topology.slots import Ledger
 
 TITLE = "市数据局 Data Bureau"
 

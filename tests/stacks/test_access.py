@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from lab import clouds
 from stacks.access import GENERATION, SiteAccess, read_access, read_generations, refuse_shared_keystone
 

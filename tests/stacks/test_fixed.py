@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from stacks.fixed import fixed_addresses
 from tests.stacks import small
-from topology.addresses import fixed_range
+from topology.addressing.addresses import fixed_range
 
 service_names = st.lists(st.from_regex(r"[a-z][a-z0-9]{0,8}", fullmatch=True), min_size=1, max_size=8, unique=True)
 

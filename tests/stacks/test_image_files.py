@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from stacks.image_files import image_contents, require_images
 from tests.stacks import small
 

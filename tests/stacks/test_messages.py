@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from failures import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
 from stacks.messages import distinct
 
 

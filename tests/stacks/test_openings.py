@@ -10,7 +10,7 @@ from stacks.inputs import DepartmentInputs, Opening
 from stacks.openings import Place, resolve, shared
 from stacks.slices import department_inputs
 from tests.stacks import small
-from topology.kind import Ingress
+from topology.derived.service_kind import Ingress
 
 REASON = "a test"
 HERE = Place("east", "data", "extranet")

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from stacks.program import read_inputs
 from stacks.shards import Shard, count_resources
 from tests.stacks import small

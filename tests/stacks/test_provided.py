@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from stacks.image_files import image_contents, require_images
 from stacks.shards import Shard, count_resources
 from tests.stacks import small

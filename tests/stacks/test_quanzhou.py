@@ -14,7 +14,7 @@ from stacks.image_files import image_contents
 from stacks.inputs import DepartmentInputs, FoundationInputs, Net
 from stacks.shards import Shard, count_resources, plan_shards
 from tests.stacks.recorder import record
-from topology.ledger import plan_for
+from topology.addressing.ledger import plan_for
 from topology.load import load_cloud
 
 QUANZHOU = Path(__file__).parent.parent.parent / "topology" / "quanzhou.yaml"

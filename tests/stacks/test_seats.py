@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stacks.seats import FIRST_VLAN, LAST_VLAN, edge_vlans
-from topology.server_slots import seat
+from topology.addressing.server_slots import seat
 
 names = st.from_regex(r"[a-z][a-z0-9-]{0,20}", fullmatch=True)
 

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from stacks.shards import Shard
 from tests.stacks import small
-from topology.addresses import plan
-from topology.slots import Ledger
+from topology.addressing.addresses import plan
+from topology.addressing.slots import Ledger
 
 new_names = st.from_regex(r"[a-z][a-z0-9-]{0,12}", fullmatch=True).filter(lambda n: n not in {"data", "roads", "empty"})
 new_departments = st.fixed_dictionaries(

@@ -10,14 +10,14 @@ import pytest
 import yaml
 
 from tests.topology.town import BAD, shipped, town
-from topology.acceptance import ACCEPTANCE_RULES
-from topology.catalogue import RULES
-from topology.findings import Severity
-from topology.ledger_rules import LEDGER_RULES
+from topology.addressing.ledger_rules import LEDGER_RULES
+from topology.diagnostics.findings import Severity
+from topology.formats.catalogue import RULES
+from topology.language.schema import json_schema
+from topology.language.text_rules import CLOUDS, LINKED
 from topology.load import read
 from topology.review import REVIEWS
-from topology.schema import json_schema
-from topology.textrules import CLOUDS, LINKED
+from topology.review.acceptance import ACCEPTANCE_RULES
 
 FILES = sorted(BAD.glob("*.yaml"))
 STATED = re.compile(r"(T\d{3}) (.+?) (\d+:\d+)(?:; |$)")

@@ -14,7 +14,7 @@ from inventories.derive import derive
 from inventories.hosts import register
 from tests.docs.examples import CLOUDS, PAGE, refreshed
 from tests.topology.town import ROOT, shipped
-from topology.ledger import plan_for
+from topology.addressing.ledger import plan_for
 from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
 from topology.validate import validate

@@ -12,7 +12,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from failures import InputInvalid, TopologyInvalid
+from govcloud.errors import InputInvalid, TopologyInvalid
 from tests.topology.town import TOWN, city, town
 from topology.load import Reading, load_cloud, read
 

@@ -13,10 +13,10 @@ from typing import get_args
 import pytest
 import yaml
 
-from topology import ledger
+from topology.addressing import ledger
+from topology.language.values import Titles
 from topology.load import read
 from topology.model import Cloud, FlavorSize, ServiceKind, SiteRole
-from topology.values import Titles
 
 FILE = Path(__file__).parents[2] / "topology" / "quanzhou.yaml"
 READING = read(FILE)

@@ -11,9 +11,9 @@ import pytest
 
 from tests.topology.changes import flagship, rows
 from tests.topology.town import shipped
-from topology.catalogue import RULES
+from topology.formats.catalogue import RULES
+from topology.formats.render import document, remarks
 from topology.formats.sarif import sarif
-from topology.render import document, remarks
 from topology.review import REVIEWS, calendars
 from topology.validate import validate
 

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from topology.model import Cloud
+from topology.review.context import Situation
 from topology.review.room import GIB_PER_TIB
-from topology.situation import Situation
 
 Amount = Counter[str]
 """Virtual CPUs (`vcpus`), GiB of memory (`ram_gb`) and of block storage (`disk_gb`)."""

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from topology.rehearsals import REHEARSALS
+from topology.language.drill_requirements import REHEARSALS
 
 
 @dataclass(frozen=True)

@@ -7,16 +7,16 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from failures import Text
+from govcloud.errors import Text
 from topology.assess.assessment import Assessment, Outcome
 from topology.assess.judge import Grade
 from topology.assess.labels import of_effect, of_hosts, of_part, several
 from topology.assess.parts import Part, PartKind
 from topology.assess.reasons import why
 from topology.assess.since import OWN, Since
-from topology.findings import Finding, Severity
-from topology.places import Places
-from topology.rules import Path, Rule
+from topology.diagnostics.findings import Finding, Severity
+from topology.diagnostics.rules import Path, Rule
+from topology.language.positions import Places
 
 BROKEN = Rule("A001", Text("What a tier promises outlives every single failure.", "等级的承诺能承受任何单一故障。"))
 UNKNOWN = Rule(

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from topology.assess.parts import Effect
-from topology.distances import round_trips_over
-from topology.links import link_names
+from topology.derived.distances import round_trips_over
+from topology.derived.links import link_names
 from topology.model import Cloud
 
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from topology.assess.damage import Placement, Post
 from topology.assess.shapes import Servers, Shape
-from topology.hostnames import server_name
+from topology.derived.hostnames import server_name
 from topology.model import Cloud, Service, SiteRole
 
 

@@ -9,10 +9,10 @@ from typing import NamedTuple
 from topology.assess.courses import Loss, Survival
 from topology.assess.fates import Fate
 from topology.assess.terms import Learned, of_this_cloud
+from topology.derived.timings import MOST_LAG_SECONDS, SAFE_RTO
 from topology.model import Tier
 from topology.planning.rows_city import AWAIT_LEASE
 from topology.planning.world import Seen, seen
-from topology.timings import MOST_LAG_SECONDS, SAFE_RTO
 
 
 class Grade(IntEnum):

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
-from topology.links import link_names
+from topology.derived.links import link_names
 from topology.model import Cloud, Link
 
 Names = frozenset[str]

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from failures import NOTHING, Text
+from govcloud.errors import NOTHING, Text
 from topology.assess.courses import Loss, Survival
 from topology.assess.fates import Fate
 from topology.assess.judge import Judged
 from topology.assess.shapes import Replicas
 from topology.assess.subjects import APPLICATION, Subject
-from topology.kind import Kind, kind_of
+from topology.derived.service_kind import Kind, kind_of
+from topology.derived.timings import MOST_LAG_SECONDS
+from topology.language.values import duration
 from topology.model import Tier
 from topology.planning.world import Seen
-from topology.timings import MOST_LAG_SECONDS
-from topology.values import duration
 
 _STUCK = Text(
     "no second copy is left, and its tier stops writing rather than go on with one",

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from topology.kind import kind_of
+from topology.derived.service_kind import kind_of
+from topology.language.drill_requirements import REHEARSALS
 from topology.model import Cloud
-from topology.rehearsals import REHEARSALS
 
 _HOST = "primary-host"
 _NO_MATTER = {"title", "openings", "image", "volume_gb"}

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from failures import AnswerNo, GovcloudError, OutcomeUnknown, Text
-from topology.addresses import AddressPlan
+from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown, Text
+from topology.addressing.addresses import AddressPlan
 from topology.assess.assessment import Assessment
 from topology.assess.capacity import Amount, Capacity
 from topology.assess.document import counts
@@ -20,7 +20,7 @@ from topology.assess.search import Key
 from topology.assess.subjects import APPLICATION
 from topology.assess.touched import Touched, paused, touched
 from topology.model import Cloud
-from topology.situation import Situation
+from topology.review.context import Situation
 
 OWN = Part(PartKind.HOST, "")
 """Any server of an application itself."""

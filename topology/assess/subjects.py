@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from topology.assess.damage import Post
 from topology.assess.hosts import Hosts, posts, servers
 from topology.assess.shapes import Servers, Shape
-from topology.kind import kind_of
+from topology.derived.dependencies import candidates
+from topology.derived.service_kind import kind_of
 from topology.model import Cloud, SiteRole
-from topology.uses import candidates
 
 APPLICATION = "application"
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from failures import Text
+from govcloud.errors import Text
+from topology.derived.timings import LEAST_TTL
 from topology.planning.plan import TABLE
 from topology.planning.rows_city import AWAIT_LEASE
 from topology.planning.steps import Action, Plan
-from topology.timings import LEAST_TTL
 
 
 class Measured(NamedTuple):

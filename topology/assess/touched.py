@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from failures import Text
+from govcloud.errors import Text
 from topology.assess.terms import COPY_GONE_S
-from topology.hostnames import server_name
+from topology.derived.hostnames import server_name
+from topology.diagnostics.rules import Path, dotted
 from topology.model import Cloud, SiteRole
 from topology.planning.rows_city import SWITCH
-from topology.rules import Path, dotted
-from topology.situation import ServerSet, Situation
+from topology.review.context import ServerSet, Situation
 
 Place = tuple[Path, str]
 """Whose servers, and at which site."""

@@ -13,12 +13,12 @@ from topology.checks.servers import SERVER_CHECKS
 from topology.checks.services import SERVICE_CHECKS
 from topology.checks.sites import SITE_CHECKS
 from topology.checks.zones import ZONE_CHECKS
-from topology.findings import Finding
-from topology.kind import kind_of
+from topology.derived.service_kind import kind_of
+from topology.diagnostics.findings import Finding
+from topology.diagnostics.rules import MAX_FINDINGS
 from topology.kinds import NAMES
+from topology.language.positions import Places
 from topology.model import Cloud
-from topology.places import Places
-from topology.rules import MAX_FINDINGS
 
 CHECKS = (
     *SITE_CHECKS,

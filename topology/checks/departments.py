@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Check, Flaw
+from govcloud.errors import Text
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud
-from topology.rules import Path, Rule
 
 # A host name holds 63 characters; servers add a dash and a number of two digits.
 LONGEST = 60

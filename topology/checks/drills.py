@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from zoneinfo import available_timezones
 
-from failures import Text
-from topology.check import Check, Flaw
+from govcloud.errors import Text
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Rule
+from topology.language.drill_requirements import REHEARSALS
+from topology.language.suggestions import choose
+from topology.language.time_zones import zone_named
 from topology.model import Cloud
-from topology.nearest import choose
-from topology.rehearsals import REHEARSALS
-from topology.rules import Rule
-from topology.time_zones import zone_named
 
 
 def _unknown(cloud: Cloud) -> Iterator[Flaw]:

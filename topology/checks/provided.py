@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
-from failures import Text
-from topology.addresses import AddressRange, edge_gateway, edge_pool
-from topology.check import Check, Flaw
+from govcloud.errors import Text
+from topology.addressing.addresses import AddressRange, edge_gateway, edge_pool
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Path, Rule, dotted
 from topology.model import Cloud, External
-from topology.rules import Path, Rule, dotted
 
 
 def externals(cloud: Cloud) -> Iterator[tuple[Path, str, External]]:

@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
-from failures import Text
-from topology.findings import Finding
+from govcloud.errors import Text
+from topology.diagnostics.findings import Finding
+from topology.diagnostics.rules import MAX_FINDINGS, Path, Rule, show
+from topology.language.positions import Places
+from topology.language.shape import object_at
+from topology.language.suggestions import choose, nearest
 from topology.model import Cloud
-from topology.nearest import choose, nearest
-from topology.places import Places
-from topology.rules import MAX_FINDINGS, Path, Rule, show
-from topology.shape import object_at
 
 
 @dataclass(frozen=True)

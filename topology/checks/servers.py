@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import PurePosixPath
 
-from failures import Text
-from topology.check import Check, Flaw
+from govcloud.errors import Text
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud, FlavorSize, Image
-from topology.rules import Path, Rule
 
 
 def _shapes(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str]]:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Check, Flaw
-from topology.kind import Need
+from govcloud.errors import Text
+from topology.derived.dependencies import needed
+from topology.derived.service_kind import Need
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Rule
 from topology.model import Cloud
-from topology.rules import Rule
-from topology.uses import needed
 
 
 def _needs(cloud: Cloud) -> Iterator[tuple[str, Need, tuple[str, ...]]]:

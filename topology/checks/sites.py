@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Check, Flaw
+from govcloud.errors import Text
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Rule
 from topology.model import Cloud, SiteRole
-from topology.rules import Rule
 
 POWER_OFF_S = 120
 """A plan proves a lost site off within minutes, and asks a person after that."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from ipaddress import IPv4Network
 
-from failures import Text
-from topology.check import Check, Flaw
+from govcloud.errors import Text
+from topology.addressing.slots import Ledger, faults
 from topology.checks.provided import externals, pools
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud
-from topology.rules import Path, Rule
-from topology.slots import Ledger, faults
 
 LINES = IPv4Network("198.18.0.0/15")
 """The ends of the sites' lines take their addresses from here."""

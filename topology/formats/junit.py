@@ -7,8 +7,8 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from failures import Text
-from topology.findings import Finding, Severity
+from govcloud.errors import Text
+from topology.diagnostics.findings import Finding, Severity
 from topology.formats.repository import in_repository
 
 _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")

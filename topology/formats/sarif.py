@@ -7,11 +7,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from failures import NOTHING, Text
-from topology.acceptance import Acceptance
-from topology.findings import Finding
+from govcloud.errors import NOTHING, Text
+from topology.diagnostics.findings import Finding
+from topology.diagnostics.rules import Rule
 from topology.formats.repository import in_repository
-from topology.rules import Rule
+from topology.review.acceptance import Acceptance
 
 SCHEMA = "https://json.schemastore.org/sarif-2.1.0.json"
 ROOT = "%SRCROOT%"

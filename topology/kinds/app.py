@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from failures import Text
+from govcloud.errors import Text
 from topology.assess.damage import Post
 from topology.assess.hosts import Hosts, everywhere, placed, posts
 from topology.assess.shapes import Portal
-from topology.check import Flaw
-from topology.kind import MANAGEMENT, Ingress, Kind, Need
+from topology.derived.dependencies import candidates
+from topology.derived.service_kind import MANAGEMENT, Ingress, Kind, Need
+from topology.derived.timings import DNS_CHECK_SECONDS
+from topology.diagnostics.check import Flaw
 from topology.kinds.postgresql import shape as database_shape
 from topology.model import Cloud, SiteRole
-from topology.situation import Situation, doubt, flaw
-from topology.timings import DNS_CHECK_SECONDS
-from topology.uses import candidates
+from topology.review.context import Situation, doubt, flaw
 
 PORT = 443
 MEANT_OTHERWISE = frozenset(

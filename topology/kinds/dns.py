@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Flaw
-from topology.kind import ANY, MANAGEMENT, ZONE, Ingress, Kind, Need
+from govcloud.errors import Text
+from topology.derived.dependencies import candidates
+from topology.derived.service_kind import ANY, MANAGEMENT, ZONE, Ingress, Kind, Need
+from topology.diagnostics.check import Flaw
+from topology.language.values import duration
 from topology.model import Cloud
-from topology.situation import Situation, doubt
-from topology.uses import candidates
-from topology.values import duration
+from topology.review.context import Situation, doubt
 
 FIRST_PORT = 5000
 PORTS_EACH = 2

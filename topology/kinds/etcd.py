@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from itertools import combinations
 
-from failures import Text
+from govcloud.errors import Text
 from topology.assess.damage import Post, Store
 from topology.assess.hosts import Hosts, everywhere, posts
-from topology.check import Flaw
-from topology.distances import round_trips
-from topology.kind import MANAGEMENT, ZONE, Ingress, Kind
+from topology.derived.distances import round_trips
+from topology.derived.service_kind import MANAGEMENT, ZONE, Ingress, Kind
+from topology.derived.timings import MOST_ELECTION_MS, store_timings
+from topology.diagnostics.check import Flaw
 from topology.model import Cloud, Service
-from topology.situation import Situation, doubt, flaw
-from topology.timings import MOST_ELECTION_MS, store_timings
+from topology.review.context import Situation, doubt, flaw
 
 
 def _members(situation: Situation) -> Iterator[tuple[str, Service, int]]:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Flaw
-from topology.kind import MANAGEMENT, SERVICE, TENANTS, Ingress, Kind
+from govcloud.errors import Text
+from topology.derived.service_kind import MANAGEMENT, SERVICE, TENANTS, Ingress, Kind
+from topology.diagnostics.check import Flaw
 from topology.model import Cloud
-from topology.situation import Situation, doubt
+from topology.review.context import Situation, doubt
 
 PROMETHEUS, ALERTMANAGER, GOSSIP, LOGS, NODE = 9090, 9093, 9094, 2514, 9100
 PORTS = {

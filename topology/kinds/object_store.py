@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from failures import Text
+from govcloud.errors import Text
 from topology.assess.damage import Post
 from topology.assess.hosts import Hosts, everywhere, posts
 from topology.assess.shapes import Replicas
-from topology.kind import MANAGEMENT, ZONE, Ingress, Kind
+from topology.derived.service_kind import MANAGEMENT, ZONE, Ingress, Kind
 from topology.model import Cloud
 
 PORT = 8080

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
-from failures import Text
+from govcloud.errors import Text
 from topology.assess.damage import Post, Store
 from topology.assess.databases import Database, voters
 from topology.assess.hosts import Hosts, everywhere, placed, posts
-from topology.check import Check, Flaw
-from topology.kind import MANAGEMENT, ZONE, Ingress, Kind, Need
+from topology.derived.dependencies import candidates
+from topology.derived.service_kind import MANAGEMENT, ZONE, Ingress, Kind, Need
+from topology.derived.timings import LEAST_RTO, LEAST_TTL, SAFE_RTO, timings
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Rule
+from topology.language.postgresql_parameters import PARAMETER_CHECKS
+from topology.language.values import duration
 from topology.model import Cloud, SiteRole
-from topology.postgresql_parameters import PARAMETER_CHECKS
-from topology.rules import Rule
-from topology.situation import Situation, doubt, flaw
-from topology.timings import LEAST_RTO, LEAST_TTL, SAFE_RTO, timings
-from topology.uses import candidates
-from topology.values import duration
+from topology.review.context import Situation, doubt, flaw
 
 STRICT_COPIES = 3
 POOLER_PORT = 6432

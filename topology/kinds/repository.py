@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from topology.kind import MANAGEMENT, TENANTS, Ingress, Kind
+from topology.derived.service_kind import MANAGEMENT, TENANTS, Ingress, Kind
 
 KIND = Kind(
     ingress=(

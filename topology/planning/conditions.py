@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from failures import Text
+from govcloud.errors import Text
 from topology.planning import looks
 from topology.planning.steps import Case, Look, Step
 from topology.planning.world import Seen, World

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from enum import StrEnum
 
-from failures import Text
+from govcloud.errors import Text
 from topology.planning.world import Seen, World
 
 

@@ -9,13 +9,15 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from failures import Text
-from topology.findings import Finding
-from topology.kind import kind_of
+from govcloud.errors import Text
+from topology.derived.service_kind import kind_of
+from topology.diagnostics.findings import Finding
+from topology.diagnostics.rules import MAX_FINDINGS
 from topology.kinds import NAMES
+from topology.language.positions import Places
 from topology.model import Cloud
-from topology.places import Places
 from topology.review.calendars import MOST, schedules
+from topology.review.context import Review, Situation
 from topology.review.copies import COPY_REVIEWS
 from topology.review.drills import DRILL_REVIEWS, clock
 from topology.review.failover import FAILOVER_REVIEWS
@@ -26,8 +28,6 @@ from topology.review.openings import OPENING_REVIEWS
 from topology.review.parties import PARTY_REVIEWS
 from topology.review.promises import PROMISE_REVIEWS
 from topology.review.room import ROOM_REVIEWS
-from topology.rules import MAX_FINDINGS
-from topology.situation import Review, Situation
 
 REVIEWS = (
     *LINE_REVIEWS,

@@ -6,16 +6,16 @@ from collections import Counter
 from collections.abc import Iterator
 from math import ceil
 
-from failures import Text
-from topology.backup_places import backup_sites, no_backup_site
-from topology.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estimate_backup_space
-from topology.check import Flaw
-from topology.kind import kind_of
+from govcloud.errors import Text
+from topology.derived.backup_sites import backup_sites, no_backup_site
+from topology.derived.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estimate_backup_space
+from topology.derived.dependencies import needed
+from topology.derived.service_kind import kind_of
+from topology.diagnostics.check import Flaw
+from topology.diagnostics.rules import Path
+from topology.language.values import duration
 from topology.model import Tier
-from topology.rules import Path
-from topology.situation import Situation, doubt, flaw, held_gb
-from topology.uses import needed
-from topology.values import duration
+from topology.review.context import Situation, doubt, flaw, held_gb
 
 DECISION_SECONDS = 420
 """A person decides to go to the DR site; the fastest region failover that was published takes 7 minutes."""

@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from itertools import islice, pairwise
 
-from failures import Text
-from topology.check import Flaw
+from govcloud.errors import Text
+from topology.diagnostics.check import Flaw
+from topology.language.drill_requirements import REHEARSALS
+from topology.language.time_zones import local
+from topology.language.values import duration
 from topology.model import Cloud
-from topology.rehearsals import REHEARSALS
 from topology.review.calendars import MOST, Schedule
-from topology.situation import Situation, doubt
-from topology.time_zones import local
-from topology.values import duration
+from topology.review.context import Situation, doubt
 
 DRILLED_LEVEL = 5
 SATURDAY = 5

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Flaw
-from topology.situation import Situation, doubt
-from topology.timings import LEAST_RTO, SAFE_RTO, has_fast_failover
-from topology.values import duration
+from govcloud.errors import Text
+from topology.derived.timings import LEAST_RTO, SAFE_RTO, has_fast_failover
+from topology.diagnostics.check import Flaw
+from topology.language.values import duration
+from topology.review.context import Situation, doubt
 
 UNATTENDED_SCENARIO = "site-network-loss-unattended"
 

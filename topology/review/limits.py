@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Flaw
-from topology.situation import Situation, doubt
-from topology.values import duration
+from govcloud.errors import Text
+from topology.diagnostics.check import Flaw
+from topology.language.values import duration
+from topology.review.context import Situation, doubt
 
 LIMITS = {"api": (3, 120), "boot": (60, 3600)}
 """Least and most seconds: on an ordinary OpenStack a token took up to 2.9 s, an emulated server 12 minutes to boot."""

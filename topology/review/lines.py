@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from heapq import nlargest
 from itertools import combinations, islice
 
-from failures import Text
-from topology.check import Flaw
-from topology.kind import kind_of
+from govcloud.errors import Text
+from topology.derived.service_kind import kind_of
+from topology.diagnostics.check import Flaw
+from topology.diagnostics.rules import Path
 from topology.kinds import NAMES
+from topology.language.suggestions import alike
 from topology.model import Cloud
-from topology.nearest import alike
-from topology.rules import Path
-from topology.situation import Situation, doubt, flaw, held_gb
+from topology.review.context import Situation, doubt, flaw, held_gb
 
 SYNC_MS = 5
 """One way: what makers of same-city dual-active storage ask for."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import Text
-from topology.check import Flaw
+from govcloud.errors import Text
+from topology.diagnostics.check import Flaw
+from topology.diagnostics.rules import Path
 from topology.model import Opening
-from topology.rules import Path
-from topology.situation import Situation, doubt
+from topology.review.context import Situation, doubt
 
 EVERYONE, DEPARTMENT = "any", "department"
 DATA_PORTS = {

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from failures import Text
-from topology.check import Flaw
+from govcloud.errors import Text
+from topology.diagnostics.check import Flaw
 from topology.model import Cloud, DutyName, Party
-from topology.situation import Situation, doubt
+from topology.review.context import Situation, doubt
 
 
 def _names(words: str) -> frozenset[str]:

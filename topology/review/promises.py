@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import combinations
 
-from failures import Text
-from topology.check import Flaw
-from topology.kind import kind_of
+from govcloud.errors import Text
+from topology.derived.service_kind import kind_of
+from topology.diagnostics.check import Flaw
+from topology.language.values import duration
 from topology.model import Tier
-from topology.situation import Situation, doubt
+from topology.review.context import Situation, doubt
 from topology.standards.recovery_levels import LEVELS
-from topology.values import duration
 
 MOST_LOSS = {level: LEVELS[level].most_rpo for level in (6, 5)}
 """By level of GB/T 20988: the RPO in seconds of its informative annex, where editions and readers agree."""

@@ -6,14 +6,14 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import IPv4Network
 
-from failures import Text
-from topology.addresses import edge_pool, fixed_range, pool
-from topology.check import Flaw
-from topology.kind import accepted
+from govcloud.errors import Text
+from topology.addressing.addresses import edge_pool, fixed_range, pool
+from topology.addressing.slots import SITE_BITS
+from topology.derived.service_kind import accepted
+from topology.diagnostics.check import Flaw
+from topology.diagnostics.rules import Path
 from topology.model import Cloud, External
-from topology.rules import Path
-from topology.situation import ServerSet, Situation, demand, doubt, flaw
-from topology.slots import SITE_BITS
+from topology.review.context import ServerSet, Situation, demand, doubt, flaw
 
 GIB_PER_TIB = 1024
 DEFAULT_RULES = 2

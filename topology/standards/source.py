@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from failures import Text
+from govcloud.errors import Text
 
 
 class Source(NamedTuple):

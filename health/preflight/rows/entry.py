@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from failures import NOTHING, GovcloudError, SiteUnreachable, Text
+from govcloud.errors import NOTHING, GovcloudError, SiteUnreachable, Text
 from health.preflight.check import Check, Remark, failed, passed
 from health.preflight.facts import Facts, Login, Service, known
 from health.preflight.needs import Needs

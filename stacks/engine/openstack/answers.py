@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from typing import Any
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.engine.openstack.causes import Answered, cause
 from stacks.engine.provider import AnswerLost, RefusedByApi
 

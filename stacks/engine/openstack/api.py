@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from stacks.engine.openstack.answers import Ask
 from stacks.engine.openstack.client import Client
 from stacks.engine.openstack.quotas import exceeded

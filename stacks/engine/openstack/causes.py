@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import requests
 import urllib3
 
-from failures import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
 from stacks.connections import proxy_of, shown
 
 Raised = TypeVar("Raised", bound=BaseException)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from stacks.engine.openstack.answers import Ask
 from stacks.engine.provider import AnswerLost, RefusedByApi
 

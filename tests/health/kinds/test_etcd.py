@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
+from govcloud.parallel import NoAnswer
 from health.kinds.etcd import RULES, QuorumView, quorum_views
 from health.probes import etcd
-from health.probes.budget import NoAnswer
 from health.probes.etcd import read_etcd, read_quota
 from health.probes.fleet import Fleet, Place
 from health.probes.web import Web
 from health.status.readings import read_all
-from tests.dr_drills.actions.conftest import HOME, member_words
+from tests.dr_drills.failover.actions.conftest import HOME, member_words
 from tests.dr_drills.pretence import KEYS
 from tests.ports import free_port
 

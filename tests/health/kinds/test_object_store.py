@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kinds import app, object_store
 from health.kinds.object_store import RULES, StoreView
 from health.probes.application import ReceiptReading
-from health.probes.budget import Unknown
 from health.probes.fleet import Fleet
 from health.probes.objects import ServerReading, object_stores
 from health.probes.trust import Keys

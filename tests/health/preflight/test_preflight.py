@@ -13,7 +13,7 @@ import yaml
 
 import cli
 from commands.frame import start
-from failures import GateRefused
+from govcloud.errors import GateRefused
 from health.preflight.preflight import needs_here, refuse_unbuildable
 from stacks.rollout.workspace import Workspace, open_workspace
 from tests.health.preflight import stock_site, town

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from failures import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
+from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
 from health.preflight.check import judged
 from health.preflight.checks import CHECKS
 from health.preflight.facts import Facts, Host, Physical, Pool, Room, Service, Taken, known

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from health.preflight import ways
 from health.verdicts import Verdict
 from inventories import jumps

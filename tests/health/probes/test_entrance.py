@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from govcloud.parallel import NoAnswer
 from health.probes import entrance
-from health.probes.budget import NoAnswer
 from health.probes.entrance import EntranceReading, resolve
 from tests.dr_drills.pretence import answering
 

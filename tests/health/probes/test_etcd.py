@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from govcloud.parallel import NoAnswer
 from health.probes import etcd
-from health.probes.budget import NoAnswer
 from health.probes.web import Web
 from tests.dr_drills.pretence import KEYS, Answer, certified, serving
 

@@ -8,13 +8,13 @@ from contextlib import ExitStack
 
 import pytest
 
-from health.probes.budget import NoAnswer
+from govcloud.parallel import NoAnswer
 from health.probes.database import Login
 from health.probes.postgresql import FULL, Commits, ServerReading, read_server
 from health.probes.trust import Keys
 from health.probes.web import Web
-from tests.dr_drills.clients.server import DATABASE, PASSWORD, USER, Server, running
 from tests.dr_drills.pretence import AUTHORITY, certified
+from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, Server, running
 from tests.ports import free_port
 
 HERE = "127.0.0.1"

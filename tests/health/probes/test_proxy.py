@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from health.probes.budget import NoAnswer
+from govcloud.parallel import NoAnswer
 from health.probes.proxy import parsed
 
 PAGE = """\

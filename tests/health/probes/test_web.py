@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from health.probes.budget import NoAnswer, NotReached
+from govcloud.parallel import NoAnswer, NotReached
 from health.probes.trust import Keys
 from health.probes.web import Patience, Web
 from inventories.authority import new_authority

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer
 from health.probes import entrance, etcd, exporter, patroni
-from health.probes.budget import NoAnswer
 from health.probes.database import Login
 from health.probes.trust import Keys
 from health.proofs import copies, proof, tools

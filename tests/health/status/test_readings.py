@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from govcloud.parallel import Unknown
 from health.probes import entrance, exporter
-from health.probes.budget import Unknown
 from health.probes.entrance import resolve
 from health.probes.exporter import HostReading, read_host
 from health.probes.fleet import Fleet, Place

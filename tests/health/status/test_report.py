@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from failures import Text
+from govcloud.errors import Text
+from govcloud.parallel import Unknown
 from health.kinds import monitoring
 from health.probes.application import HealthReading, read_health
-from health.probes.budget import Unknown
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import read_etcd, read_quota
 from health.probes.exporter import Backup, BackupBudget, HostReading, RoundTrip, read_host
@@ -38,7 +38,7 @@ from tests.dr_drills.city import (
     swapped,
     well,
 )
-from topology.links import link_names
+from topology.derived.links import link_names
 
 
 def assessed(readings: Readings) -> HealthReport:

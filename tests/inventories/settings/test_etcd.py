@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from inventories.clusters import odd
 from inventories.derive import derive
 from inventories.settings.etcd import timings

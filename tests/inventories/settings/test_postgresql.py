@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from inventories.derive import derive
 from tests.inventories import clouds
 

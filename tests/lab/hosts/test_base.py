@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from lab.hosts import base
 from lab.hosts.base import base_path, make_base, source_lines
 from lab.hosts.recipe import Recipe

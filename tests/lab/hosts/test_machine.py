@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 import topology
-from failures import OutsideFailed
+from govcloud.errors import OutsideFailed
 from lab import clock
 from lab.check import quick
 from lab.commands import run

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import topology
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from lab.hosts.recipe import parse, recipes_of
 from topology.load import load_cloud
 

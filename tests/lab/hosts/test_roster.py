@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from failures import WrongUsage
+from govcloud.errors import WrongUsage
 from lab.hosts.machine import Machine
 from lab.hosts.roster import find, look, machines
 from tests.lab.hosts.test_spec import SPEC

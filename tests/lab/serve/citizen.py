@@ -8,8 +8,8 @@ from itertools import cycle, pairwise
 from threading import Event, Thread
 from typing import Self
 
+from govcloud.parallel import NoAnswer
 from health.probes.application import apply, look_up
-from health.probes.budget import NoAnswer
 from health.probes.entrance import resolve
 from health.probes.fleet import Fleet
 from health.probes.trust import Keys

@@ -11,14 +11,14 @@ from pathlib import Path
 import openstack
 
 import topology
-from dr_drills import scenarios
+from dr_drills.drills import scenarios
+from govcloud.home import home_of
 from health.probes.fleet import Fleet
 from health.probes.trust import Keys
 from health.probes.web import Web
 from inventories.keys import operator_keys
 from inventories.opening import open_inventory
 from lab.place import DEFAULT_CACHE, RUN, Place
-from stacks.rollout.home import home_of
 from tests.lab.command import Govcloud
 from topology.load import load_cloud
 from topology.model import Cloud

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from dr_drills.journal.event import EventKind
+from dr_drills.evidence.journal.event import EventKind
 from tests.lab.command import Ended, Govcloud, Started
 
 ACTS = frozenset(

@@ -6,11 +6,11 @@ import time
 from dataclasses import dataclass
 from typing import Self
 
-from dr_drills.clients.clients import clients_of
-from dr_drills.clients.markers import Markers
-from dr_drills.clients.watch import Watch
-from dr_drills.session.measure import measured
-from dr_drills.session.operations import Counted
+from dr_drills.drills.operations import Counted
+from dr_drills.workloads.clients import clients_of
+from dr_drills.workloads.markers import Markers
+from dr_drills.workloads.measure import measured
+from dr_drills.workloads.watch import Watch
 from tests.lab.serve.cityhall import CityHall
 
 HZ, HOLD_S = 10.0, 3.0

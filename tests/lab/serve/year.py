@@ -16,15 +16,15 @@ from unittest.mock import patch
 
 import yaml
 
+from govcloud.home import home_of
 from health.kinds.monitoring import query
 from health.probes.patroni import read_patroni
 from inventories.authority import days_left, names_in, new_certificate
 from inventories.vault import SECRETS, Vault
 from lab.hosts import base
 from lab.openstack.install import install_packages
-from playbooks.bundle.fill import bundle
-from playbooks.bundle.recipe import read_recipe
-from stacks.rollout.home import home_of
+from playbooks.controller.bundle.fill import bundle
+from playbooks.controller.bundle.recipe import read_recipe
 from stacks.rollout.sealing import open_secrets
 from tests.lab.command import Ended
 from tests.lab.serve.citizen import Citizen

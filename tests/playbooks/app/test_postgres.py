@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from certificates.postgres import Database
-from tests.dr_drills.clients.server import DATABASE, PASSWORD, USER, running
 from tests.dr_drills.pretence import AUTHORITY, certified
+from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, running
 from tests.playbooks.app.shelf import SETTINGS
 from tests.ports import free_port
 

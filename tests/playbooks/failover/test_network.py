@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from playbooks.order import HOME
+from playbooks.controller.order import HOME
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace needs root")
 

@@ -7,7 +7,7 @@ from itertools import permutations, product
 
 import pytest
 
-from dr_drills.journal import shared, unattended
+from dr_drills.evidence.journal import shared, unattended
 from failover_policy import MAX_HANDOVERS, PLAN_LOCK, PLAN_PERMIT, Handover, Refusal, decide_handover
 from tests.playbooks.failover.states import CLUSTER, CONFIG, LEADER, STANDBY, SYNC, TERM, build_state, build_vote
 

@@ -14,7 +14,7 @@ import pulumi_openstack as openstack
 import pytest
 from pulumi import Output, ResourceOptions
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from stacks.engine.host import RunRequest, run
 from stacks.engine.values import UNKNOWN, mask, reveal
 from tests.stacks.engine.conftest import Bench, ops

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import InputInvalid, OutsideFailed
+from govcloud.errors import InputInvalid, OutsideFailed
 from stacks.engine.journal import Journal, read
 
 

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from stacks.engine.secrets import Secrets
 from stacks.engine.values import wrap
 from tests.stacks.engine.conftest import PASSPHRASE

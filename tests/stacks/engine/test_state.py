@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from failures import InputInvalid, OutsideFailed
+from govcloud.errors import InputInvalid, OutsideFailed
 from stacks.engine.deployment import dependencies, ordered
 from stacks.engine.secrets import Secrets
 from stacks.engine.state import StackState

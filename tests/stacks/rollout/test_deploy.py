@@ -11,18 +11,18 @@ from typing import Any
 
 import pytest
 
-from failures import GateRefused, InputInvalid, Interrupted, OutcomeUnknown, SiteUnreachable, Text
+from govcloud.errors import GateRefused, InputInvalid, Interrupted, OutcomeUnknown, SiteUnreachable, Text
+from govcloud.locks import hold
 from stacks.engine.events import Failed, Op
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.destroy import destroy
-from stacks.rollout.locks import hold
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import Standing
 from stacks.rollout.report import RunReport
 from stacks.rollout.run import Verdict
 from stacks.rollout.workspace import Workspace
 from tests.stacks.city import FakeTerminal, World, backends, records_of, write_city
-from topology.ledger import path_for
+from topology.addressing.ledger import path_for
 
 TWO = {"health": 4, "roads": 4}
 ALL = {f"smalltown.{s}.{d}" for s in ("east", "west") for d in ("foundation", "health", "roads")}

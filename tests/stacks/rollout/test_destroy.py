@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import GateRefused
+from govcloud.errors import GateRefused
 from stacks.rollout.deploy import deploy
 from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from failures import GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, SiteUnreachable, Text
 from stacks.engine.events import Change, Op, Outcome
 from stacks.rollout.deploy import deploy
 from stacks.rollout.drift import Drifted, Kind, drift

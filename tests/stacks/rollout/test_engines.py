@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from failures import GateRefused, OutsideFailed
+from govcloud.errors import GateRefused, OutsideFailed
 from stacks.rollout.engines import engine_name, refuse_other, require_pulumi
 from stacks.rollout.records import Record, Result
 

@@ -16,7 +16,8 @@ from typing import Any
 import pytest
 import yaml
 
-from failures import GateRefused, GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable, Text
+from govcloud.home import home_of
 from stacks.access import SiteAccess
 from stacks.engine.provider import Properties
 from stacks.engine.values import reveal
@@ -24,7 +25,6 @@ from stacks.rollout import embedded
 from stacks.rollout.claims import NETWORK, PROJECT, Holder, SiteClaims, claims_of
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.embedded import Embedded
-from stacks.rollout.home import home_of
 from stacks.rollout.lost_ledger import SUBNET, Subnet
 from stacks.rollout.options import RunOptions
 from stacks.rollout.owners import ALWAYS_MARKED, told_by

@@ -9,7 +9,7 @@ from threading import Event, Lock
 
 import pytest
 
-from failures import GateRefused, GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
 from stacks.engine.events import Failed, Op, Outcome
 from stacks.rollout.plan import StackPlan, Standing
 from stacks.rollout.run import Ended, Job, Stage, Verdict, judged, run_jobs

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from failures import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed, Text
 from stacks.engine.secrets import Secrets
 from stacks.rollout import embedded
 from stacks.rollout.claims import SiteClaims
@@ -27,7 +27,7 @@ from tests.stacks import small
 from tests.stacks.city import FakeTerminal, records_of
 from tests.stacks.memory import MemorySite
 from tests.stacks.recorder import REACH
-from topology import ledger
+from topology.addressing import ledger
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 
-from failures import GovcloudError, SiteUnreachable
+from govcloud.errors import GovcloudError, SiteUnreachable
 from stacks.rollout.sites import failures, reach
 from tests.stacks.engine.openstack.certificates import secured
 from tests.stacks.engine.openstack.fake_site import FakeSite

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from failures import GateRefused, InputInvalid, OutsideFailed, WrongUsage
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
+from govcloud.home import Home
 from stacks.engine.secrets import Secrets
 from stacks.engine.state import StackState
 from stacks.engine.values import wrap
-from stacks.rollout.home import Home
 from stacks.rollout.records import Record, Records, Result
 from stacks.rollout.sealing import open_secrets
 from stacks.rollout.stack_index import known_stacks

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from failures import GovcloudError, SiteUnreachable
+from govcloud.errors import GovcloudError, SiteUnreachable
 from health.preflight.apis import VERSIONED
 from stacks.rollout.claims import read_claims
 from stacks.rollout.world import read_worlds

@@ -12,15 +12,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from unittest.mock import patch
 
-from failures import GovcloudError
-from stacks.rollout.home import home_of
+from govcloud.errors import GovcloudError
+from govcloud.home import home_of
 from stacks.rollout.working import alone
 from stacks.store import turn
 
 CLOUD = "smalltown"
 WORK = """
 import os, sys
-from stacks.rollout.home import home_of
+from govcloud.home import home_of
 from stacks.rollout.working import alone
 from stacks.store import turn
 

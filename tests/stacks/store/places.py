@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from lab.indexes import uv_settings
-from tests.dr_drills.clients.server import DATABASE, PASSWORD, USER, running
 from tests.dr_drills.pretence import certified
+from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, running
 from tests.ports import free_port
 
 SERVER = ("moto[s3]==5.2.7", "flask==3.1.3", "flask-cors==6.0.5")

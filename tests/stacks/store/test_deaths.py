@@ -14,7 +14,7 @@ from tests.stacks.store.operators import CLOUD, Operator
 
 DIES = """
 import os, sys
-from stacks.rollout.home import home_of
+from govcloud.home import home_of
 from stacks.rollout.working import alone
 from stacks.store import objects
 

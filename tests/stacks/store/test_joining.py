@@ -11,8 +11,8 @@ import pytest
 
 import cli
 from commands.frame import start
+from govcloud.home import home_of
 from stacks.rollout.deploy import deploy, preview
-from stacks.rollout.home import home_of
 from stacks.rollout.options import RunOptions
 from stacks.store import sharing
 from tests.stacks.city import FakeTerminal, World, backends, write_city

@@ -12,7 +12,7 @@ from unittest.mock import patch
 
 import pytest
 
-from failures import InputInvalid
+from govcloud.errors import InputInvalid
 from stacks.store.address import open_store
 from stacks.store.store import Store, StoreSilent
 from tests.ports import free_port

@@ -6,7 +6,7 @@ from itertools import combinations
 from random import Random
 from typing import Any
 
-from topology.distances import round_trips
+from topology.derived.distances import round_trips
 from topology.model import Cloud
 
 SITES = ("a", "b", "c", "d")

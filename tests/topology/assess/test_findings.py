@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from tests.topology.town import ROOT, town
+from topology.addressing.ledger import plan_for
 from topology.assess.assessment import assess
 from topology.assess.findings import ASSESS_RULES, Struck, struck
 from topology.assess.report import Report
 from topology.assess.since import Side, Since
-from topology.findings import Severity
-from topology.ledger import plan_for
+from topology.diagnostics.findings import Severity
 from topology.load import cloud_of, read
 
 PORTAL = "portal: {template: small, tier: standard, count: 2}"

@@ -11,10 +11,10 @@ import pytest
 
 from tests.topology.assess.test_quanzhou import FILE
 from tests.topology.changes import flagship
+from topology.addressing.ledger import path_for, plan_for
 from topology.assess.assessment import assess
 from topology.assess.evidence import Drilled
 from topology.assess.since import Side, Since
-from topology.ledger import path_for, plan_for
 from topology.load import load_cloud
 
 

@@ -8,9 +8,9 @@ import pytest
 
 from tests.topology.town import town
 from topology.checks.references import REFERENCES, Reference
+from topology.language.shape import inner, object_at, plain
 from topology.load import read
 from topology.model import Cloud
-from topology.shape import inner, object_at, plain
 
 
 @pytest.mark.parametrize("row", REFERENCES, ids=lambda row: row.rule.id)

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from tests.topology.town import town
-from topology.check import Check
 from topology.checks import CHECKS
+from topology.diagnostics.check import Check
 from topology.load import load_cloud, read
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from xml.etree import ElementTree as ET
 
-from failures import Text
-from tests.topology.test_render import HOSTILE, NOTE
-from topology.findings import Severity
+from govcloud.errors import Text
+from tests.topology.formats.test_render import HOSTILE, NOTE
+from topology.diagnostics.findings import Severity
 from topology.formats.junit import Case, Suite, junit
 
 ASKED = Text("asked <&>", "问")

@@ -8,9 +8,9 @@ from typing import Any
 
 from jsonschema import Draft202012Validator
 
-from failures import Text
-from tests.topology.test_render import HOSTILE, NOTE
-from topology.catalogue import RULES
+from govcloud.errors import Text
+from tests.topology.formats.test_render import HOSTILE, NOTE
+from topology.formats.catalogue import RULES
 from topology.formats.sarif import sarif
 
 

@@ -15,7 +15,7 @@ from nova import conf, exception, objects
 from nova.compute import power_state
 from nova.virt import event, hardware
 
-from failures import GovcloudError
+from govcloud.errors import GovcloudError
 from govlab.bases import Bases, NoBase
 from govlab.border import Border
 from govlab.hosts import DeclaredHost

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from failures import OutsideFailed, Text
+from govcloud.errors import OutsideFailed, Text
 from stacks.engine.openstack.api import Api
 from stacks.engine.openstack.rows import Inputs
 from stacks.engine.provider import AnswerLost, RefusedByApi

@@ -1,0 +1,118 @@
+"""Opens a cloud for a drill: its hosts, the operator's keys, who observes it, and its lab where there is one."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from dr_drills.drills.lab_access import FindLab, Lab
+from dr_drills.failover.hosts.fences import HostFences
+from dr_drills.failover.hosts.nova import NovaPower, Server
+from dr_drills.failover.hosts.own_power import OwnPower
+from dr_drills.failover.hosts.ssh import SshHosts
+from dr_drills.failover.observe.evidence import Proof
+from dr_drills.failover.observe.observer import Observer
+from dr_drills.workloads.watch import Watch
+from govcloud.errors import InputInvalid, Text
+from govcloud.home import Home, home_of
+from health.probes.fleet import Fleet
+from health.probes.trust import Keys
+from inventories.derive import derive
+from inventories.fences import Networks, networks_of
+from inventories.hosts import Register, register
+from inventories.keys import operator_keys
+from inventories.opening import Opened, open_hosts, use_doors
+from topology.addressing.ledger import plan_for
+from topology.load import cloud_of, read
+from topology.model import Cloud
+
+_FIRST = Text("deploy it first: govcloud deploy", "请先部署：govcloud deploy")
+
+
+@dataclass
+class OpenCloud:
+    """A cloud as a drill sees it; `digest` is of its topology, `watch` has the outside clients while they work.
+
+    `hosts` and `borders` are None where no host lets the operator in: what needs neither can be done all the same.
+    """
+
+    path: Path
+    cloud: Cloud
+    digest: str
+    home: Home
+    fleet: Fleet
+    variables: Mapping[str, Mapping[str, Any]]
+    networks: Networks
+    hosts: SshHosts | None
+    borders: HostFences | None
+    power: OwnPower
+    keys: Keys
+    observer: Observer
+    lab: Lab | None
+    watch: Watch | None = field(default=None)
+    vouched: Mapping[str, Proof] = field(default_factory=dict)
+    """The sites that a person saw off."""
+
+    def database_hosts(self) -> dict[tuple[str, str], str]:
+        """Return the first database server of each service and site."""
+        rows = [
+            ((name, place.site), place.host)
+            for name, database in self.observer.databases.items()
+            for place in database.places
+        ]
+        return dict(reversed(rows))
+
+
+def open_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> OpenCloud:
+    """Return a cloud with the keys to ask it. Raises InputInvalid when it has no credentials yet."""
+    reading = read(path)
+    cloud = cloud_of(reading)
+    home = home_of(cloud.name, os.environ)
+    keys = operator_keys(home, os.environ, note)
+    if keys is None:
+        raise InputInvalid(Text("this cloud was never configured", "该云尚未配置"), where=cloud.name, fix=_FIRST)
+    inventory = open_hosts(register(cloud, plan_for(cloud, path)), path, os.environ, note)
+    use_doors(inventory)
+    variables, networks = inventory.inventory.variables, networks_of(inventory.register)
+    everyone, hosts = Fleet.of(variables), hosts_of(inventory)
+    fences = HostFences(everyone, hosts, networks)
+    entered = hosts.open(fences.hosts)
+    if fences.hosts and not entered:
+        host, why = next(iter(hosts.silent().items()))
+        note(Text(f"no host lets us in; {host}: {why.en}", f"所有主机均无法登录；{host}：{why.zh}"))
+    borders = fences if entered else None
+    return OpenCloud(
+        path=path,
+        cloud=cloud,
+        digest=reading.digest,
+        home=home,
+        fleet=everyone,
+        variables=variables,
+        networks=networks,
+        hosts=hosts if entered else None,
+        borders=borders,
+        power=power_of(inventory),
+        keys=Keys.of(keys),
+        observer=Observer(everyone, Keys.of(keys), borders),
+        lab=find_lab(cloud),
+    )
+
+
+def hosts_of(inventory: Opened) -> SshHosts:
+    """Return the hosts of an inventory, entered by its keys and ways."""
+    return SshHosts({host.name: (host.address, inventory.doors[host.name]) for host in inventory.register.hosts})
+
+
+def power_of(inventory: Opened) -> OwnPower:
+    """Return the servers of an inventory's hosts, by the Nova of their sites, then by the sites' own commands."""
+    sites = {host.name: inventory.cloud.sites[host.site] for host in inventory.register.hosts}
+    nova = NovaPower({host: Server(sites[host].openstack, id_) for host, id_ in inventory.built.servers.items()})
+    return OwnPower(nova, {host: site.power_off for host, site in sites.items() if site.power_off})
+
+
+def fleet_of(hosts: Register) -> Fleet:
+    """Return the hosts of a cloud with what they run."""
+    return Fleet.of(derive(hosts).variables)

@@ -1,0 +1,82 @@
+"""The scheduled drills of a topology as systemd units: a service and a timer for each; pure."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from dr_drills.drills.scenarios.scenario import Scenario
+from topology.language.time_zones import drill_calendars
+from topology.model import Cloud, Drill
+from topology.planning.plan import TABLE
+from topology.planning.steps import Consent
+
+NOTE = "# Written by `govcloud drill schedule`; change the topology, not this file.\n"
+
+
+@dataclass(frozen=True)
+class Caller:
+    """How a timer calls govcloud: by itself, systemd runs it as root in /, without the operator's variables."""
+
+    program: Path
+    user: str
+    folder: Path
+    environ: Mapping[str, str]
+
+
+def may_lose(drill: Drill, scenario: Scenario) -> bool:
+    """Tell whether a drill has plans with a step that a second person must agree to."""
+    courses = (*scenario.recovery.courses, *scenario.recovery.afterwards)
+    rules = (rule for course in courses for rule in TABLE[course.plan])
+    return drill.level != "tabletop" and any(rule.consent is Consent.SECOND_PERSON for rule in rules)
+
+
+def units(cloud: Cloud, topology: Path, caller: Caller, approvals: Mapping[str, Path]) -> dict[str, str]:
+    """Return the texts of the units by file name; `approvals` has a folder for each drill that `may_lose`.
+
+    A run that was missed while the machine was off is caught up with (Persistent=), but only within its window: the
+    command refuses outside of it. Only one controller runs: the others find the lock taken.
+    """
+    found: dict[str, str] = {}
+    for name, calendar in drill_calendars(cloud).items():
+        unit, drill = f"govcloud-drill-{cloud.name}-{name}", cloud.drills[name]
+        line = [*words(drill, topology, approvals.get(name)), "--window", f"{drill.window}/{calendar}"]
+        found[f"{unit}.service"] = service_unit(f"drill {name} of {cloud.name}", line, caller)
+        found[f"{unit}.timer"] = timer_unit(f"drill {name} of {cloud.name}", calendar)
+    return found
+
+
+def words(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
+    """Return the arguments of a scheduled drill; the flag for loss is worth nothing without somebody's signature."""
+    line = ["drill", "run", str(topology), drill.scenario, "--level", drill.level]
+    line += ["--site", drill.site] if drill.site else []
+    line += ["--carrier", drill.carrier] if drill.carrier else []
+    line += ["--service", drill.service] if drill.service else []
+    line += ["--approval", str(approvals), "--allow-data-loss"] if approvals else []
+    return line
+
+
+def service_unit(title: str, arguments: list[str], caller: Caller, note: str = NOTE) -> str:
+    variables = (shlex.quote(f"{name}={value}") for name, value in caller.environ.items())
+    # systemd expands $ in a command line, whatever quotes it has
+    command = shlex.join([str(caller.program), *arguments]).replace("$", "$$")
+    return _plain(
+        f"{note}[Unit]\nDescription=govcloud {title}\nAfter=network-online.target\nWants=network-online.target\n\n"
+        f"[Service]\nType=oneshot\nUser={caller.user}\nWorkingDirectory=-{caller.folder}\n"
+        + "".join(f"Environment={one}\n" for one in variables)
+        + f"ExecStart={command}\nKillSignal=SIGINT\nTimeoutStopSec=10min\n"
+    )
+
+
+def timer_unit(title: str, calendar: str, note: str = NOTE) -> str:
+    return (
+        f"{note}[Unit]\nDescription=govcloud {title}\n\n"
+        f"[Timer]\nOnCalendar={calendar}\nPersistent=true\nAccuracySec=1min\n\n[Install]\nWantedBy=timers.target\n"
+    )
+
+
+def _plain(text: str) -> str:
+    """Return text of a unit that systemd takes as it is: it expands % everywhere."""
+    return text.replace("%", "%%")

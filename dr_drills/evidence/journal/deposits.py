@@ -1,0 +1,95 @@
+"""Heads of journals where who runs a drill can add and not change: each has a name of its own that says all of it."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from pathlib import Path
+from typing import Protocol, cast
+from urllib.parse import unquote, urlsplit
+
+from dr_drills.evidence.journal.heads import parse_head
+from dr_drills.evidence.journal.verify import Head
+from govcloud.errors import Text
+from govcloud.home import Home
+from stacks.connections import shown
+from stacks.store.address import open_store
+from stacks.store.sharing import store_of
+from stacks.store.store import StoreSilent
+from topology.model import Cloud
+
+LEAF = re.compile(r"(\d{8,})-([0-9a-f]{64})$")
+
+
+class Place(Protocol):
+    """What is asked of a place: to take new names, and to list all that it remembers."""
+
+    def create(self, name: str, data: bytes) -> bool: ...
+    def ever(self, prefix: str) -> Sequence[str]: ...
+
+
+class Folder:
+    """A folder of the supervising party; a file is made once, in no folder of its own, and never opened again.
+
+    So `chattr +a` on the folder, at the machine that serves it, is enough to keep what is there.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+
+    def create(self, name: str, data: bytes) -> bool:
+        """Keep the data under a new name; False where it is taken."""
+        try:
+            new = os.open(self._path / _flat(name), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o444)
+        except FileExistsError:
+            return False
+        with os.fdopen(new, "wb") as file:
+            file.write(data)
+            file.flush()
+            os.fsync(file.fileno())
+        return True
+
+    def ever(self, prefix: str) -> Sequence[str]:
+        return sorted(file.name for file in self._path.iterdir() if file.name.startswith(_flat(prefix)))
+
+
+class Deposit:
+    """A place for the heads of a cloud's runs, opened when the first one goes there; a Destination."""
+
+    def __init__(self, address: str, cloud: str) -> None:
+        self._address, self._cloud, self.name = address, cloud, shown(address)
+
+    def put(self, name: str, text: str) -> None:
+        head = parse_head(text, name)
+        self._place.create(f"{_under(self._cloud, head.run)}{head.seq:08d}-{head.digest}", text.encode())
+
+    def heads(self, run: str) -> Iterator[Head]:
+        """Yield every head that was ever laid down of a run, the first one first."""
+        found = filter(None, map(LEAF.search, self._place.ever(_under(self._cloud, run))))
+        yield from (Head(run, int(seq), digest, "") for seq, digest in sorted(one.groups() for one in found))
+
+    @cached_property
+    def _place(self) -> Place:
+        url = urlsplit(self._address)
+        if url.scheme != "file":
+            return cast("Place", open_store(self._address, os.environ))
+        folder = Path(unquote(url.path))
+        if not folder.is_dir():
+            raise StoreSilent(Text("no such folder; is it mounted?", "没有该目录；是否已挂载？"), where=self.name)
+        return Folder(folder)
+
+
+def deposits(cloud: Cloud, home: Home) -> tuple[Deposit, ...]:
+    """Return where the heads of a cloud's runs go: to who supervises it, and into the store that operators share."""
+    named = [party.evidence for party in cloud.duties.supervise.values() if party.evidence]
+    return tuple(Deposit(address, cloud.name) for address in dict.fromkeys((*named, *store_of(home).split())))
+
+
+def _under(cloud: str, run: str) -> str:
+    return f"heads/{cloud}/{run}/"
+
+
+def _flat(name: str) -> str:
+    return name.replace("/", ".")

@@ -1,0 +1,29 @@
+"""The lower and upper bound of the longest interruption in a run."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+
+from dr_drills.evidence.journal.event import JSON
+
+
+def bound_longest_outage(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]]) -> tuple[float, float, int]:
+    """Return the bounds in seconds, and the number of interruptions; the service must have come back.
+
+    A client's pause raises only the upper bound. Measurements without `observed` did not tell pauses from failures.
+    """
+
+    def list_bounds(spans: Sequence[Mapping[str, JSON]]) -> list[tuple[float, float]]:
+        later = [span for span in spans if float(span["began_s"]) > float(whole["back_s"])]
+        return [(float(whole["low_s"]), float(whole["high_s"])), *map(_bound_span, (*early, *later))]
+
+    spans = whole.get("spans") or ()
+    possible, certain = list_bounds(spans), list_bounds(whole.get("observed", spans))
+    return max(low for low, _ in certain), max(high for _, high in possible), len(possible)
+
+
+def _bound_span(span: Mapping[str, JSON]) -> tuple[float, float]:
+    """Return the bounds of an interruption before or after the main outage, counted from its own beginning."""
+    began, back = float(span["began_s"]), span["back_s"]
+    return (math.inf, math.inf) if back is None else (float(span["low_s"]) - began, float(back) - began)

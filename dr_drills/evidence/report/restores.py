@@ -1,0 +1,85 @@
+"""The report of a restore or of its rehearsal, purely from the events of its journal."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.evidence.journal.verify import Finding
+from dr_drills.evidence.report.assemble import chain_of
+from govcloud.errors import AnswerNo, InputInvalid, OutcomeUnknown, OutsideFailed, Text
+from health.verdicts import Verdict, worst
+
+FORMAT = 1
+REASONS = {
+    "B01": Text("The run came to its end without an error.", "执行完毕且没有错误。"),
+    "B02": Text("Every restored table is as it was.", "恢复出的每个表都与当时一致。"),
+    "B03": Text("Every change that was begun is done.", "已开始的变更均已完成。"),
+    "B04": Text("The journal is whole and unchanged.", "日志完整且未被改动。"),
+}
+FAILURES = frozenset({AnswerNo.exit_code, InputInvalid.exit_code, OutsideFailed.exit_code})
+"""A run that was refused or interrupted has shown nothing about the backups."""
+Said = tuple[str, Verdict, Text]
+
+
+def is_restore(events: Sequence[Event]) -> bool:
+    return bool(events) and "restore" in events[0].data
+
+
+def state_of(events: Sequence[Event]) -> dict[str, Any]:
+    """Return what a run had done at its last event."""
+    nothing: dict[str, Any] = {"seconds": None, "plan_sha256": None, "approval": None, "copies": [], "changes": []}
+    told: dict[str, Any] = next((event.data["state"] for event in reversed(events) if "state" in event.data), {})
+    return {**nothing, "exit_code": OutcomeUnknown.exit_code, "errors": [], **told}
+
+
+def report_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iterable[str]) -> dict[str, Any]:
+    """`findings` speak against the journal, `copies` are the places that keep its head."""
+    first, last, state = events[0], events[-1], state_of(events)
+    ended = last.at if last.kind == EventKind.RUN_ENDED else None
+    said = [_ending(state, ended), *_tables(state, first.data["restore"]), *_changes(state), _journal(findings)]
+    return {
+        "format": FORMAT,
+        **{name: first.data[name] for name in ("run", "restore", "cloud", "service", "operator", "topology_sha256")},
+        "verdict": str(worst(verdict for _, verdict, _ in said)),
+        "reasons": [
+            {"rule": rule, "verdict": str(verdict), "reason": REASONS[rule]._asdict(), **message._asdict()}
+            for rule, verdict, message in said
+        ],
+        "began": first.at,
+        "ended": ended,
+        **state,
+        "chain": chain_of(events, findings, copies),
+    }
+
+
+def _ending(state: Mapping[str, Any], ended: str | None) -> Said:
+    if not ended:
+        return "B01", Verdict.UNKNOWN, Text("it has no end: it was killed, or goes on", "没有结束：已被终止或仍在进行")
+    if errors := state["errors"]:
+        verdict = Verdict.FAIL if state["exit_code"] in FAILURES else Verdict.UNKNOWN
+        return "B01", verdict, Text("; ".join(one["en"] for one in errors), "；".join(one["zh"] for one in errors))
+    return "B01", Verdict.PASS, Text(f"it took {state['seconds']:g} s", f"用时 {state['seconds']:g} 秒")
+
+
+def _tables(state: Mapping[str, Any], kind: str) -> Iterator[Said]:
+    """Only a rehearsal knows how tables were; a restore compares with tables that have changed since."""
+    if kind == "rehearsal":
+        tables = [table for copy in state["copies"] for table in copy["tables"]]
+        same, places = sum(one["state"] == "same" for one in tables), len({c["repository"] for c in state["copies"]})
+        verdict = Verdict.FAIL if same < len(tables) else Verdict.PASS if tables else Verdict.UNKNOWN
+        en = f"{same} of {len(tables)} tables from {places} repositories have the same checksum"
+        yield "B02", verdict, Text(en, f"取自 {places} 个备份库的 {len(tables)} 个表中，{same} 个校验和一致")
+
+
+def _changes(state: Mapping[str, Any]) -> Iterator[Said]:
+    if begun := [change["state"] for change in state["changes"] if change["state"] != "not-done"]:
+        done = begun.count("done")
+        verdict = Verdict.PASS if done == len(begun) else Verdict.UNKNOWN
+        yield "B03", verdict, Text(f"{done} of {len(begun)} are done", f"{len(begun)} 项中已完成 {done} 项")
+
+
+def _journal(findings: Sequence[Finding]) -> Said:
+    first = min(findings, key=lambda finding: finding.verdict is not Verdict.FAIL, default=None)
+    return ("B04", first.verdict, first.message) if first else ("B04", Verdict.PASS, Text("it is", "是"))

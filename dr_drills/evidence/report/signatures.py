@@ -1,0 +1,63 @@
+"""Whether approvals were signed as a journal says, by people whom the supervising party had listed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from dr_drills.evidence.approvals.approvers import Approvers
+from dr_drills.evidence.approvals.pinning import space_of
+from dr_drills.evidence.approvals.signing import signed_by
+from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.evidence.journal.verify import Finding
+from govcloud.errors import OutsideFailed, Text
+from health.verdicts import Verdict
+
+REASONS: dict[str, Text] = {
+    "V13": Text("Approvals were signed with the keys that they name.", "批准由其所列密钥签名。"),
+    "V14": Text("Who approved was listed by the supervising party.", "批准人由监督方列入名单。"),
+}
+
+
+def signature_findings(events: Iterable[Event], supervisor: str = "") -> Iterator[Finding]:
+    """Check each approval with ssh-keygen, and the list of its approver; `supervisor` is the key that must have signed.
+
+    What a list says of a person was checked when he approved; without `supervisor` its signature is only of one piece.
+    """
+    cloud = ""
+    for event in events:
+        cloud = cloud or str(event.data.get("cloud", ""))
+        for approval in _approvals(event):
+            try:
+                wrong = next(_wrong(approval, cloud, supervisor), None)
+            except OutsideFailed as error:
+                yield Finding("V13", Verdict.UNKNOWN, event.seq + 1, error.what)
+                continue
+            if wrong:
+                yield Finding(wrong[0], Verdict.FAIL, event.seq + 1, wrong[1])
+
+
+def _approvals(event: Event) -> Iterator[Mapping[str, Any]]:
+    """Yield what was signed: the plan of a run, or that it goes on without a majority."""
+    if event.kind == EventKind.APPROVAL and event.data.get("signature"):
+        yield event.data
+    yield from event.data.get("signatures") or ()
+
+
+def _wrong(approval: Mapping[str, Any], cloud: str, supervisor: str) -> Iterator[tuple[str, Text]]:
+    key, who = approval.get("key"), str(approval.get("who"))
+    if signed_by(str(approval.get("statement", "")), str(approval.get("signature"))) != key or not key:
+        yield "V13", Text("the approval is not signed with the key it names", "批准并非由其所列密钥签名")
+    listed: Mapping[str, Any] = approval.get("approvers") or {}
+    if not listed.get("party"):
+        if supervisor:
+            yield "V14", Text(f"no supervising party had listed {who}", f"监督方未将 {who} 列入名单")
+        return
+    text = str(listed.get("list"))
+    signer = signed_by(text, str(listed.get("signature")), space_of(cloud))
+    if signer is None or signer != listed.get("key"):
+        yield "V14", Text("the list of approvers is not as it was signed", "批准人名单与签署时不符")
+    elif supervisor not in {"", signer}:
+        yield "V14", Text(f"{signer} signed the list of approvers", f"批准人名单由 {signer} 签署")
+    elif not any(one.key == key and who in one.names for one in Approvers(text.encode()).entries):
+        yield "V14", Text(f"{who} is not on the list of approvers", f"{who} 不在批准人名单上")

@@ -1,0 +1,106 @@
+"""Saves the transactions that only the city has, before a failback rewinds or rebuilds its servers."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from functools import partial
+from typing import Any
+
+from dr_drills.failover.actions.forks import History, read_histories
+from dr_drills.failover.actions.refused import NeedsOperator
+from dr_drills.failover.actions.tools import Tools
+from dr_drills.failover.hosts.diverged import parse_lsn
+from dr_drills.failover.hosts.postgresql import PATHS, build_command
+from dr_drills.failover.observe.progress import format_bytes, join_texts
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer, Unknown, ask
+from topology.planning.steps import Case, Step
+from topology.planning.world import World
+
+CALL_S = 20.0
+"""How long one call is waited for. The work continues on the host, and the step asks again."""
+RUN = f'{PATHS}verb=$1 history=$2; shift 2; exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$history"'
+REPORTED = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
+Answers = Mapping[str, Mapping[str, Any]]
+"""What hosts/diverged.py printed, by host."""
+
+
+def save_diverged(tools: Tools, world: World, case: Case, step: Step) -> None:
+    """Count on every city server, and save a copy where commits lie beyond the fork.
+
+    Raises NoAnswer while a host is working or unreachable, NeedsOperator when one cannot save its data.
+    """
+    del world, case, step
+    assert tools.database.dr is not None
+    history = max(read_histories(tools, tools.database.dr), key=lambda one: one.now)
+    if not history.now:
+        raise NoAnswer(Text("the DR site's history cannot be read", "无法读取灾备中心的历史"))
+    counts = _request(tools, "count", history, (place.host for place in tools.database.city.places))
+    saved = _request(tools, "save", history, choose_hosts(counts))
+    rows = tuple({"host": host, **{key: copy[key] for key in REPORTED}} for host, copy in saved.items())
+    tools.note(tools.proven.with_saved(rows))
+
+
+def choose_hosts(counts: Answers) -> list[str]:
+    """Return the hosts to copy: for each history with commits beyond the fork, the one that has the most of it.
+
+    A count that is not exact may have missed commits, so it is treated as if there were some.
+    """
+    needed = {host: one for host, one in counts.items() if one and (one["transactions"] or not one["exact"])}
+    ranked = sorted(needed, key=lambda host: (needed[host]["wal_bytes"], "path" in needed[host]))
+    return sorted({json.dumps(needed[host]["history"]): host for host in ranked}.values())
+
+
+def describe_saved(copies: Iterable[Mapping[str, Any]]) -> Text:
+    """Return how much was saved, and the command that opens it."""
+    texts = []
+    for copy in copies:
+        count, size, host = copy["transactions"], format_bytes(copy["wal_bytes"]), copy["host"]
+        least = Text("", "") if copy["exact"] else Text("at least ", "至少 ")
+        command = f"sudo -u postgres {copy['path']}/query"
+        texts.append(
+            Text(
+                f"{least.en}{count} committed transaction(s) in {size} of WAL never reached the DR site "
+                f"and are saved on {host}; query them there with: {command}",
+                f"{least.zh}{count} 个已提交事务（WAL {size}）未到达灾备中心，已保存在 {host}；在该主机查询：{command}",
+            )
+        )
+    if texts:
+        return join_texts(texts)
+    return Text("the city committed nothing beyond the fork; nothing was copied", "城内在分叉点之后没有提交，无需保存")
+
+
+def _request(tools: Tools, verb: str, history: History, names: Iterable[str]) -> Answers:
+    assert tools.hosts is not None
+    ends = history.timelines.get(history.now, ())
+    timelines = zip([*(one for one, _ in ends), history.now], [0, *(parse_lsn(at) for _, at in ends)], strict=True)
+    words = ("sh", "-c", RUN, "diverged", verb, json.dumps(list(timelines)), *build_command("diverged"))
+    outputs = ask({host: partial(tools.hosts.run, host, words, CALL_S) for host in names}, CALL_S + 1)
+    answers = {host: json.loads(output) for host, output in outputs.items() if isinstance(output, str)}
+    for host, answer in answers.items():
+        if "error" in answer:
+            raise _explain_failure(host, answer)
+    for host, output in outputs.items():
+        if isinstance(output, Unknown):
+            raise NoAnswer(output.reason)
+        if answers[host].get("busy"):
+            raise NoAnswer(Text(f"{host} is still saving its data", f"{host} 仍在保存数据"))
+    return answers
+
+
+def _explain_failure(host: str, answer: Mapping[str, Any]) -> NeedsOperator:
+    why = Text(f"{answer['error']}. Fix that", f"{answer['error']}。请先排除该问题")
+    if "needed" in answer:
+        needed, free = format_bytes(answer["needed"]), format_bytes(answer["free"])
+        why = Text(
+            f"the copy needs {needed} and {free} are free. Enlarge the volume, "
+            "or mount storage owned by postgres at /var/lib/postgresql/diverged",
+            f"需要 {needed}，剩余 {free}。请扩容数据卷，或在 /var/lib/postgresql/diverged 挂载属主为 postgres 的存储",
+        )
+    return NeedsOperator(
+        Text(
+            f"the writes beyond the fork on {host} cannot be saved, so nothing was rewound: {why.en}",
+            f"无法保存 {host} 上分叉点之后的写入，因此未作任何回退：{why.zh}",
+        )
+    )

@@ -1,0 +1,129 @@
+"""Carries plans out against the world as it is seen: plan, do the first step, look again, until nothing is left."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from dr_drills.drills.operations import Operations
+from dr_drills.drills.script import Move
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.phases import PHASE_OF
+from dr_drills.evidence.run_log import Log
+from dr_drills.failover.next_steps import LOOK
+from dr_drills.failover.observe.progress import ProgressWatch, join_texts
+from govcloud.errors import GateRefused, OutcomeUnknown, Text
+from topology.planning.plan import plan, position
+from topology.planning.steps import Action, Consent, Plan, Refusal, Step
+from topology.planning.world import Seen
+
+REFUSED_S = 60.0
+"""How long a guard may say no or unknown while nothing makes progress: just after a fault nobody knows much."""
+LOOK_S = 0.1
+TURNS = 3
+"""How often one step may be tried before the plan is given up."""
+RETRY = Text("remove the cause, then run the command again", "请排除原因后重新执行该命令")
+SHARED = frozenset({Action.UNFENCE, Action.FORCE_STORE, Action.WIPE_MEMBER, Action.ADD_MEMBER, Action.ROUTE})
+
+
+class Courses:
+    """`approved` is whether a second person agreed; `only_phase` keeps all steps in one phase."""
+
+    def __init__(self, log: Log, ops: Operations, *, approved: bool) -> None:
+        self._log, self._ops, self._approved = log, ops, approved
+
+    def carry_out(self, moves: Sequence[Move], services: Sequence[str], only_phase: str = "") -> None:
+        """Do what is left of each move for each service; repeating it does nothing twice.
+
+        Raises GateRefused when a guard stays shut, OutcomeUnknown when a step does not show in the world.
+        """
+        for move in moves:
+            self._carry_out(move, services, only_phase)
+
+    def _carry_out(self, move: Move, services: Sequence[str], only_phase: str) -> None:
+        """Take each step for all services before the next one; one that is refused holds up the shared steps only.
+
+        They share fences, the consensus store and the route: lifting a fence for one would let in the databases of
+        another that are not stopped yet.
+        """
+        refused_since: float | None = None
+        watches: dict[str, ProgressWatch] = {}
+        tries = Counter[tuple[str, str]]()
+        while True:
+            worlds = self._ops.observe()
+            plans = {service: plan(move.kind, worlds[service], move.case) for service in services}
+            due = {name: one.steps[0] for name, one in plans.items() if isinstance(one, Plan) and one.steps}
+            refused = [(name, one) for name, one in plans.items() if isinstance(one, Refusal)]
+            if refused:
+                due = {name: step for name, step in due.items() if step.rule.action not in SHARED}
+            if due:
+                service, step = min(due.items(), key=lambda row: position(move.kind, row[1]))
+                refused_since, watches = None, {}
+                tries[service, step.id] += 1
+                if tries[service, step.id] > TURNS:
+                    raise _stuck(service, step)
+                self._log.enter(only_phase or PHASE_OF[step.rule.action])
+                self._do(service, step, move)
+            elif refused:
+                watches |= {name: self._ops.watch_step(name, one.step) for name, one in refused if name not in watches}
+                advanced = [watch.has_advanced() for watch in watches.values()]
+                refused_since = self._ops.seconds() if refused_since is None or any(advanced) else refused_since
+                if self._ops.seconds() - refused_since > REFUSED_S:
+                    raise _shut(*refused[0], watches[refused[0][0]].describe_stall())
+                self._ops.sleep(LOOK_S)
+            else:
+                return
+
+    def _do(self, service: str, step: Step, move: Move) -> None:
+        rule = step.rule
+        if rule.consent is Consent.SECOND_PERSON and not self._approved:
+            raise _unapproved(service, step)
+        facts = {"step": f"{service}/{step.id}", "rule": rule.id, "target": step.target, "service": service}
+        costs = {"predicted_s": rule.predicted_s, "budget_s": rule.timeout_s, "consent": str(rule.consent)}
+        why = {"reason": rule.reason._asdict(), "serves": rule.serves}
+        self._log.write(EventKind.STEP_INTENT, rule.id, **facts, **costs, **why)
+        result = self._ops.act(service, step, move.case)
+        done = result.answer is Seen.YES
+        self._log.write(
+            EventKind.STEP_DONE if done else EventKind.STEP_DOUBT,
+            rule.id,
+            **facts,
+            **costs,
+            seconds=round(result.seconds, 3),
+            answer=str(result.answer),
+            detail=result.detail._asdict(),
+            **result.facts,
+        )
+        if result.is_final:
+            why_not = result.detail
+            what = Text(f"step {step.id} failed: {why_not.en}", f"步骤 {step.id} 失败：{why_not.zh}")
+            failure = GateRefused if result.answer is Seen.NO else OutcomeUnknown
+            raise failure(what, where=service, fix=RETRY)
+
+
+def _shut(service: str, refusal: Refusal, stall: Text) -> GateRefused:
+    step, why = refusal.step, join_texts([refusal.unmet, stall]) if stall.en else refusal.unmet
+    return GateRefused(
+        Text(
+            f"step {step.id} must not be done: after {REFUSED_S:.0f} s, {why.en}",
+            f"步骤 {step.id} 不得执行：等待 {REFUSED_S:.0f} 秒后，{why.zh}",
+        ),
+        where=service,
+        fix=LOOK,
+    )
+
+
+def _stuck(service: str, step: Step) -> OutcomeUnknown:
+    return OutcomeUnknown(
+        Text(f"step {step.id} was done {TURNS} times and does not show", f"步骤 {step.id} 已执行 {TURNS} 次但未见生效"),
+        where=service,
+        fix=LOOK,
+    )
+
+
+def _unapproved(service: str, step: Step) -> GateRefused:
+    return GateRefused(
+        Text(f"step {step.id} may lose rows: a second person must agree", f"步骤 {step.id} 可能丢失数据：需第二人批准"),
+        where=service,
+        fix=Text("add --approval FILE --allow-data-loss", "请加上 --approval 文件 --allow-data-loss"),
+    )

@@ -1,0 +1,68 @@
+"""Estimates what a take-over by the DR site loses, from what its servers received last."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
+from math import ceil
+
+from dr_drills.failover.actions.tools import Hosts
+from dr_drills.failover.hosts.postgresql import PATHS
+from govcloud.parallel import Unknown, ask
+from health.probes.fleet import Place
+from health.probes.patroni import read_patroni
+from health.probes.web import Web
+
+ASK_S = 3.0
+COUNT = r"""
+cd "$1" || exit 1
+for file in $(ls -t | grep -E '^[0-9A-F]{24}$' | head -2 | sort); do TZ=UTC "$2" "$file" 2>/dev/null; done |
+awk -F 'desc: ' '
+  { split($2, word, " ") }
+  /^rmgr: Heap / && word[1] ~ /^(INSERT|UPDATE|HOT_UPDATE|DELETE)/ { rows++ }
+  /^rmgr: Heap2 / && word[1] ~ /^MULTI_INSERT/ { rows += word[2] }
+  /^rmgr: Transaction/ && word[1] == "COMMIT" { last = word[2] "T" word[3]; if (!first) { first = last; rows = 0 } }
+  END { print rows + 0, first, last }'
+"""
+"""Prints how many rows changed in the two newest WAL files, and the times of the first and the last commit there."""
+
+
+@dataclass(frozen=True)
+class Loss:
+    """Only what was written after `newest` can be lost; `rows_per_s` is the rate before that, None if not known."""
+
+    newest: datetime
+    rows_per_s: float | None = None
+
+    def seconds(self, now: datetime) -> float:
+        """Return the upper bound in seconds: the city may have written until now."""
+        return max(0.0, (now - self.newest).total_seconds())
+
+    def rows(self, now: datetime) -> int | None:
+        """Return the rows written in that time, had the rate stayed the same."""
+        return None if self.rows_per_s is None else ceil(self.rows_per_s * self.seconds(now))
+
+
+def possible_loss(places: Sequence[Place], web: Web, hosts: Hosts | None) -> Loss | None:
+    """Return what may be lost if these servers take over; None unless each names its newest transaction."""
+    told = ask({place: partial(read_patroni, web, place.address) for place in places}, ASK_S)
+    times = [said.replayed_at for said in told.values() if not isinstance(said, Unknown) and said.replayed_at]
+    if not times or len(times) < len(places):
+        return None
+    if hosts is None:
+        return Loss(min(times))
+    words = ("sh", "-c", f"{PATHS}set -- $data/pg_wal $bin/pg_waldump; {COUNT}")
+    counts = ask({place.service: partial(hosts.run, place.host, words, ASK_S) for place in places}, ASK_S)
+    rates = [None if isinstance(said, Unknown) else rate_of(said) for said in counts.values()]
+    return Loss(min(times), None if None in rates else sum(filter(None, rates)))
+
+
+def rate_of(counted: str) -> float | None:
+    """Return rows per second from what COUNT printed; None where it saw fewer than two commits."""
+    try:
+        rows, first, last = counted.split()
+        return int(rows) / (datetime.fromisoformat(last) - datetime.fromisoformat(first)).total_seconds()
+    except (ValueError, ZeroDivisionError):
+        return None

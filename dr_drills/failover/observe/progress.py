@@ -1,0 +1,196 @@
+"""Detects whether database servers are making progress, so that a wait ends on a stall and not on a fixed time."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from functools import partial
+from math import inf
+from threading import Thread
+from typing import Any
+
+from dr_drills.failover.actions.tools import Hosts
+from dr_drills.failover.hosts.postgresql import build_command
+from dr_drills.failover.observe.nodes import SMALL_LAG
+from govcloud.errors import NOTHING, Text
+from govcloud.parallel import Unknown, ask
+from health.probes.fleet import Place
+from health.probes.patroni import PORT, parsed
+from health.probes.trust import Keys
+from health.probes.web import Web
+
+SAMPLE_S = 2.0
+ANSWER_S = 4.0
+"""A host that is busy with the very work that is watched answers slowly."""
+REPORT_S = 10.0
+MIN_BYTES = 256 << 10
+"""Per sample. A process that only polls for a missing file reads less."""
+MAX_RESTARTS = 3
+"""Work that starts again more often than this is a crash loop, not progress."""
+ACTIVITIES = {
+    "rewind": Text("pg_rewind", "pg_rewind 回退"),
+    "base-backup": Text("base backup", "基础备份"),
+    "recovery": Text("WAL recovery", "WAL 恢复"),
+    "checkpoint": Text("checkpoint", "检查点"),
+    "wal-scan": Text("reading WAL", "读取 WAL"),
+    "copy": Text("copying data", "复制数据"),
+    "verify": Text("verifying data", "校验数据"),
+    "flush": Text("flushing to disk", "写入磁盘"),
+}
+
+
+@dataclass(frozen=True)
+class Replay:
+    """The WAL replay of a standby: its position, and the bytes by which it trails the most advanced server."""
+
+    position: int
+    lag: int
+    paused: bool = False
+
+    def describe(self, host: str) -> Text:
+        size = format_bytes(self.lag)
+        if self.paused:
+            return Text(
+                f"WAL replay is paused on {host}, {size} behind; run SELECT pg_wal_replay_resume() there",
+                f"{host} 的 WAL 回放已暂停，落后 {size}；请在该主机执行 SELECT pg_wal_replay_resume()",
+            )
+        return Text(f"{host} is {size} behind in WAL replay", f"{host} 的 WAL 回放落后 {size}")
+
+
+@dataclass(frozen=True)
+class ProgressSample:
+    """One observation, by host: the replay of standbys, and the processes that hosts/activity.py lists."""
+
+    replays: Mapping[str, Replay] = field(default_factory=dict)
+    activities: Mapping[str, Sequence[Mapping[str, Any]]] = field(default_factory=dict)
+
+
+def format_bytes(count: int) -> str:
+    """Return a size in the largest binary unit in which it is at least 1."""
+    for unit, shift in (("GB", 30), ("MB", 20), ("kB", 10)):
+        if count >> shift:
+            return f"{count / (1 << shift):.1f} {unit}"
+    return f"{count} B"
+
+
+def join_texts(texts: Sequence[Text]) -> Text:
+    return Text("; ".join(text.en for text in texts), "；".join(text.zh for text in texts))
+
+
+def read_replays(web: Web, places: Sequence[Place]) -> dict[str, Replay]:
+    """Return the replay of each standby among the servers that answer."""
+    answers = ask({place.host: partial(_read_status, web, place) for place in places}, ANSWER_S)
+    documents = {host: answer for host, answer in answers.items() if not isinstance(answer, Unknown)}
+    readings = {host: parsed(document, datetime.now(UTC)) for host, document in documents.items()}
+    written = [one.written for one in readings.values() if one.written]
+    newest = max(written or [max(one.received or 0, one.replayed or 0) for one in readings.values()], default=0)
+    return {
+        host: Replay(one.replayed, max(0, newest - one.replayed), bool(documents[host]["xlog"].get("paused")))
+        for host, one in readings.items()
+        if one.replayed is not None
+    }
+
+
+def _read_status(web: Web, place: Place) -> dict[str, Any]:
+    return dict(web.get(f"https://{place.address}:{PORT}/patroni").document())
+
+
+def take_sample(web: Web, hosts: Hosts | None, places: Sequence[Place], watched: Sequence[Place]) -> ProgressSample:
+    """Return a sample of the `watched` servers; all `places` of the service are read to find their lag."""
+    names = [place.host for place in watched]
+    probes: dict[str, Callable[[], Any]] = {"": partial(read_replays, web, places)}
+    if hosts is not None:
+        probes |= {host: partial(hosts.run, host, build_command("activity"), ANSWER_S) for host in names}
+    answers = {key: answer for key, answer in ask(probes, ANSWER_S + 1).items() if not isinstance(answer, Unknown)}
+    replays = {host: replay for host, replay in answers.pop("", {}).items() if host in names}
+    return ProgressSample(replays, {host: json.loads(output) for host, output in answers.items()})
+
+
+class ProgressWatch:
+    """Compares samples during one wait, and reports what advances through `note`.
+
+    Samples are taken in the background and only once the wait has lasted a while, so a fast step is not delayed.
+    """
+
+    def __init__(
+        self, sample: Callable[[], ProgressSample] = ProgressSample, note: Callable[[Text], None] = lambda _: None
+    ) -> None:
+        self._sample, self._note = sample, note
+        self._last = ProgressSample()
+        self._lowest_lag: dict[str, int] = {}
+        self._pids: dict[tuple[str, str], set[int]] = {}
+        self._advances, self._polled = 0, 0
+        self._due_s, self._reported_s = time.monotonic() + SAMPLE_S / 2, -inf
+        self._sampler: Thread | None = None
+
+    def has_advanced(self) -> bool:
+        """Return whether there was progress since the last call; never blocks."""
+        if time.monotonic() >= self._due_s and not (self._sampler and self._sampler.is_alive()):
+            self._due_s = time.monotonic() + SAMPLE_S
+            self._sampler = Thread(target=lambda: self.record(self._sample()), daemon=True)
+            self._sampler.start()
+        before, self._polled = self._polled, self._advances
+        return self._polled > before
+
+    def record(self, sample: ProgressSample) -> None:
+        """Compare a sample with the previous one."""
+        advancing = [*self._compare_replays(sample), *self._compare_activities(sample)]
+        # A host that missed this sample is compared with its last answer next time.
+        self._last = ProgressSample(sample.replays, {**self._last.activities, **sample.activities})
+        if advancing:
+            self._advances += 1
+            if time.monotonic() >= self._reported_s + REPORT_S:
+                self._reported_s, text = time.monotonic(), join_texts(advancing)
+                self._note(Text(f"in progress: {text.en}", f"进行中：{text.zh}"))
+
+    @property
+    def is_paused(self) -> bool:
+        """Whether a watched standby's replay is paused, which waiting does not cure."""
+        return any(replay.paused for replay in self._last.replays.values())
+
+    def describe_stall(self) -> Text:
+        """Return which standbys are paused or far behind; empty when none is."""
+        replays = self._last.replays.items()
+        found = [replay.describe(host) for host, replay in replays if replay.paused or replay.lag > SMALL_LAG]
+        return join_texts(found) if found else NOTHING
+
+    def _compare_replays(self, sample: ProgressSample) -> Iterator[Text]:
+        """Yield the standbys that gain on their source. Merely keeping up with a busy primary is not progress."""
+        for host, now in sample.replays.items():
+            before, lowest = self._last.replays.get(host), self._lowest_lag.get(host, now.lag)
+            self._lowest_lag[host] = min(lowest, now.lag)
+            if before is None or now.position <= before.position:
+                continue
+            if now.lag < lowest or SMALL_LAG < now.lag < before.lag:
+                yield now.describe(host)
+
+    def _compare_activities(self, sample: ProgressSample) -> Iterator[Text]:
+        for host, processes in sample.activities.items():
+            earlier = {one["pid"]: one for one in self._last.activities.get(host, ())}
+            for now in processes:
+                before = earlier.get(now["pid"])
+                if before is None or not _is_working(before, now):
+                    continue
+                pids = self._pids.setdefault((host, now["kind"]), set())
+                if len(pids) <= MAX_RESTARTS:
+                    pids.add(now["pid"])
+                if now["pid"] in pids:
+                    name, size = ACTIVITIES[now["kind"]], format_bytes(now["bytes"])
+                    yield Text(f"{name.en} on {host}, {size} of I/O", f"{host}：{name.zh}，已读写 {size}")
+
+
+def watch_servers(
+    keys: Keys, hosts: Hosts | None, places: Sequence[Place], watched: Sequence[Place], note: Callable[[Text], None]
+) -> ProgressWatch:
+    """Return a watch on some of the servers of one database service."""
+    return ProgressWatch(partial(take_sample, Web(keys, ANSWER_S), hosts, places, watched), note)
+
+
+def _is_working(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
+    """An fsync moves no counted bytes, but its process wakes as the disk completes requests, unless that hangs."""
+    return bool(
+        now["bytes"] - before["bytes"] >= MIN_BYTES or (now["on_disk"] and now["switches"] > before["switches"])
+    )

@@ -1,0 +1,187 @@
+"""Names every failed component of a cloud, its visible cause and its repair. A pure function of observed state."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from dr_drills.failover.repair.guards import Hold, check_database_start, check_etcd_start
+from dr_drills.failover.repair.services import diagnose_services, withhold_repair
+from dr_drills.failover.repair.state import CloudState, Component, Finding, HostReport, HostState, Repair, RepairAction
+from govcloud.errors import Text
+from health.status.upkeep import LEAST_DAYS
+from health.verdicts import Row
+from topology.planning.world import NOBODY, Seen
+
+FULL_BYTES = 32 << 20
+"""Two WAL segments: PostgreSQL stops before the last byte is used."""
+DEPLOY, RENEW = "govcloud deploy TOPOLOGY", "govcloud secrets renew TOPOLOGY --due"
+SERVER_VERBS = {
+    "PAUSED": "unpause",
+    "SUSPENDED": "resume",
+    "SHELVED": "unshelve",
+    "SHELVED_OFFLOADED": "unshelve",
+    "RESCUE": "unrescue",
+    "ERROR": "reboot --hard",
+}
+"""The `openstack server` verb that ends each state. Somebody chose these states, or has to find their cause."""
+OPERATOR_RULES = {
+    "S06": DEPLOY,
+    "S07": "patronictl resume",
+    "S08": "",
+    "S14": DEPLOY,
+    "S15": DEPLOY,
+    "S23": DEPLOY,
+    "S55": "",
+    "S56": "",
+    "S72": "chronyc makestep",
+    "S73": RENEW,
+}
+"""Checks of `status` that do not clear by themselves, with a command unless their message has one."""
+RULE_COMPONENTS = {
+    "S55": Component.DISK,
+    "S61": Component.LINK,
+    "S62": Component.LINK,
+    "S71": Component.HOST,
+    "S72": Component.HOST,
+    "S73": Component.CERTIFICATE,
+    "S74": Component.HOST,
+}
+
+
+def diagnose(state: CloudState) -> tuple[Finding, ...]:
+    """Return the causes, then the failing checks that no cause explains. Empty only if the cloud is healthy."""
+    lost = _find_lost_sites(state)
+    causes = list(_diagnose_sites(state, lost))
+    for host in state.hosts:
+        if host.report:
+            causes += [*_diagnose_resources(host, host.report), *diagnose_services(state, host, host.report)]
+        elif host.place.site not in lost:
+            causes += _diagnose_server(state, host)
+    explained = {one.where for one in causes} | {host.name for host in state.hosts if host.place.site in lost}
+    checks = [_describe_check(row, state) for row in state.checks]
+    named = {(one.component, one.where) for one in causes}
+    rest = [
+        one
+        for one in checks
+        if one.where not in explained or (one.needs_operator and (one.component, one.where) not in named)
+    ]
+    clients = [
+        Finding("clients-not-served", Component.SERVICE, one.service, one.detail)
+        for one in state.clients
+        if one.served is not Seen.YES
+    ]
+    return (*causes, *rest, *clients)
+
+
+def _find_lost_sites(state: CloudState) -> set[str]:
+    """Return the sites where neither OpenStack nor any host answers."""
+    alive = {
+        host.place.site
+        for host in state.hosts
+        if host.report or host.server or "S71" not in state.list_failing_rules(host.name)
+    }
+    return set(state.api_errors) - alive
+
+
+def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[Finding]:
+    for site, error in state.api_errors.items():
+        if site in lost:
+            cause = Text(
+                "neither its hosts nor its OpenStack answer: it has lost its power or its links",
+                "其主机与 OpenStack 均无应答：该中心已断电或线路中断",
+            )
+            yield Finding("site-unreachable", Component.SITE, site, cause, needs_operator=True)
+        else:
+            cause = Text(f"its OpenStack does not answer: {error.en}", f"其 OpenStack 无应答：{error.zh}")
+            yield Finding("api-unreachable", Component.SITE, site, cause, command="govcloud preflight TOPOLOGY")
+    for site in sorted(state.fenced):
+        cause = Text("it is fenced; only a recovery plan lifts a fence", "已被隔离；只有恢复方案可以解除隔离")
+        yield Finding("site-fenced", Component.SITE, site, cause)
+
+
+def _diagnose_server(state: CloudState, host: HostState) -> Iterator[Finding]:
+    """Yield why a host does not accept SSH; nothing if it passes every check of `status` all the same."""
+    found = Finding("host-unreachable", Component.HOST, host.name, _explain_silence(host))
+    if host.server == "DELETED":
+        cause = Text("its server does not exist in Nova", "Nova 中不存在其云服务器")
+        yield replace(found, id="server-deleted", cause=cause, command=DEPLOY, needs_operator=True)
+    elif host.server == "SHUTOFF":
+        yield _diagnose_stopped_server(state, host)
+    elif verb := SERVER_VERBS.get(host.server):
+        cause = Text(f"Nova reports its server as {host.server}", f"Nova 报告其云服务器状态为 {host.server}")
+        hold = _check_server_start(state, host)
+        found = replace(found, id="server-not-running", cause=cause, needs_operator=True)
+        yield withhold_repair(found, hold) if hold else replace(found, command=_format_server_command(verb, host))
+    elif state.list_failing_rules(host.name):
+        is_hung = host.server == "ACTIVE" and "S71" in state.list_failing_rules(host.name)
+        yield replace(found, command=_format_server_command("reboot", host) if is_hung else "")
+
+
+def _diagnose_stopped_server(state: CloudState, host: HostState) -> Finding:
+    cause, hold = Text("its server is shut off", "其云服务器已关机"), _check_server_start(state, host)
+    found = Finding("server-off", Component.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name))
+    if hold is Hold.TAKEOVER and host.is_database and state.worlds[host.place.service].forced == NOBODY:
+        cause = Text(
+            "its server is shut off, and the DR site has taken over. Start it yourself when you want to fail back; "
+            "its database then waits for the plan",
+            "其云服务器已关机，且灾备中心已接管。准备回切时请自行启动；其数据库将等待回切方案",
+        )
+        command = _format_server_command("start", host)
+        return replace(found, cause=cause, repair=None, command=command, needs_operator=True)
+    return withhold_repair(found, hold)
+
+
+def _check_server_start(state: CloudState, host: HostState) -> Hold | None:
+    if host.is_database:
+        return check_database_start(state, host)
+    return check_etcd_start(state, host) if "etcd_cluster" in host.place.own else None
+
+
+def _format_server_command(verb: str, host: HostState) -> str:
+    return f"openstack server {verb} {host.server_id}"
+
+
+def _explain_silence(host: HostState) -> Text:
+    if host.server:
+        return Text(
+            f"its server is {host.server} but SSH fails (booting, hung or cut off): {host.error}",
+            f"其云服务器状态为 {host.server}，但 SSH 失败（正在启动、已挂起或网络中断）：{host.error}",
+        )
+    return Text(f"SSH fails and Nova does not answer: {host.error}", f"SSH 失败且 Nova 无应答：{host.error}")
+
+
+def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[Finding]:
+    for mount, free in report.free_bytes.items():
+        if free < FULL_BYTES:
+            cause = Text(
+                f"{mount} is full: delete what does not belong there, or raise the service's volume_gb and deploy",
+                f"{mount} 已满：请删除无关文件，或调大该服务的 volume_gb 后重新部署",
+            )
+            command = f"du -xh --max-depth=2 {mount}"
+            yield Finding("disk-full", Component.DISK, host.name, cause, command=command, needs_operator=True)
+    for mount in report.read_only:
+        cause = Text(f"{mount} is mounted read-only", f"{mount} 已变为只读")
+        yield Finding("disk-read-only", Component.DISK, host.name, cause, command="journalctl -k", needs_operator=True)
+    days = report.certificate_days
+    if days is not None and days < LEAST_DAYS:
+        name, cause = "certificate-expired", Text("its certificate has expired", "其证书已过期")
+        if days > 0:
+            name = "certificate-expiring"
+            cause = Text(f"its certificate expires in {days:.0f} days", f"其证书将在 {days:.0f} 天后过期")
+        yield Finding(name, Component.CERTIFICATE, host.name, cause, command=RENEW, needs_operator=True)
+
+
+def _describe_check(row: Row, state: CloudState) -> Finding:
+    # While a standby rejoins, commits wait for no standby, as they do if an operator has changed the setting. One
+    # observation cannot distinguish the two, so the finding is shown but does not end the wait.
+    may_clear = row.rule == "S08" and "S02" in state.list_failing_rules(row.where)
+    return Finding(
+        "cluster-paused" if row.rule == "S07" else "check-failed",
+        RULE_COMPONENTS.get(row.rule, Component.SERVICE),
+        row.where or row.subject,
+        row.message,
+        command=OPERATOR_RULES.get(row.rule, "") if row.verdict == "fail" else "",
+        needs_operator=row.rule in OPERATOR_RULES and row.verdict == "fail" and not may_clear,
+        rule=row.rule,
+    )

@@ -1,0 +1,114 @@
+"""Carries out repairs. Each is journaled before it is done, and can be repeated without harm."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from dr_drills.drills.planning import operator
+from dr_drills.drills.runs import alone as lock_drills
+from dr_drills.drills.runs import drills_folder, refuse_open
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.journal.file import Journal, read_events
+from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.failover.actions.tools import Hosts, Power
+from dr_drills.failover.repair.state import PATRONI, Finding, Repair, RepairAction
+from govcloud.errors import InputInvalid, Text
+from govcloud.home import Home
+from govcloud.parallel import Unknown, ask
+from stacks.rollout.working import alone as lock_cloud
+
+FOLDER = "repairs"
+COMMAND = "govcloud recover"
+ORDER_S, REPLACE_S = 30.0, 90.0
+# Without --no-block, an etcd member would wait for a quorum that needs the next repair.
+START_UNIT = 'systemctl reset-failed "$1"; systemctl start --no-block "$1"'
+# A plan may have stopped the database since the diagnosis. It disables the unit when it does.
+START_PATRONI = f'systemctl is-enabled "$1" || exit; {START_UNIT}'
+# The lock makes a repeat wait for a replacement whose controller was killed; that one goes on to its end.
+REPLACE_MEMBER = """
+set -e
+exec 9>/run/govcloud-etcd-replace.lock
+flock 9
+member() { python3 /usr/local/lib/govcloud/etcd_member.py "$@"; }
+found=$(member look)
+case $found in *'"data": false'*) systemctl stop "$1"; member admit --wait=60 ;; esac
+member prove --wait=20
+"""
+
+
+@dataclass(frozen=True)
+class RepairResult:
+    """`error` is None if the action was accepted. The next observation shows whether it helped."""
+
+    repair: Repair
+    error: Text | None
+    journal: Path
+
+    def document(self) -> dict[str, Any]:
+        error = self.error and self.error._asdict()
+        return {**self.repair.document(), "ok": self.error is None, "error": error, "journal": str(self.journal)}
+
+
+@contextmanager
+def lock_for_repairs(home: Home, note: Callable[[Text], None]) -> Iterator[None]:
+    """Keep deployments and plans out, which stop services on purpose. Raises GateRefused while one is running."""
+    with lock_cloud(home, COMMAND, note, needed=False), lock_drills(drills_folder(home), COMMAND):
+        refuse_open(drills_folder(home))
+        yield
+
+
+def run_repairs(findings: Sequence[Finding], hosts: Hosts, power: Power, home: Home) -> list[RepairResult]:
+    """Carry out the repairs of these findings at the same time, under one journal."""
+    causes = {one.repair: one.cause for one in findings if one.repair}
+    name = f"repair-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
+    folder = home.folder / FOLDER / name
+    with Journal.begin(folder, name, {"cloud": home.cloud, **operator()}) as journal:
+        for repair, cause in causes.items():
+            journal.append(EventKind.STEP_INTENT, repair.action, **repair.document(), cause=cause._asdict())
+        answers = ask({one: partial(apply_repair, one, hosts, power) for one in causes}, REPLACE_S + ORDER_S)
+        errors = {repair: one.reason if isinstance(one, Unknown) else None for repair, one in answers.items()}
+        for repair, error in errors.items():
+            kind = EventKind.STEP_DOUBT if error else EventKind.STEP_DONE
+            journal.append(kind, repair.action, **repair.document(), error=error and error._asdict())
+        journal.append(EventKind.RUN_ENDED, "", verdict="unknown" if any(errors.values()) else "pass")
+    return [RepairResult(repair, error, folder / JOURNAL) for repair, error in errors.items()]
+
+
+def apply_repair(repair: Repair, hosts: Hosts, power: Power) -> None:
+    """Order one repair. Raises OutsideFailed if the host or Nova refuses or does not answer."""
+    if repair.action is RepairAction.START_SERVER:
+        power.start(repair.host)
+        return
+    script, seconds = {
+        RepairAction.START_SERVICE: (START_PATRONI if repair.unit == PATRONI else START_UNIT, ORDER_S),
+        RepairAction.RESUME_SERVICE: ('systemctl kill --signal=CONT "$1"', ORDER_S),
+        # The catch-up unit decides on the host whether the data may be replaced; no second judgement is made here.
+        RepairAction.RESEED_REPLICA: (START_UNIT, ORDER_S),
+        RepairAction.REPLACE_ETCD_MEMBER: (REPLACE_MEMBER, REPLACE_S),
+    }[repair.action]
+    hosts.run(repair.host, ("sh", "-c", script, "repair", repair.unit), seconds)
+
+
+def list_interrupted(home: Home) -> list[Path]:
+    """Return the folders of repairs whose controller died. A damaged journal is left as evidence and blocks nothing."""
+    found = []
+    for path in sorted((home.folder / FOLDER).glob(f"*/{JOURNAL}")):
+        try:
+            events = read_events(path)
+        except InputInvalid:
+            continue
+        if events and events[-1].kind != EventKind.RUN_ENDED:
+            found.append(path.parent)
+    return found
+
+
+def close_interrupted(folder: Path) -> None:
+    """End the journal of interrupted repairs. What is left of them is found again by observing, never replayed."""
+    with Journal.resume(folder, operator()) as journal:
+        journal.append(EventKind.RUN_ENDED, "", verdict="unknown")

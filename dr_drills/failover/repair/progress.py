@@ -1,0 +1,94 @@
+"""Decides which repairs are due and how long `recover` keeps waiting. Pure: the caller supplies the time."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+
+from dr_drills.failover.repair.state import CloudState, Finding, Repair, RepairAction
+
+STALL_S = 120.0
+"""Longer than a lease, and than the intervals at which hosts measure links and report backups."""
+BLOCKED_STALL_S = 30.0
+"""Where an operator has to act anyway, only the effect of the repairs is awaited."""
+BOOT_S = 300.0
+CONFIRM_S = 15.0
+RETRY_S, ATTEMPTS = 20.0, 3
+COPIED_BYTES = 1 << 20
+
+
+class RecoveryProgress:
+    """Progress is a finding that clears for the first time, a new lowest lag, or data being copied or replayed.
+
+    A check that flaps therefore extends the wait only once.
+    """
+
+    def __init__(self, now: float) -> None:
+        self._progress_at = now
+        self._attempts: defaultdict[Repair, list[float]] = defaultdict(list)
+        self._open: set[tuple[str, ...]] = set()
+        self._cleared: set[tuple[str, ...]] = set()
+        self._lowest_lag: dict[str, int] = {}
+        self._copied: Mapping[tuple[str, str], int] = {}
+
+    def record_observation(self, state: CloudState, findings: Sequence[Finding], now: float) -> None:
+        failing = {one.where for one in findings}
+        keys = {(one.id, one.rule, one.where, one.unit) for one in findings}
+        cleared = self._open - keys - self._cleared
+        lower = {
+            host: lag
+            for host, lag in state.lag_bytes.items()
+            if host in failing and lag < self._lowest_lag.get(host, lag + 1)
+        }
+        # A replica that reports its lag is judged by that: one that falls further behind also replays all the time.
+        copied = {
+            (host.name, process): count
+            for host in state.hosts
+            if host.name in failing and host.report and host.report.database
+            if host.name not in state.lag_bytes or host.report.database.reseeding
+            for process, count in host.report.database.copied.items()
+        }
+        is_copying = any(count > self._copied.get(key, count) + COPIED_BYTES for key, count in copied.items())
+        if cleared or lower or is_copying:
+            self._progress_at = now
+        self._open, self._cleared = set(keys), self._cleared | cleared
+        self._lowest_lag |= lower
+        self._copied = copied
+
+    def record_attempts(self, repairs: Iterable[Repair], now: float) -> None:
+        for repair in repairs:
+            self._attempts[repair].append(now)
+            self._progress_at = now
+
+    def select_due(self, findings: Sequence[Finding], now: float) -> list[Finding]:
+        """Return the findings whose repair has attempts left and was not tried just now."""
+        tried = [(one, self._attempts.get(one.repair, [])) for one in findings if one.repair]
+        return [one for one, times in tried if not times or (len(times) < ATTEMPTS and now - times[-1] >= RETRY_S)]
+
+    def record_plan(self, now: float) -> None:
+        self._progress_at = now
+
+    def is_settling(self, findings: Sequence[Finding], now: float) -> bool:
+        """Return whether repairs are still taking effect, so that a plan made now could be needless."""
+        is_recent = any(now - times[-1] < RETRY_S for times in self._attempts.values())
+        return is_recent or self._is_booting(findings, now)
+
+    def should_wait(self, findings: Sequence[Finding], now: float) -> bool:
+        """Return whether the cloud may still improve without an operator."""
+        if not findings:
+            # The database's state is read apart from the checks, so it can be a moment older than their last finding.
+            return now - self._progress_at < CONFIRM_S
+        if all(one.needs_operator for one in findings):
+            return False
+        if self._is_booting(findings, now):
+            return True
+        if any(one.needs_operator for one in findings):
+            return bool(self._attempts) and now - self._progress_at < BLOCKED_STALL_S
+        # A re-seed is not over when it has been ordered, so it is judged by its progress alone.
+        starts = (one.repair for one in findings if one.repair and one.repair.action is not RepairAction.RESEED_REPLICA)
+        has_failed = any(len(self._attempts.get(repair, ())) >= ATTEMPTS for repair in starts)
+        return now - self._progress_at < (BLOCKED_STALL_S if has_failed else STALL_S)
+
+    def _is_booting(self, findings: Sequence[Finding], now: float) -> bool:
+        silent = (Repair(RepairAction.START_SERVER, one.where) for one in findings if one.id == "host-unreachable")
+        return any(now - self._attempts[repair][-1] < BOOT_S for repair in silent if repair in self._attempts)

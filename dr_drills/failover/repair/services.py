@@ -1,0 +1,124 @@
+"""Diagnoses the services on a host that accepts SSH: its units, its database and its etcd member. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from dr_drills.failover.repair.guards import Hold, check_database_start, check_etcd_start, is_takeover_in_force
+from dr_drills.failover.repair.state import (
+    CATCHUP,
+    ETCD,
+    PATRONI,
+    CloudState,
+    Component,
+    DatabaseState,
+    Finding,
+    HostReport,
+    HostState,
+    Repair,
+    RepairAction,
+    UnitState,
+)
+from govcloud.errors import Text
+from topology.planning.recovery import leader
+from topology.planning.world import NOBODY
+
+REPLICA_RULES = frozenset({"S03", "S04", "S05"})
+CHRONY = "chrony.service"
+
+
+def diagnose_services(state: CloudState, host: HostState, report: HostReport) -> Iterator[Finding]:
+    """Yield a finding for each service of a host that does not work."""
+    for name, unit in report.units.items():
+        if name == ETCD and report.etcd_has_data is False:
+            yield _diagnose_empty_member(state, host)
+        elif name == PATRONI and report.database:
+            yield from _diagnose_database(state, host, unit, report.database)
+        elif name == CHRONY and "S74" not in state.list_failing_rules(host.name):
+            continue  # a host without declared time servers may get its time from its hypervisor
+        elif found := _diagnose_unit(host, name, unit):
+            yield withhold_repair(found, check_etcd_start(state, host) if name == ETCD and found.repair else None)
+
+
+def withhold_repair(finding: Finding, hold: Hold | None) -> Finding:
+    """Return the finding without its repair, and with the reason, if there is a hold."""
+    if hold is None:
+        return finding
+    cause = Text(f"{finding.cause.en}; {hold.value.en}", f"{finding.cause.zh}；{hold.value.zh}")
+    return replace(finding, cause=cause, repair=None, command="", needs_operator=hold is Hold.TAKEOVER)
+
+
+def _diagnose_unit(host: HostState, name: str, unit: UnitState) -> Finding | None:
+    log = Text(f" (last log line: {unit.log})", f"（最后一行日志：{unit.log}）") if unit.log else Text("", "")
+
+    def build_finding(id_: str, en: str, zh: str, action: RepairAction | None = None) -> Finding:
+        repair = Repair(action, host.name, name) if action else None
+        cause = Text(f"{name} {en}", f"{name} {zh}")
+        return Finding(id_, Component.SERVICE, host.name, cause, name, repair, f"journalctl -u {name}")
+
+    if unit.is_stopped and unit.file == "masked":
+        found = build_finding("service-masked", "is masked", "已被屏蔽")
+        return replace(found, command=f"systemctl unmask {name}", needs_operator=True)
+    if unit.active == "failed":
+        return build_finding("service-failed", f"has failed{log.en}", f"运行失败{log.zh}", RepairAction.START_SERVICE)
+    if unit.is_stopped:
+        return build_finding("service-stopped", "is stopped", "已停止", RepairAction.START_SERVICE)
+    if unit.suspended:
+        return build_finding("service-suspended", "is suspended by a signal", "被信号暂停", RepairAction.RESUME_SERVICE)
+    if unit.active not in {"active", "reloading"}:
+        status = f"{unit.active} ({unit.sub})"
+        return build_finding("service-not-ready", f"is {status}{log.en}", f"状态为 {status}{log.zh}")
+    return None
+
+
+def _diagnose_database(state: CloudState, host: HostState, unit: UnitState, seen: DatabaseState) -> Iterator[Finding]:
+    def build_finding(id_: str, en: str, zh: str) -> Finding:
+        return Finding(id_, Component.SERVICE, host.name, Text(en, zh), PATRONI, command=f"journalctl -u {PATRONI}")
+
+    is_behind = bool(REPLICA_RULES & state.list_failing_rules(host.name))
+    if seen.kept_down and unit.is_stopped:
+        found = build_finding(
+            "database-kept-down",
+            "Patroni was stopped and disabled for a takeover; only a recovery plan starts it",
+            "Patroni 因接管而被停止并禁用；只有恢复方案可以启动它",
+        )
+        yield replace(found, command="")
+    elif seen.reseeding and is_behind:
+        found = build_finding(
+            "replica-reseeding", "the replica is catching up or being re-seeded", "副本正在追赶或重建"
+        )
+        yield replace(found, command=f"journalctl -u {CATCHUP}")
+    elif stopped := _diagnose_unit(host, PATRONI, unit):
+        yield withhold_repair(stopped, check_database_start(state, host) if stopped.repair else None)
+    elif seen.boot_wait:
+        why = seen.boot_wait
+        yield build_finding("database-waiting", f"Patroni waits after a boot: {why}", f"Patroni 在开机后等待：{why}")
+    elif is_behind and seen.replay_error:
+        why = seen.reseed_error or seen.replay_error
+        found = build_finding(
+            "replica-cannot-follow", f"the replica cannot follow the primary: {why}", f"副本无法跟随主库：{why}"
+        )
+        found = replace(found, command=f"journalctl -u {PATRONI} -u {CATCHUP}")
+        world = state.worlds.get(host.place.service)
+        if world and leader(world) != NOBODY:
+            found = replace(found, repair=Repair(RepairAction.RESEED_REPLICA, host.name, CATCHUP))
+        yield withhold_repair(found, check_database_start(state, host))
+
+
+def _diagnose_empty_member(state: CloudState, host: HostState) -> Finding:
+    lost = Text("its etcd member has lost its data", "其 etcd 成员的数据已丢失")
+    found = Finding("etcd-data-lost", Component.SERVICE, host.name, lost, ETCD)
+    if any(is_takeover_in_force(state, service) for service in state.worlds):
+        return withhold_repair(found, Hold.TAKEOVER)
+    names = {member["name"] for member in host.place.own["etcd_members"]} - {host.name}
+    others = [other for other in state.hosts if other.name in names]
+    # etcd would remove the old member and then refuse the new one while any other member is down.
+    if down := ", ".join(one.name for one in others if not one.report or "S13" in state.list_failing_rules(one.name)):
+        cause = Text(
+            f"{lost.en}; it can be replaced once these members are healthy: {down}",
+            f"{lost.zh}；须待以下成员恢复正常后方可替换：{down}",
+        )
+        are_empty = any(one.report and one.report.etcd_has_data is False for one in others)
+        return replace(found, cause=cause, command="govcloud deploy TOPOLOGY" * are_empty, needs_operator=are_empty)
+    return replace(found, repair=Repair(RepairAction.REPLACE_ETCD_MEMBER, host.name, ETCD))

@@ -1,0 +1,196 @@
+"""The observed state that the diagnosis works on, and the findings that it returns."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any
+
+from govcloud.errors import Text
+from health.probes.fleet import Place
+from health.verdicts import Row
+from topology.planning.world import Seen, World
+
+PATRONI, ETCD, CATCHUP = "patroni.service", "etcd.service", "govcloud-catchup.service"
+
+
+@dataclass(frozen=True)
+class UnitState:
+    """A systemd unit: its ActiveState, SubState and UnitFileState, and its last log line unless it is running."""
+
+    active: str = "active"
+    sub: str = "running"
+    file: str = "enabled"
+    suspended: bool = False
+    log: str = ""
+
+    @property
+    def is_stopped(self) -> bool:
+        return self.active in {"inactive", "failed"}
+
+
+@dataclass(frozen=True)
+class DatabaseState:
+    """What a database host shows beyond its units.
+
+    `kept_down`: a plan stopped it. `boot_wait` is why the boot guard has not started Patroni, for `boot_wait_s` now.
+    `replay_error` is a recent log line that says it cannot follow, `reseed_error` why the last re-seed was refused.
+    `copied` has the bytes moved so far by each process that rewinds, copies or replays.
+    """
+
+    running: bool = True
+    kept_down: bool = False
+    boot_wait: str = ""
+    boot_wait_s: float = 0.0
+    replay_error: str = ""
+    reseeding: bool = False
+    reseed_error: str = ""
+    copied: Mapping[str, int] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class HostReport:
+    """What a host reports over SSH. `free_bytes` is by mount point, `certificate_days` negative after expiry."""
+
+    units: Mapping[str, UnitState]
+    free_bytes: Mapping[str, int] = field(default_factory=dict)
+    read_only: tuple[str, ...] = ()
+    certificate_days: float | None = None
+    etcd_has_data: bool | None = None
+    database: DatabaseState | None = None
+
+
+@dataclass(frozen=True)
+class HostState:
+    """One host. Without a `report`, `error` says why and `server` is Nova's status, empty if Nova did not answer."""
+
+    place: Place
+    report: HostReport | None
+    server: str = ""
+    error: str = ""
+    server_id: str = ""
+
+    @property
+    def name(self) -> str:
+        return self.place.host
+
+    @property
+    def is_database(self) -> bool:
+        return "patroni_scope" in self.place.own
+
+    @property
+    def is_off(self) -> bool:
+        return self.server in {"SHUTOFF", "DELETED"}
+
+    @property
+    def is_kept_down(self) -> bool:
+        return bool(self.report and self.report.database and self.report.database.kept_down)
+
+
+@dataclass(frozen=True)
+class ClientImpact:
+    """The result of using one service as its clients do. `database` is the database service that it depends on."""
+
+    service: str
+    kind: str
+    served: Seen
+    detail: Text
+    database: str = ""
+
+    def document(self) -> dict[str, Any]:
+        return {"kind": self.kind, "served": str(self.served), "detail": self.detail._asdict()}
+
+
+@dataclass(frozen=True)
+class CloudState:
+    """One observation of a cloud.
+
+    `checks` are the checks of `status` that do not pass, `fenced` the sites that at least one host refuses,
+    `api_errors` why a site's OpenStack does not answer, `lag_bytes` how far each replica is behind.
+    """
+
+    hosts: tuple[HostState, ...]
+    worlds: Mapping[str, World] = field(default_factory=dict)
+    checks: tuple[Row, ...] = ()
+    fenced: frozenset[str] = frozenset()
+    api_errors: Mapping[str, Text] = field(default_factory=dict)
+    clients: tuple[ClientImpact, ...] = ()
+    lag_bytes: Mapping[str, int] = field(default_factory=dict)
+
+    def list_database_hosts(self, service: str) -> tuple[HostState, ...]:
+        return tuple(host for host in self.hosts if host.is_database and host.place.service == service)
+
+    def list_failing_rules(self, host: str) -> set[str]:
+        return {row.rule for row in self.checks if row.where == host}
+
+
+class Component(StrEnum):
+    """What kind of thing has failed."""
+
+    HOST = "host"
+    SERVICE = "service"
+    LINK = "link"
+    SITE = "site"
+    CERTIFICATE = "certificate"
+    DISK = "disk"
+
+
+class RepairAction(StrEnum):
+    """What `recover` does itself, without a plan."""
+
+    START_SERVER = "start-server"
+    START_SERVICE = "start-service"
+    RESUME_SERVICE = "resume-service"
+    RESEED_REPLICA = "reseed-replica"
+    REPLACE_ETCD_MEMBER = "replace-etcd-member"
+
+
+@dataclass(frozen=True)
+class Repair:
+    """One action on one host; `unit` is empty for an action on its server."""
+
+    action: RepairAction
+    host: str
+    unit: str = ""
+
+    def document(self) -> dict[str, Any]:
+        return {"action": str(self.action), "host": self.host, "unit": self.unit or None}
+
+
+@dataclass(frozen=True)
+class Finding:
+    """One failed component and its visible cause.
+
+    `recover` carries out the `repair`. Without one, the finding may clear by itself unless it `needs_operator`.
+    `command` is what an operator can run; TOPOLOGY in it stands for the topology file. `rule` is the check of `status`
+    that it comes from, empty if the cause was seen directly.
+    """
+
+    id: str
+    component: Component
+    where: str
+    cause: Text
+    unit: str = ""
+    repair: Repair | None = None
+    command: str = ""
+    needs_operator: bool = False
+    rule: str = ""
+
+    @property
+    def is_symptom(self) -> bool:
+        """Return whether this is a failing check or probe for which no cause was found."""
+        return self.id in {"check-failed", "clients-not-served"} and not self.needs_operator
+
+    def document(self) -> dict[str, Any]:
+        return {
+            "id": self.id,
+            "component": str(self.component),
+            "where": self.where,
+            "unit": self.unit or None,
+            "cause": self.cause._asdict(),
+            "repair": str(self.repair.action) if self.repair else None,
+            "command": self.command or None,
+            "needs_operator": self.needs_operator,
+            "rule": self.rule or None,
+        }

@@ -1,0 +1,159 @@
+"""Copies an application's database to another database service, such as one of the next major version.
+
+At most one of the two databases is open to the application at any time. Which one is the whole state of a migration,
+so a run that was killed is repeated or cancelled.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, Text, WrongUsage
+from inventories.clusters import sql
+from inventories.uses import used
+from operations.restore.service import WORK_SECONDS, Note, Service, choose, open_service
+from operations.restore.transfer import running, transfer
+from stacks.rollout.stop import asking
+from stacks.rollout.working import alone
+from topology.load import load_cloud
+
+ROOM_FACTOR = 3
+"""The data, their WAL, and its queue for the archive."""
+
+
+@dataclass(frozen=True)
+class Database:
+    """One database on the primary of a service."""
+
+    service: Service
+    host: str
+    name: str
+
+    def do(self, verb: str) -> Any:
+        return self.service.call(self.host, "migrate", verb, self.name, seconds=300.0)
+
+    def checksums(self) -> dict[str, str]:
+        found = self.service.call(self.host, "tables", "survey", "", self.name, "", seconds=WORK_SECONDS)
+        return {name: table["checksum"] for name, table in found[self.name].items()}
+
+
+@dataclass(frozen=True)
+class Copied:
+    """`rows` are by table, each with the same checksum on both sides; `kept` names a database that was set aside."""
+
+    rows: dict[str, int]
+    seconds: float
+    kept: list[str]
+
+
+@contextmanager
+def open_databases(path: Path, app: str, to: str, note: Note) -> Iterator[tuple[Database, Database]]:
+    """Yield the database that the topology gives an application, and the one it is to get."""
+    cloud = load_cloud(path)
+    _one_of(app, list(cloud.of_kind("app")), "APP")
+    present = used(cloud, app, "postgresql")
+    if not (others := [name for name in cloud.of_kind("postgresql") if name != present]):
+        fix = Text("declare and deploy one first: docs/maintenance.md", "请先声明并部署：docs/maintenance.md")
+        raise WrongUsage(Text("the cloud has no other database", "该云没有其他数据库"), where="--to", fix=fix)
+    _one_of(to, others, "--to")
+    with open_service(path, present, "", note) as old, open_service(path, to, "", note) as new:
+        pair = _on_primary(old, sql(app)), _on_primary(new, sql(app))
+        # Ctrl-C ends a copy at once, so that a closed database is opened again without delay.
+        with alone(old.home, "govcloud migrate", note), asking():
+            yield pair
+
+
+def rehearse(old: Database, new: Database) -> Copied:
+    """Copy one snapshot while the application goes on; the copy stays closed."""
+    _refuse_in_use(old, new)
+    began = time.monotonic()
+    new.do("drop_rehearsal")
+    with running(old.service.stream(old.host, "migrate", "hold", old.name)) as holder:
+        assert holder.stdout
+        if not (line := next((line for line in holder.stdout if line.startswith(b"{")), None)):
+            why = holder.communicate()[1].decode(errors="replace").strip()
+            raise OutsideFailed(Text(f"it cannot be read: {why}", f"无法读取：{why}"), where=old.host)
+        held = json.loads(line)
+        order = held | {
+            "action": "replace-database",
+            "database": new.name,
+            "overwrites": new.do("state") != "absent",
+            "stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}",
+            "room": ROOM_FACTOR * sum(table["bytes"] for table in held["tables"].values()),
+        }
+        dump = old.service.stream(old.host, "migrate", "dump", old.name, held["snapshot"])
+        try:
+            kept = transfer(dump, new.service.stream(new.host, "load", "load"), order, old.service.note)
+        except GovcloudError as error:
+            error.fix = Text("remove the cause and repeat", "请排除原因后重试")
+            raise
+    rows = {name: table["rows"] for name, table in held["tables"].items()}
+    return Copied(rows, round(time.monotonic() - began, 1), kept)
+
+
+def cut_over(old: Database, new: Database) -> Copied:
+    """Close the old database, copy it, open the new one. Where the copy fails, the old one is opened again."""
+    _refuse_in_use(old, new)
+    try:
+        old.do("close")
+        copied = rehearse(old, new)
+        _refuse_changed(old, new)
+    except BaseException:
+        _on_primary(old.service, old.name).do("reopen")
+        raise
+    new.do("reopen")
+    return copied
+
+
+def cancel(old: Database, new: Database) -> None:
+    """Open the old database again. Raises GateRefused where the new one has rows that it lacks."""
+    if old.do("state") == "open":
+        return
+    if (state := new.do("state")) in {"open", "closed"}:
+        new.do("close")
+        if old.checksums() != new.checksums():
+            if state == "open":
+                new.do("reopen")
+            raise GateRefused(
+                Text("its rows differ from the old database's", "其数据与原数据库不一致"),
+                where=new.service.name,
+                fix=Text("finish the migration, then migrate back", "请先完成迁移，再反向迁移"),
+            )
+    old.do("reopen")
+
+
+def _refuse_changed(old: Database, new: Database) -> None:
+    """A superuser may have written meanwhile, or a failover may have lost the closing."""
+    if old.service.primary() != old.host or old.checksums() != new.checksums():
+        raise GateRefused(Text("it changed while it was copied", "复制期间数据发生了变化"), where=old.service.name)
+
+
+def _refuse_in_use(old: Database, new: Database) -> None:
+    if new.do("state") == "open":
+        raise GateRefused(
+            Text(f"its database {new.name} is open, and is not overwritten", f"其数据库 {new.name} 已开放，不予覆盖"),
+            where=new.service.name,
+            fix=Text(
+                f"after a cut-over, replace {old.service.name} in the application's `uses` and deploy, or --cancel",
+                f"若已切换，请替换应用 `uses` 中的 {old.service.name} 并部署，或使用 --cancel",
+            ),
+        )
+
+
+def _on_primary(service: Service, name: str) -> Database:
+    if (host := service.primary()) is None:
+        fix = Text("deploy it, and see `govcloud status`", "请先部署，并查看 `govcloud status`")
+        raise OutsideFailed(Text("no primary answers", "没有主库应答"), where=service.name, fix=fix)
+    return Database(service, host, name)
+
+
+def _one_of(name: str, names: list[str], option: str) -> None:
+    if name not in names:
+        raise choose(option, names)

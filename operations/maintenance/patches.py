@@ -1,0 +1,107 @@
+"""Brings the packages of running hosts to those of the bundle; a patch under which a host fails is undone."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Collection
+from contextlib import closing, suppress
+from functools import partial
+from threading import Event as Flag
+from typing import Any
+
+from dr_drills.drills.cloud import hosts_of
+from dr_drills.failover.actions.tools import Hosts
+from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.parallel import NoAnswer, ask
+from health.probes.exporter import read_host
+from health.status.upkeep import upkeep_of
+from operations.maintenance.rollout import Rollout, refuse_stopped, roll
+from operations.maintenance.running import Running
+from operations.maintenance.turns import BACK_S, PAUSE_S, Turns, ailing
+from playbooks.controller.find_bundle import note_installed
+from stacks.rollout.working import alone
+
+TOOL = "/usr/local/sbin/govcloud-patch"
+PATCH_S, ASK_S = 3600.0, 20.0
+RESTARTED_S = 120.0
+"""How long services may be out of sync without progress once their host runs."""
+BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
+
+
+def patch(cloud: Running, chosen: Collection[str], confirm: Callable[[Text], None]) -> Rollout | None:
+    """Patch the chosen hosts that are behind; None where none is. Raises GateRefused when that is not confirmed."""
+    view, home = upkeep_of(cloud.fleet, cloud.read(read_host)), cloud.opened.home
+    note_installed(home, ((one.release, *row) for one in view.systems.values() for row in one.packages.items()))
+    if silent := ", ".join(host for host in chosen if host not in view.systems):
+        cloud.note(Text(f"not checked for patches, no metrics: {silent}", f"无法读取指标，未检查更新：{silent}"))
+    # A patch that was cut short goes first, as other services may wait for its host.
+    hosts = sorted((h for h in view.to_patch if h in chosen), key=lambda h: not view.systems[h].patch_unfinished)
+    if not hosts:
+        return None
+    with closing(hosts_of(cloud.opened)) as ssh:
+        pending = ask({host: partial(ssh.run, host, (TOOL, "pending"), ASK_S) for host in hosts}, ASK_S)
+        if held := ", ".join(host for host in hosts if pending[host] == ""):
+            cloud.note(Text(f"apt holds newer packages back on {held}", f"apt 暂缓了以下主机的软件包升级：{held}"))
+        if not (hosts := [host for host in hosts if pending[host] != ""]):
+            return None
+        confirm(Text(f"patch {len(hosts)} host(s), one at a time", f"逐台更新 {len(hosts)} 台主机"))
+        with alone(home, "govcloud deploy", cloud.note) as (stop, _):
+            turns = Turns(cloud, back_s=RESTARTED_S)
+            return roll(turns, hosts, partial(patch_host, turns, ssh, stop), stop)
+
+
+def patch_host(turns: Turns, ssh: Hosts, stop: Flag, host: str) -> dict[str, Any]:
+    service = turns.cloud.opened.register.by_name[host].service
+    try:
+        told: dict[str, Any] = json.loads(ssh.run(host, (TOOL, "apply"), PATCH_S) or "{}")
+    except NoAnswer:
+        raise
+    except OutsideFailed as error:
+        raise _undone(ssh, host, error) from error
+    if told.get("reboot"):
+        _reboot(ssh, host, stop)
+    try:
+        turns(service, (), stop)
+    except OutsideFailed as error:
+        # Where others fail too, a site may be lost and this host the last one that serves.
+        if ailing([host], turns.look(service)):
+            raise _undone(ssh, host, error) from error
+        raise
+    refuse_stopped(stop)
+    ssh.run(host, (TOOL, "done"), ASK_S)
+    return told
+
+
+def _reboot(ssh: Hosts, host: str, stop: Flag) -> None:
+    before, until = ssh.run(host, BOOT_ID, ASK_S), time.monotonic() + BACK_S
+    with suppress(OutsideFailed):  # the connection ends with the host
+        ssh.run(host, ("systemctl", "reboot"), ASK_S)
+    while not stop.wait(PAUSE_S) and time.monotonic() < until:
+        with suppress(OutsideFailed):
+            if ssh.run(host, BOOT_ID, ASK_S) != before:
+                return
+    refuse_stopped(stop)
+    raise OutsideFailed(
+        Text(f"not back {BACK_S:.0f} s after its reboot", f"重启 {BACK_S:.0f} 秒后仍未恢复"), where=host
+    )
+
+
+def _undone(ssh: Hosts, host: str, why: GovcloudError) -> OutsideFailed:
+    try:
+        left = ssh.run(host, (TOOL, "undo"), PATCH_S).strip()
+        end = (
+            Text(f"it was undone except for {left}", f"已回退，以下除外：{left}")
+            if left
+            else Text("it was undone", "已回退")
+        )
+    except OutsideFailed as error:
+        end = Text(f"it could not be undone ({error.what.en})", f"无法回退（{error.what.zh}）")
+    return OutsideFailed(
+        Text(f"the patch failed, and {end.en}: {why.what.en}", f"更新失败，{end.zh}：{why.what.zh}"),
+        where=host,
+        fix=Text(
+            "no further host was patched. See `journalctl -e` there; `deploy --no-patch` leaves packages alone",
+            "未再更新其他主机。请在该主机查看 `journalctl -e`；`deploy --no-patch` 不更新软件包",
+        ),
+    )

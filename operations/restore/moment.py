@@ -1,0 +1,49 @@
+"""Reads the point in time of a restore; its time zone is never guessed."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from govcloud.errors import Text, WrongUsage
+
+AGO = re.compile(r"(\d+) ?([smhd]) ago")
+NAMED = re.compile(r"(.*\d) ([A-Za-z][\w/+-]+)")
+SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
+FORMS = "'2026-03-01 14:05:00+08:00', '2026-03-01 14:05 Asia/Shanghai', '10m ago'"
+
+
+def moment_of(text: str, now: datetime) -> datetime:
+    """Return a past time in UTC. Raises WrongUsage for one that is malformed, ambiguous or in the future."""
+    try:
+        found = _parsed(text.strip(), now)
+        utc = found.astimezone(UTC)
+    except (ValueError, KeyError, OverflowError, OSError):
+        raise _wrong(text, Text("this is not a time with a known time zone", "不是带有效时区的时间")) from None
+    if found.tzinfo is None:
+        raise _wrong(text, Text("the time zone is missing", "缺少时区"))
+    if found.utcoffset() != found.replace(fold=1).utcoffset():
+        raise _wrong(text, Text("the clocks changed at that time: give the offset", "该时刻正值时制切换：请写明时差"))
+    if utc > now:
+        raise _wrong(text, Text(f"this is in the future: it is {shown(now)}", f"该时刻尚未到来：现在是 {shown(now)}"))
+    return utc
+
+
+def shown(moment: datetime) -> str:
+    return f"{moment.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
+
+
+def _parsed(text: str, now: datetime) -> datetime:
+    if ago := AGO.fullmatch(text):
+        return now.replace(microsecond=0) - timedelta(seconds=int(ago[1]) * SECONDS[ago[2]])
+    if named := NAMED.fullmatch(text):
+        local = datetime.fromisoformat(named[1])
+        if local.tzinfo:
+            raise ValueError("two time zones")
+        return local.replace(tzinfo=UTC if named[2] == "UTC" else ZoneInfo(named[2]))
+    return datetime.fromisoformat(text)
+
+
+def _wrong(text: str, what: Text) -> WrongUsage:
+    return WrongUsage(what, where=f"--at {text}", fix=Text(f"for example {FORMS}", f"例如 {FORMS}"))

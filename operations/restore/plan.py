@@ -1,0 +1,170 @@
+"""Chooses the backup, compares restored tables with live ones, and says what putting them back would change; pure."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from hashlib import sha256
+from typing import Any
+
+from govcloud.errors import GateRefused, InputInvalid, Text
+
+Tables = Mapping[str, Mapping[str, Any]]
+"""Rows, checksum, columns and bytes by qualified table name."""
+Survey = Mapping[str, Tables]
+"""Tables by database."""
+MAINTENANCE = "postgres"
+"""Patroni is connected to this database, so it is never replaced as a whole."""
+REHEARSAL_ROOM = 256 << 20
+"""Bytes of data and WAL up to which a rehearsal loads a whole database on the primary."""
+
+
+@dataclass(frozen=True)
+class Backup:
+    """A base backup that ended at Unix time `ended`, at `lsn` on `timeline`."""
+
+    stanza: str
+    label: str
+    ended: int
+    size: int
+    timeline: int
+    lsn: str
+
+
+@dataclass(frozen=True)
+class Head:
+    """The primary's last complete WAL segment, and where it left each earlier timeline."""
+
+    segment: str
+    forks: Mapping[str, str]
+
+    @property
+    def timeline(self) -> int:
+        return int(self.segment[:8], 16)
+
+    def descends_from(self, backup: Backup) -> bool:
+        fork = self.forks.get(str(backup.timeline), "0/0")
+        return backup.timeline == self.timeline or _position(backup.lsn) <= _position(fork)
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """`state` is same, differs, missing (live), new (since then) or unknown (no primary answers)."""
+
+    database: str
+    table: str
+    state: str
+    restored_rows: int | None
+    live_rows: int | None
+
+
+@dataclass(frozen=True)
+class Change:
+    """One transaction on the primary; `room` is the disk that it needs for data and WAL, in bytes."""
+
+    action: str
+    database: str
+    tables: Tables
+    overwrites: bool
+    room: int
+
+
+def backup_before(backups: Iterable[Backup], at: datetime, head: Head | None) -> Backup | None:
+    """Return the last backup before a time, but none from a timeline's abandoned end."""
+    fit = (one for one in backups if one.ended + 1 <= at.timestamp() and (head is None or head.descends_from(one)))
+    return max(fit, key=lambda one: one.ended, default=None)
+
+
+def selected(restored: Survey, database: str, table: str) -> Survey:
+    """Return what was asked for. Raises InputInvalid when it did not exist, or a table is in several databases."""
+    found = {name: tables for name, tables in restored.items() if tables or not table}
+    if not found:
+        raise InputInvalid(
+            Text("it did not exist at that time", "该对象在所选时刻不存在"),
+            where=" ".join(filter(None, (database, table))),
+            fix=Text(
+                "try another --at; without --table and --database all tables of that time are listed",
+                "请尝试其他 --at；去掉 --table 与 --database 可列出当时的所有表",
+            ),
+        )
+    if table and len(found) > 1:
+        what = Text(f"several databases have it: {', '.join(found)}", f"多个数据库中都有该表：{'、'.join(found)}")
+        raise InputInvalid(what, where=table, fix=Text("add --database", "请加上 --database"))
+    return found
+
+
+def compared(restored: Survey, live: Survey | None) -> list[Comparison]:
+    found = []
+    for database, then in restored.items():
+        now = (live or {}).get(database, {})
+        for name in sorted({*then, *now}):
+            old, new = then.get(name, {}), now.get(name, {})
+            state = "unknown" if live is None else _state(old, new)
+            found.append(Comparison(database, name, state, old.get("rows"), new.get("rows")))
+    return found
+
+
+def changes(restored: Survey, live: Survey, table: str) -> list[Change]:
+    """Return what makes the live data equal to the restored. Raises GateRefused where a table cannot take its rows."""
+    found = []
+    for database, then in restored.items():
+        now = live.get(database)
+        if now is not None and all(one.state == "same" for one in compared({database: then}, live)):
+            continue
+        if table:
+            found.append(_of_table(database, table, then, now))
+        elif database != MAINTENANCE:
+            action = "create-database" if now is None else "replace-database"
+            found.append(Change(action, database, then, now is not None, _room(then)))
+    return found
+
+
+def plan_rehearsal_load(database: str, tables: Tables) -> Change:
+    """Return the trial load of a rehearsal: all rows of a small database, or the schema and a sample of a large one."""
+    if _room(tables) <= REHEARSAL_ROOM:
+        return Change("rehearse-database", database, tables, overwrites=False, room=_room(tables))
+    return Change("rehearse-sample", database, {}, overwrites=False, room=REHEARSAL_ROOM)
+
+
+def digest(service: str, at: datetime, wanted: Sequence[Change]) -> str:
+    """Return what a second person signs. Live rows are not part of it: they change, and all of them are kept."""
+    rows = [(one.action, one.database, {name: own["checksum"] for name, own in one.tables.items()}) for one in wanted]
+    return sha256(json.dumps(["restore", service, at.isoformat(), rows], sort_keys=True).encode()).hexdigest()
+
+
+def _of_table(database: str, table: str, then: Tables, now: Tables | None) -> Change:
+    if now == {}:
+        return Change("create-table", database, then, overwrites=False, room=_room(then))
+    if now is None or _columns(then) != _columns(now):
+        raise GateRefused(
+            Text(
+                "its columns or partitions have changed since, or its database is gone",
+                "其列或分区此后已有变化，或其数据库已不存在",
+            ),
+            where=table,
+            fix=Text(
+                f"restore a single partition, or --database {database} without --table, or query the copy with --keep",
+                f"请恢复单个分区，或去掉 --table 恢复 --database {database}，或用 --keep 查询临时副本",
+            ),
+        )
+    return Change("replace-rows", database, then, any(own["rows"] for own in now.values()), _room(then) + _room(now))
+
+
+def _state(old: Mapping[str, Any], new: Mapping[str, Any]) -> str:
+    if not old or not new:
+        return "missing" if old else "new"
+    return "same" if all(old[key] == new[key] for key in ("rows", "checksum", "columns")) else "differs"
+
+
+def _columns(tables: Tables) -> dict[str, Any]:
+    return {name: own["columns"] for name, own in tables.items()}
+
+
+def _room(tables: Tables) -> int:
+    return 2 * sum(int(own["bytes"]) + int(own.get("object_bytes") or 0) for own in tables.values())
+
+
+def _position(lsn: str) -> list[int]:
+    return [int(part, 16) for part in lsn.split("/")]

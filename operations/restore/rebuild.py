@@ -1,0 +1,264 @@
+"""Rebuilds a database service from its backups when no copy of it is left.
+
+The backup is restored beside the data of one city host before anything is stopped. Old data are kept. A run that was
+cut short is repeated: once the new primary runs, only the other copies are left to start.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict, dataclass
+from datetime import UTC, datetime
+from functools import partial
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+from dr_drills.drills.runs import alone as only_drill
+from dr_drills.drills.runs import drills_folder
+from dr_drills.failover.actions.route import WRITE
+from dr_drills.failover.actions.servers import START, STOP, STOP_SECONDS
+from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.parallel import Unknown, ask
+from inventories.settings.backup import archives
+from operations.restore.plan import Backup, Head
+from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
+from operations.restore.report import Copy, Report, reported
+from operations.restore.run import second_person
+from operations.restore.scratch import chosen_backup, target_timeline
+from operations.restore.service import ASK_SECONDS, WORK_SECONDS, Service
+from stacks.rollout.working import alone
+from topology.planning.world import Side
+
+TOOLS = "/usr/local/lib/govcloud"
+START_SECONDS = 180
+STALL_SECONDS = 900
+RESERVE = 1 << 30
+RESTORING, COPYING = Text("restoring", "正在恢复"), Text("copying from the primary", "正在从主库复制")
+COMMAND = "govcloud restore --rebuild"
+
+
+@dataclass(frozen=True)
+class Source:
+    """What is restored: `archived` is when the archive's last segment arrived, `system` the cluster's identifier."""
+
+    repository: str
+    backup: Backup
+    head: Head
+    system: str
+    archived: datetime
+    at: datetime | None
+
+    @property
+    def digest(self) -> str:
+        """What a second person signs; it changes as soon as the cluster archives again."""
+        named = ["rebuild", self.backup.stanza, self.backup.label, self.head.segment, self.at and self.at.isoformat()]
+        return sha256(json.dumps(named).encode()).hexdigest()
+
+
+def rebuild(
+    service: Service,
+    at: datetime | None,
+    approval: Path | None,
+    show: Callable[[Report], None],
+    confirm: Callable[[], None],
+) -> Report:
+    """Without `at`, to the end of the archive. `show` gets the plan; `confirm` raises unless it is to be done."""
+    with reported(service, "rebuild") as report:
+        source, hosts = _source(service, at), _look(service)
+        first, *others = _hosts(service)
+        empty = [host for host in others if not hosts[host]["has_data"]]
+        if hosts[first]["running"] == source.system and hosts[first]["in_order"] and empty:
+            _require_space(source, {host: hosts[host] for host in empty})
+            names = ", ".join(empty)
+            service.note(
+                Text(f"{first} runs; only {names} will be copied from it", f"{first} 正在运行；仅复制 {names}")
+            )
+            confirm()
+            others = empty
+        else:
+            change: dict[str, Any] = {"action": "rebuild-cluster", "database": service.name, "table": None}
+            change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
+            left_out = {host for host, _ in archives(service.inventory.register, service.name)} - service.stanzas.keys()
+            may_lose = _has_data(service, source, hosts) or bool(at or left_out)
+            _require_space(source, {host: hosts[host] for host in others})
+            change |= {"second_person": may_lose, "state": "not-done", "kept": []}
+            report.plan_sha256, report.changes = source.digest, [change]
+            show(report)
+            if may_lose:
+                # An approval may be used again after a failure: once the cluster runs, the plan is another.
+                report.approved(second_person(service, source.digest, approval, "", set()))
+            confirm()
+            _restore_primary(service, source, report)
+        _everywhere(others, lambda host: service.hosts.run(host, ("sh", "-c", START), STOP_SECONDS))
+        _await_copies(service, others)
+    return report
+
+
+def _restore_primary(service: Service, source: Source, report: Report) -> None:
+    began, (change,) = time.monotonic(), report.changes
+    last = _unpack(service, _hosts(service)[0], source)
+    report.copies.append(Copy(source.repository, source.backup.label, last, round(time.monotonic() - began, 1), []))
+    with alone(service.home, COMMAND, service.note, needed=False), only_drill(drills_folder(service.home), COMMAND):
+        unsigned = _has_data(service, source, _look(service)) and not change["second_person"]
+        if unsigned or _source(service, source.at).digest != source.digest:
+            raise GateRefused(Text("the cluster has changed: repeat this", "集群已有变化：请重试"))
+        change["state"] = "unknown"
+        report.save()
+        _replace(service, source, change["kept"])
+        change["state"] = "done"
+        report.save()
+
+
+def _source(service: Service, at: datetime | None) -> Source:
+    """Return the repository whose archive goes furthest. Raises OutsideFailed, InputInvalid."""
+    asked = {host: partial(service.call, host, "scratch", "newest", *own) for host, own in service.stanzas.items()}
+    ends = {}
+    for host, said in ask(asked, ASK_SECONDS).items():
+        if isinstance(said, Unknown):
+            fix = Text("bring it back, or do without it: --from the other", "请恢复该备份库，或用 --from 指定另一个")
+            what = Text(f"it may have newer WAL: {said.reason.en}", f"其中可能有更新的 WAL：{said.reason.zh}")
+            raise OutsideFailed(what, where=host, fix=fix)
+        if said:
+            ends[host] = said
+    if not ends:
+        raise OutsideFailed(Text("no repository has a backup of it", "没有备份库存有其备份"), where=service.name)
+    backups = service.backups()
+    host = max(ends, key=lambda one: (bool(backups[one]), ends[one]["segment"]))
+    end, head = ends[host], Head(ends[host]["segment"], ends[host]["forks"])
+    backup = chosen_backup(host, backups[host], at or datetime.now(UTC), head)
+    return Source(host, backup, head, end["system"], datetime.fromtimestamp(end["archived"], UTC), at)
+
+
+def _look(service: Service) -> dict[str, Any]:
+    """Return what each host has and runs. Raises GateRefused unless all answer."""
+    return _everywhere(_hosts(service), lambda host: _call(service, host, "look"), GateRefused)
+
+
+def _has_data(service: Service, source: Source, told: Mapping[str, Any]) -> bool:
+    """Tell whether any host has data. Raises GateRefused when one runs a copy of what was backed up."""
+    if running := [host for host, said in told.items() if said["running"] == source.system]:
+        raise GateRefused(
+            Text("a copy of the database still runs, and may be newer", "该数据库仍有副本在运行，其数据可能更新"),
+            where=", ".join(running),
+            fix=Text(
+                f"govcloud recover {service.path}, or --at TIME --put-back; if it is damaged: systemctl stop patroni",
+                f"govcloud recover {service.path}，或 --at 时刻 --put-back；若其已损坏：systemctl stop patroni",
+            ),
+        )
+    return any(said["has_data"] for said in told.values())
+
+
+def _require_space(source: Source, replicas: Mapping[str, Any]) -> None:
+    """Raise GateRefused unless each replica can hold a new copy beside the data that it keeps.
+
+    The first host checks its own space, because it may hold a restored copy from an earlier attempt.
+    """
+    need = source.backup.size * 6 // 5 + RESERVE
+    # Hosts that were last deployed by an earlier release do not report their free space.
+    if short := {host: state["free"] >> 20 for host, state in replicas.items() if state.get("free", need) < need}:
+        least = min(short.values())
+        raise GateRefused(
+            Text(
+                f"a new replica needs {need >> 20} MB beside the old data, and only {least} MB are free",
+                f"新副本需在旧数据之外占用 {need >> 20} MB，而剩余空间只有 {least} MB",
+            ),
+            where=", ".join(short),
+            fix=Text(
+                "raise volume_gb and deploy, or move the old data off the volume",
+                "请增大 volume_gb 并部署，或将旧数据移出该卷",
+            ),
+        )
+
+
+def _unpack(service: Service, host: str, source: Source) -> str:
+    """Restore beside a host's data; return the time of the last transaction."""
+    order = asdict(source.backup) | {
+        "repository": source.repository,
+        "stanzas": sorted(service.stanzas[source.repository], key=lambda name: name != source.backup.stanza),
+        "segment": source.head.segment,
+        "at": source.at.isoformat(" ") if source.at else "",
+        "target_timeline": target_timeline(source.backup, source.head),
+    }
+    service.note(describe_progress(host, RESTORING, "", 0))
+    with show_progress(service.note, host, RESTORING, lambda: _call(service, host, "progress")):
+        last = _call(service, host, "unpack", json.dumps(order), seconds=WORK_SECONDS)["last_transaction"]
+    return (datetime.fromisoformat(last) if last else datetime.fromtimestamp(source.backup.ended, UTC)).isoformat()
+
+
+def _replace(service: Service, source: Source, kept: list[str]) -> None:
+    """Stop every copy, set its data aside, and start the restored one as primary."""
+    hosts, variables = _hosts(service), service.inventory.inventory.variables
+    run, stamp = service.hosts.run, f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
+    service.note(Text("stopping all copies; their data are kept", "正在停止所有副本；其数据将保留"))
+    _everywhere(hosts, lambda host: run(host, ("sh", "-c", STOP), STOP_SECONDS))
+    for host in hosts:
+        kept += (f"{host}:{folder}" for folder in _call(service, host, "set_aside", stamp))
+    for host in {variables[host]["patroni_scope"]: host for host in hosts}.values():
+        system = "" if variables[host]["patroni_standby_of"] else source.system
+        _call(service, host, "reset_store", system, *(one["address"] for one in variables[host]["patroni_etcd"]))
+    _call(service, hosts[0], "install")
+    service.note(Text(f"{hosts[0]}: starting as primary", f"{hosts[0]}：正在启动为主库"))
+    for proxy, own in variables.items():
+        # One word routes all databases of a proxy, and the DR site may lead the others.
+        if {row["service"] for row in own.get("haproxy_clusters", ())} == {service.name}:
+            run(proxy, ("sh", "-c", WRITE[Side.CITY]), ASK_SECONDS)
+    run(hosts[0], ("sh", "-c", START), STOP_SECONDS)
+    run(hosts[0], (f"{TOOLS}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
+
+
+def _await_copies(service: Service, hosts: list[str]) -> None:
+    """Wait for the replicas for as long as any of them advances: one may have to wait for another."""
+    began = advanced = time.monotonic()
+    before: dict[str, str] = {}
+    shown = -1.0
+    while hosts := [host for host in hosts if not _call(service, host, "look")["in_order"]]:
+        progress, now = {host: _read_replica_progress(service, host) for host in hosts}, time.monotonic()
+        if progress != before:
+            before, advanced = progress, now
+        if now - advanced > STALL_SECONDS:
+            what = Text(
+                f"the primary serves, but this replica has made no progress for {STALL_SECONDS} s",
+                f"主库已提供服务，但此副本已有 {STALL_SECONDS} 秒没有进展",
+            )
+            raise OutsideFailed(
+                what, where=", ".join(hosts), fix=Text("journalctl -u patroni", "journalctl -u patroni")
+            )
+        if shown != (shown := (now - began) // PROGRESS_SECONDS):
+            for host in hosts:
+                service.note(describe_progress(host, COPYING, progress[host], now - began))
+        time.sleep(2)
+
+
+def _read_replica_progress(service: Service, host: str) -> str:
+    try:
+        return str(_call(service, host, "progress"))
+    except OutsideFailed:
+        return ""
+
+
+def _hosts(service: Service) -> list[str]:
+    """Return the service's hosts, the city's first."""
+    names = (host.name for host in service.inventory.register.of(service.name))
+    return sorted(names, key=lambda name: bool(service.inventory.inventory.variables[name]["patroni_standby_of"]))
+
+
+def _call(service: Service, host: str, *words: str, seconds: float = ASK_SECONDS) -> Any:
+    return service.tool(host, (f"{TOOLS}/patroni_restore.py", *words), seconds)
+
+
+def _everywhere(
+    hosts: Iterable[str], do: Callable[[str], Any], failure: type[GateRefused | OutsideFailed] = OutsideFailed
+) -> dict[str, Any]:
+    """Return what each host answers, all asked at once."""
+    told = ask({host: partial(do, host) for host in hosts}, STOP_SECONDS + 1)
+    for host, said in told.items():
+        if isinstance(said, Unknown):
+            fix = Text(
+                "every host of the database is needed, or an old copy could return: start it, or deploy it anew",
+                "需要该数据库的每台主机，否则旧副本可能恢复运行：请启动或重新部署该主机",
+            )
+            raise failure(said.reason, where=host, fix=fix)
+    return told

@@ -1,0 +1,135 @@
+"""The journal and report that each restore and rehearsal leaves in the cloud's folder, however it ends."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, dataclass, field
+from datetime import UTC, datetime
+from threading import Event
+from typing import Any
+
+from dr_drills.drills.stores import elsewhere_of
+from dr_drills.evidence.approvals.approval import Agreement
+from dr_drills.evidence.approvals.people import operator_name
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.journal.file import JOURNAL, Journal
+from dr_drills.evidence.journal.verify import sound_events
+from dr_drills.evidence.report.files import DOCUMENT, PAGE, write_report
+from dr_drills.evidence.report.kept import RESTORES
+from dr_drills.evidence.report.restores import state_of
+from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, Text
+from govcloud.interrupts import interruptions
+from govcloud.locks import hold
+from operations.restore.plan import Comparison
+from operations.restore.service import Service
+from stacks.store.sharing import look, shared
+
+
+@dataclass
+class Copy:
+    """One restored copy and how it compares; `loaded` is what a rehearsal loaded from it, "database" or "sample"."""
+
+    repository: str
+    backup: str
+    at: str
+    seconds: float
+    tables: list[Comparison]
+    loaded: str | None = None
+
+
+@dataclass
+class Report:
+    """What a run has done so far; `exit_code` stays "outcome unknown" in the journal of one that was killed."""
+
+    journal: Journal
+    exit_code: int = OutcomeUnknown.exit_code
+    seconds: float = 0.0
+    copies: list[Copy] = field(default_factory=list)
+    scratch: str | None = None
+    plan_sha256: str | None = None
+    approval: dict[str, Any] | None = None
+    changes: list[dict[str, Any]] = field(default_factory=list)
+    errors: list[dict[str, str]] = field(default_factory=list)
+
+    @property
+    def service(self) -> str:
+        return str(self.journal.events[0].data["service"])
+
+    @property
+    def page(self) -> str:
+        return str(self.journal.folder / PAGE)
+
+    def document(self) -> dict[str, Any]:
+        first = self.journal.events[0]
+        facts = {name: first.data[name] for name in ("run", "service", "operator")}
+        facts |= {"kind": first.data["restore"], "began": first.at}
+        files = {"report": str(self.journal.folder / DOCUMENT), "page": self.page}
+        return {"ok": not self.exit_code, **facts, **files, **self._state()}
+
+    def save(self, kind: EventKind = EventKind.MEASURED) -> None:
+        self.journal.append(kind, "", state=self._state())
+
+    def approved(self, agreement: Agreement) -> None:
+        self.approval = agreement.document()
+        self.journal.append(EventKind.APPROVAL, "second-person", **self.approval)
+
+    def fail(self, error: GovcloudError) -> None:
+        self.exit_code = error.exit_code
+        self.errors.append({lang: error.say(lang) for lang in ("en", "zh")})
+
+    def used_approvals(self) -> set[str]:
+        """Return the signed statements with which earlier runs changed something, or may have."""
+        folder = self.journal.folder.parent
+        journals = folder.glob(f"{self.service}-restore-*/{JOURNAL}")
+        earlier = [state_of(sound_events(file.read_bytes())) for file in journals]
+        # Versions that kept no journal of a restore left one file for each.
+        earlier += (json.loads(file.read_bytes()) for file in (folder / self.service).glob("*-restore.json"))
+        return {
+            one["approval"]["statement"]
+            for one in earlier
+            if one["approval"] and any(change["state"] != "not-done" for change in one["changes"])
+        }
+
+    def _state(self) -> dict[str, Any]:
+        own = {name: value for name, value in vars(self).items() if name != "journal"}
+        return own | {"copies": [asdict(copy) for copy in self.copies]}
+
+
+@contextmanager
+def reported(service: Service, kind: str) -> Iterator[Report]:
+    """Yield the report of a run; an error ends the block and is recorded in it.
+
+    The lock is that of this service's restores alone: a long restore must not hold up a failover.
+    """
+    home, began = service.home, time.monotonic()
+    look(home, service.note)
+    folder, run = home.folder / RESTORES, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
+    (folder / service.name).mkdir(mode=0o700, parents=True, exist_ok=True)
+    facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": operator_name()}
+    heads = elsewhere_of(service.path, service.inventory.register, service.note).heads_only()
+    with (
+        hold(folder / service.name / "lock", "restore"),
+        Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, elsewhere=heads) as journal,
+    ):
+        report = Report(journal)
+        try:
+            yield report
+        except GovcloudError as error:
+            report.fail(error)
+        except KeyboardInterrupt:
+            report.fail(Interrupted(Text("interrupted; the command can be repeated", "已中断；可重新执行该命令")))
+        report.exit_code = report.exit_code if report.errors else 0
+        report.seconds = round(time.monotonic() - began, 1)
+        with interruptions(0):
+            report.save(EventKind.RUN_ENDED)
+            write_report(journal.folder, journal.settle())
+    # If another command holds the store, the report is shared by a later one.
+    with (
+        suppress(GateRefused),
+        hold(home.lock, "restore"),
+        shared(home, "restore", service.note, Event(), needed=False),
+    ):
+        pass

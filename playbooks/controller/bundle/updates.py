@@ -1,0 +1,62 @@
+"""What is newer in a refreshed bundle, and the advisories that Debian's changelogs name for it."""
+
+from __future__ import annotations
+
+import gzip
+import re
+import subprocess
+import tarfile
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from tempfile import TemporaryFile
+
+from playbooks.controller.bundle.stanzas import Stanza
+from playbooks.controller.bundle.versions import is_newer, newest
+
+SECONDS = 300
+_ENTRY = re.compile(r"^\S+ \((\S+)\) [^;\n]*;.*$", re.MULTILINE)
+_ADVISORY = re.compile(r"\b(?:CVE-\d{4}-\d{4,}|D[SL]A-\d+)\b")
+
+
+@dataclass(frozen=True)
+class Update:
+    """One source package; `advisories` is None where none of its packages has a changelog."""
+
+    release: str
+    source: str
+    old: str
+    new: str
+    advisories: tuple[str, ...] | None
+
+
+def updates(suite: str, before: Iterable[Stanza], after: Iterable[Stanza], debs: Path) -> Iterator[Update]:
+    old, by_source = newest(before), dict[str, list[Stanza]]()
+    for name, stanza in newest(after).items():
+        if name in old and is_newer(stanza.version, old[name].version):
+            by_source.setdefault(stanza.source[0], []).append(stanza)
+    for source, stanzas in sorted(by_source.items()):
+        stanzas.sort(key=lambda stanza: stanza.size)
+        was = old[stanzas[0].name]
+        text = next(filter(None, (changelog(debs / stanza.file) for stanza in stanzas)), None)
+        named = advisories(text, was.source[1]) if text else None
+        yield Update(suite, source, was.version, stanzas[0].version, named)
+
+
+def advisories(text: str, since: str) -> tuple[str, ...]:
+    """Return what the entries of a changelog name that are newer than a version."""
+    end = next((entry.start() for entry in _ENTRY.finditer(text) if not is_newer(entry[1], since)), len(text))
+    return tuple(sorted(set(_ADVISORY.findall(text[:end]))))
+
+
+def changelog(deb: Path) -> str:
+    """Return Debian's changelog in a package; empty where it only links to that of another."""
+    with TemporaryFile() as unpacked:
+        subprocess.run(["dpkg-deb", "--fsys-tarfile", deb], stdout=unpacked, timeout=SECONDS, check=True)
+        unpacked.seek(0)
+        with tarfile.open(fileobj=unpacked) as files:
+            found = {Path(one.name).name: one for one in files if one.isfile() and "/share/doc/" in one.name}
+            native = "-" not in deb.name.split("_")[1]
+            member = found.get("changelog.gz" if native else "changelog.Debian.gz")
+            file = member and files.extractfile(member)
+            return gzip.decompress(file.read()).decode(errors="replace") if file else ""

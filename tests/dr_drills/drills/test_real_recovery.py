@@ -1,0 +1,171 @@
+"""Whatever a run that did not come to its end has left, a drill that mends puts it right."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from dr_drills.drills.resume import heal_run
+from dr_drills.drills.run import Rehearsal
+from dr_drills.drills.scenarios.faults import InForce
+from dr_drills.drills.script import Move, Script
+from dr_drills.evidence.journal.event import EventKind, struck
+from dr_drills.evidence.journal.file import read_events
+from dr_drills.failover.next_steps import LOOK, RECOVER, way_back
+from tests.dr_drills.drills.stand import (
+    BY_LEASE,
+    CITY_LOST,
+    FAST,
+    RUN,
+    SEATS,
+    SERVICE,
+    THERE_AND_BACK,
+    TOGETHER,
+    Stand,
+    copied,
+    script,
+)
+from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
+from tests.topology.planning.truth import Truth
+from topology.planning.recovery import advise
+from topology.planning.steps import Case, Kind
+
+A_AND_DR = Case(("a", DR), "b")
+ALONE = script("survivor-alone", A_AND_DR.lost, [Move(Kind.TAKEOVER, A_AND_DR)], [Move(Kind.TAKE_BACK, A_AND_DR)])
+CITY_FAILOVER = script("city-failover", (), [Move(Kind.CITY_FAILOVER, Case(CITY, DR))])
+FAILBACK = script("failback", (), [Move(Kind.FAILBACK, Case(CITY, "a"))])
+RESTART = script("restart", (), [Move(Kind.RESTART, Case(SITES, "a"))])
+BROKEN = {one.scenario.scenario: one for one in (BY_LEASE, FAST, CITY_LOST, ALONE, THERE_AND_BACK)}
+LEAVING = {"both-active-lost", "survivor-alone"}
+"""Of which something is left to put right when they are killed at some moment and healed."""
+MOST = 3
+
+
+def whole(cloud: Stand) -> bool:
+    """Tell whether the city leads with a copy, the DR site follows, and nobody is shut out or stopped."""
+    truth = cloud.truth
+    copies = truth.observe("b").copies
+    return bool(truth.primary_of_city() and truth.dr_follows and copies and not truth.fences and not truth.stopped)
+
+
+def put_right(cloud: Stand) -> list[str]:
+    """Do what is advised again and again, from outside the sites; return which plans that took."""
+    ran: list[str] = []
+    cloud.seat = OPERATOR
+    while (found := advise(cloud.look()[SERVICE]).plan) and len(ran) < MOST:
+        (cloud.folder / RUN).rename(cloud.folder / f"before-{len(ran)}")
+        ran.append(str(found.kind))
+        mending = script(str(found.kind), (), [Move(found.kind, found.case)])
+        with cloud.begin(mending) as journal:
+            assert cloud.rehearse(mending, journal) == "pass", (ran, read_events(cloud.folder / RUN)[-1].data)
+    return ran
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("moment", ["act", "event"])
+@pytest.mark.parametrize("broken", BROKEN.values(), ids=list(BROKEN))
+def test_city_that_a_healed_run_left_is_put_right_by_what_is_advised(
+    tmp_path: Path, broken: Script, moment: str
+) -> None:
+    """Killed anywhere and only healed, whoever leads then: plans without a fault, and the city leads with a copy."""
+    ran = []
+    for folder in copied(tmp_path, broken, moment):
+        cloud = Stand.again(folder, SEATS.get(broken.scenario.scenario, "b"))
+        with cloud.resume() as journal:
+            heal_run(journal, cloud, cloud, broken, lambda _: None, cloud.sleep)
+        cloud.sleep(60.0)
+        ran += put_right(cloud)
+        assert whole(cloud), (folder.name, cloud.truth)
+
+    assert bool(ran) >= (broken.scenario.scenario in LEAVING)
+
+
+@pytest.mark.parametrize("begun", [True, False])
+def test_way_back_of_a_run_that_did_nothing_is_to_look(tmp_path: Path, *, begun: bool) -> None:
+    """Something is to be led out of where a step was begun, and only there."""
+    cloud = Stand(tmp_path, DR)
+    with cloud.begin(CITY_LOST) as journal:
+        if begun:
+            cloud.rehearse(CITY_LOST, journal)
+
+        assert way_back(journal.events) == (RECOVER if begun else LOOK)
+
+
+def test_plan_that_mends_begins_where_all_is_not_well_and_something_is_in_force(tmp_path: Path) -> None:
+    """What is not well is what it is for; its guards, not a gate, keep it from doing harm."""
+    cloud = Stand(tmp_path, OPERATOR, unhealthy=("S01 citizen-db: there is no primary",))
+    cloud.save(
+        replace(cloud.truth, stopped=frozenset(CITY), minds=frozenset()), frozenset({InForce("cut", "link", "x")})
+    )
+    cloud.after_act = lambda: setattr(cloud, "unhealthy", ())
+    with cloud.begin(RESTART) as journal:
+        assert cloud.rehearse(RESTART, journal) == "pass"
+
+    gates = [
+        event.data for event in read_events(tmp_path / RUN) if event.kind == EventKind.GATE and event.row == "gate"
+    ]
+    assert [(gate["passed"], gate["remarks"][0]) for gate in gates] == [(True, "in force: cut link x")]
+    assert whole(cloud)
+
+
+def test_drill_that_takes_over_does_not_wait_for_the_sites_it_gave_up(tmp_path: Path) -> None:
+    """The city is out on purpose: the run passes, and says which drill brings it back."""
+    mending = CITY_FAILOVER
+    cloud = Stand(tmp_path, DR, truth=replace(Stand(tmp_path).truth, cut=frozenset(CITY)))
+    notes: list[str] = []
+    with cloud.begin(mending) as journal:
+        ops = replace(cloud.operations(), note=lambda text: notes.append(text.en))
+        verdict = Rehearsal(mending, ops, journal, TOGETHER).run()
+
+    assert (verdict, cloud.truth.dr_leads) == ("pass", True)
+    assert {shut for _, shut in cloud.truth.fences} == set(CITY)
+    assert not [e for e in read_events(tmp_path / RUN) if e.kind == EventKind.HEALED]
+    assert notes[-1] == RECOVER.en
+    assert not [e for e in read_events(tmp_path / RUN) if e.data.get("phase") == "rejoin"]
+
+
+def led_from_afar(folder: Path) -> Truth:
+    """Return the world in which the DR site leads, and the sites it gave up are reached again."""
+    cloud = Stand(folder, DR, truth=replace(Stand(folder).truth, cut=frozenset(CITY)))
+    with cloud.begin(CITY_FAILOVER) as journal:
+        cloud.rehearse(CITY_FAILOVER, journal)
+    (folder / RUN).rename(folder / "before")
+    return replace(cloud.truth, cut=frozenset(), up=frozenset(SITES))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("moment", ["act", "event"])
+def test_drill_that_mends_killed_anywhere_goes_on_where_it_died(tmp_path: Path, moment: str) -> None:
+    """Every phase of its plan is one that a resumed run goes on with, and never do two sides write."""
+    mending = FAILBACK
+    for folder in copied(tmp_path, mending, moment, led_from_afar(tmp_path)):
+        cloud = Stand.again(folder, DR)
+        with cloud.resume() as journal:
+            cloud.rehearse(mending, journal)
+        assert whole(cloud), (folder.name, cloud.truth)
+
+
+def test_outages_of_a_failback_count_from_where_the_dr_site_is_demoted(tmp_path: Path) -> None:
+    """It serves while the city is stopped, compared and attached, so nobody need miss anything until then."""
+    cloud = Stand(tmp_path, DR, truth=led_from_afar(tmp_path))
+    with cloud.begin(FAILBACK) as journal:
+        verdict = cloud.rehearse(FAILBACK, journal)
+        found = struck(journal.events)
+
+    assert verdict == "pass"
+    assert found is not None
+    assert (found.kind, found.row) == (EventKind.STEP_INTENT, "demote-dr")
+
+
+def test_outages_of_a_plan_that_finds_all_done_count_from_when_the_clients_were_watched(tmp_path: Path) -> None:
+    """The copy came back by itself meanwhile: nothing was interrupted, and that is known."""
+    cloud, mending = Stand(tmp_path, OPERATOR), script("reprotect", (), [Move(Kind.REPROTECT, Case(("b",), "a"))])
+    with cloud.begin(mending) as journal:
+        assert struck(journal.events) is None
+        assert cloud.rehearse(mending, journal) == "pass"
+        found = struck(journal.events)
+
+    assert found is not None
+    assert (found.kind, found.data["phase"]) == (EventKind.PHASE_BEGAN, "hold")

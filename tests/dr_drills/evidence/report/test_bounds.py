@@ -1,0 +1,42 @@
+"""A client's pause widens the bounds of the outage; the verdict is unknown only if they straddle the objective."""
+
+from __future__ import annotations
+
+import pytest
+
+from dr_drills.evidence.report.assemble import report_of
+from dr_drills.workloads.outage import outage, whole
+from tests.dr_drills.evidence.report.runs import CLOCK_S, FAULT_T, attempts, site_lost
+
+
+def judge(down_s: float, pause: tuple[float, float], *, is_legacy: bool = False) -> tuple[str, float, float]:
+    """Return verdict and bounds of a run with an RTO of 60 s; one client is silent between two times after the fault."""
+    fault_s = CLOCK_S + FAULT_T
+    tried = attempts([("writer", "db", "writer", down_s)])
+    tried = tuple(one for one in tried if not pause[0] < one.began_s - fault_s < pause[1])
+    measured = whole([outage(tried, fault_s, 10.0)]).document()
+    if is_legacy:
+        del measured["observed"]
+    report = report_of(site_lost({"whole": measured, "outages": []}), (), tried)
+    return report["verdict"], round(measured["low_s"]), round(measured["high_s"])
+
+
+@pytest.mark.parametrize(
+    ("down_s", "pause", "expected"),
+    [
+        (14.0, (18.5, 20.0), ("pass", 14, 20)),
+        (14.0, (11.0, 16.0), ("pass", 11, 16)),
+        (55.0, (61.0, 63.0), ("unknown", 55, 63)),
+        (64.0, (66.0, 68.0), ("fail", 64, 68)),
+        (2.0, (13.0, 75.0), ("unknown", 2, 2)),
+    ],
+    ids=["after-the-outage", "across-its-end", "straddling", "beyond", "longer-than-the-objective"],
+)
+def test_pause_raises_only_the_upper_bound(down_s, pause, expected):
+    """The service may have been up during the pause, so the pause can never fail a run."""
+    assert judge(down_s, pause) == expected
+
+
+def test_run_measured_by_an_earlier_release_keeps_its_verdict():
+    """Its stored report is compared with a new evaluation of its journal."""
+    assert judge(14.0, (18.5, 20.0), is_legacy=True)[0] == "unknown"

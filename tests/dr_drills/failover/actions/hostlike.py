@@ -1,0 +1,67 @@
+"""Hosts that exist only as what they say, and borders that only keep their rules."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from dr_drills.failover.hosts.borders import Refusing
+from govcloud.errors import OutsideFailed, Text
+from govcloud.parallel import NoAnswer
+
+OTHERS = {"donghai": ("anxi", "changle"), "anxi": ("donghai", "changle"), "changle": ("donghai", "anxi")}
+
+
+@dataclass
+class Said:
+    """`dark` hosts cannot be entered, on `failing` ones every command fails; `said` is what the others print."""
+
+    said: Mapping[str, str] = field(default_factory=dict)
+    dark: frozenset[str] = frozenset()
+    failing: frozenset[str] = frozenset()
+    ran: list[tuple[str, str]] = field(default_factory=list)
+
+    def run(self, host: str, words: Sequence[str], seconds: float) -> str:
+        if host in self.dark:
+            raise NoAnswer(Text("no route", "无路由"))
+        self.ran.append((host, words[-1]))
+        if host in self.failing:
+            raise OutsideFailed(Text("it failed (1)", "执行失败"))
+        return self.said.get(host, "")
+
+
+@dataclass
+class Cloud:
+    """Its servers are off when somebody shut them off; a `stuck` one goes on."""
+
+    is_off: bool = False
+    stuck: bool = False
+
+    def off(self, host: str) -> bool:
+        return self.is_off
+
+    def shut_off(self, host: str) -> bool:
+        self.is_off = self.is_off or not self.stuck
+        return self.is_off
+
+    def start(self, host: str) -> None:
+        self.is_off = False
+
+
+@dataclass
+class Rules:
+    """`deaf` borders take no order."""
+
+    deaf: frozenset[str] = frozenset()
+    refused: set[tuple[str, str]] = field(default_factory=set)
+
+    def fence(self, site: str) -> Refusing:
+        self.refused |= {(other, site) for other in OTHERS[site] if other not in self.deaf}
+        return self.fenced()[site]
+
+    def unfence(self, site: str) -> Refusing:
+        self.refused -= {(other, site) for other in OTHERS[site] if other not in self.deaf}
+        return self.fenced()[site]
+
+    def fenced(self) -> dict[str, dict[str, bool | None]]:
+        return {site: {other: (other, site) in self.refused for other in others} for site, others in OTHERS.items()}

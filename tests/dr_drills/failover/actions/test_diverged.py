@@ -1,0 +1,65 @@
+"""Which city servers are copied before a failback, and what ends the step."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, field
+from typing import Any
+
+import pytest
+
+from dr_drills.failover.actions.diverged import save_diverged
+from dr_drills.failover.actions.refused import NeedsOperator
+from govcloud.parallel import NoAnswer
+from tests.dr_drills.city import PRIMARY, REMOTE, STANDBY
+from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
+from tests.dr_drills.failover.actions.test_forks import TEXT
+from topology.planning.rows_dr import SAVE_DIVERGED
+
+
+def counted(transactions: int, wal_bytes: int, *, timeline: int = 2, exact: bool = True) -> dict[str, Any]:
+    history = [[1, 0], [timeline, 96]]
+    return {"history": history, "fork_lsn": "0/5", "transactions": transactions, "wal_bytes": wal_bytes, "exact": exact}
+
+
+@dataclass
+class CountingHosts:
+    counts: dict[str, Any]
+    outcome: dict[str, Any] = field(default_factory=lambda: {"path": "/copy", "size_bytes": 1})
+
+    def run(self, host, words, _seconds):
+        if host == REMOTE:
+            return TEXT.format(now=3)
+        return json.dumps(self.counts[host] | (self.outcome if "save" in words else {}))
+
+
+@pytest.mark.parametrize(
+    ("primary", "standby", "copied"),
+    [
+        (counted(0, 900), counted(0, 0), []),
+        (counted(5, 900), counted(5, 800), [PRIMARY]),
+        (counted(5, 900), counted(1, 100, timeline=3), [STANDBY, PRIMARY]),
+        (counted(0, 900, exact=False), {}, [PRIMARY]),
+    ],
+    ids=["no-commit", "one-history", "two-histories", "wal-missing"],
+)
+def test_each_history_with_commits_is_copied_once(primary, standby, copied):
+    """WAL without a commit needs no copy, unless some of it could not be read."""
+    made = tools()
+    made.hosts = CountingHosts({PRIMARY: primary, STANDBY: standby})
+    save_diverged(made, LOST, CASE, step(SAVE_DIVERGED))
+
+    assert [copy["host"] for copy in made.proven.saved] == copied
+
+
+@pytest.mark.parametrize(
+    ("outcome", "error"), [({"busy": True}, NoAnswer), ({"error": "full", "needed": 9, "free": 1}, NeedsOperator)]
+)
+def test_unfinished_copy_is_no_evidence_of_saving(outcome, error):
+    """A busy host is asked again; one without space ends the plan."""
+    made = tools()
+    made.hosts = CountingHosts({PRIMARY: counted(5, 900), STANDBY: {}}, outcome)
+
+    with pytest.raises(error, match=PRIMARY):
+        save_diverged(made, LOST, CASE, step(SAVE_DIVERGED))
+    assert made.proven.saved is None

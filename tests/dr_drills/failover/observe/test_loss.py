@@ -1,0 +1,54 @@
+"""The rate of writes is read from a real server's WAL, and gives the estimate of a loss."""
+
+from __future__ import annotations
+
+import subprocess
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from dr_drills.failover.observe.loss import COUNT, Loss, rate_of
+from tests.dr_drills.pretence import certified
+from tests.dr_drills.workloads.server import running
+
+NOW = datetime(2026, 1, 1, tzinfo=UTC)
+
+
+@pytest.mark.slow
+def test_count_of_a_real_wal_grows_by_the_rows_that_changed():
+    """Inserts, updates and deletes count; entries of indexes do not."""
+    with running(certified("127.0.0.1")) as server:
+
+        def count():
+            words = ["sh", "-c", COUNT, "count", server.folder / "data" / "pg_wal", server.programs / "pg_waldump"]
+            return subprocess.check_output(words, text=True, timeout=30)
+
+        server.admin("CREATE TABLE t (n int PRIMARY KEY)")
+        before = count()
+        server.admin(
+            "INSERT INTO t SELECT generate_series(1, 30); UPDATE t SET n = -n WHERE n <= 5; DELETE FROM t WHERE n > 28"
+        )
+        after = count()
+
+    assert int(after.split()[0]) - int(before.split()[0]) == 30 + 5 + 2
+    assert rate_of(after) > 0
+
+
+@pytest.mark.parametrize(
+    ("counted", "rate"),
+    [
+        ("50 2026-01-01T00:00:00.5 2026-01-01T00:00:10.5", 5.0),
+        ("0  ", None),
+        ("3 2026-01-01T00:00 2026-01-01T00:00", None),
+    ],
+)
+def test_rate_needs_two_commits_at_different_times(counted, rate):
+    """Anything less is unknown, not zero."""
+    assert rate_of(counted) == rate
+
+
+def test_loss_is_the_rate_times_the_seconds_since_the_newest_commit():
+    """A clock that is behind gives no negative loss."""
+    assert Loss(NOW, 2.5).rows(NOW + timedelta(seconds=10)) == 25
+    assert Loss(NOW).rows(NOW + timedelta(seconds=10)) is None
+    assert Loss(NOW, 2.5).seconds(NOW - timedelta(seconds=10)) == 0

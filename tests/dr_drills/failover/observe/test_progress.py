@@ -1,0 +1,176 @@
+"""What counts as progress, and that steps, guards and rolling changes wait for it and for nothing else."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import time
+from collections.abc import Iterable
+from dataclasses import replace
+from threading import Event
+
+import pytest
+
+from dr_drills.drills.script import Move
+from dr_drills.evidence.run_log import Log
+from dr_drills.failover.actions import execute
+from dr_drills.failover.executor import REFUSED_S, Courses
+from dr_drills.failover.hosts.activity import classify_process, list_activities
+from dr_drills.failover.observe.progress import ProgressSample, ProgressWatch, Replay
+from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed
+from tests.dr_drills.city import STANDBY, well
+from tests.dr_drills.drills.stand import A_LOST, FAST, SERVICE, Done, Stand
+from tests.dr_drills.failover.actions.scripted import CASE, LOST, TAKEN, step, tools
+from tests.operations.maintenance.test_turns import STOPPED, Scripted, now
+from topology.planning.rows_city import AWAIT_LEASE
+from topology.planning.steps import Kind
+from topology.planning.world import Seen
+
+MB = 1 << 20
+
+
+class Advancing(ProgressWatch):
+    """Reports progress at so many polls, then no more."""
+
+    def __init__(self, polls: int) -> None:
+        super().__init__()
+        self.polls = polls
+
+    def has_advanced(self) -> bool:
+        self.polls -= 1
+        return self.polls >= 0
+
+
+def list_advances(samples: Iterable[ProgressSample]) -> list[bool]:
+    watch, advances = ProgressWatch(), []
+    watch._due_s = float("inf")
+    for sample in samples:
+        watch.record(sample)
+        advances.append(watch.has_advanced())
+    return advances[1:]
+
+
+def rewinding(pid: int, size: int, switches: int = 0, *, on_disk: bool = False) -> ProgressSample:
+    process = {"kind": "rewind", "pid": pid, "bytes": size, "switches": switches, "on_disk": on_disk}
+    return ProgressSample(activities={"db": [process]})
+
+
+@pytest.mark.parametrize(
+    ("positions_and_lags", "expected"),
+    [
+        ([(0, 900), (100, 800), (200, 700)], [True, True]),
+        ([(0, 100), (100, 900), (200, 800)], [False, True]),
+        ([(0, 900), (0, 900), (0, 950)], [False, False]),
+        ([(0, 0), (100, 2), (200, 1)], [False, False]),
+    ],
+    ids=["catching-up", "after-a-burst", "stuck", "keeping-up"],
+)
+def test_replay_is_progress_only_while_it_gains(positions_and_lags, expected):
+    """A healthy standby of a busy primary moves all the time, and must not keep a stuck step alive."""
+    samples = (ProgressSample({"db": Replay(at * MB, lag * MB)}) for at, lag in positions_and_lags)
+
+    assert list_advances(samples) == expected
+
+
+def test_process_is_progress_while_it_moves_data_or_waits_for_a_live_disk():
+    """Polling for a file and hanging on a disk are not."""
+    samples = [rewinding(1, 0), rewinding(1, 9 * MB), rewinding(1, 9 * MB + 8192, 5)]
+    samples += [rewinding(1, 9 * MB + 8192, 50, on_disk=True)] * 2
+
+    assert list_advances(samples) == [True, False, True, False]
+
+
+def test_crash_loop_stops_counting_as_progress():
+    """A base backup that fills the disk and starts again would otherwise be waited for without end."""
+    advances = list_advances(rewinding(pid, size) for pid in range(8) for size in (0, 9 * MB))
+
+    assert advances[::2] == [True] * 4 + [False] * 4
+
+
+@pytest.mark.parametrize(
+    ("title", "status", "other", "kind"),
+    [
+        ("postgres: db: checkpointer", "ready", "postgres: db: app app 10.0.0.1(5) UPDATE", ""),
+        ("postgres: db: checkpointer", "ready", "postgres: db: postgres postgres [local] CHECKPOINT", "checkpoint"),
+        ("postgres: db: checkpointer", "stopping", "", "checkpoint"),
+        ("postgres: db: startup recovering 000000010000000000000003", "ready", "", ""),
+        ("postgres: db: startup recovering 000000010000000000000003", "starting", "", "recovery"),
+        ("/usr/lib/postgresql/15/bin/postgres --single -D /data template1", "", "", "recovery"),
+    ],
+)
+def test_routine_work_of_a_server_is_not_listed(title, status, other, kind):
+    """Only work that something waits for is."""
+    assert classify_process(title, status, [title, other]) == kind
+
+
+def test_real_process_is_listed_with_the_bytes_it_moved():
+    """The counters come from the kernel."""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen(["pg_rewind"], executable="cat", **pipes) as process:
+        process.stdin.write(b"x" * 30000)
+        process.stdin.flush()
+        process.stdout.read(30000)
+        (found,) = (one for one in list_activities(os.getuid(), "") if one["pid"] == process.pid)
+
+    assert (found["kind"], found["bytes"] >= 30000) == ("rewind", True)
+
+
+@pytest.mark.parametrize(("polls", "answer"), [(10**6, Seen.YES), (0, Seen.UNKNOWN)])
+@pytest.mark.parametrize("before", [LOST, replace(LOST, copies=None)], ids=["action", "guard"])
+def test_step_outlasts_its_timeout_only_with_progress(before, polls, answer, monkeypatch):
+    """The standby needs many times the timeout to be promoted."""
+    monkeypatch.setattr(execute, "PAUSE", 0.02)
+    monkeypatch.setattr(execute, "watch_progress", lambda *_: Advancing(polls))
+    worlds = iter([*[before] * 20, TAKEN])
+
+    result = execute.run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, tools(), lambda: next(worlds))
+
+    assert (result.answer is Seen.YES) == (answer is Seen.YES)
+
+
+def carry_out_failover(cloud: Stand, **changes) -> None:
+    operations = replace(cloud.operations(), **changes)
+    with cloud.begin(FAST) as journal:
+        courses = Courses(Log(journal, operations.tell, operations.seconds), operations, approved=False)
+        courses.carry_out([Move(Kind.FAILOVER, A_LOST)], [SERVICE])
+
+
+@pytest.mark.parametrize("polls", [0, 20])
+def test_closed_guard_is_waited_for_until_progress_ends(polls, tmp_path):
+    """The limit counts from the last progress."""
+    cloud = Stand(tmp_path, "b")
+    worlds, began = {SERVICE: replace(cloud.look()[SERVICE], copies=None)}, cloud.now
+
+    def sleep(_seconds: float) -> None:
+        cloud.now += 10
+
+    with pytest.raises(GateRefused):
+        carry_out_failover(cloud, observe=lambda: worlds, sleep=sleep, watch_step=lambda *_: Advancing(polls))
+    assert cloud.now - began == pytest.approx(10 * polls + REFUSED_S, abs=10)
+
+
+@pytest.mark.parametrize(("is_final", "attempts"), [(True, 1), (False, 3)])
+def test_step_that_failed_for_good_is_not_repeated(is_final, attempts, tmp_path):
+    """The operator gets one message, at once."""
+    calls = []
+
+    with pytest.raises(OutcomeUnknown):
+        carry_out_failover(
+            Stand(tmp_path, "b"), act=lambda *_: calls.append(1) or Done(Seen.UNKNOWN, is_final=is_final)
+        )
+    assert len(calls) == attempts
+
+
+def test_rolling_change_waits_for_a_replica_only_while_it_advances():
+    """A replica that replays for longer than the limit keeps its patch."""
+
+    def await_replica(polls: int) -> str:
+        turns = Scripted(now(well()), *[now(STOPPED)] * 15, now(well()))
+        turns.sleep = lambda *_: time.sleep(0.02)
+        turns("citizen-db", (STANDBY,), Event())
+        turns.progress = Advancing(polls)
+        return turns("citizen-db", (), Event())
+
+    assert await_replica(100) == ""
+    with pytest.raises(OutsideFailed):
+        await_replica(0)

@@ -1,0 +1,150 @@
+"""Quanzhou's hosts and units on top of the planner's model of three sites."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+import topology
+from dr_drills.drills.cloud import fleet_of
+from dr_drills.failover.repair.state import (
+    ETCD,
+    PATRONI,
+    CloudState,
+    DatabaseState,
+    HostReport,
+    HostState,
+    Repair,
+    RepairAction,
+    UnitState,
+)
+from dr_drills.failover.repair.units import list_units
+from govcloud.errors import Text
+from health.probes.fleet import Place
+from health.verdicts import Row, Verdict
+from inventories.hosts import register
+from tests.topology.planning.sites import DR, OPERATOR, SITES
+from tests.topology.planning.truth import Truth
+from tests.topology.planning.walks import settle
+from topology.addressing.ledger import plan_for
+from topology.load import load_cloud
+from topology.planning.world import Role, Seen, Side, World
+
+QUANZHOU = Path(topology.__path__[0]) / "quanzhou.yaml"
+SERVICE = "citizen-db"
+SILENT = Text("no answer", "没有应答")
+
+
+class Failure(NamedTuple):
+    """A stopped unit, or without one a server that is shut off."""
+
+    host: str
+    unit: str = ""
+
+    @property
+    def repair(self) -> Repair:
+        return Repair(RepairAction.START_SERVICE if self.unit else RepairAction.START_SERVER, *self)
+
+
+@cache
+def list_places() -> tuple[Place, ...]:
+    """Return Quanzhou's hosts, with the site names of the model."""
+    cloud = load_cloud(QUANZHOU)
+    names = dict(zip(cloud.sites, SITES, strict=True))
+    places = fleet_of(register(cloud, plan_for(cloud, QUANZHOU))).places
+    return tuple(replace(place, site=names[place.site]) for place in places)
+
+
+@cache
+def get_host(kind: str, site: str) -> str:
+    return next(place.host for place in list_places() if (place.kind, place.site) == (kind, site))
+
+
+@cache
+def get_units(place: Place) -> tuple[str, ...]:
+    """Leave out chrony, which counts only where time servers are declared."""
+    return tuple(unit for unit in list_units(place) if unit != "chrony.service")
+
+
+def list_failures() -> list[Failure]:
+    return [Failure(place.host, unit) for place in list_places() for unit in ("", *get_units(place))]
+
+
+@dataclass(frozen=True)
+class ModelCloud:
+    """`truth.stopped` and `truth.wiped` also hold what has merely failed; `kept_down` is what a plan stopped."""
+
+    truth: Truth
+    failures: frozenset[Failure] = frozenset()
+    kept_down: frozenset[str] = frozenset()
+
+    @classmethod
+    def from_truth(cls, truth: Truth) -> ModelCloud:
+        return cls(truth, kept_down=truth.stopped)
+
+    def fail(self, *failures: Failure) -> ModelCloud:
+        """Return the cloud at the moment of the failures, before anything has reacted."""
+        cloud = replace(self, failures=self.failures | set(failures))
+        truth = cloud.truth
+        for site in SITES:
+            if Failure(get_host("postgresql", site)) in failures:
+                truth = replace(truth.without_power(site), up=truth.up)
+        return replace(cloud, truth=truth)._sync(self)
+
+    def settle(self) -> ModelCloud:
+        return replace(self, truth=_settle(self.truth))
+
+    def repair(self, repairs: set[Repair]) -> ModelCloud:
+        return replace(self, failures=frozenset(one for one in self.failures if one.repair not in repairs))._sync(self)
+
+    def observe(self) -> CloudState:
+        hosts = tuple(self._observe_host(place) for place in list_places())
+        checks = [Row("S71", Verdict.UNKNOWN, "hosts", host.name, SILENT) for host in hosts if not host.report]
+        checks += [Row("S13", Verdict.FAIL, "etcd", one.host, SILENT) for one in self.failures if one.unit == ETCD]
+        fenced = frozenset(site for other, site in self.truth.fences if self.truth.linked(OPERATOR, other))
+        dark = {site: SILENT for site in SITES if not self.truth.linked(OPERATOR, site)}
+        return CloudState(hosts, {SERVICE: self._observe_world()}, tuple(checks), fenced, dark)
+
+    def _sync(self, before: ModelCloud) -> ModelCloud:
+        stopped = self.kept_down | self._list_down("postgresql", PATRONI)
+        wiped = (self.truth.wiped - before._list_down("etcd", ETCD)) | self._list_down("etcd", ETCD)
+        return replace(self, truth=replace(self.truth, stopped=stopped, wiped=wiped, minds=self.truth.minds - stopped))
+
+    def _list_down(self, kind: str, unit: str) -> frozenset[str]:
+        hosts = {one.host for one in self.failures if one.unit in {"", unit}}
+        return frozenset(site for site in SITES if get_host(kind, site) in hosts)
+
+    def _observe_world(self) -> World:
+        """The real observer cannot tell a stopped database from a silent one, nor read a cluster without its etcd."""
+        world = self.truth.observe(OPERATOR)
+        world = world.with_nodes(dict.fromkeys(self.truth.stopped, Role.UNKNOWN), Seen.UNKNOWN)
+        if DR in self._list_down("postgresql", ETCD):
+            world = world.with_follows(Side.DR, Seen.UNKNOWN)
+        if world.quorum is not Seen.YES:
+            world = replace(world.with_follows(Side.CITY, Seen.UNKNOWN), forced="")
+        return world
+
+    def _observe_host(self, place: Place) -> HostState:
+        if not self.truth.linked(OPERATOR, place.site):
+            return HostState(place, None)
+        if Failure(place.host) in self.failures:
+            return HostState(place, None, "SHUTOFF")
+        stopped = {one.unit for one in self.failures if one.host == place.host}
+        database = None
+        if place.kind == "postgresql":
+            database = DatabaseState(self.truth.runs(place.site), kept_down=place.site in self.kept_down)
+            stopped |= {PATRONI} if database.kept_down else set()
+        return HostState(place, HostReport(_build_units(place, frozenset(stopped)), database=database))
+
+
+@cache
+def _build_units(place: Place, stopped: frozenset[str]) -> dict[str, UnitState]:
+    return {unit: UnitState("inactive", "dead") if unit in stopped else UnitState() for unit in get_units(place)}
+
+
+@cache
+def _settle(truth: Truth) -> Truth:
+    """Let the cluster react; this checks after every event that there is one writer and no lost write."""
+    return settle(truth, [])

@@ -1,0 +1,72 @@
+"""Repairs are journaled before they are ordered, and never run beside a deployment or a plan."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from dr_drills.drills.runs import alone, drills_folder
+from dr_drills.evidence.journal.file import read_events
+from dr_drills.failover.repair.execute import close_interrupted, list_interrupted, lock_for_repairs, run_repairs
+from dr_drills.failover.repair.state import Component, Finding
+from govcloud.errors import GateRefused, OutsideFailed
+from govcloud.home import Home, home_of
+from govcloud.locks import hold
+from tests.dr_drills.failover.repair.model import SILENT, Failure
+
+FINDINGS = [Finding("server-off", Component.HOST, host, SILENT, repair=Failure(host).repair) for host in ("a", "b")]
+
+
+@pytest.fixture
+def home(tmp_path: Path) -> Home:
+    found = home_of("city", {"GOVCLOUD_HOME": str(tmp_path)})
+    found.make()
+    return found
+
+
+def test_repair_is_journaled_first_and_a_failure_stops_no_other(home: Home) -> None:
+    """At the moment of each order, the journal on disk already announces it."""
+    announced = {}
+
+    def start(host: str) -> None:
+        (folder,) = list_interrupted(home)
+        announced[host] = any(event.data.get("host") == host for event in read_events(folder)[1:])
+        if host == "a":
+            raise OutsideFailed(SILENT)
+
+    cloud: Any = SimpleNamespace(start=start)
+    results = run_repairs(FINDINGS, cloud, cloud, home)
+
+    assert announced == {"a": True, "b": True}
+    assert [one.error for one in results] == [SILENT, None]
+    assert not list_interrupted(home)
+
+
+def test_journal_of_a_killed_controller_is_closed_as_unknown(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It says who went on."""
+    cloud: Any = None
+
+    def die(*_: object) -> None:
+        raise SystemExit
+
+    monkeypatch.setattr("dr_drills.failover.repair.execute.ask", die)
+    with pytest.raises(SystemExit):
+        run_repairs(FINDINGS, cloud, cloud, home)
+    (folder,) = list_interrupted(home)
+
+    close_interrupted(folder)
+
+    assert [event.kind for event in read_events(folder)][-3:] == ["step-intent", "resumed", "run-ended"]
+    assert not list_interrupted(home)
+
+
+def test_nothing_is_repaired_beside_a_deployment_or_a_plan(home: Home) -> None:
+    """Both stop services on purpose."""
+    for other in (hold(home.lock, "govcloud deploy"), alone(drills_folder(home), "govcloud drill run")):
+        with other, pytest.raises(GateRefused), lock_for_repairs(home, print):
+            pass
+    with lock_for_repairs(home, print):
+        pass

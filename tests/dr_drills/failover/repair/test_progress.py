@@ -1,0 +1,65 @@
+"""`recover` waits for as long as something improves, and no longer."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from dr_drills.failover.repair.progress import BOOT_S, STALL_S, RecoveryProgress
+from dr_drills.failover.repair.state import CloudState, Component, DatabaseState, Finding, HostReport, HostState
+from tests.dr_drills.failover.repair.model import SILENT, Failure, list_places
+
+PLACE = list_places()[0]
+BEHIND = Finding("check-failed", Component.SERVICE, PLACE.host, SILENT, rule="S04")
+HOUR = 3600
+
+
+def measure_wait(observe: Callable[[int], tuple[CloudState, list[Finding]]], *started: Failure) -> int:
+    """Return after how many seconds the wait ends, an hour at most."""
+    progress = RecoveryProgress(0)
+    progress.record_attempts((one.repair for one in started), 0)
+    for now in range(0, HOUR, 10):
+        state, findings = observe(now)
+        progress.record_observation(state, findings, now)
+        if not progress.should_wait(findings, now):
+            return now
+    return HOUR
+
+
+def build_state(copied: int, lag: int | None = None, process: str = "1") -> CloudState:
+    host = HostState(PLACE, HostReport({}, database=DatabaseState(copied={process: copied << 20})))
+    return CloudState((host,), lag_bytes={} if lag is None else {PLACE.host: lag})
+
+
+def test_replica_is_awaited_while_it_copies_or_catches_up() -> None:
+    """However long that takes."""
+    assert measure_wait(lambda now: (build_state(now), [BEHIND])) == HOUR
+    assert measure_wait(lambda now: (build_state(0, HOUR - now), [BEHIND])) == HOUR
+
+
+def test_replica_that_gets_nowhere_is_given_up() -> None:
+    """It stands still, falls further behind while it replays, or starts its copy again and again."""
+    assert measure_wait(lambda _: (build_state(0), [BEHIND])) == STALL_S
+    assert measure_wait(lambda now: (build_state(now, now), [BEHIND])) == STALL_S
+    assert measure_wait(lambda now: (build_state(now, process=str(now)), [BEHIND])) == STALL_S
+
+
+def test_checks_that_flap_do_not_prolong_the_wait() -> None:
+    """Five of them, in every combination."""
+
+    def observe(now: int) -> tuple[CloudState, list[Finding]]:
+        return CloudState(()), [BEHIND, *(replace(BEHIND, rule=str(bit)) for bit in range(5) if hash((now, bit)) % 2)]
+
+    assert measure_wait(observe) < 2 * STALL_S
+
+
+def test_server_that_was_started_gets_time_to_boot() -> None:
+    """Longer than a host that is merely unreachable."""
+    silent = CloudState(()), [replace(BEHIND, id="host-unreachable")]
+
+    assert (measure_wait(lambda _: silent, Failure(PLACE.host)), measure_wait(lambda _: silent)) == (BOOT_S, STALL_S)
+
+
+def test_wait_outlasts_the_last_finding_briefly() -> None:
+    """The database's state may still be from before the finding cleared, so it is observed again."""
+    assert measure_wait(lambda now: (build_state(0), [BEHIND] if now < 30 else [])) == 50

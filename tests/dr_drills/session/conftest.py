@@ -1,7 +1,0 @@
-"""The consensus store in which a drill's journal is found."""
-
-from __future__ import annotations
-
-from tests.dr_drills.journal.conftest import members, trio
-
-__all__ = ["members", "trio"]

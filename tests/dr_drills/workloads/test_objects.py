@@ -1,0 +1,62 @@
+"""How a drill counts objects, and what its report makes of the count."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from commands.drill_closing import closing, closing_table
+from dr_drills.evidence.report.assemble import report_of
+from dr_drills.evidence.report.files import document_of
+from dr_drills.workloads import objects
+from dr_drills.workloads.attempts import Attempt, Outcome
+from govcloud.errors import Text
+from govcloud.parallel import NoAnswer
+from health.probes.fleet import Fleet, Place
+from health.probes.web import Web
+from inventories.derive import derive
+from tests.dr_drills.evidence.report.folders import good_run
+from tests.dr_drills.evidence.report.runs import attempts, site_lost
+from tests.inventories import clouds
+
+TRIED = (Attempt("c", "a", 0.0, 1.0, Outcome.ACKNOWLEDGED), Attempt("c", "b", 9.0, 10.0, Outcome.INDETERMINATE))
+
+
+@pytest.mark.parametrize(
+    ("sites", "lost", "verdict"),
+    [
+        ("there there there", 0, "pass"),
+        ("there there dark", 0, "pass"),
+        ("there gone gone", 0, "fail"),
+        ("gone gone gone", 1, "fail"),
+        ("damaged damaged gone", 1, "fail"),
+        ("gone gone dark", 0, "unknown"),
+        ("there dark dark", 0, "unknown"),
+    ],
+)
+def test_object_must_be_whole_at_two_sites(
+    monkeypatch: pytest.MonkeyPatch, sites: str, lost: int, verdict: str
+) -> None:
+    """A dark site proves nothing, and a write that was not acknowledged is no failure."""
+    servers = Fleet.of(derive(clouds.hosts()).variables).of_kind("object-store")
+    states = dict(zip(servers, sites.split(), strict=True))
+
+    def copy_at(_: Web, server: Place, name: str) -> bytes | None:
+        if states[server] == "dark":
+            raise NoAnswer(Text("dark", "dark"))
+        return {"there": objects.content_of("a"), "damaged": b"other", "gone": None}[states[server]]
+
+    monkeypatch.setattr(objects, "copy_at", copy_at)
+    ledger = objects.Uploader(servers, Web(None, 1.0), "run").ledger(TRIED)
+    report = report_of(site_lost({"objects": [ledger]}), (), attempts())
+
+    assert (ledger["lost"], ledger["longest_pause_s"], report["verdict"]) == (lost, 8.0, verdict)
+    assert "a write needs 2 of 3 sites" in str(closing_table(closing(report, verdict, "")))
+
+
+def test_missing_record_of_objects_is_found_by_the_audit(tmp_path: Path) -> None:
+    """The journal has its digest."""
+    findings = document_of(good_run(tmp_path / "run", objects_sha256="0" * 64))["chain"]["findings"]
+
+    assert [finding["rule"] for finding in findings] == ["V10"]

@@ -1,0 +1,50 @@
+"""What a terminal's encoding cannot hold is written as something it can."""
+
+from __future__ import annotations
+
+import io
+import json
+
+import pytest
+
+from govcloud.console import Voice, language
+from govcloud.errors import Text
+
+WORDS = Text("a city", "泉州🌐")
+
+
+def terminal(encoding: str) -> io.TextIOWrapper:
+    return io.TextIOWrapper(io.BytesIO(), encoding=encoding)
+
+
+def written(stream: io.TextIOWrapper) -> bytes:
+    return stream.buffer.getvalue()  # type: ignore[attr-defined]  # it is a BytesIO
+
+
+@pytest.mark.parametrize(("encoding", "shown"), [("ascii", r"\u6cc9\u5dde\ud83c\udf10"), ("gbk", r"泉州\ud83c\udf10")])
+def test_words_for_a_terminal_without_them_are_escaped(encoding: str, shown: str) -> None:
+    """No command ends for want of a character."""
+    out = terminal(encoding)
+
+    Voice("zh", out=out, err=terminal(encoding)).say(WORDS)
+
+    assert written(out).decode(encoding) == f"{shown}\n"
+
+
+@pytest.mark.parametrize("encoding", ["ascii", "latin-1", "gbk", "utf-8"])
+def test_document_for_any_terminal_is_sound_json(encoding: str) -> None:
+    """JSON is UTF-8, whatever the terminal speaks."""
+    out = terminal(encoding)
+
+    Voice("zh", as_json=True, out=out, err=terminal(encoding)).document({"title": WORDS.zh})
+
+    assert json.loads(written(out).decode("utf-8")) == {"title": WORDS.zh}
+
+
+def test_terminal_without_chinese_is_spoken_to_in_english() -> None:
+    """Unless Chinese is asked for."""
+    chinese = {"LANG": "zh_CN.UTF-8"}
+
+    assert language(chinese, terminal=terminal("latin-1")) == "en"
+    assert language(chinese, terminal=terminal("gbk")) == "zh"
+    assert language(chinese, "zh", terminal("ascii")) == "zh"

@@ -1,0 +1,67 @@
+"""Which backup is taken, and what putting back would change."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+import pytest
+
+from govcloud.errors import GateRefused, InputInvalid
+from operations.restore.plan import Backup, Head, backup_before, changes, compared, digest, selected
+
+AT = datetime.fromtimestamp(100, UTC)
+
+
+def survey(**changed):
+    return {"db": {"public.t": {"rows": 3, "checksum": "a", "columns": ["id integer"], "bytes": 8, **changed}}}
+
+
+def test_backup_from_an_abandoned_timeline_is_passed_over() -> None:
+    """Neither it nor a later backup leads to the time."""
+    rows = ((10, "0/9"), (20, "0/20"), (100, "0/A"))
+    backups = [Backup("db", "", ended, 1, 1, lsn) for ended, lsn in rows]
+
+    assert backup_before(backups, AT, Head("00000002" + "0" * 16, {"1": "0/10"})) == backups[0]
+    assert backup_before(backups, AT, None) == backups[1]
+
+
+@pytest.mark.parametrize(
+    ("live", "table", "wanted"),
+    [
+        (survey(), "t", []),
+        ({"db": {}}, "t", [("create-table", False)]),
+        (survey(rows=0), "t", [("replace-rows", False)]),
+        (survey(checksum="b"), "t", [("replace-rows", True)]),
+        ({}, "", [("create-database", False)]),
+        ({"db": {}}, "", [("replace-database", True)]),
+    ],
+)
+def test_changes_that_overwrite_need_a_second_person(live, table, wanted) -> None:
+    """What only adds does not."""
+    assert [(one.action, one.overwrites) for one in changes(survey(), live, table)] == wanted
+
+
+def test_changes_of_a_table_with_other_columns_are_refused() -> None:
+    """Old rows are not forced into a new shape."""
+    with pytest.raises(GateRefused, match="columns"):
+        changes(survey(), survey(columns=["id text"]), "t")
+
+
+def test_comparison_without_a_primary_is_unknown() -> None:
+    """Silence does not mean that the table is missing."""
+    assert [one.state for one in compared(survey(), None)] == ["unknown"]
+
+
+def test_digest_follows_restored_rows_and_not_live_ones() -> None:
+    """Clients may write while the second person reads."""
+    pairs = ((survey(), survey(rows=4)), (survey(), survey(rows=5)), (survey(checksum="b"), survey(rows=4)))
+    first, later, other = (digest("s", AT, changes(then, now, "t")) for then, now in pairs)
+
+    assert first == later != other
+
+
+@pytest.mark.parametrize("restored", [{"db": {}}, survey() | {"other": survey()["db"]}])
+def test_table_in_no_or_several_databases_is_refused(restored) -> None:
+    """The operator says which."""
+    with pytest.raises(InputInvalid):
+        selected(restored, "", "t")

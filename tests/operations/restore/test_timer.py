@@ -1,0 +1,28 @@
+"""The timer of the rehearsal."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from dr_drills.drills.timers import Caller
+from govcloud.errors import WrongUsage
+from operations.restore.timer import units
+
+CALLER = Caller(Path("/bin/govcloud"), "operator", Path("/"), {})
+
+
+def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
+    """The zone reaches systemd."""
+    service, timer = units("c", "Sun 03:00 UTC", ["restore"], CALLER).values()
+
+    assert "ExecStart=/bin/govcloud restore\n" in service
+    assert "OnCalendar=Sun 03:00 UTC\n" in timer
+
+
+@pytest.mark.parametrize("calendar", ["Sun 03:00", "Someday UTC", "daily\nUnit=x UTC", "2001-01-01 UTC"])
+def test_units_of_a_bad_calendar_are_refused(calendar: str) -> None:
+    """Such a timer would run at another hour, or never."""
+    with pytest.raises(WrongUsage):
+        units("c", calendar, [], CALLER)

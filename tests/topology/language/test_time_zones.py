@@ -1,0 +1,54 @@
+"""Schedules in the cloud's zone, whatever the controller's is."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from dr_drills.drills.timers import Caller, units
+from dr_drills.drills.window import refuse_outside
+from govcloud.errors import GateRefused
+from tests.topology.changes import flagship
+from topology.language.time_zones import in_zone
+from topology.load import load_cloud
+from topology.validate import validate
+
+
+@pytest.mark.parametrize(
+    ("zone", "calendar", "meant"),
+    [
+        ("Asia/Shanghai", "Sat 02:00", "Sat 02:00 Asia/Shanghai"),
+        ("Asia/Shanghai", "weekly", "weekly Asia/Shanghai"),
+        ("Asia/Shanghai", "*:0/15 ", "*:0/15 Asia/Shanghai"),
+        ("Asia/Shanghai", "Sat 02:00 UTC", "Sat 02:00 UTC"),
+        (None, "Sat 02:00", "Sat 02:00"),
+    ],
+)
+def test_calendar_gets_the_clouds_zone_unless_it_has_one(zone, calendar, meant, tmp_path) -> None:
+    """Without the key nothing changes."""
+    assert in_zone(load_cloud(flagship(tmp_path, {"time_zone": zone})), calendar) == meant
+
+
+def test_weekly_drill_of_quanzhou_runs_at_night_there(tmp_path) -> None:
+    """Saturday 02:00 in China is Friday 18:00 UTC; at 02:00 UTC its window is closed."""
+    found = units(load_cloud(flagship(tmp_path, {})), Path("q.yaml"), Caller(Path("govcloud"), "op", Path(), {}), {})
+    unit = "govcloud-drill-quanzhou-weekly-site-loss"
+    window = found[f"{unit}.service"].partition("--window '")[2].partition("'")[0]
+
+    assert "OnCalendar=Sat 02:00 Asia/Shanghai\n" in found[f"{unit}.timer"]
+    refuse_outside(window, datetime(2027, 1, 1, 18, 30, tzinfo=UTC))
+    with pytest.raises(GateRefused):
+        refuse_outside(window, datetime(2027, 1, 2, 2, 30, tzinfo=UTC))
+
+
+@pytest.mark.parametrize(
+    ("schedule", "found"),
+    [("Tue 02:00 UTC", ["T609"]), ("Tue 12:00 UTC", []), ("Tue 10:00", ["T609"]), ("Tue 02:00", [])],
+)
+def test_office_hours_are_those_of_the_clouds_zone(schedule, found, tmp_path) -> None:
+    """02:00 UTC is ten in the morning there."""
+    path = flagship(tmp_path, {"drills.weekly-site-loss.schedule": schedule})
+
+    assert [one.id for one in validate([path]).findings] == found

@@ -1,0 +1,61 @@
+"""Which sites are far enough from a database for its backups: in another city, and beyond its tier's `backup_km`."""
+
+from __future__ import annotations
+
+from math import asin, cos, radians, sin, sqrt
+
+from govcloud.errors import Text
+from topology.model import Cloud, Location
+
+EARTH_RADIUS_KM = 6371.0
+
+
+def kilometres(one: Location, other: Location) -> float:
+    """Return the great-circle distance."""
+    north, east = radians(other.latitude - one.latitude), radians(other.longitude - one.longitude)
+    haversine = sin(north / 2) ** 2 + cos(radians(one.latitude)) * cos(radians(other.latitude)) * sin(east / 2) ** 2
+    return 2 * EARTH_RADIUS_KM * asin(sqrt(min(haversine, 1.0)))
+
+
+def backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]:
+    """Return the sites that are far enough from a database's servers at one site; an unknown distance is not."""
+    least, here = _least_km(cloud, database), cloud.sites[site]
+    return tuple(
+        name
+        for name, there in cloud.sites.items()
+        if there.city != here.city
+        and (not least or (here.location and there.location and kilometres(here.location, there.location) >= least))
+    )
+
+
+def no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[Text, Text]:
+    """Return why no server of a store is far enough, and the remedy."""
+    least, here = _least_km(cloud, database), cloud.sites[site]
+    placed = [name for name, count in cloud.services[store].placement.items() if count]
+    away = {name: cloud.sites[name].location for name in placed if cloud.sites[name].city != here.city}
+    if not away:
+        return Text(
+            f"its backups have nowhere to go: {store} has no server outside {here.city}",
+            f"备份无处存放：{store} 在 {here.city} 以外没有服务器",
+        ), Text(f"place {store} in another city as well", f"请把 {store} 也部署到另一座城市")
+    if here.location is None or None in away.values():
+        names = ", ".join(name for name in (site, *away) if cloud.sites[name].location is None)
+        return Text(
+            f"its backups must be {least} km away, and the location of {names} is not known",
+            f"备份须相距 {least} 公里，而 {names} 的位置未知",
+        ), Text(
+            "give each site `location: {latitude: 24.9, longitude: 118.7}`",
+            "请为各中心填写 `location: {latitude: 24.9, longitude: 118.7}`",
+        )
+    farthest = int(max(kilometres(here.location, there) for there in away.values() if there))
+    return Text(
+        f"its backups must be {least} km from {site}, and {store} is {farthest} km away at most",
+        f"备份须距 {site} {least} 公里，而 {store} 最远只有 {farthest} 公里",
+    ), Text(
+        f"place {store} at a site farther away, or lower backup_km", f"请把 {store} 部署到更远的中心，或调低 backup_km"
+    )
+
+
+def _least_km(cloud: Cloud, database: str) -> int | None:
+    tier = cloud.tiers.get(cloud.services[database].tier or "")
+    return tier.backup_km if tier else None

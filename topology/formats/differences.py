@@ -1,0 +1,73 @@
+"""Findings that a change brought, and those that it mended."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from govcloud.errors import Text
+from topology.diagnostics.findings import Finding, Severity
+from topology.language.revision import NotThere, at_revision
+from topology.validate import Checked, validate
+
+SHOWN = 5
+
+
+def validate_since(paths: Sequence[Path], revision: str, *, strict: bool = False) -> Checked:
+    """Return as `validate` does, with those findings alone that were not there at a revision.
+
+    What was there, and what is mended, are remarks. A topology that is new since has all its findings.
+    """
+    checked = validate(paths, strict=strict)
+    new, remarks = [], list[Text]()
+    for path, (name, findings) in zip(dict.fromkeys(paths), checked.topologies, strict=True):
+        before = _findings_at(path, revision)
+        fresh = tuple(_unknown(findings, before))
+        new.append((name, fresh))
+        remarks += _remarks(name, revision, len(findings) - len(fresh), tuple(_unknown(before, findings)))
+    return replace(checked, topologies=tuple(new), remarks=(*checked.remarks, *remarks))
+
+
+def _findings_at(path: Path, revision: str) -> tuple[Finding, ...]:
+    try:
+        with at_revision(path, revision) as old:
+            return validate([old]).topologies[0][1]
+    except NotThere:
+        return ()
+
+
+def _unknown(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield the findings that are not among the known: neither at their path, nor word for word at another."""
+    at_path = Counter((finding.id, finding.path) for finding in findings)
+    left = Counter[tuple[str, Text]]()
+    for finding in known:
+        if at_path[finding.id, finding.path]:
+            at_path[finding.id, finding.path] -= 1
+        else:
+            left[finding.id, finding.message] += 1
+    for finding in findings:
+        words = finding.id, finding.message
+        if at_path[finding.id, finding.path]:
+            at_path[finding.id, finding.path] -= 1
+            if left[words]:
+                left[words] -= 1
+            else:
+                yield finding
+
+
+def _remarks(name: str, revision: str, old: int, mended: Sequence[Finding]) -> Iterator[Text]:
+    if old:
+        yield Text(f"{name}: {old} finding(s) were there at {revision}", f"{name}：{old} 条在 {revision} 时已存在")
+    if mended:
+        listed = [f"{finding.id} {finding.path}" for finding in mended[:SHOWN]]
+        more = len(mended) - len(listed)
+        tail = (f" and {more} more", f" 等 {len(mended)} 条") if more else ("", "")
+        yield Text(f"{name}: mended: {', '.join(listed)}{tail[0]}", f"{name}：已解决：{'、'.join(listed)}{tail[1]}")
+    broken = any(finding.severity is Severity.ERROR for finding in mended)
+    if broken:
+        yield Text(
+            f"{name}: errors at {revision} hid whatever else there was to say of it",
+            f"{name}：{revision} 时存在错误，其余问题当时未能检查",
+        )

@@ -1,0 +1,20 @@
+"""The words for verdicts and for what a fault can hit, the same in every command and report."""
+
+from __future__ import annotations
+
+from govcloud.errors import Text
+
+VERDICTS: dict[str, Text] = {
+    "pass": Text("pass", "通过"),
+    "fail": Text("FAIL", "未通过"),
+    "unknown": Text("UNKNOWN", "无法判定"),
+    "not needed": Text("-", "-"),
+}
+TARGETS: dict[str, Text] = {
+    "site": Text("site", "数据中心"),
+    "link": Text("line", "线路"),
+    "carrier": Text("carrier", "运营商"),
+    "host": Text("host", "主机"),
+    "service": Text("service", "服务"),
+    "feed": Text("power feed", "供电"),
+}

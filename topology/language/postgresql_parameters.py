@@ -1,0 +1,129 @@
+"""Which PostgreSQL parameters a topology may set, and the connection limits that follow from a service."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from govcloud.errors import Text
+from topology.diagnostics.check import Check, Flaw
+from topology.diagnostics.rules import Rule
+from topology.model import Cloud, Service
+
+RESERVED_CONNECTIONS = 10
+"""Added to `connections` for Patroni, pg_rewind, backups and monitoring."""
+LEAST_POOLER_CLIENTS = 2000
+DATABASE_KEYS = ("connections", "parameters", "pooler")
+CLUSTER_WIDE = {"max_locks_per_transaction": 32, "max_prepared_transactions": 0, "max_worker_processes": 2}
+"""What Patroni takes only from the cluster's shared settings, with the least value that it accepts."""
+# A list of what is allowed, because each PostgreSQL release adds parameters that could weaken durability or run code.
+TUNABLE = re.compile(
+    r"""
+    shared_buffers | (temp|wal)_buffers | (maintenance_)?work_mem | hash_mem_multiplier | temp_file_limit | huge_pages
+    | max_files_per_process | effective_cache_size | (effective|maintenance)_io_concurrency
+    | max_parallel_\w+ | min_parallel_\w+ | parallel_\w+ | max_worker_processes | max_prepared_transactions
+    | max_locks_per_transaction | max_pred_locks_per_\w+ | deadlock_timeout | idle_in_transaction_session_timeout
+    | (max|min)_wal_size | wal_compression | wal_writer_\w+ | commit_(delay|siblings) | checkpoint_\w+ | bgwriter_\w+
+    | max_standby_streaming_delay | autovacuum_\w+ | vacuum_(cost|freeze|multixact_freeze)_\w+
+    | enable_\w+ | (seq|random)_page_cost | cpu_\w+_cost | geqo(_\w+)? | jit(_\w*above_cost)? | plan_cache_mode
+    | default_statistics_target | (from|join)_collapse_limit | constraint_exclusion | cursor_tuple_fraction
+    | default_toast_compression | timezone | track_(functions|io_timing|wal_io_timing|activity_query_size)
+    | log_(autovacuum_min_duration|checkpoints|connections|disconnections|lock_waits|temp_files)
+    | shared_preload_libraries | pg_stat_statements\.(max|save|track|track_planning|track_utility)
+    """,
+    re.VERBOSE,
+)
+CHOICES = {"shared_preload_libraries": ("pg_stat_statements",), "huge_pages": ("try", "off")}
+_REMOVE = Text("remove it; docs/replication.md lists what can be set", "请删除；可设置的参数见 docs/replication.md")
+_REASONS = (
+    ("max_connections", Text("it follows from `connections`", "它由 `connections` 决定")),
+    (
+        r"fsync|full_page_writes|synchronous_\w+|wal_sync_method|data_sync_retry|zero_damaged_pages|ignore_\w+",
+        Text("it can lose acknowledged writes", "它可能导致已确认的写入丢失"),
+    ),
+    (r"\w+_(command|library|libraries|provider)", Text("it runs code on the host", "它会在主机上执行代码")),
+    (
+        r"(wal|archive|recovery|primary|hot_standby|ssl|tcp|max_wal|max_slot|max_replication)(_\w+)?",
+        Text("govcloud manages replication, archiving and TLS", "复制、归档与 TLS 由 govcloud 管理"),
+    ),
+    (
+        r"log_(statement|min|error|parameter)\w*",
+        Text("it can write row contents to the logs", "它可能将行内容写入日志"),
+    ),
+    (
+        r"(statement|lock|idle_session|transaction)_timeout",
+        Text(
+            "it would also end backups and restores (use ALTER ROLE ... SET)",
+            "它也会中断备份与恢复（请使用 ALTER ROLE ... SET）",
+        ),
+    ),
+)
+_UNKNOWN = Text("it is not a known tuning parameter", "它不是已知的调优参数")
+
+
+def count_pooler_clients(service: Service) -> int:
+    """Return how many clients the pooler of a database accepts; 0 without one."""
+    return 0 if service.pooler == "none" else max(LEAST_POOLER_CLIENTS, 10 * service.connections)
+
+
+def _list_parameters(cloud: Cloud) -> Iterator[tuple[tuple[str, ...], str, str]]:
+    for service, database in cloud.of_kind("postgresql").items():
+        for name, value in database.parameters.items():
+            yield ("services", service, "parameters", name), name, value
+
+
+def _find_misplaced_keys(cloud: Cloud) -> Iterator[Flaw]:
+    for name, service in cloud.services.items():
+        for key in DATABASE_KEYS:
+            if service.kind != "postgresql" and getattr(service, key) != Service.model_fields[key].default:
+                message = Text(
+                    f"{key} has no effect on a service of kind {service.kind}",
+                    f"{key} 对 {service.kind} 类型的服务无效",
+                )
+                fix = Text("move it to a service of kind postgresql", "请移到 postgresql 类型的服务下")
+                yield Flaw(("services", name, key), message, fix)
+
+
+def _find_unsafe_parameters(cloud: Cloud) -> Iterator[Flaw]:
+    for path, name, _ in _list_parameters(cloud):
+        if not TUNABLE.fullmatch(name):
+            why = next((reason for pattern, reason in _REASONS if re.fullmatch(pattern, name)), _UNKNOWN)
+            yield Flaw(path, Text(f"{name} cannot be set: {why.en}", f"不能设置 {name}：{why.zh}"), _REMOVE)
+
+
+def _find_unsafe_values(cloud: Cloud) -> Iterator[Flaw]:
+    for path, name, value in _list_parameters(cloud):
+        message = Text(f"{name} cannot be {value}", f"{name} 不能为 {value}")
+        if name in CHOICES and value not in CHOICES[name]:
+            yield Flaw(path, message, Text(f"write {' or '.join(CHOICES[name])}", f"请写 {' 或 '.join(CHOICES[name])}"))
+        elif name in CLUSTER_WIDE and not (value.isdigit() and int(value) >= CLUSTER_WIDE[name]):
+            least = CLUSTER_WIDE[name]
+            yield Flaw(path, message, Text(f"write a whole number of at least {least}", f"请写不小于 {least} 的整数"))
+
+
+PARAMETER_CHECKS = (
+    Check(
+        Rule(
+            "T371",
+            Text(
+                "Only a postgresql service has connections, parameters and a pooler.",
+                "只有 postgresql 服务可设置连接数、参数与连接池。",
+            ),
+        ),
+        _find_misplaced_keys,
+    ),
+    Check(
+        Rule(
+            "T372",
+            Text(
+                "Parameters tune a database; they cannot change durability, replication, archiving or TLS.",
+                "参数仅用于调优，不能改变持久性、复制、归档或 TLS。",
+            ),
+        ),
+        _find_unsafe_parameters,
+    ),
+    Check(
+        Rule("T373", Text("Some parameters take only certain values.", "部分参数只接受特定的值。")),
+        _find_unsafe_values,
+    ),
+)

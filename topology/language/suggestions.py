@@ -1,0 +1,59 @@
+"""The nearest known word to a wrong one."""
+
+from __future__ import annotations
+
+from bisect import bisect
+from collections.abc import Iterable
+from difflib import SequenceMatcher, get_close_matches
+from functools import lru_cache
+
+from govcloud.errors import Text
+
+NEIGHBOURS = 10
+"""Of many words only these are compared, before and after the wrong one by its beginning, and by its end."""
+
+
+def nearest(word: object, known: Iterable[str]) -> str | None:
+    """Return the known word most like `word`, None when none is near."""
+    wrong, words = str(word)[:100], tuple(known)
+    if len(words) > 4 * NEIGHBOURS:
+        forwards, backwards = _sorted(words)
+        ends = (one[::-1] for one in _around(wrong[::-1], backwards))
+        words = tuple(dict.fromkeys((*_around(wrong, forwards), *ends)))
+    close = get_close_matches(wrong, words, n=1, cutoff=0.6)
+    return close[0] if close else None
+
+
+@lru_cache(maxsize=16)
+def _sorted(words: tuple[str, ...]) -> tuple[list[str], list[str]]:
+    """Return the words in order, and spelt backwards in the order of their ends."""
+    return sorted(words), sorted(word[::-1] for word in words)
+
+
+def _around(word: str, ordered: list[str]) -> list[str]:
+    place = bisect(ordered, word)
+    return ordered[max(place - NEIGHBOURS, 0) : place + NEIGHBOURS]
+
+
+def choose(word: object, known: Iterable[str]) -> Text:
+    """Return the advice to use the nearest known word, else the list of known words, at most 12."""
+    words = list(known)
+    close = nearest(word, words)
+    if close:
+        return Text(f"did you mean {close}?", f"是否应为 {close}?")
+    if not words:
+        return Text("none is defined yet", "尚未定义任何一个")
+    listed = ", ".join(words[:12]) + (", ..." if len(words) > 12 else "")
+    return Text(f"known here: {listed}", f"此处可用：{listed}")
+
+
+def alike(one: str, other: str) -> bool:
+    """Tell whether two names look like one name spelt twice: dashes apart, or a word of five letters with a slip."""
+    if one.replace("-", "") == other.replace("-", ""):
+        return True
+    words = [(a, b) for a, b in zip(one.split("-"), other.split("-"), strict=False) if a != b]
+    if one.count("-") != other.count("-") or len(words) != 1:
+        return False
+    ((first, second),) = words
+    long = min(len(first), len(second)) >= 5 and (first + second).isalpha()
+    return long and SequenceMatcher(None, first, second).ratio() >= 0.8

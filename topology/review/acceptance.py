@@ -1,0 +1,95 @@
+"""Accepted findings: what the topology itself says was looked at, with a reason and a last day."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import date
+from typing import NamedTuple
+
+from govcloud.errors import Text
+from topology.diagnostics.findings import Finding, Severity
+from topology.diagnostics.rules import Path, Rule
+from topology.language.positions import Places
+from topology.model import Accepted
+
+MOST_YEARS = 5
+OVER = Rule(
+    "T621",
+    Text(
+        f"An acceptance ends on its last day, and is looked at again within {MOST_YEARS} years.",
+        f"接受的期限截止到所写日期，且至多 {MOST_YEARS} 年须重新评估一次。",
+    ),
+    Severity.WARNING,
+)
+IDLE = Rule(
+    "T622",
+    Text(
+        "An acceptance has a reason, and a finding: without one it would hide the next.",
+        "接受项须有理由和对应的检查结果，否则会掩盖今后的问题。",
+    ),
+    Severity.WARNING,
+)
+ACCEPTANCE_RULES = (OVER, IDLE)
+
+
+class Acceptance(NamedTuple):
+    """A warning that is accepted, and by what."""
+
+    finding: Finding
+    by: Accepted
+
+
+def accept(
+    findings: Sequence[Finding], accepted: Sequence[Accepted], places: Places, today: date, unseen: frozenset[str]
+) -> tuple[tuple[Finding, ...], tuple[Acceptance, ...]]:
+    """Return the findings that remain, and those accepted; what no longer accepts anything is a finding itself.
+
+    `unseen` are the ids of rules that were not judged in this run: their acceptances may well be needed.
+    """
+    valid = {(one.finding, one.at): one for one in accepted if one.until >= today and _reason(one)}
+    taken = {
+        (finding.id, finding.path): Acceptance(finding, valid[finding.id, finding.path])
+        for finding in findings
+        if finding.severity is Severity.WARNING and (finding.id, finding.path) in valid
+    }
+    kept = [finding for finding in findings if (finding.id, finding.path) not in taken]
+    kept += _stale(accepted, {(finding.id, finding.path): finding for finding in findings}, places, today, unseen)
+    return tuple(kept), tuple(taken.values())
+
+
+def _reason(one: Accepted) -> str:
+    return one.reason.say("en")
+
+
+def _stale(
+    accepted: Sequence[Accepted],
+    found: Mapping[tuple[str, str], Finding],
+    places: Places,
+    today: date,
+    unseen: frozenset[str],
+) -> Iterator[Finding]:
+    for index, one in enumerate(accepted):
+        path: Path = ("accepted", index)
+        finding = found.get((one.finding, one.at))
+        if finding is None and one.finding not in unseen:
+            message = Text(f"{one.finding} finds nothing at {one.at}", f"{one.finding} 在 {one.at} 没有发现问题")
+            yield IDLE.found(places.value(path), path, message, Text("take this entry out", "请删除此项"))
+        elif finding and finding.severity is Severity.ERROR:
+            message = Text(f"{one.finding} is an error, which nobody can accept", f"{one.finding} 是错误，不能接受")
+            yield IDLE.found(places.value(path), path, message, Text("correct it", "请更正错误"))
+        elif finding and not _reason(one):
+            message = Text(f"{one.finding} is accepted without a reason", f"接受 {one.finding} 但未说明理由")
+            fix = Text("write reason: {en: ...}", "请写 reason: {zh: ...}")
+            yield IDLE.found(places.value((*path, "reason")), (*path, "reason"), message, fix)
+        elif finding and one.until.year > today.year + MOST_YEARS:
+            message = Text(
+                f"accepted until {one.until}: nobody will ask again", f"接受期限为 {one.until}，届时已无人过问"
+            )
+            fix = Text(f"name a day within {MOST_YEARS} years", f"请填写 {MOST_YEARS} 年之内的日期")
+            yield OVER.found(places.value((*path, "until")), (*path, "until"), message, fix)
+        elif finding and one.until < today:
+            message = Text(f"accepted until {one.until}, which is past", f"接受期限 {one.until} 已过")
+            fix = Text(
+                "mend the finding, or look at it again and name a new day", "请解决该问题，或重新评估后填写新的日期"
+            )
+            yield OVER.found(places.value((*path, "until")), (*path, "until"), message, fix)

@@ -1,0 +1,190 @@
+"""What a review looks at: the cloud, the servers it asks for, and what this machine knows beside it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+from govcloud.errors import Text
+from topology.derived.dependencies import needed
+from topology.diagnostics.check import Flaw
+from topology.diagnostics.findings import Severity
+from topology.diagnostics.rules import Path, Rule
+from topology.model import Cloud, FlavorSize, Service, SiteRole, Tier
+
+if TYPE_CHECKING:
+    from topology.derived.service_kind import Need
+    from topology.review.calendars import Schedule
+    from topology.review.image_files import ImageFile
+
+
+class Promised(NamedTuple):
+    """An application or service with a promise: its path, the name of its tier, the tier, the sites of its servers."""
+
+    path: Path
+    name: str
+    tier: Tier
+    sites: tuple[str, ...]
+
+
+class ServerSet(NamedTuple):
+    """The equal servers of an application or a service at one site; `path` is that of their owner."""
+
+    path: Path
+    department: str
+    site: str
+    zone: str
+    servers: int
+    flavor: FlavorSize
+    volume_gb: int
+    floating: bool
+    tier: str | None
+
+
+@dataclass(frozen=True)
+class Situation:
+    """A cloud without errors; `schedules` by expression, None where nothing here can read them; `images` by name."""
+
+    cloud: Cloud
+    schedules: Mapping[str, Schedule] | None = None
+    images: Mapping[str, ImageFile] = field(default_factory=dict)
+
+    @cached_property
+    def active(self) -> tuple[str, ...]:
+        return tuple(name for name, site in self.cloud.sites.items() if site.role is SiteRole.ACTIVE)
+
+    @cached_property
+    def server_sets(self) -> tuple[ServerSet, ...]:
+        return tuple(server_set for server_set in _server_sets(self.cloud) if server_set.servers)
+
+    @cached_property
+    def demand(self) -> dict[str, Counter[str]]:
+        """What the servers at each site take."""
+        by_site: dict[str, list[ServerSet]] = {site: [] for site in self.cloud.sites}
+        for one in self.server_sets:
+            by_site[one.site].append(one)
+        return {site: demand(sets) for site, sets in by_site.items()}
+
+    @cached_property
+    def promised(self) -> tuple[Promised, ...]:
+        return tuple(_promised(self))
+
+    @cached_property
+    def needs(self) -> tuple[tuple[str, Need, str], ...]:
+        """Each service with what it cannot do without: (service, need, the service that fills it)."""
+        return tuple(
+            (name, need, found[0])
+            for name, need, found in needed(self.cloud)
+            if len(found) == 1 and not need.optional and not need.many
+        )
+
+    def homes(self, service: Service) -> tuple[str, ...]:
+        """Return the sites where a service has servers, in the order of the file."""
+        return tuple(site for site in self.cloud.sites if service.placement.get(site))
+
+    def cities(self, sites: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(self.cloud.sites[site].city for site in sites))
+
+    def tier(self, name: str | None) -> Tier | None:
+        return None if name is None else self.cloud.tiers[name]
+
+    def zone(self, service: Service) -> str:
+        """Return the zone of a service: its own, else the first tenant zone of the file."""
+        return service.zone or next(name for name, zone in self.cloud.zones.items() if zone.kind == "tenant")
+
+    @cached_property
+    def _lines(self) -> dict[frozenset[str], list[int]]:
+        held: dict[frozenset[str], list[int]] = {}
+        for index, link in enumerate(self.cloud.links):
+            held.setdefault(frozenset(link.between), []).append(index)
+        return held
+
+    def lines(self, one: str, other: str) -> list[int]:
+        """Return the lines between two sites, as positions in the file."""
+        return self._lines.get(frozenset({one, other}), [])
+
+
+@dataclass(frozen=True)
+class Review:
+    """`run` yields every case of the rule in a situation; it does no I/O and raises nothing."""
+
+    rule: Rule
+    run: Callable[[Situation], Iterator[Flaw]]
+
+
+def doubt(number: str, en: str, zh: str, run: Callable[[Situation], Iterator[Flaw]]) -> Review:
+    """Return a row whose findings are warnings."""
+    return Review(Rule(number, Text(en, zh), Severity.WARNING), run)
+
+
+def flaw(number: str, en: str, zh: str, run: Callable[[Situation], Iterator[Flaw]]) -> Review:
+    """Return a row whose findings are errors: what it finds could never have worked."""
+    return Review(Rule(number, Text(en, zh)), run)
+
+
+def held_gb(service: Service) -> int:
+    """Return the room that each server of a service has for data, in GiB: its volume, else its root disk."""
+    return service.volume_gb or service.flavor.disk_gb
+
+
+def demand(sets: Iterable[ServerSet]) -> Counter[str]:
+    """Return what servers take, by the names that quotas have; disk_gb is block storage."""
+    total: Counter[str] = Counter()
+    for one in sets:
+        total["servers"] += one.servers
+        total["vcpus"] += one.servers * one.flavor.vcpus
+        total["ram_gb"] += one.servers * one.flavor.ram_gb
+        total["disk_gb"] += one.servers * one.volume_gb
+        total["volumes"] += one.servers * bool(one.volume_gb)
+        total["floating_addresses"] += one.servers * one.floating
+    return total
+
+
+def _promised(situation: Situation) -> Iterator[Promised]:
+    cloud = situation.cloud
+    for name, service in cloud.services.items():
+        # Where members of etcd stand is judged by majorities.
+        if service.tier and service.kind != "etcd":
+            path: Path = ("services", name, "placement")
+            yield Promised(path, service.tier, cloud.tiers[service.tier], situation.homes(service))
+    for name, department in cloud.departments.items():
+        there = cloud.sites_of(name)
+        for title, application in department.applications.items():
+            sites = tuple(site for site in there if cloud.servers_of(application, site))
+            path = ("departments", name, "applications", title)
+            yield Promised(path, application.tier, cloud.tiers[application.tier], sites)
+
+
+def _server_sets(cloud: Cloud) -> Iterator[ServerSet]:
+    for name, department in cloud.departments.items():
+        for site in cloud.sites_of(name):
+            for title, application in department.applications.items():
+                shape = cloud.templates[application.template]
+                yield ServerSet(
+                    ("departments", name, "applications", title),
+                    name,
+                    site,
+                    shape.zone,
+                    cloud.servers_of(application, site),
+                    shape.flavor,
+                    shape.volume_gb,
+                    shape.floating,
+                    application.tier,
+                )
+    situation = Situation(cloud)
+    for name, service in cloud.services.items():
+        for site in situation.homes(service):
+            yield ServerSet(
+                ("services", name),
+                service.department,
+                site,
+                situation.zone(service),
+                service.placement[site],
+                service.flavor,
+                service.volume_gb,
+                False,
+                service.tier,
+            )
