@@ -14,7 +14,7 @@ from commands.secrets_group import secrets
 from commands.terminal import terminal
 from commands.words import ABOUT
 from govcloud.console import Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 
 app = application(ABOUT)
 state, report = group("state"), group("report")

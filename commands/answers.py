@@ -13,7 +13,8 @@ from commands.formats import FORMATS, Answer, Wanted, give, write
 from commands.options import Format
 from commands.since import closing, since_answer, since_tables
 from govcloud.console import Table, Voice
-from govcloud.errors import Text, TopologyInvalid
+from govcloud.errors import TopologyInvalid
+from govcloud.text import Text
 from topology.diagnostics.findings import Severity
 from topology.formats.junit import Case, Suite
 from topology.formats.repository import in_repository

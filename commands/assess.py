@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from commands.durations import span
 from govcloud.console import Cell, Table
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.labels import of_part, several
 from topology.assess.parts import Part, PartKind
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from commands.assess import assess_tables
 from commands.matrix import LOOKS, SIGNS, matrix
 from govcloud.console import Table, Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from commands.formats import Wanted

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from commands.durations import span
 from govcloud.console import Table, Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 
 UPDATES = (Text("package", "软件包"), Text("was", "原版本"), Text("is", "新版本"), Text("advisories", "安全公告"))
 

@@ -9,7 +9,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 from govcloud.console import Cell, Table
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from commands.formats import Answer

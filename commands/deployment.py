@@ -11,7 +11,8 @@ from commands.maintenance import Maintenance, rollout_tables
 from commands.plays import PlayTerminal, configure_tables
 from commands.tables import run_tables
 from govcloud.console import Table
-from govcloud.errors import GovcloudError, Interrupted, Text
+from govcloud.errors import GovcloudError, Interrupted
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from health.proofs.verify import VerifyReport

@@ -8,7 +8,7 @@ from typing import Any
 from commands.drill_lines import NOT_MEASURED, lost_of, seconds_of
 from commands.drill_states import KINDS, share_a_kind
 from govcloud.console import Cell, Table
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 from topology.language.labels import VERDICTS
 
 _OUTAGE = ("seconds", "low_s", "high_s", "resolution_s", "held", "attempts", "failed")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 from topology.language.labels import TARGETS, VERDICTS
 
 if TYPE_CHECKING:

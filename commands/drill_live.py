@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Protocol, Self
 
 from commands.drill_lines import line_of
 from commands.drill_states import WIDTH, doings, failing, lines
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.evidence.journal.event import Event

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from govcloud.console import Table
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 from topology.language.values import duration
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from itertools import takewhile
 from statistics import median
 from typing import TYPE_CHECKING
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.workloads.attempts import Attempt, Client

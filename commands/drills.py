@@ -20,7 +20,8 @@ from commands.drill_show import (
 )
 from commands.injector import lab_of
 from govcloud.console import Voice
-from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown, Text
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.drills.drill import Ended, OpenRun

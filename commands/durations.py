@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 
 def span(seconds: float) -> str:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from govcloud.console import Table, Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from lab.cut import Slowness, Targets

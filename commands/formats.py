@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from commands.options import Format
 from govcloud.console import Table, Voice
-from govcloud.errors import GovcloudError, Text, WrongUsage
+from govcloud.errors import GovcloudError, WrongUsage
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from topology.diagnostics.findings import Finding, Severity

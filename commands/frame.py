@@ -15,8 +15,9 @@ from typer.exceptions import TyperException
 
 from commands.words import GROUPS, WORDS, Words
 from govcloud.console import Voice, language
-from govcloud.errors import GovcloudError, Interrupted, Text, WrongUsage, of_system
+from govcloud.errors import GovcloudError, Interrupted, WrongUsage, of_system
 from govcloud.interrupts import listen
+from govcloud.text import Text
 
 LANG = language(os.environ, terminal=sys.stdout)
 

@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from govcloud.console import Voice
-from govcloud.errors import OutsideFailed, Text, WrongUsage
+from govcloud.errors import OutsideFailed, WrongUsage
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from inventories.ansible import Door

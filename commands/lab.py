@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from commands.durations import span
 from govcloud.console import Table, Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from lab.hosts.roster import HostStatus

@@ -14,7 +14,8 @@ from commands.durations import span
 from commands.plays import PlayTerminal
 from commands.tables import plan_tables, touched_table
 from govcloud.console import Table
-from govcloud.errors import GateRefused, GovcloudError, Text
+from govcloud.errors import GateRefused, GovcloudError
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from operations.maintenance.rollout import Rollout

@@ -8,7 +8,7 @@ from typing import Annotated, Any
 import typer
 
 from commands.frame import LANG
-from govcloud.errors import Text
+from govcloud.text import Text
 
 
 class Secret(StrEnum):

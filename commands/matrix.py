@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from commands.assess import named
 from commands.durations import span
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.labels import several
 
 JSON = Mapping[str, Any]

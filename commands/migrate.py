@@ -8,7 +8,8 @@ from pathlib import Path
 from commands.maintenance import Maintenance
 from commands.plays import play_terminal
 from govcloud.console import Table, Voice
-from govcloud.errors import Text, WrongUsage
+from govcloud.errors import WrongUsage
+from govcloud.text import Text
 
 HEADS = (Text("table", "表"), Text("rows, equal on both sides", "行数（两端一致）"))
 

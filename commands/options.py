@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 import typer
 
 from commands.frame import LANG
-from govcloud.errors import Text
+from govcloud.text import Text
 
 
 class Engine(StrEnum):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from commands.durations import span
 from commands.terminal import ConsoleTerminal
 from govcloud.console import Cell, Table, Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from playbooks.controller.progress import PlayBoard, PlayTally

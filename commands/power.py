@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from govcloud.console import Voice
-from govcloud.errors import Text
 from govcloud.interrupts import interruptions
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from lab.power import Targets

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from commands.terminal import terminal
 from govcloud.console import Cell, Table, Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:

@@ -18,7 +18,8 @@ from commands.drills import VERDICTS, ended_run
 from commands.injector import lab_of
 from commands.terminal import terminal
 from govcloud.console import Voice
-from govcloud.errors import AnswerNo, GateRefused, Text, WrongUsage
+from govcloud.errors import AnswerNo, GateRefused, WrongUsage
+from govcloud.text import Text
 from topology.planning.recovery import advise
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from commands.drill_show import foreseen_table
 from govcloud.console import Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning.world import Seen, all_seen
 
 if TYPE_CHECKING:

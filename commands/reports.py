@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from govcloud.console import Table, Voice
-from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, Text
+from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
+from govcloud.text import Text
 from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 
 from commands.terminal import terminal
 from govcloud.console import Table, Voice
-from govcloud.errors import GateRefused, OutsideFailed, Text, WrongUsage
+from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from operations.restore.report import Report

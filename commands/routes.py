@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from govcloud.console import Cell, Table
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from inventories.routes import Route, RoutesReport

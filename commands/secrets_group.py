@@ -11,7 +11,8 @@ from commands import maintenance_options as m
 from commands import options as o
 from commands.frame import command, group
 from govcloud.console import Table, Voice
-from govcloud.errors import GateRefused, Text, WrongUsage
+from govcloud.errors import GateRefused, WrongUsage
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from inventories.credentials import Credentials

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from commands.assess import GRADES, heads_of
 from commands.durations import paused
 from govcloud.console import Cell, Table
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.labels import of_part, several
 from topology.assess.parts import Part, PartKind
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from commands.tables import stack_tables
 from govcloud.console import Table
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from govcloud.home import Home

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from commands.tables import status_tables
 from govcloud.console import Cell, Table
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from health.status.report import HealthReport, Seen

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from commands.durations import paused, span
 from govcloud.console import Cell, Table
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.drift import DriftReport

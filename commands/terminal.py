@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING
 from commands.durations import span
 from commands.tables import confirm_tables
 from govcloud.console import Table, Voice
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.plan import PlanReport

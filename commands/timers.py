@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from govcloud.console import Voice
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.drills.timers import Caller

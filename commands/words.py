@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 CITY = "topology/quanzhou.yaml"
 

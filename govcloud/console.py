@@ -16,7 +16,8 @@ from io import TextIOWrapper
 from typing import TYPE_CHECKING, Any, Protocol, TextIO
 from unicodedata import category
 
-from govcloud.errors import NOTHING, GovcloudError, Text, TopologyInvalid, WrongUsage
+from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
+from govcloud.text import NOTHING, Text
 
 if TYPE_CHECKING:
     from rich.console import Console

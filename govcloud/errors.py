@@ -16,7 +16,9 @@ GovcloudError                5  root; never raised itself
 from __future__ import annotations
 
 import errno
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
+
+from govcloud.text import NOTHING, Text
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -24,27 +26,15 @@ if TYPE_CHECKING:
     from topology.diagnostics.findings import Finding
 
 
-class Text(NamedTuple):
-    """One message in both languages of the users."""
-
-    en: str
-    zh: str
-
-    def say(self, lang: str) -> str:
-        """Return the message in `lang` ("en" or "zh")."""
-        return self.zh if lang == "zh" else self.en
-
-
-NOTHING = Text("", "")
-
-
 class GovcloudError(Exception):
     """What went wrong, where, and what to do next; `exit_code` is part of the command-line contract."""
 
     exit_code = 5
+    code = "error"
 
-    def __init__(self, what: Text, *, where: str = "", fix: Text = NOTHING) -> None:
+    def __init__(self, what: Text, *, code: str = "", where: str = "", fix: Text = NOTHING) -> None:
         super().__init__(what.en)
+        self.code = code or self.code
         self.what, self.where, self.fix = what, where, fix
 
     def say(self, lang: str) -> str:

@@ -10,7 +10,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
 from stacks.engine.journal import sync_folder
 
 PASSPHRASE_FILES = ("GOVCLOUD_PASSPHRASE_FILE", "PULUMI_CONFIG_PASSPHRASE_FILE")

@@ -13,8 +13,9 @@ from dataclasses import asdict, dataclass
 from datetime import datetime
 from pathlib import Path
 
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
 from govcloud.home import naming
+from govcloud.text import Text
 
 LOOKING = "a look at the shared store"
 """The command of one that brings here what others did: who comes meanwhile waits so many seconds for it."""

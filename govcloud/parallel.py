@@ -9,7 +9,8 @@ from queue import Empty, SimpleQueue
 from threading import Thread
 from typing import TypeVar
 
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.text import Text
 
 Key = TypeVar("Key", bound=Hashable)
 Told = TypeVar("Told")
@@ -21,8 +22,8 @@ class NoAnswer(OutsideFailed):
     `shut` when the host itself said that nobody listens there.
     """
 
-    def __init__(self, what: Text, *, shut: bool = False) -> None:
-        super().__init__(what)
+    def __init__(self, what: Text, *, code: str = "", shut: bool = False) -> None:
+        super().__init__(what, code=code)
         self.shut = shut
 
 

@@ -7,8 +7,8 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kind import Rule
 from health.probes.exporter import Backup, BackupBudget, HostReading, read_host
 from health.probes.fleet import Fleet, Place

@@ -6,8 +6,8 @@ import shlex
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kind import Rule
 from health.probes.postgresql import FULL, ServerReading
 from health.status.view import Remark, failed, silence

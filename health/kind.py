@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.service_kind import module_of
 from topology.kinds import NAMES
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 
 class Verdict(StrEnum):

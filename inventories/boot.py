@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,8 @@ from functools import partial
 from threading import Event
 from typing import Any
 
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.text import Text
 from inventories.boot import Stop, stopped
 from inventories.hostkeys import HostKeys, parse_console
 

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from threading import Lock
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from inventories.jumps import Jump, open_jump, run
 from inventories.owned import END
 

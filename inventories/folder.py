@@ -7,7 +7,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
 from inventories.ansible import Door, playbook_document, ssh_options
 from inventories.hosts import Host
 from inventories.jumps import OWN, Jump

@@ -8,7 +8,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from stacks.fixed import fixed_addresses
 from stacks.slices import service_zone
 from topology.addressing.addresses import AddressPlan

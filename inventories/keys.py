@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from govcloud.errors import Text
 from govcloud.home import Home
+from govcloud.text import Text
 from inventories.authority import Pair, new_certificate
 from inventories.credentials import Credentials
 from inventories.opening import Opened

@@ -9,8 +9,9 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.home import Home, home_of
+from govcloud.text import Text
 from inventories.ansible import Door
 from inventories.derive import Inventory, derive
 from inventories.dialling import Way, follow

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from inventories.routes import subnets
 from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud

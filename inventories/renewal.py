@@ -9,7 +9,8 @@ from collections.abc import Collection
 from dataclasses import replace
 from datetime import datetime
 
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 from inventories.authority import days_left, new_authority
 from inventories.credentials import BACKUPS, Credentials, Renewal, Stage, issue, renewed
 from inventories.hosts import Register

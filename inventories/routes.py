@@ -8,7 +8,8 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
+from govcloud.text import Text
 from inventories.opening import outputs_of
 from stacks import names
 from stacks.budget import allowed

@@ -8,7 +8,8 @@ import stat
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 
 IN_MEMORY = frozenset({"tmpfs", "ramfs"})
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from topology.derived.dependencies import candidates
 from topology.model import Cloud
 

@@ -7,8 +7,9 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
 from govcloud.home import write_durably
+from govcloud.text import Text
 from inventories.authority import Pair
 from inventories.credentials import Credentials, Renewal, Stage
 from stacks.engine.secrets import Secrets

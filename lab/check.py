@@ -9,7 +9,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
+from govcloud.text import Text
 from lab.addresses import collisions
 from lab.commands import run
 from lab.hosts.groups import UNIFIED

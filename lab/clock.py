@@ -8,7 +8,8 @@ import time
 from pathlib import Path
 from typing import Protocol
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 
 FAKETIME = Path(f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}/faketime/libfaketime.so.1")
 PRELOADED = "usr/local/lib/govcloud-drill-clock.so"

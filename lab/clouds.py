@@ -9,7 +9,8 @@ from typing import Any
 
 import yaml
 
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
 from lab.locks import locked
 from lab.passwords import write_private
 from lab.place import Place

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 
-from govcloud.errors import Text, WrongUsage
+from govcloud.errors import WrongUsage
 from govcloud.interrupts import act_or_undo
+from govcloud.text import Text
 from lab.hosts.roster import find
 from lab.place import Place
 from lab.up import known_sites, not_up

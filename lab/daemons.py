@@ -7,7 +7,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab.commands import inherited
 from lab.openstack.install import PYTHON
 from lab.processes import holder

@@ -7,7 +7,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from govcloud.errors import Text, WrongUsage
+from govcloud.errors import WrongUsage
+from govcloud.text import Text
 from lab import clock, cut, power
 from lab.commands import run
 from lab.hosts import groups

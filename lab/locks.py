@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 from lab.processes import holder
 
 

@@ -6,7 +6,8 @@ import time
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from govcloud.errors import GateRefused, OutsideFailed, Text, WrongUsage
+from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
+from govcloud.text import Text
 from lab import cut
 from lab.hosts import groups
 from lab.hosts.machine import Machine

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab.hosts.machine import PATH
 from lab.hosts.roster import find
 from lab.namespaces import NETNS, exists

@@ -10,7 +10,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
+from govcloud.text import Text
 from lab import check, clouds, network
 from lab.addresses import choose_slot
 from lab.hosts.base import make_base

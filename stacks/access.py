@@ -7,7 +7,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 
 GENERATION = "govcloud_generation"
 """Of an entry whose cloud may be thrown away and made again at the same address: another value each time."""

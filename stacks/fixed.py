@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from topology.addressing.addresses import AddressPlan, fixed_range
 from topology.addressing.server_slots import assign, servers_by_subnet
 from topology.model import Cloud

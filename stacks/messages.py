@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from govcloud.errors import GateRefused, GovcloudError, InputInvalid, SiteUnreachable, Text
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, SiteUnreachable
+from govcloud.text import Text
 
 
 def distinct(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[GovcloudError]:

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pulumi
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from stacks import names
 from stacks.access import SiteAccess, read_access
 from stacks.department import build_department

@@ -9,7 +9,8 @@ from functools import cached_property
 from hashlib import sha256
 from typing import Literal
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from stacks import names
 from stacks.inputs import DepartmentInputs, FoundationInputs, Plain, ServerSet, ShardInputs
 from stacks.program_version import PROGRAM_VERSION

@@ -23,9 +23,9 @@ from govcloud.errors import (
     InputInvalid,
     OutcomeUnknown,
     OutsideFailed,
-    Text,
     WrongUsage,
 )
+from govcloud.text import Text
 from tests.stacks.city import write_city
 
 HEAVY = ("pulumi", "openstack", "ansible_runner", "pydantic", "yaml", "rich", "topology", "stacks", "lab")

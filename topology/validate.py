@@ -7,7 +7,8 @@ from dataclasses import dataclass, replace
 from datetime import date
 from pathlib import Path
 
-from govcloud.errors import Text, TopologyInvalid
+from govcloud.errors import TopologyInvalid
+from govcloud.text import Text
 from topology.addressing.ledger import plan_for
 from topology.diagnostics.findings import Finding, Place, Severity
 from topology.language.source import linked_folders, printable

@@ -19,7 +19,8 @@ from dr_drills.evidence.approvals.signing import sign
 from dr_drills.evidence.journal.event import canonical
 from dr_drills.evidence.journal.heads import put_whole
 from dr_drills.failover.observe.evidence import Proof, ProofKind
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
 from topology.load import load_cloud
 
 WHAT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"

@@ -16,8 +16,9 @@ from dr_drills.failover.hosts.ssh import SshHosts
 from dr_drills.failover.observe.evidence import Proof
 from dr_drills.failover.observe.observer import Observer
 from dr_drills.workloads.watch import Watch
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.home import Home, home_of
+from govcloud.text import Text
 from health.probes.fleet import Fleet
 from health.probes.trust import Keys
 from inventories.derive import derive

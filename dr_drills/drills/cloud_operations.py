@@ -29,7 +29,8 @@ from dr_drills.workloads.markers import Markers
 from dr_drills.workloads.measure import measured
 from dr_drills.workloads.objects import Objects
 from dr_drills.workloads.watch import Watch
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from health.probes.web import Web
 from health.status.report import health_of
 from stacks.budget import alike

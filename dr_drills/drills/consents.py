@@ -29,8 +29,9 @@ from dr_drills.evidence.approvals.statement import Statement
 from dr_drills.evidence.journal.break_glass import break_glass
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.heads import put_whole
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
 from govcloud.home import home_of
+from govcloud.text import Text
 from topology.load import cloud_of, read
 
 

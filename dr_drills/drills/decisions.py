@@ -9,7 +9,8 @@ from typing import Any
 from dr_drills.drills.script import Script
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.failover.detection.witnesses import AGREEING, Heard, agreed
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 from topology.planning.steps import Kind
 from topology.planning.world import Seen
 

@@ -32,9 +32,10 @@ from dr_drills.evidence.journal.unattended import permit_agents
 from dr_drills.evidence.report.files import PAGE, write_report
 from dr_drills.evidence.report.publish import publish
 from dr_drills.failover.next_steps import LOOK, way_back
-from govcloud.errors import GovcloudError, Text, WrongUsage
+from govcloud.errors import GovcloudError, WrongUsage
 from govcloud.home import Home, home_of
 from govcloud.interrupts import interruptions
+from govcloud.text import Text
 from inventories.fences import networks_of
 from inventories.hosts import register
 from inventories.opening import open_hosts

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dr_drills.drills.cloud_operations import refuse_lacking
 from dr_drills.drills.lab_access import no_lab
 from dr_drills.drills.planning import Planned
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
 from stacks.access import read_access
 from topology.derived.timings import has_fast_failover
 

@@ -10,7 +10,8 @@ from dr_drills.drills.scenarios.faults import BY_ID, InForce, Injector
 from dr_drills.drills.script import PlannedFault
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.run_log import Log
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
+from govcloud.text import Text
 
 LET_IN = Text("the other borders let the site in again", "其他中心的边界重新放行该中心")
 MAY_WRITE = "another side may write by now: let it in by hand once its databases follow, or are off"

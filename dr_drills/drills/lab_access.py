@@ -10,8 +10,9 @@ from typing import Protocol
 from dr_drills.drills.scenarios.faults import InForce
 from dr_drills.failover.actions.tools import Hosts, Power
 from dr_drills.failover.hosts.fences import HostFences
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.fleet import Fleet
 from inventories.fences import Networks
 from topology.model import Cloud

@@ -14,7 +14,7 @@ from dr_drills.evidence.journal.event import Event
 from dr_drills.failover.detection.witnesses import Heard
 from dr_drills.failover.observe.progress import ProgressWatch
 from dr_drills.workloads.objects import Objects
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning.steps import Case, Step
 from topology.planning.world import Seen, World
 

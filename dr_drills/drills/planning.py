@@ -19,7 +19,8 @@ from dr_drills.drills.script import Choice, Script, Stage, write
 from dr_drills.evidence.approvals.people import operator_name
 from dr_drills.evidence.approvals.pinning import pinned
 from dr_drills.evidence.report.kept import kept_reports, measured
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 from topology.load import load_cloud
 from topology.planning.world import World
 

@@ -16,7 +16,8 @@ from dr_drills.evidence.approvals.people import operators
 from dr_drills.evidence.approvals.pinning import approvers_of
 from dr_drills.failover.next_steps import RECOVER
 from dr_drills.failover.observe.loss import ASK_S, Loss, possible_loss
-from govcloud.errors import GateRefused, InputInvalid, Text, WrongUsage
+from govcloud.errors import GateRefused, InputInvalid, WrongUsage
+from govcloud.text import Text
 from health.probes.web import Web
 from topology.planning.recovery import Advice, advise, leader, move_in_order
 from topology.planning.steps import Kind

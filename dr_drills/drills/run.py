@@ -33,8 +33,9 @@ from dr_drills.failover.executor import Courses
 from dr_drills.failover.next_steps import way_back
 from dr_drills.workloads.record import ATTEMPTS
 from dr_drills.workloads.waiting import Waiter
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, Text
+from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
 from govcloud.interrupts import act_or_undo, interruptions
+from govcloud.text import Text
 
 BASELINE_S = 5.0
 BASELINE_LIMIT_S = 30.0

@@ -17,9 +17,10 @@ from dr_drills.evidence.journal.event import Event, canonical
 from dr_drills.evidence.journal.file import read_events
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.report.kept import FOLDER
-from govcloud.errors import GateRefused, GovcloudError, InputInvalid, Text, WrongUsage
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, WrongUsage
 from govcloud.home import Home
 from govcloud.locks import hold
+from govcloud.text import Text
 from topology.planning.plan import TABLE
 
 LOCK = "lock"

@@ -8,7 +8,8 @@ from typing import Any, Self
 
 from dr_drills.drills.scenarios.faults import InForce
 from dr_drills.drills.scenarios.scenario import KIND_OF, Aim, Course, Level, Scenario
-from govcloud.errors import GateRefused, Text, WrongUsage
+from govcloud.errors import GateRefused, WrongUsage
+from govcloud.text import Text
 from topology.derived.links import link_names
 from topology.model import Cloud, SiteRole
 from topology.planning.steps import Case, Kind

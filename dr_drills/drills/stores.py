@@ -18,8 +18,9 @@ from dr_drills.evidence.journal.quorum import Quorum, quorums
 from dr_drills.evidence.journal.shared import head_under
 from dr_drills.evidence.journal.unattended import read_failovers
 from dr_drills.evidence.journal.verify import Head
-from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, Text, WrongUsage
+from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import clouds_at, home_of, root_folder
+from govcloud.text import Text
 from health.probes.trust import Keys
 from inventories.hosts import Register, register
 from inventories.keys import operator_keys

@@ -7,7 +7,8 @@ import subprocess
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
-from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, Text
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
+from govcloud.text import Text
 from topology.language.values import duration
 
 SECONDS = 10

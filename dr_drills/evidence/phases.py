@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning.steps import Action
 
 

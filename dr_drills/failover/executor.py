@@ -12,7 +12,8 @@ from dr_drills.evidence.phases import PHASE_OF
 from dr_drills.evidence.run_log import Log
 from dr_drills.failover.next_steps import LOOK
 from dr_drills.failover.observe.progress import ProgressWatch, join_texts
-from govcloud.errors import GateRefused, OutcomeUnknown, Text
+from govcloud.errors import GateRefused, OutcomeUnknown
+from govcloud.text import Text
 from topology.planning.plan import plan, position
 from topology.planning.steps import Action, Consent, Plan, Refusal, Step
 from topology.planning.world import Seen

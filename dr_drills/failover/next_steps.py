@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dr_drills.evidence.journal.event import Event, EventKind
-from govcloud.errors import Text
+from govcloud.text import Text
 
 LOOK = Text("look: govcloud status", "请查看：govcloud status")
 RECOVER = Text(

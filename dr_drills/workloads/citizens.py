@@ -8,8 +8,8 @@ from itertools import count
 from typing import NamedTuple
 
 from dr_drills.workloads.attempts import CALL_S, Attempt, Kind, Outcome
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, NotReached
+from govcloud.text import Text
 from health.probes.application import NotReceived, apply
 from health.probes.entrance import resolve
 from health.probes.web import Patience, Web

@@ -10,8 +10,8 @@ from typing import Any, TypeVar
 import psycopg
 from psycopg import sql
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, NotReached
+from govcloud.text import Text
 from health.probes.database import Login, connected
 from health.probes.fleet import Fleet, Place
 from health.probes.trust import Keys

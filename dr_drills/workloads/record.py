@@ -11,7 +11,8 @@ from threading import Lock
 from typing import Any, Self
 
 from dr_drills.workloads.attempts import Attempt, Outcome
-from govcloud.errors import InputInvalid, Text, of_system
+from govcloud.errors import InputInvalid, of_system
+from govcloud.text import Text
 
 ATTEMPTS = "attempts.jsonl"
 """The record in a run's folder."""

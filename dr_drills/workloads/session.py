@@ -14,8 +14,8 @@ from psycopg.conninfo import make_conninfo
 from psycopg.pq import ConnStatus, DiagnosticField, ExecStatus, PollingStatus, TransactionStatus
 from psycopg.pq.abc import PGcancelConn, PGconn, PGresult
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.database import Login, log_in, words
 from health.probes.trust import Keys, in_memory
 

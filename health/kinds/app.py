@@ -8,8 +8,8 @@ from functools import partial
 from itertools import permutations
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.durability import WAITS_FOR_NOBODY
 from health.kind import Kind, Question, Rule, Subject
 from health.kinds.postgresql import SYNCHRONOUS

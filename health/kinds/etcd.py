@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kind import Kind, Question, Rule, Subject, asked
 from health.probes import etcd
 from health.probes.etcd import EtcdReading, read_etcd, read_quota

@@ -9,8 +9,8 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, Unknown
+from govcloud.text import Text
 from health.kind import Kind, Question, Rule, Subject, asked
 from health.probes.exporter import samples
 from health.probes.fleet import Fleet, Place

@@ -8,8 +8,8 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health import backups
 from health.kind import Kind, Question, Rule, Subject
 from health.probes.fleet import Fleet, Place

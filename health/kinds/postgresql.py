@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health import durability
 from health.kind import Kind, Question, Rule, Subject, asked
 from health.probes.database import Login

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kind import Kind, Rule, Subject, asked
 from health.probes.fleet import Fleet, Place
 from health.probes.repository import RepositoryReading, read_repository

@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from govcloud.errors import NOTHING, GovcloudError, Text
+from govcloud.errors import GovcloudError
+from govcloud.text import NOTHING, Text
 from health.preflight.facts import Facts
 from health.preflight.needs import Needs
 from health.verdicts import Verdict

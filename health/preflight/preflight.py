@@ -9,7 +9,8 @@ from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
-from govcloud.errors import GateRefused, GovcloudError, Text
+from govcloud.errors import GateRefused, GovcloudError
+from govcloud.text import Text
 from health.preflight.check import Check, Result, judged
 from health.preflight.checks import CHECKS, QUICK
 from health.preflight.facts import Facts

@@ -6,7 +6,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
+from govcloud.text import Text
 from health.preflight.check import Check, Remark, Result
 from health.verdicts import exit_code
 

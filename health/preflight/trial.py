@@ -13,8 +13,9 @@ from typing import Any
 
 import yaml
 
-from govcloud.errors import GovcloudError, Interrupted, OutsideFailed, Text
+from govcloud.errors import GovcloudError, Interrupted, OutsideFailed
 from govcloud.home import home_of
+from govcloud.text import Text
 from health.preflight.facts import Trial
 from health.preflight.needs import trial_name
 from inventories.opening import open_inventory

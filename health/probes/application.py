@@ -7,8 +7,8 @@ from urllib.parse import quote
 
 from urllib3 import encode_multipart_formdata
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.web import Page, Patience, Web
 
 HEALTH_PORT = 8080

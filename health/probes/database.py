@@ -9,8 +9,8 @@ from typing import Any, LiteralString, TypeVar
 
 import psycopg
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.ends import end_of
 from health.probes.trust import Keys, in_memory
 

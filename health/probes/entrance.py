@@ -12,8 +12,8 @@ import dns.rcode
 import dns.rdatatype
 import dns.rrset
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.ends import end_of
 
 PORT = 53

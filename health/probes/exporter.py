@@ -8,8 +8,8 @@ import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.failover import AgentReading, parse_agent_metrics
 from health.probes.web import Web
 

@@ -12,8 +12,8 @@ from typing import Literal
 from obstore import sign
 from obstore.store import S3Store
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.fleet import Fleet, Place
 from health.probes.trust import Keys
 from health.probes.web import UNTRUSTED, Page, Web

@@ -7,8 +7,8 @@ import socket
 from dataclasses import dataclass
 from typing import Any, LiteralString, NamedTuple
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, NotReached
+from govcloud.text import Text
 from health.probes.database import Login, query
 from health.probes.ends import end_of
 from health.probes.web import UNTRUSTED, Web

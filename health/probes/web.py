@@ -13,8 +13,8 @@ import urllib3
 from urllib3.exceptions import ConnectTimeoutError, HTTPError, SSLError
 from urllib3.util import Url, parse_url
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, NotReached
+from govcloud.text import Text
 from health.probes.ends import end_of
 from health.probes.trust import Keys, context
 from inventories.dialling import End, refusal

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from functools import partial
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.kind import Rule
 from health.probes.fleet import Place
 from health.proofs.proof import Disproved, Proof

@@ -7,8 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import Text
 from health.verdicts import Row, Verdict
 
 PAUSE = 1.0

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, NotReached, Unknown, ask
+from govcloud.text import Text
 from health.probes.application import NotReceived, ReceiptReading, apply
 from health.probes.database import Login, query
 from health.probes.fleet import Fleet, Place

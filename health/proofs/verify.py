@@ -6,7 +6,8 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any
 
-from govcloud.errors import AnswerNo, GovcloudError, OutsideFailed, Text
+from govcloud.errors import AnswerNo, GovcloudError, OutsideFailed
+from govcloud.text import Text
 from health.kind import kinds
 from health.probes.fleet import Fleet, Variables
 from health.probes.trust import Keys

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kind import Rule
 from health.probes.exporter import read_host
 from health.probes.failover import AgentReading, FailoverCount

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from itertools import combinations
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kind import Rule
 from health.probes.exporter import HostReading, RoundTrip, read_host
 from health.probes.fleet import Fleet

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.kind import Rule
 from health.probes.exporter import HostReading, System, read_host
 from health.probes.fleet import Fleet

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple, Protocol, TypeVar
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.verdicts import Verdict
 
 Told = TypeVar("Told")

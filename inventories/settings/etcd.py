@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from inventories.clusters import is_etcd_client
 from inventories.hosts import Host, Register
 from topology.derived.distances import longest_round_trip

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from inventories.clusters import scope, sql, standby_scope, store
 from inventories.hosts import MIB_PER_GIB, Host, Register
 from inventories.settings import backup, etcd

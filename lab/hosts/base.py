@@ -9,7 +9,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from govcloud.errors import GovcloudError, InputInvalid, Text
+from govcloud.errors import GovcloudError, InputInvalid
+from govcloud.text import Text
 from lab.commands import run
 from lab.hosts import finish
 from lab.hosts.recipe import Recipe, parse

@@ -11,7 +11,8 @@ import time
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab.commands import QUICK_S, run
 from lab.hosts import cards, disks, finish, groups
 from lab.hosts.seed import seed

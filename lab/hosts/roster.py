@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
 
-from govcloud.errors import Text, WrongUsage
+from govcloud.errors import WrongUsage
+from govcloud.text import Text
 from lab.hosts import groups
 from lab.hosts.machine import Machine
 

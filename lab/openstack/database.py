@@ -6,7 +6,8 @@ import subprocess
 import time
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab.commands import QUICK_S, run
 from lab.processes import holder
 from lab.site import LabSite

@@ -8,7 +8,8 @@ import time
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab import namespaces
 from lab.commands import inherited
 from lab.openstack.probe import ask, ask_all

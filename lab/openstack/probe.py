@@ -9,7 +9,8 @@ import time
 from collections.abc import Mapping
 from http.client import HTTPMessage
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab.namespaces import within
 from lab.services import PORTS, SERVICES, Service
 from lab.site import LabSite

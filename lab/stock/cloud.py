@@ -14,7 +14,8 @@ import openstack.config
 import yaml
 from openstack.exceptions import SDKException
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab.namespaces import seated
 from lab.passwords import write_private
 from lab.stock.place import API, ENTRY, EXTERNAL, GATEWAY, OPERATOR_NETNS, PHYSICAL, POOL, REGION

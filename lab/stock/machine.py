@@ -11,7 +11,8 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from lab.commands import QUICK_S, run
 from lab.hosts import groups
 from lab.hosts.machine import PATH, PROPAGATE

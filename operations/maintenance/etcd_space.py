@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.etcd import EtcdReading, call, read_etcd, read_quota
 from health.probes.web import Web
 from operations.maintenance.running import Running

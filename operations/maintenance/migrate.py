@@ -15,7 +15,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, Text, WrongUsage
+from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, WrongUsage
+from govcloud.text import Text
 from inventories.clusters import sql
 from inventories.uses import used
 from operations.restore.service import WORK_SECONDS, Note, Service, choose, open_service

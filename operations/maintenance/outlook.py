@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.probes.exporter import read_host
 from health.status.upkeep import upkeep_of
 from inventories.keys import vault_of

@@ -12,8 +12,9 @@ from typing import Any
 
 from dr_drills.drills.cloud import hosts_of
 from dr_drills.failover.actions.tools import Hosts
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.parallel import NoAnswer, ask
+from govcloud.text import Text
 from health.probes.exporter import read_host
 from health.status.upkeep import upkeep_of
 from operations.maintenance.rollout import Rollout, refuse_stopped, roll

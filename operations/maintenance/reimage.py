@@ -10,7 +10,8 @@ from functools import cache, partial
 from threading import Event as Flag
 from typing import Any
 
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, Text
+from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
+from govcloud.text import Text
 from health.probes.exporter import HostReading, read_host
 from health.status.readings import Readings
 from inventories.derive import settings_of

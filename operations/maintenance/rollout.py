@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from threading import Event as Flag
 from typing import Any
 
-from govcloud.errors import GovcloudError, Interrupted, Text
+from govcloud.errors import GovcloudError, Interrupted
+from govcloud.text import Text
 from operations.maintenance.turns import Turns
 from stacks.rollout.report import error_document
 from stacks.rollout.rolling import AGAIN

@@ -9,7 +9,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.probes.fleet import Fleet
 from health.probes.trust import Keys
 from health.probes.web import Web

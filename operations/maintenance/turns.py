@@ -12,8 +12,9 @@ from dr_drills.drills.cloud import hosts_of
 from dr_drills.failover.actions.patroni import act
 from dr_drills.failover.actions.tools import Tools
 from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.kinds.etcd import QuorumView
 from health.kinds.postgresql import DatabaseView
 from health.probes.fleet import Fleet

@@ -6,7 +6,8 @@ import re
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from govcloud.errors import Text, WrongUsage
+from govcloud.errors import WrongUsage
+from govcloud.text import Text
 
 AGO = re.compile(r"(\d+) ?([smhd]) ago")
 NAMED = re.compile(r"(.*\d) ([A-Za-z][\w/+-]+)")

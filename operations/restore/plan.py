@@ -9,7 +9,8 @@ from datetime import datetime
 from hashlib import sha256
 from typing import Any
 
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
 
 Tables = Mapping[str, Mapping[str, Any]]
 """Rows, checksum, columns and bytes by qualified table name."""

@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from threading import Event, Thread
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from operations.restore.service import Note
 
 PROGRESS_SECONDS = 15

@@ -20,8 +20,9 @@ from dr_drills.drills.runs import alone as only_drill
 from dr_drills.drills.runs import drills_folder
 from dr_drills.failover.actions.route import WRITE
 from dr_drills.failover.actions.servers import START, STOP, STOP_SECONDS
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import Unknown, ask
+from govcloud.text import Text
 from inventories.settings.backup import archives
 from operations.restore.plan import Backup, Head
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress

@@ -20,9 +20,10 @@ from dr_drills.evidence.journal.verify import sound_events
 from dr_drills.evidence.report.files import DOCUMENT, PAGE, write_report
 from dr_drills.evidence.report.kept import RESTORES
 from dr_drills.evidence.report.restores import state_of
-from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, Text
+from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown
 from govcloud.interrupts import interruptions
 from govcloud.locks import hold
+from govcloud.text import Text
 from operations.restore.plan import Comparison
 from operations.restore.service import Service
 from stacks.store.sharing import look, shared

@@ -16,7 +16,8 @@ from dr_drills.evidence.approvals.approval import Agreement, Due, agreement, fin
 from dr_drills.evidence.approvals.people import operators, own_keys, refuse_nameless
 from dr_drills.evidence.approvals.pinning import approvers_of
 from dr_drills.evidence.report.publish import publish
-from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed, Text
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
+from govcloud.text import Text
 from operations.restore.plan import (
     MAINTENANCE,
     Change,

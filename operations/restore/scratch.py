@@ -11,9 +11,10 @@ from datetime import UTC, datetime
 from hashlib import sha256
 from threading import Event, Thread
 
-from govcloud.errors import InputInvalid, OutsideFailed, Text
+from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.interrupts import interruptions
 from govcloud.parallel import NoAnswer, Unknown
+from govcloud.text import Text
 from operations.restore.moment import shown
 from operations.restore.plan import Backup, Head, backup_before
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress

@@ -15,9 +15,10 @@ from typing import Any
 
 from dr_drills.drills.cloud import hosts_of
 from dr_drills.failover.hosts.ssh import SshHosts
-from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, Text, WrongUsage
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import Home, home_of
 from govcloud.parallel import Unknown, ask
+from govcloud.text import Text
 from inventories.hosts import register
 from inventories.opening import Opened, open_hosts, use_doors
 from inventories.settings.backup import archives

@@ -6,7 +6,8 @@ from datetime import UTC, datetime
 
 from dr_drills.drills.timers import Caller, service_unit, timer_unit
 from dr_drills.drills.window import next_elapse
-from govcloud.errors import OutsideFailed, Text, WrongUsage
+from govcloud.errors import OutsideFailed, WrongUsage
+from govcloud.text import Text
 from topology.language.time_zones import has_zone
 
 NOTE = "# Written by `govcloud restore --rehearse --schedule`.\n"

@@ -11,7 +11,8 @@ from subprocess import PIPE, Popen
 from threading import Timer
 from typing import IO, Any
 
-from govcloud.errors import OutcomeUnknown, OutsideFailed, Text
+from govcloud.errors import OutcomeUnknown, OutsideFailed
+from govcloud.text import Text
 from inventories.jumps import environment
 from operations.restore.service import WORK_SECONDS, Note
 

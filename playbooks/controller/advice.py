@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 LONGEST = 300
 

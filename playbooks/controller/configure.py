@@ -13,8 +13,9 @@ from pathlib import Path
 from threading import Event as Flag
 from typing import Protocol
 
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
 from govcloud.home import home_of
+from govcloud.text import Text
 from inventories import renewal
 from inventories.ansible import playbook_document
 from inventories.credentials import Credentials, Stage, extra_variables, secret_texts

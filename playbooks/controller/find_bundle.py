@@ -7,8 +7,9 @@ import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.home import Home, write_durably
+from govcloud.text import Text
 from playbooks.controller.bundle.recipe import read_recipe
 from topology.model import Cloud
 

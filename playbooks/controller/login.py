@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from threading import Event as Flag
 
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.text import Text
 from inventories.ansible import Door
 from inventories.boot import Stop
 from inventories.consoles import Connect, Shown, collect

@@ -13,7 +13,7 @@ from typing import Any
 
 import yaml
 
-HOME = Path(__file__).resolve().parent
+HOME = Path(__file__).resolve().parents[1]
 SHARED = "files"
 """What several roles use; lies beside the plays."""
 _IMPORT = ("ansible.builtin.import_playbook", "import_playbook")

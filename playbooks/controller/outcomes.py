@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.text import Text
 from inventories.opening import Opened
 from playbooks.controller.advice import AGAIN, bounded, next_step
 from playbooks.controller.progress import HostTally

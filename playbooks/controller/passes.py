@@ -8,14 +8,15 @@ from pathlib import Path
 from threading import Event as Flag
 from typing import Any
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from playbooks.controller.advice import bounded
 from playbooks.controller.events import Event, HostTask, Outcome, RunEnded
 from playbooks.controller.order import Play
 from playbooks.controller.progress import PlayBoard
 from playbooks.controller.runner import Run, run_plays
 
-HOME = Path(__file__).resolve().parent
+HOME = Path(__file__).resolve().parents[1]
 LAST = HOME / "configured.yml"
 LAST_TASK = "Every play that concerns this host is done"
 """A host gets to this task only when nothing before has failed on it: the proof that it is configured."""

@@ -10,7 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from threading import Event
 
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.text import Text
 from inventories.ansible import Door, ssh_options
 from inventories.jumps import environment
 from playbooks.controller.advice import bounded, next_step

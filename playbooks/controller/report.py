@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from govcloud.errors import GovcloudError, Interrupted, Text
+from govcloud.errors import GovcloudError, Interrupted
+from govcloud.text import Text
 from playbooks.controller.progress import PlayTally
 
 

@@ -17,12 +17,13 @@ from threading import Event as Flag
 from threading import Thread
 from typing import IO, Any
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from inventories.runtime import write_private
 from playbooks.controller.events import Event, RunEnded, TaskBegan, parse
 from playbooks.controller.leftovers import MARK, PREFIX, clear
 
-HOME = Path(__file__).resolve().parent
+HOME = Path(__file__).resolve().parents[1]
 FORKS = 20
 STALL_SECONDS = 900.0
 """A run that reports nothing for so long is stopped. Longer tasks are jobs of `govcloud_run`, which report progress."""

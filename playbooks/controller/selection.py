@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from govcloud.errors import GovcloudError, OutsideFailed, Text, WrongUsage
+from govcloud.errors import GovcloudError, OutsideFailed, WrongUsage
+from govcloud.text import Text
 from inventories.credentials import Credentials
 from inventories.opening import Opened
 from playbooks.controller.bundle.sums import NAME as SUMS

@@ -10,7 +10,8 @@ import zlib
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import InputInvalid, OutsideFailed, Text
+from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.text import Text
 
 Record = dict[str, Any]
 _CHECK_WIDTH = 8

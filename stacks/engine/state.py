@@ -11,7 +11,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from stacks.engine import deployment
 from stacks.engine.deployment import Intent, Resource
 from stacks.engine.journal import Journal, Record, no_room, read, state_files, sync_folder

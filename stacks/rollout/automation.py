@@ -13,8 +13,9 @@ import pulumi
 from pulumi import automation
 from pulumi.automation import errors
 
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.home import Home, passphrase
+from govcloud.text import Text
 from stacks import names
 from stacks.access import read_access
 from stacks.engine.events import Failed, Op, Outcome

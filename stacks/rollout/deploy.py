@@ -10,7 +10,8 @@ from dataclasses import replace
 from pathlib import Path
 from threading import Event
 
-from govcloud.errors import GateRefused, Interrupted, Text
+from govcloud.errors import GateRefused, Interrupted
+from govcloud.text import Text
 from stacks.engine.events import Op
 from stacks.image_files import image_contents
 from stacks.rollout.act import Building

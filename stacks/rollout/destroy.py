@@ -7,7 +7,8 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, StateMissing, Text
+from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, StateMissing
+from govcloud.text import Text
 from stacks.rollout.act import Building
 from stacks.rollout.backends import backends_of
 from stacks.rollout.deploy import MakeBackends, expected, refuse_stopped, report_of

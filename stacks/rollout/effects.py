@@ -8,7 +8,7 @@ from enum import StrEnum
 from ipaddress import IPv4Address
 from typing import Any, NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from stacks.engine.events import Change, Op
 from stacks.engine.urns import name_of
 from stacks.inputs import ServerSet

@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from threading import Event
 from typing import Any, Protocol
 
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
+from govcloud.text import Text
 from stacks.engine.events import Listener, Outcome, silent
 from stacks.rollout.records import Record
 from stacks.shards import Shard

@@ -6,8 +6,8 @@ import shutil
 from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 
-from govcloud.errors import Text
 from govcloud.home import Home
+from govcloud.text import Text
 from stacks.engine.journal import state_files, sync_folder
 from stacks.rollout.engines import EMBEDDED
 from stacks.rollout.records import Record, Records

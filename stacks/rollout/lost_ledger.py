@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
 
-from govcloud.errors import GateRefused, GovcloudError, Text, TopologyInvalid
+from govcloud.errors import GateRefused, GovcloudError, TopologyInvalid
+from govcloud.text import Text
 from stacks.inputs import FoundationInputs
 from stacks.rollout.owners import claim, told_by
 from stacks.rollout.sites import Connection, answered, ask_all

@@ -6,7 +6,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from govcloud.errors import GateRefused, GovcloudError, StateMissing, Text
+from govcloud.errors import GateRefused, GovcloudError, StateMissing
+from govcloud.text import Text
 from stacks.rollout.claims import PROJECT, Holder, ReadClaims, SiteClaims
 from stacks.rollout.owners import owner
 from stacks.rollout.records import Record

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from govcloud.errors import GateRefused, GovcloudError, StateMissing, Text
+from govcloud.errors import GateRefused, GovcloudError, StateMissing
+from govcloud.text import Text
 from stacks.engine.events import Change, Op
 from stacks.messages import distinct
 from stacks.rollout.effects import Effect, Touched

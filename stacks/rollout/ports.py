@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from stacks.engine.events import Change, Op
 from stacks.engine.urns import name_of
 from stacks.rollout.effects import Effect, Judged, Row, Server, Size, Touched

@@ -6,7 +6,8 @@ import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
+from govcloud.text import Text
 from stacks.rollout.backends import backends_of
 from stacks.rollout.deploy import refuse_stopped
 from stacks.rollout.drift import Drifted, additions, held_ids

@@ -11,7 +11,8 @@ from pathlib import Path
 from threading import Event, Lock
 from typing import TYPE_CHECKING, Any, cast
 
-from govcloud.errors import GateRefused, GovcloudError, StateMissing, Text
+from govcloud.errors import GateRefused, GovcloudError, StateMissing
+from govcloud.text import Text
 from stacks.engine.events import Op, Outcome
 from stacks.image_files import require_images
 from stacks.rollout.act import outputs_hash

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from govcloud.errors import GovcloudError, Interrupted, Text
+from govcloud.errors import GovcloudError, Interrupted
+from govcloud.text import Text
 from stacks.messages import distinct
 from stacks.rollout.drift import Drifted
 from stacks.rollout.report import error_document

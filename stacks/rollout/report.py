@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from govcloud.errors import GovcloudError, Interrupted, Text
+from govcloud.errors import GovcloudError, Interrupted
+from govcloud.text import Text
 from stacks.engine.events import Op
 from stacks.messages import distinct
 from stacks.rollout.plan import change_document, is_object

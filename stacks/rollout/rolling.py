@@ -7,7 +7,8 @@ from dataclasses import replace
 from itertools import zip_longest
 from threading import Event
 
-from govcloud.errors import GovcloudError, OutsideFailed, Text
+from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.text import Text
 from stacks.engine.events import Outcome
 from stacks.rollout.effects import STOPPING, Server, Touched
 from stacks.rollout.plan import PlanReport, StackPlan

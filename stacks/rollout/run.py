@@ -9,16 +9,8 @@ from enum import IntEnum, StrEnum
 from itertools import groupby
 from threading import Event
 
-from govcloud.errors import (
-    NOTHING,
-    GovcloudError,
-    InputInvalid,
-    OutcomeUnknown,
-    OutsideFailed,
-    SiteUnreachable,
-    Text,
-    of_system,
-)
+from govcloud.errors import GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed, SiteUnreachable, of_system
+from govcloud.text import NOTHING, Text
 from stacks.engine.events import Op, Outcome
 from stacks.rollout.plan import StackPlan, Standing
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from govcloud.errors import Text
 from govcloud.home import Home, passphrase, write_durably
+from govcloud.text import Text
 from stacks.engine.secrets import Secrets
 
 

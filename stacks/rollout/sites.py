@@ -14,7 +14,8 @@ from urllib.parse import urlsplit
 
 from urllib3.exceptions import ProxyError
 
-from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
+from govcloud.text import Text
 from stacks.budget import REACH_SECONDS, budget
 from stacks.connections import proxy_of, shown
 from stacks.engine.openstack.answers import reason

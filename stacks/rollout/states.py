@@ -11,8 +11,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, Text, WrongUsage
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, WrongUsage
 from govcloud.home import Home, clouds_at, home_of, root_folder
+from govcloud.text import Text
 from stacks.engine.deployment import dependencies
 from stacks.engine.secrets import Secrets
 from stacks.engine.state import StackState

@@ -12,8 +12,9 @@ from threading import Event
 from types import FrameType
 from typing import Any
 
-from govcloud.errors import Interrupted, Text
+from govcloud.errors import Interrupted
 from govcloud.interrupts import SIGNALS
+from govcloud.text import Text
 
 ASKED = Text(
     "stopping: nothing new is started, running operations are finished (Ctrl-C again stops at once)",

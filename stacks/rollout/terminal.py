@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Protocol
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.plan import PlanReport

@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from threading import Event
 
-from govcloud.errors import Text
 from govcloud.home import Home
 from govcloud.locks import hold
+from govcloud.text import Text
 from stacks.access import unverified
 from stacks.rollout.former import set_aside
 from stacks.rollout.stop import stoppable

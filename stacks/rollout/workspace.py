@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from govcloud.errors import GovcloudError, Text, TopologyInvalid, WrongUsage
+from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
 from govcloud.home import Home, home_of
+from govcloud.text import Text
 from stacks.access import read_generations
 from stacks.image_files import image_contents
 from stacks.rollout.records import Record, Records

@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from functools import partial
 from urllib.parse import parse_qs, urlsplit
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from stacks.connections import shown
 from stacks.store.store import Store
 

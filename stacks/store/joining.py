@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.home import Home, root_folder, write_durably
+from govcloud.text import Text
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.workspace import Workspace
 from stacks.store.address import VARIABLE, open_store

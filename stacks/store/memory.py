@@ -9,8 +9,9 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.home import write_durably
+from govcloud.text import Text
 from stacks.store.history import NO_VERSION, Version
 
 FILE = "shared.json"

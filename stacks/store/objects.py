@@ -15,7 +15,8 @@ from obstore import list as listing
 from obstore.exceptions import AlreadyExistsError, BaseError, NotFoundError
 from obstore.store import LocalStore, S3Store
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from stacks.store.store import silent
 from stacks.store.versions import Bucket
 

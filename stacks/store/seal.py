@@ -12,8 +12,9 @@ from collections.abc import Callable, Mapping
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.home import Home, brought_passphrase
+from govcloud.text import Text
 from stacks.engine.secrets import Secrets
 from stacks.engine.values import SECRET, SIGNATURE
 from stacks.rollout.sealing import open_secrets

@@ -12,9 +12,10 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from threading import Event, Thread
 
-from govcloud.errors import GateRefused, GovcloudError, Text
+from govcloud.errors import GateRefused, GovcloudError
 from govcloud.home import Home
 from govcloud.locks import LOOKING, hold, myself
+from govcloud.text import Text
 from stacks.store.address import LOCAL, VARIABLE, open_store
 from stacks.store.history import History
 from stacks.store.memory import memory_of

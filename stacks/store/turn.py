@@ -11,7 +11,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from threading import Event, RLock, Thread
 
-from govcloud.errors import GateRefused, GovcloudError, Text, of_system
+from govcloud.errors import GateRefused, GovcloudError, of_system
+from govcloud.text import Text
 from stacks.store.folder import Folder, merge
 from stacks.store.history import History, Version
 from stacks.store.memory import Memory

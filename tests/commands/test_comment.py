@@ -9,7 +9,7 @@ import pytest
 from commands.answers import checked_answer
 from commands.comment import MOST_CHARACTERS, MOST_ROWS, comment, escaped
 from commands.formats import Answer
-from govcloud.errors import Text
+from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE, checked
 from topology.diagnostics.findings import Finding
 

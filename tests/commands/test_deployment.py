@@ -12,7 +12,8 @@ from commands import deployment
 from commands.deployment import DeployReport, HostOptions, deploy
 from commands.plays import PlayTerminal
 from govcloud.console import Voice
-from govcloud.errors import InputInvalid, OutsideFailed, Text
+from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.text import Text
 from operations.maintenance.rollout import Rollout
 from playbooks.controller.report import ConfigureReport, HostEnd, Verdict
 from stacks.rollout.options import RunOptions

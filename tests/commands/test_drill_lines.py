@@ -8,7 +8,7 @@ import pytest
 
 from commands.drill_lines import _LINES, line_of, lost_of, seconds_of
 from dr_drills.evidence.journal.event import EventKind
-from govcloud.errors import Text
+from govcloud.text import Text
 from tests.dr_drills.evidence.report.runs import FAULT, Builder, site_lost
 
 OUTAGE = {"seconds": 27.685, "low_s": 27.55, "high_s": 27.69, "held": True, "attempts": 400, "failed": 255}

@@ -6,7 +6,8 @@ import io
 
 from commands.plays import PlayTerminal, configure_tables, plays_table
 from govcloud.console import Voice
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from playbooks.controller.events import PlayBegan
 from playbooks.controller.progress import PlayBoard, PlayTally
 from playbooks.controller.report import ConfigureReport, HostEnd, Verdict

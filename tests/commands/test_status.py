@@ -15,8 +15,9 @@ import health.status.report
 import stacks.rollout.status
 from commands.status import CloudStatus, cloud_tables, look
 from govcloud.console import Voice
-from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
 from govcloud.home import home_of
+from govcloud.text import Text
 from health.probes.patroni import read_patroni
 from health.status.readings import Readings
 from health.status.report import assess

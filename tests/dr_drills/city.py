@@ -9,8 +9,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.probes.application import HealthReading, read_health
 from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import EtcdReading, read_etcd, read_quota

@@ -8,7 +8,7 @@ import json
 import pytest
 
 from govcloud.console import Voice, language
-from govcloud.errors import Text
+from govcloud.text import Text
 
 WORDS = Text("a city", "泉州🌐")
 

@@ -7,8 +7,9 @@ from threading import Event
 
 import pytest
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import Text
 
 
 @pytest.mark.slow

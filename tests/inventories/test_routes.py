@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from commands.routes import routes_tables
-from govcloud.errors import GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, SiteUnreachable
+from govcloud.text import Text
 from inventories import routes as module
 from inventories.routes import RoutesReport, routes
 from tests.inventories.recorded import QUANZHOU

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from govcloud.errors import OutsideFailed, Text, WrongUsage
+from govcloud.errors import OutsideFailed, WrongUsage
+from govcloud.text import Text
 from lab import power
 from lab.outages import dark, write_dark
 from lab.place import Place

@@ -11,7 +11,8 @@ from pathlib import Path
 from threading import Event, Lock
 from typing import Any
 
-from govcloud.errors import GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, SiteUnreachable
+from govcloud.text import Text
 from stacks.engine.events import Change, Failed, Op, Outcome, Progress
 from stacks.rollout.claims import Holder, ReadClaims, SiteClaims, claims_of, places_of
 from stacks.rollout.engines import Run

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
+from govcloud.text import Text
 from stacks.messages import distinct
 
 

@@ -8,7 +8,8 @@ import tempfile
 from dataclasses import replace
 from pathlib import Path
 
-from govcloud.errors import InputInvalid, OutsideFailed, Text, TopologyInvalid
+from govcloud.errors import InputInvalid, OutsideFailed, TopologyInvalid
+from govcloud.text import Text
 from topology.addressing import addresses, ledger_text
 from topology.addressing.ledger_text import Places
 from topology.addressing.slots import Ledger

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.rules import Rule
 
 SYNTAX = Rule("T401", Text("A ledger is the YAML that govcloud wrote.", "地址台账是 govcloud 写出的 YAML。"))

@@ -7,7 +7,8 @@ from typing import Any
 
 import yaml
 
-from govcloud.errors import NOTHING, Text, TopologyInvalid
+from govcloud.errors import TopologyInvalid
+from govcloud.text import NOTHING, Text
 from topology.addressing import ledger_rules as rules
 from topology.addressing.slots import Ledger, conflicts
 from topology.diagnostics.findings import Finding, Place

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from hashlib import sha256
 from itertools import combinations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.addressing.ledger_rules import BOTH, DOUBLE, RANGE
 from topology.addressing.server_slots import subnet_of
 from topology.diagnostics.findings import Finding, Place, Severity

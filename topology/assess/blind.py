@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.shapes import Replicas
 from topology.assess.subjects import APPLICATION, Subject
 

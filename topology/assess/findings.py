@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.assessment import Assessment, Outcome
 from topology.assess.judge import Grade
 from topology.assess.labels import of_effect, of_hosts, of_part, several

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.hosts import Hosts
 from topology.assess.parts import Effect, Part, PartKind
 from topology.assess.subjects import Subject

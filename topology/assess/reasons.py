@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 from topology.assess.courses import Loss, Survival
 from topology.assess.fates import Fate
 from topology.assess.judge import Judged

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown, Text
+from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown
+from govcloud.text import Text
 from topology.assess import blind
 from topology.assess.assessment import Assessment
 from topology.assess.document import document

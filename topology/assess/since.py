@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown, Text
+from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown
+from govcloud.text import Text
 from topology.addressing.addresses import AddressPlan
 from topology.assess.assessment import Assessment
 from topology.assess.capacity import Amount, Capacity

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess import labels
 from topology.assess.assessment import Assessment, Outcome
 from topology.assess.counts import Counts

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.timings import LEAST_TTL
 from topology.planning.plan import TABLE
 from topology.planning.rows_city import AWAIT_LEASE

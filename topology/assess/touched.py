@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.terms import COPY_GONE_S
 from topology.derived.hostnames import server_name
 from topology.diagnostics.rules import Path, dotted

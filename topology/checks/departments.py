@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.check import Check, Flaw
 from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.addressing.addresses import AddressRange, edge_gateway, edge_pool
 from topology.diagnostics.check import Check, Flaw
 from topology.diagnostics.rules import Path, Rule, dotted

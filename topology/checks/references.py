@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS, Path, Rule, show
 from topology.language.positions import Places

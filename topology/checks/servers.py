@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import PurePosixPath
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.check import Check, Flaw
 from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud, FlavorSize, Image

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.dependencies import needed
 from topology.derived.service_kind import Need
 from topology.diagnostics.check import Check, Flaw

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from ipaddress import IPv4Network
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.addressing.slots import Ledger, faults
 from topology.checks.provided import externals, pools
 from topology.diagnostics.check import Check, Flaw

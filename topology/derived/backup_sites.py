@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from math import asin, cos, radians, sin, sqrt
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.model import Cloud, Location
 
 EARTH_RADIUS_KM = 6371.0

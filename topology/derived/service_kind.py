@@ -7,7 +7,7 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.kinds import NAMES
 
 if TYPE_CHECKING:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from math import ceil
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from topology.model import Cloud, Tier
 
 LEAST_TTL = 20

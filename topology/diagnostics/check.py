@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud
 

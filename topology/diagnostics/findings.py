@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 
 
 class Severity(StrEnum):

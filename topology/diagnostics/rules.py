@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 from topology.diagnostics.findings import Finding, Place, Severity
 
 # A run stops looking here, so that a hostile file costs little; nobody reads that many.

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.findings import Finding, Severity
 from topology.formats.junit import Case, Suite
 from topology.validate import Checked

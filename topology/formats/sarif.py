@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import Rule
 from topology.formats.repository import in_repository

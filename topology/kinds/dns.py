@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.dependencies import candidates
 from topology.derived.service_kind import ANY, MANAGEMENT, ZONE, Ingress, Kind, Need
 from topology.diagnostics.check import Flaw

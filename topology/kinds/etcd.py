@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from itertools import combinations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.damage import Post, Store
 from topology.assess.hosts import Hosts, everywhere, posts
 from topology.derived.distances import round_trips

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.service_kind import MANAGEMENT, SERVICE, TENANTS, Ingress, Kind
 from topology.diagnostics.check import Flaw
 from topology.model import Cloud

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.damage import Post
 from topology.assess.hosts import Hosts, everywhere, posts
 from topology.assess.shapes import Replicas

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.damage import Post, Store
 from topology.assess.databases import Database, voters
 from topology.assess.hosts import Hosts, everywhere, placed, posts

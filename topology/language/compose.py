@@ -9,7 +9,7 @@ from typing import Any, NoReturn
 
 import yaml
 
-from govcloud.errors import NOTHING, Text
+from govcloud.text import NOTHING, Text
 from topology.diagnostics.findings import Finding, Place
 from topology.diagnostics.rules import MAX_FINDINGS, Path, Rule, show
 from topology.language import scalars, slips

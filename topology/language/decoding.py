@@ -6,7 +6,7 @@ import codecs
 import re
 from itertools import islice
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.findings import Finding, Place
 from topology.language import text_rules as textrules
 

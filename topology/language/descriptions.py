@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 OBJECTS: dict[str, Text] = {
     "Cloud": Text("The whole cloud: the top of the topology.", "整个政务云：拓扑文件的顶层。"),

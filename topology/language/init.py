@@ -6,7 +6,8 @@ import re
 from importlib.resources import files
 from pathlib import Path
 
-from govcloud.errors import InputInvalid, OutsideFailed, Text
+from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.text import Text
 from topology.language.values import NAME_PATTERN
 
 DEFAULT_NAME = "mycity"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 VERDICTS: dict[str, Text] = {
     "pass": Text("pass", "通过"),

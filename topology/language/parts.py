@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import chain, islice
 from pathlib import Path
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.checks.references import REFERENCES
 from topology.diagnostics.findings import Finding, Place
 from topology.language.compose import Composed

@@ -10,7 +10,8 @@ from pathlib import Path, PurePosixPath
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from topology.addressing.ledger import path_for
 from topology.language.source import FOREIGN_FOLDERS, MAX_FILES, MAX_TOTAL_BYTES
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 MAX_DIGITS = 18
 _PLAIN = re.compile(

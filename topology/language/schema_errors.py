@@ -9,7 +9,7 @@ from typing import Any, Literal
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS, Path, Rule, show
 from topology.language.positions import Places

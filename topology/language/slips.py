@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 LINES_BEFORE = 3
 """A key without its colon is refused where the next one begins; comments may stand between."""

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from difflib import SequenceMatcher, get_close_matches
 from functools import lru_cache
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 NEIGHBOURS = 10
 """Of many words only these are compared, before and after the wrong one by its beginning, and by its end."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.findings import Severity
 from topology.diagnostics.rules import Rule
 

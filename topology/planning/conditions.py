@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning import looks
 from topology.planning.steps import Case, Look, Step
 from topology.planning.world import Seen, World

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning import looks
 from topology.planning.plan import plan
 from topology.planning.steps import Case, Kind, Look, Plan, Refusal

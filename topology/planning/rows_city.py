@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning import looks
 from topology.planning.rows_shared import (
     AWAIT_COPY,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning import looks
 from topology.planning.steps import Action, Case, Consent, Look, Rule, Undo
 from topology.planning.world import Role, Seen, Side, World

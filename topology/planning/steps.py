@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from enum import StrEnum
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning.world import Seen, World
 
 

@@ -9,7 +9,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.service_kind import kind_of
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.rules import Path, Rule
 from topology.language.positions import Places

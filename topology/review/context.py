@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.dependencies import needed
 from topology.diagnostics.check import Flaw
 from topology.diagnostics.findings import Severity

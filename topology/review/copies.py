@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from math import ceil
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.backup_sites import backup_sites, no_backup_site
 from topology.derived.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estimate_backup_space
 from topology.derived.dependencies import needed

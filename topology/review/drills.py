@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from itertools import islice, pairwise
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.diagnostics.check import Flaw
 from topology.language.drill_requirements import REHEARSALS
 from topology.language.time_zones import local

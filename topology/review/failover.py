@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.timings import LEAST_RTO, SAFE_RTO, has_fast_failover
 from topology.diagnostics.check import Flaw
 from topology.language.values import duration

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from heapq import nlargest
 from itertools import combinations, islice
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.service_kind import kind_of
 from topology.diagnostics.check import Flaw
 from topology.diagnostics.rules import Path

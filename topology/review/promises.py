@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import combinations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.derived.service_kind import kind_of
 from topology.diagnostics.check import Flaw
 from topology.language.values import duration

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import IPv4Network
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.addressing.addresses import edge_pool, fixed_range, pool
 from topology.addressing.slots import SITE_BITS
 from topology.derived.service_kind import accepted

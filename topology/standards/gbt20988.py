@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.standards.recovery_levels import CLOUD, EDITION, QUOTED, TABLES
 from topology.standards.requirement import Requirement, Show
 from topology.standards.shown import is_copied, is_served, loses_nothing

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.standards.requirement import Requirement
 from topology.standards.shown import goes_on_by_itself, is_copied, takes_over
 from topology.standards.source import Source

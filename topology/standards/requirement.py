@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.assess.judge import Judged
 from topology.assess.subjects import Subject
 from topology.planning.world import Seen

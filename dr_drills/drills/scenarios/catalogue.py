@@ -8,7 +8,8 @@ from pathlib import Path
 
 from dr_drills.drills.scenarios.load import load_scenario
 from dr_drills.drills.scenarios.scenario import Scenario
-from govcloud.errors import Text, WrongUsage
+from govcloud.errors import WrongUsage
+from govcloud.text import Text
 
 FOLDER = Path(__file__).parent
 SUFFIXES = (".yaml", ".yml")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, Protocol
 
-from govcloud.errors import Text
+from govcloud.text import Text
 
 TargetKind = Literal["site", "link", "carrier", "feed", "host"]
 

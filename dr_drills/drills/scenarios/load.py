@@ -9,7 +9,8 @@ from typing import Any
 from pydantic import ValidationError
 
 from dr_drills.drills.scenarios.scenario import Scenario
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from topology.diagnostics.findings import Place
 from topology.language.compose import compose
 from topology.language.positions import Places

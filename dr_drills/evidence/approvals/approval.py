@@ -12,7 +12,8 @@ from typing import Any
 from dr_drills.evidence.approvals.approvers import Approvers, stranger
 from dr_drills.evidence.approvals.signing import sign, signed_by, verified
 from dr_drills.evidence.approvals.statement import Statement
-from govcloud.errors import GateRefused, InputInvalid, Text
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
 
 VALID = timedelta(hours=24)
 SKEW = timedelta(minutes=5)

@@ -11,7 +11,8 @@ from hashlib import sha256
 from typing import Any
 
 from dr_drills.evidence.approvals.signing import fingerprint
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 
 LINE = re.compile(
     r'\s*(?P<names>"[^"]*"|[^\s"#]\S*)\s+(?:(?P<options>(?:[^\s"]|"[^"]*")+)\s+)?'

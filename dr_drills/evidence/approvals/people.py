@@ -10,7 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from dr_drills.evidence.approvals.signing import fingerprint
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 
 ROOT = "root"
 LOGIN = Path("/proc/self/loginuid")

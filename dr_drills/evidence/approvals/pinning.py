@@ -8,7 +8,8 @@ from pathlib import Path
 
 from dr_drills.evidence.approvals.approvers import Approvers
 from dr_drills.evidence.approvals.signing import fingerprint, signed_by
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 from topology.model import Cloud
 
 SUFFIX = ".approvers"

@@ -11,7 +11,8 @@ from hashlib import sha256
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from govcloud.errors import InputInvalid, OutsideFailed, Text
+from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.text import Text
 
 NAMESPACE = "govcloud-drill-approval"
 SIGN_S = 120.0

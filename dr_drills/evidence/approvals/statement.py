@@ -10,7 +10,8 @@ from datetime import UTC, datetime
 from typing import Self
 
 from dr_drills.evidence.journal.event import canonical
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 
 WHAT = "govcloud drill approval: rows may be lost"
 NAME = re.compile(r"\w[\w.@-]{0,63}")

@@ -18,8 +18,9 @@ from dr_drills.evidence.journal.local import JOURNAL, FileStore
 from dr_drills.evidence.journal.quorum import Quorum, Row
 from dr_drills.evidence.journal.relay import Reach
 from dr_drills.evidence.journal.shared import LOCK, events_under, lines_in, sound
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 
 SIGNATURES = 2
 

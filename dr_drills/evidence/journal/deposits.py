@@ -12,8 +12,8 @@ from urllib.parse import unquote, urlsplit
 
 from dr_drills.evidence.journal.heads import parse_head
 from dr_drills.evidence.journal.verify import Head
-from govcloud.errors import Text
 from govcloud.home import Home
+from govcloud.text import Text
 from stacks.connections import shown
 from stacks.store.address import open_store
 from stacks.store.sharing import store_of

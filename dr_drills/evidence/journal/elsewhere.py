@@ -23,8 +23,9 @@ from dr_drills.evidence.journal.shared import (
     head_is_of,
     sound,
 )
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 
 HEADS = f"{PREFIX}heads/"
 NO_REASON = Text("", "")

@@ -18,8 +18,9 @@ from dr_drills.evidence.journal.joining import Joined, carried_over
 from dr_drills.evidence.journal.local import JOURNAL, FileStore
 from dr_drills.evidence.journal.relay import Reach, Relay
 from dr_drills.evidence.journal.verify import Finding, Head, check, sound_events, split
-from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, Text
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.interrupts import interruptions
+from govcloud.text import Text
 from stacks.engine.journal import no_room
 
 __all__ = ["HEAD", "JOURNAL", "Journal", "read_events"]

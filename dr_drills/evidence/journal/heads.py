@@ -10,7 +10,8 @@ from typing import Protocol
 
 from dr_drills.evidence.journal.event import JSON, Event
 from dr_drills.evidence.journal.verify import Head
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 
 
 class Destination(Protocol):

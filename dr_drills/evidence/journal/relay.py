@@ -10,8 +10,9 @@ from enum import StrEnum
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.shared import LockLost, SharedStore, head_is_of
 from dr_drills.evidence.journal.store import Held, Superseded
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 
 RETRY_S = 1.0
 JOIN_S = 1.0

@@ -12,8 +12,9 @@ from dr_drills.evidence.journal.holder import Holder
 from dr_drills.evidence.journal.quorum import Quorum, Row, created_at, putting, ranged, reading
 from dr_drills.evidence.journal.store import Held, Superseded
 from dr_drills.evidence.journal.verify import Head, sound_events
-from govcloud.errors import GovcloudError, InputInvalid, Text
+from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.etcd import coded
 
 PREFIX = "/govcloud/drills/"

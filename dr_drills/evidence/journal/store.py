@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from dr_drills.evidence.journal.event import Event
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 
 
 class Store(Protocol):

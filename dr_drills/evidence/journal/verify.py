@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from dr_drills.evidence.journal.event import FIRST, Event, EventKind, parse
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.verdicts import Verdict
 
 

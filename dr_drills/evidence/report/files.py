@@ -19,7 +19,8 @@ from dr_drills.evidence.report.page import render
 from dr_drills.evidence.report.signatures import signature_findings
 from dr_drills.workloads.attempts import Attempt
 from dr_drills.workloads.record import ATTEMPTS, OBJECTS, read_record
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from health.verdicts import Verdict
 
 DOCUMENT, PAGE = "report.json", "report.html"

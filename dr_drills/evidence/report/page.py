@@ -13,7 +13,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 from dr_drills.evidence.report import words
 from dr_drills.evidence.report.centres import BOX_H, BOX_W, picture
 from dr_drills.evidence.report.strips import LABELS, PHASE_H, WIDTH, panels
-from govcloud.errors import Text
+from govcloud.text import Text
 
 BEIJING = timezone(timedelta(hours=8))
 PAGES = Environment(

@@ -7,9 +7,9 @@ from functools import partial
 
 from dr_drills.evidence.report.metrics import metrics_of
 from dr_drills.failover.hosts.ssh import SshHosts
-from govcloud.errors import Text
 from govcloud.home import Home
 from govcloud.parallel import Unknown, ask
+from govcloud.text import Text
 
 FILE = "/var/lib/prometheus/node-exporter/drills.prom"
 WRITE = 'printf %s "$2" >"$1.$$" && chmod 644 "$1.$$" && mv "$1.$$" "$1"'

@@ -8,7 +8,8 @@ from typing import Any
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.verify import Finding
 from dr_drills.evidence.report.assemble import chain_of
-from govcloud.errors import AnswerNo, InputInvalid, OutcomeUnknown, OutsideFailed, Text
+from govcloud.errors import AnswerNo, InputInvalid, OutcomeUnknown, OutsideFailed
+from govcloud.text import Text
 from health.verdicts import Verdict, worst
 
 FORMAT = 1

@@ -14,7 +14,7 @@ from dr_drills.evidence.report.lanes import SILENCE_S, by_client, longest_silenc
 from dr_drills.evidence.report.record import Record
 from dr_drills.failover.detection.witnesses import AGREEING
 from dr_drills.workloads.attempts import Attempt
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.verdicts import Verdict, worst
 
 RESOLUTION_S, RESOLUTION_SHARE = 0.5, 0.02

@@ -10,7 +10,8 @@ from dr_drills.evidence.approvals.pinning import space_of
 from dr_drills.evidence.approvals.signing import signed_by
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.verify import Finding
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from health.verdicts import Verdict
 
 REASONS: dict[str, Text] = {

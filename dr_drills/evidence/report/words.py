@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from dr_drills.evidence import phases
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.language import labels as words
 
 VERDICTS = {name: Text(word.en.upper(), word.zh) for name, word in words.VERDICTS.items()}

@@ -11,7 +11,7 @@ from dr_drills.failover.actions.refused import Refused
 from dr_drills.failover.actions.servers import start_all
 from dr_drills.failover.actions.tools import CALL_SECONDS, Tools
 from dr_drills.failover.observe.keys import StoreKeys, path_of, read_first
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.probes.etcd import coded
 from topology.planning.steps import Case, Step
 from topology.planning.world import World

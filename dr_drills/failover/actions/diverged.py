@@ -13,8 +13,8 @@ from dr_drills.failover.actions.tools import Tools
 from dr_drills.failover.hosts.diverged import parse_lsn
 from dr_drills.failover.hosts.postgresql import PATHS, build_command
 from dr_drills.failover.observe.progress import format_bytes, join_texts
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import Text
 from topology.planning.steps import Case, Step
 from topology.planning.world import World
 

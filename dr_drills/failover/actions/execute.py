@@ -15,8 +15,9 @@ from dr_drills.failover.actions.safety import Violation, violations
 from dr_drills.failover.actions.table import ROWS, Watched
 from dr_drills.failover.actions.tools import Tools
 from dr_drills.failover.observe.progress import ProgressWatch, join_texts, watch_servers
-from govcloud.errors import GovcloudError, OutcomeUnknown, Text
+from govcloud.errors import GovcloudError, OutcomeUnknown
 from govcloud.parallel import Unknown, answer_into
+from govcloud.text import Text
 from topology.planning.conditions import unmet
 from topology.planning.steps import Action, Case, Step
 from topology.planning.world import Seen, World

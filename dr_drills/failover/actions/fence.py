@@ -6,7 +6,8 @@ import time
 from collections.abc import Mapping
 
 from dr_drills.failover.actions.tools import Tools
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from topology.planning.steps import Case, Step
 from topology.planning.world import World
 

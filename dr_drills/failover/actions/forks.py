@@ -13,8 +13,8 @@ from dr_drills.failover.actions.tools import CALL_SECONDS, Tools
 from dr_drills.failover.hosts.postgresql import PATHS
 from dr_drills.failover.observe.keys import path_of, read_first
 from dr_drills.failover.observe.services import Cluster
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import Text
 from health.probes.etcd import coded
 from topology.planning.steps import Case, Step
 from topology.planning.world import World

@@ -9,7 +9,7 @@ from dr_drills.failover.actions.patroni import candidate
 from dr_drills.failover.actions.refused import Refused
 from dr_drills.failover.actions.tools import CALL_SECONDS, Tools
 from dr_drills.failover.observe.keys import StoreKeys, path_of, read_first
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.probes.etcd import call, coded
 from health.probes.web import Web
 from topology.planning.steps import Case, Step

@@ -11,8 +11,8 @@ from dr_drills.failover.actions.refused import Refused
 from dr_drills.failover.actions.tools import CALL_SECONDS, Tools
 from dr_drills.failover.observe.keys import StoreKeys, read_first
 from dr_drills.failover.observe.services import Cluster
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, ask
+from govcloud.text import Text
 from health.kinds.postgresql import LEADERS
 from health.probes.fleet import Place
 from health.probes.patroni import PORT, PatroniReading, read_patroni

@@ -9,8 +9,8 @@ from functools import partial
 from dr_drills.failover.actions.tools import CALL_SECONDS, Tools
 from dr_drills.failover.observe.nodes import SMALL_LAG
 from dr_drills.failover.observe.progress import read_replays
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, ask
+from govcloud.text import Text
 from health.probes.fleet import Place
 from topology.planning.steps import Case, Step
 from topology.planning.world import Role, World

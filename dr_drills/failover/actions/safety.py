@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning import looks
 from topology.planning.steps import Action, Case, Look, Step
 from topology.planning.world import Role, Seen, World, all_seen, negated, seen

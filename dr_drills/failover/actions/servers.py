@@ -9,8 +9,9 @@ from dr_drills.failover.actions.tools import Tools
 from dr_drills.failover.hosts.postgresql import PATHS
 from dr_drills.failover.observe.evidence import Proof, ProofKind
 from dr_drills.failover.observe.keys import path_of, read_first
-from govcloud.errors import NOTHING, OutcomeUnknown, OutsideFailed, Text
+from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import NOTHING, Text
 from health.probes.etcd import delete
 from health.probes.fleet import Place
 from topology.planning.steps import Case, Consent, Step

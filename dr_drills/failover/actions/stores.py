@@ -7,8 +7,9 @@ from typing import Any
 from dr_drills.failover.actions.refused import Refused
 from dr_drills.failover.actions.tools import CALL_SECONDS, Hosts, Tools
 from dr_drills.failover.observe.keys import read_first
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.etcd import call
 from health.probes.fleet import Place
 from topology.planning.steps import Case, Step

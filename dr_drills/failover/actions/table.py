@@ -21,7 +21,8 @@ from dr_drills.failover.actions import (
     write,
 )
 from dr_drills.failover.actions.tools import Tools
-from govcloud.errors import GateRefused, Text
+from govcloud.errors import GateRefused
+from govcloud.text import Text
 from topology.planning.steps import Action, Case, Step
 from topology.planning.world import World
 

@@ -9,7 +9,8 @@ from typing import Protocol
 from dr_drills.failover.hosts.borders import Borders
 from dr_drills.failover.observe.evidence import Evidence, Proof
 from dr_drills.failover.observe.services import Cluster, Database, databases
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from health.probes.fleet import Fleet, Place
 from health.probes.trust import Keys
 from health.probes.web import Web

@@ -10,8 +10,8 @@ from psycopg.errors import Diagnostic
 
 from dr_drills.failover.actions.tools import Tools
 from dr_drills.failover.observe.evidence import Wrote
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import Text
 from health.probes.database import Login, connected
 from health.probes.fleet import Place
 from health.probes.trust import Keys

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning.world import Seen
 
 AGREEING = 2

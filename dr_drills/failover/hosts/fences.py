@@ -12,8 +12,9 @@ from typing import Any
 from dr_drills.failover.actions.tools import Hosts
 from dr_drills.failover.hosts.borders import Fences, Refusing
 from dr_drills.failover.hosts.impatient import Impatient
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.probes.fleet import Fleet, Place
 from inventories.fences import MARK, Networks, rules_of, table_of
 

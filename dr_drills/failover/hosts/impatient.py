@@ -10,8 +10,8 @@ from queue import Empty, SimpleQueue
 from threading import Thread
 from typing import Any
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown, answer_into
+from govcloud.text import Text
 
 PATIENCE, FLOOR_S = 4.0, 0.5
 """Who answered is waited for so many times as long as the slowest of them took, and never less than that."""

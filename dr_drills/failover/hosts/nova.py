@@ -9,8 +9,9 @@ from functools import partial
 from threading import Lock
 from typing import Any, NamedTuple
 
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from stacks.rollout.sites import Connection, answered, connect, refusal, understood
 
 CALL_S = 5.0

@@ -10,8 +10,9 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from dr_drills.failover.actions.tools import Power
-from govcloud.errors import GovcloudError, Text
+from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from topology.model import PowerOff
 
 PAUSE_S = 1.0

@@ -15,8 +15,9 @@ from shlex import quote
 from threading import Event, Lock, Thread
 from typing import Any
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer, NotReached
+from govcloud.text import Text
 from inventories.ansible import Door
 from inventories.jumps import environment
 from playbooks.controller.readiness import command

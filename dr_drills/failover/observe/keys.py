@@ -10,8 +10,8 @@ from functools import partial
 from typing import Any
 
 from dr_drills.failover.observe.services import Cluster
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import Text
 from health.probes.etcd import call, coded
 from health.probes.web import Web
 from health.status.readings import Ask

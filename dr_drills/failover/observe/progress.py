@@ -15,8 +15,8 @@ from typing import Any
 from dr_drills.failover.actions.tools import Hosts
 from dr_drills.failover.hosts.postgresql import build_command
 from dr_drills.failover.observe.nodes import SMALL_LAG
-from govcloud.errors import NOTHING, Text
 from govcloud.parallel import Unknown, ask
+from govcloud.text import NOTHING, Text
 from health.probes.fleet import Place
 from health.probes.patroni import PORT, parsed
 from health.probes.trust import Keys

@@ -11,8 +11,8 @@ from dr_drills.failover.actions.write import WRITE, write
 from dr_drills.failover.observe.services import Database, databases
 from dr_drills.failover.repair.state import ClientImpact
 from dr_drills.workloads.markers import login_through
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.text import Text
 from health.probes.application import look_up, read_health
 from health.probes.entrance import resolve
 from health.probes.fleet import Fleet, Place

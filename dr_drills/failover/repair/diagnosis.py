@@ -8,7 +8,7 @@ from dataclasses import replace
 from dr_drills.failover.repair.guards import Hold, check_database_start, check_etcd_start
 from dr_drills.failover.repair.services import diagnose_services, withhold_repair
 from dr_drills.failover.repair.state import CloudState, Component, Finding, HostReport, HostState, Repair, RepairAction
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.status.upkeep import LEAST_DAYS
 from health.verdicts import Row
 from topology.planning.world import NOBODY, Seen

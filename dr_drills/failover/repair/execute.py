@@ -18,9 +18,10 @@ from dr_drills.evidence.journal.file import Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.failover.actions.tools import Hosts, Power
 from dr_drills.failover.repair.state import PATRONI, Finding, Repair, RepairAction
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
 from govcloud.home import Home
 from govcloud.parallel import Unknown, ask
+from govcloud.text import Text
 from stacks.rollout.working import alone as lock_cloud
 
 FOLDER = "repairs"

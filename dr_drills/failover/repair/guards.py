@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum
 
 from dr_drills.failover.repair.state import CloudState, HostState
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning.recovery import leader
 from topology.planning.steps import Kind
 from topology.planning.world import NOBODY, Seen, Side, World

@@ -18,8 +18,9 @@ from dr_drills.failover.hosts.nova import NovaPower, Server
 from dr_drills.failover.repair.client_probes import judge_object_stores, probe_clients
 from dr_drills.failover.repair.state import CloudState, DatabaseState, HostReport, HostState, UnitState
 from dr_drills.failover.repair.units import list_units
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown, ask
+from govcloud.text import Text
 from health.kinds.postgresql import DatabaseView
 from health.probes.fleet import Place
 from health.status.report import health_of

@@ -20,7 +20,7 @@ from dr_drills.failover.repair.state import (
     RepairAction,
     UnitState,
 )
-from govcloud.errors import Text
+from govcloud.text import Text
 from topology.planning.recovery import leader
 from topology.planning.world import NOBODY
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.probes.fleet import Place
 from health.verdicts import Row
 from topology.planning.world import Seen, World

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import NOTHING, GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, SiteUnreachable
+from govcloud.text import NOTHING, Text
 from health.preflight.check import Check, Remark, failed, passed
 from health.preflight.facts import Facts, Login, Service, known
 from health.preflight.needs import Needs

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.preflight.check import Check, Remark, failed
 from health.preflight.facts import Facts, ImageFile, StoredImage, known
 from health.preflight.needs import Needs

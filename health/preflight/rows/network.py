@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from ipaddress import IPv4Network
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.preflight.check import Check, Remark, failed, passed, unknown
 from health.preflight.facts import Facts, Network, Subnet, Taken, Trial, known
 from health.preflight.needs import Edge, Needs, trial_name

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.preflight.check import Check, Remark, failed, passed
 from health.preflight.facts import Facts, Room, known
 from health.preflight.needs import Needs, Servers

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.errors import GovcloudError, OutcomeUnknown, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, OutcomeUnknown, OutsideFailed, SiteUnreachable
+from govcloud.text import Text
 from health.preflight.check import Check, Remark, failed, passed, unknown
 from health.preflight.facts import Facts, Trial
 from health.preflight.needs import Needs

@@ -12,7 +12,8 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, Text
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
+from govcloud.text import Text
 from playbooks.controller.bundle import locks, sums
 from playbooks.controller.bundle.apt import ETC, Apt
 from playbooks.controller.bundle.recipe import Recipe

@@ -11,12 +11,13 @@ from typing import Any
 import yaml
 from packaging.requirements import Requirement
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from playbooks.controller.bundle.locks import Pin, canonical, pins, requirements
 from topology.language.releases import RELEASES
 from topology.model import Cloud
 
-HOME = Path(__file__).resolve().parent.parent
+HOME = Path(__file__).resolve().parents[2]
 FORMAT = 4  # of the folder; a new one makes every bundle a new one
 # Of an image that is no recipe only this much is known: it boots, and Ansible works on it.
 LEAST = frozenset({"openssh-server", "python3", "sudo", "systemd-sysv"})

@@ -10,7 +10,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from playbooks.controller.bundle import locks
 from playbooks.controller.bundle.locks import Pin
 from playbooks.controller.bundle.sums import digest

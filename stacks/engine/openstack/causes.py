@@ -13,7 +13,8 @@ from urllib.parse import urlsplit
 import requests
 import urllib3
 
-from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
+from govcloud.text import Text
 from stacks.connections import proxy_of, shown
 
 Raised = TypeVar("Raised", bound=BaseException)

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from stacks.engine.openstack.answers import NotReached
 from stacks.engine.openstack.api import Api
 from stacks.engine.openstack.clocks import outside

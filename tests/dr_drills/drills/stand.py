@@ -23,8 +23,9 @@ from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.failover.detection.witnesses import Heard
 from dr_drills.workloads.attempts import Attempt, Outcome
-from govcloud.errors import NOTHING, OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import NOTHING, Text
 from tests.topology.planning.sites import CITY, DR, SITES
 from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import guard_invariants, settle

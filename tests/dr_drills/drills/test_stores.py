@@ -13,7 +13,7 @@ from dr_drills.drills.stores import elsewhere_of, fetch_runs
 from dr_drills.evidence.journal.elsewhere import Elsewhere
 from dr_drills.evidence.journal.event import EventKind, next_event
 from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
-from govcloud.errors import Text
+from govcloud.text import Text
 from inventories.hosts import register
 from inventories.keys import OperatorKeys
 from tests.dr_drills.evidence.journal.conftest import Trio

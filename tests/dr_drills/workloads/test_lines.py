@@ -12,8 +12,8 @@ import pytest
 
 from dr_drills.workloads.lines import POOL, Lines
 from dr_drills.workloads.session import Away, Session
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.database import Login
 from health.probes.trust import Keys
 from tests.dr_drills.pretence import KEYS

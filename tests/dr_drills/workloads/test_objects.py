@@ -11,8 +11,8 @@ from dr_drills.evidence.report.assemble import report_of
 from dr_drills.evidence.report.files import document_of
 from dr_drills.workloads import objects
 from dr_drills.workloads.attempts import Attempt, Outcome
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes.fleet import Fleet, Place
 from health.probes.web import Web
 from inventories.derive import derive

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kinds import app, object_store
 from health.kinds.object_store import RULES, StoreView
 from health.probes.application import ReceiptReading

@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from govcloud.errors import InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import InputInvalid, OutsideFailed, SiteUnreachable
+from govcloud.text import Text
 from health.preflight.check import judged
 from health.preflight.checks import CHECKS
 from health.preflight.facts import Host, ImageFile, Network, Physical, Pool, Room, Service, Subnet, Taken

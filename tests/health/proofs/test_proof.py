@@ -7,8 +7,8 @@ from threading import Event
 
 import pytest
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.proofs import proof
 from health.proofs.proof import Disproved, Proof, prove
 from health.verdicts import Row, Verdict

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from health.probes import entrance, etcd, exporter, patroni
 from health.probes.database import Login
 from health.probes.trust import Keys

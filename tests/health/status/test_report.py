@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from govcloud.errors import Text
 from govcloud.parallel import Unknown
+from govcloud.text import Text
 from health.kinds import monitoring
 from health.probes.application import HealthReading, read_health
 from health.probes.entrance import EntranceReading, resolve

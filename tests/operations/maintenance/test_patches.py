@@ -8,8 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from operations.maintenance.patches import patch_host
 from operations.maintenance.rollout import roll
 from tests.dr_drills import city

@@ -11,9 +11,9 @@ import pytest
 from dr_drills.evidence.approvals.approval import approve
 from dr_drills.evidence.approvals.statement import Statement
 from dr_drills.failover.actions.servers import START, STOP
-from govcloud.errors import Text
 from govcloud.home import home_of
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from inventories.derive import derive
 from operations.restore import rebuild as rebuilding
 from operations.restore.plan import Backup

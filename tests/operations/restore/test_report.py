@@ -11,8 +11,9 @@ import pytest
 from cli import app
 from commands.frame import start
 from dr_drills.evidence.report.files import document_of
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.home import home_of
+from govcloud.text import Text
 from operations.restore.plan import Comparison
 from operations.restore.report import Copy, reported
 from tests.inventories import clouds

@@ -12,8 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from govcloud.errors import GateRefused, InputInvalid, Text, WrongUsage
+from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.home import Home, home_of
+from govcloud.text import Text
 from inventories.ansible import Door
 from inventories.runtime import file_system
 from playbooks.controller import configure as module

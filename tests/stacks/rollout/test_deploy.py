@@ -11,8 +11,9 @@ from typing import Any
 
 import pytest
 
-from govcloud.errors import GateRefused, InputInvalid, Interrupted, OutcomeUnknown, SiteUnreachable, Text
+from govcloud.errors import GateRefused, InputInvalid, Interrupted, OutcomeUnknown, SiteUnreachable
 from govcloud.locks import hold
+from govcloud.text import Text
 from stacks.engine.events import Failed, Op
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.destroy import destroy

@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from govcloud.errors import GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, SiteUnreachable
+from govcloud.text import Text
 from stacks.engine.events import Change, Op, Outcome
 from stacks.rollout.deploy import deploy
 from stacks.rollout.drift import Drifted, Kind, drift

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 import yaml
 
-from govcloud.errors import InputInvalid, SiteUnreachable, Text
+from govcloud.errors import InputInvalid, SiteUnreachable
+from govcloud.text import Text
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.drift import drift
 from stacks.rollout.options import RunOptions

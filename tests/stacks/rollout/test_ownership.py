@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from govcloud.errors import GovcloudError, SiteUnreachable, StateMissing, Text
+from govcloud.errors import GovcloudError, SiteUnreachable, StateMissing
+from govcloud.text import Text
 from stacks.engine.events import Op
 from stacks.rollout.claims import claims_of, read_claims
 from stacks.rollout.deploy import deploy, preview

@@ -16,8 +16,9 @@ from typing import Any
 import pytest
 import yaml
 
-from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
 from govcloud.home import home_of
+from govcloud.text import Text
 from stacks.access import SiteAccess
 from stacks.engine.provider import Properties
 from stacks.engine.values import reveal

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from threading import Event
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from stacks.engine.events import Change, Failed, Op, Outcome
 from stacks.rollout.effects import INSTANCE, ROWS, Server, Size, Touched
 from stacks.rollout.plan import PlanReport, StackPlan, Standing

@@ -9,7 +9,8 @@ from threading import Event, Lock
 
 import pytest
 
-from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable, Text
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
+from govcloud.text import Text
 from stacks.engine.events import Failed, Op, Outcome
 from stacks.rollout.plan import StackPlan, Standing
 from stacks.rollout.run import Ended, Job, Stage, Verdict, judged, run_jobs

@@ -11,7 +11,8 @@ from typing import Any
 import pytest
 import yaml
 
-from govcloud.errors import GateRefused, OutsideFailed, Text
+from govcloud.errors import GateRefused, OutsideFailed
+from govcloud.text import Text
 from stacks.engine.secrets import Secrets
 from stacks.rollout import embedded
 from stacks.rollout.claims import SiteClaims

@@ -12,7 +12,8 @@ from typing import Any
 import pytest
 
 from commands.tables import status_tables
-from govcloud.errors import GovcloudError, SiteUnreachable, Text
+from govcloud.errors import GovcloudError, SiteUnreachable
+from govcloud.text import Text
 from stacks.rollout.deploy import deploy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import Standing

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from xml.etree import ElementTree as ET
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE
 from topology.diagnostics.findings import Severity
 from topology.formats.junit import Case, Suite, junit

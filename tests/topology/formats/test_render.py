@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from govcloud.errors import InputInvalid, Text
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
 from tests.topology.town import BAD, town
 from topology.diagnostics.findings import Finding, Place, Severity
 from topology.formats.render import document, lines, suites

@@ -8,7 +8,7 @@ from typing import Any
 
 from jsonschema import Draft202012Validator
 
-from govcloud.errors import Text
+from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE
 from topology.formats.catalogue import RULES
 from topology.formats.sarif import sarif

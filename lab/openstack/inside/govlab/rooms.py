@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[4]
-ROOMS = ("failures", "lab")
+ROOMS = ("govcloud", "lab")
 """Only what needs nothing but the standard library may be imported from the lab."""
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 from stacks.engine.openstack.api import Api
 from stacks.engine.openstack.rows import Inputs
 from stacks.engine.provider import AnswerLost, RefusedByApi

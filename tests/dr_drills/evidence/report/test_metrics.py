@@ -10,9 +10,9 @@ import pytest
 
 from dr_drills.evidence.report import publish
 from dr_drills.evidence.report.metrics import metrics_of
-from govcloud.errors import Text
 from govcloud.home import home_of
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 
 REHEARSAL = {"restore": "rehearsal", "service": "db", "verdict": "pass", "ended": "1970-01-01T00:01:00Z"}
 REPORTS = {

@@ -6,8 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from dr_drills.failover.hosts.borders import Refusing
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 
 OTHERS = {"donghai": ("anxi", "changle"), "anxi": ("donghai", "changle"), "changle": ("donghai", "anxi")}
 

@@ -10,8 +10,8 @@ from dr_drills.failover.actions import execute
 from dr_drills.failover.actions.execute import run_step
 from dr_drills.failover.actions.refused import Refused
 from dr_drills.failover.actions.safety import violations
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, NODES, TAKEN, WELL, acting, looks, step, tools
 from topology.planning.rows_city import AWAIT_LEASE, RELEASE_LEASE, SWITCH
 from topology.planning.rows_dr import STOP_CITY, UNFENCE_STOPPED

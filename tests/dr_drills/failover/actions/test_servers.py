@@ -14,8 +14,9 @@ from dr_drills.failover.actions.servers import START as START_WORDS
 from dr_drills.failover.actions.servers import STOP as STOP_WORDS
 from dr_drills.failover.actions.servers import prove_off, start
 from dr_drills.failover.observe.evidence import Proof, ProofKind
-from govcloud.errors import OutcomeUnknown, OutsideFailed, Text
+from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from tests.dr_drills import city
 from tests.dr_drills.failover.actions.hostlike import Cloud, Said
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools

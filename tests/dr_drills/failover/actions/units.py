@@ -9,7 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
 
 TOOLS = Path(__file__).parents[3] / "playbooks" / "roles" / "etcd" / "files"
 # It reads the token at each start, starts again whatever ends, and refuses to start with neither data nor token.

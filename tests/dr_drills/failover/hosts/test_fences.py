@@ -13,8 +13,9 @@ import pytest
 import playbooks
 from dr_drills.failover.hosts.fences import HostFences
 from dr_drills.failover.hosts.ssh import Connection, program
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from inventories.fences import networks_of
 from tests.dr_drills import city
 

@@ -9,8 +9,8 @@ from threading import Event, Timer
 import pytest
 
 from dr_drills.failover.hosts.impatient import FLOOR_S, Impatient
-from govcloud.errors import Text
 from govcloud.parallel import NoAnswer, Unknown
+from govcloud.text import Text
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 
 from dr_drills.failover.hosts.own_power import OwnPower
-from govcloud.errors import OutsideFailed, Text
+from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from tests.dr_drills.failover.actions.hostlike import Cloud
 from topology.model import PowerOff
 

@@ -11,7 +11,7 @@ import pytest
 from dr_drills.failover.observe.evidence import Evidence, Proof, ProofKind, Wrote
 from dr_drills.failover.observe.keys import Held, StoreKeys
 from dr_drills.failover.observe.world import Sight, unfenceable, worlds
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.probes.etcd import EtcdReading, read_etcd
 from health.probes.patroni import read_patroni
 from health.probes.proxy import ProxyReading, read_proxy

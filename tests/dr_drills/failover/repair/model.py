@@ -21,7 +21,7 @@ from dr_drills.failover.repair.state import (
     UnitState,
 )
 from dr_drills.failover.repair.units import list_units
-from govcloud.errors import Text
+from govcloud.text import Text
 from health.probes.fleet import Place
 from health.verdicts import Row, Verdict
 from inventories.hosts import register

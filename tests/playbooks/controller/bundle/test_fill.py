@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, Text
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
+from govcloud.text import Text
 from playbooks.controller.bundle import sums
 from playbooks.controller.bundle.fill import Bundle, batches, bundle
 from playbooks.controller.bundle.recipe import Recipe
