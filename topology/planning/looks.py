@@ -1,4 +1,4 @@
-"""What rows look at: small answers about a world, combined by name."""
+"""Three-valued conditions on the cluster state, used as preconditions and completion checks of plan steps."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from topology.planning.world import NOBODY, WHO_KNOWS, Member, Role, Seen, Side,
 
 @dataclass(frozen=True)
 class AllOf:
-    """Keeps its parts, so that a refusal can name those that do not hold."""
+    """A conjunction of conditions. It keeps its parts so that a refusal can name the unmet ones."""
 
     looks: tuple[Look, ...]
 
@@ -19,17 +19,17 @@ class AllOf:
 
 
 def both(*looks: Look) -> Look:
-    """Return a look that is yes when all are."""
+    """Return a condition that holds if all the given conditions hold."""
     return AllOf(looks)
 
 
 def either(*looks: Look) -> Look:
-    """Return a look that is yes when one of them is."""
+    """Return a condition that holds if any of the given conditions holds."""
     return lambda world, case, target: negated(all_seen(negated(look(world, case, target)) for look in looks))
 
 
 def opposite(look: Look) -> Look:
-    """Return a look that is yes when the other one is no."""
+    """Return the negation of a condition."""
     return lambda world, case, target: negated(look(world, case, target))
 
 
@@ -70,14 +70,14 @@ def store_answers(world: World, _case: Case, _target: str) -> Seen:
 
 
 def was_copy(world: World, case: Case, _target: str) -> Seen:
-    """Tell whether the new primary had every acknowledged write: it leads already, or it was a synchronous copy."""
+    """Return whether the new primary has all acknowledged writes: it holds the lease or was a synchronous standby."""
     if world.holder == case.to:
         return Seen.YES
     return seen(None if world.copies is None else case.to in world.copies)
 
 
 def is_copy(world: World, _case: Case, target: str) -> Seen:
-    """Tell whether a site is a synchronous copy now; a record of a store that does not answer may be old."""
+    """Return whether a site is a synchronous standby; unknown without etcd quorum, since the record may be stale."""
     return seen(None if world.copies is None or world.quorum is not Seen.YES else target in world.copies)
 
 
@@ -86,14 +86,14 @@ def lease_is_known(world: World, _case: Case, _target: str) -> Seen:
 
 
 def lease_is_held_by_lost(world: World, case: Case, _target: str) -> Seen:
-    """Tell whether the lease names a site that is given up; nobody's lease is being taken by a survivor already."""
+    """Return whether a lost site holds the lease, or it is free (a surviving site is then already acquiring it)."""
     if world.holder == WHO_KNOWS:
         return Seen.UNKNOWN
     return seen(world.holder in (*case.lost, NOBODY))
 
 
 def leads(world: World, case: Case, _target: str) -> Seen:
-    """Tell whether the new primary holds the lease and writes."""
+    """Return whether the new primary holds the lease and has been promoted."""
     role = world.nodes[case.to].role
     if world.holder == WHO_KNOWS or role is Role.UNKNOWN:
         return Seen.UNKNOWN
@@ -101,19 +101,19 @@ def leads(world: World, case: Case, _target: str) -> Seen:
 
 
 def holds_lease(world: World, case: Case, _target: str) -> Seen:
-    """Tell whether the new primary's site holds the lease, even if it is not promoted yet."""
+    """Return whether the new primary's site holds the lease, even if it is not promoted yet."""
     return seen(None if world.holder == WHO_KNOWS else world.holder == case.to)
 
 
 def city_leads(world: World, _case: Case, _target: str) -> Seen:
-    """Tell whether the city's cluster has a primary under a lease."""
+    """Return whether the city cluster has a primary that holds the lease."""
     if world.holder == WHO_KNOWS:
         return Seen.UNKNOWN
     return seen(world.holder != NOBODY and world.nodes[world.holder].role is Role.PRIMARY)
 
 
 def dr_leads(world: World, _case: Case, _target: str) -> Seen:
-    """Tell whether the DR cluster follows nobody and writes."""
+    """Return whether the DR node is a primary and its cluster no longer replicates from the city."""
     role = world.nodes[world.dr].role
     written = seen(None if role is Role.UNKNOWN else role is Role.PRIMARY)
     return all_seen((written, negated(world.following(Side.DR))))
@@ -128,7 +128,7 @@ def city_follows(world: World, _case: Case, _target: str) -> Seen:
 
 
 def city_streams(world: World, _case: Case, _target: str) -> Seen:
-    """Tell whether every node of the city moves with the DR primary."""
+    """Return whether every node of the city cluster is streaming from the DR primary."""
     return all_seen((world.following(Side.CITY), *(world.nodes[site].streaming for site in world.city)))
 
 
@@ -145,7 +145,7 @@ def city_is_complete(world: World, _case: Case, _target: str) -> Seen:
 
 
 def is_stopped(world: World, _case: Case, target: str) -> Seen:
-    """Tell whether the site's database runs no more; off counts, unknown does not."""
+    """Return whether the site's database is stopped or confirmed off."""
     if world.sites[target].off is Seen.YES:
         return Seen.YES
     role = world.nodes[target].role
@@ -178,7 +178,7 @@ def is_member(world: World, _case: Case, target: str) -> Seen:
 
 
 def is_rid_of_old(world: World, _case: Case, target: str) -> Seen:
-    """Tell whether nothing is left at a site that could form the old store's majority again."""
+    """Return whether a site is free of old etcd data, which could restore the quorum of the replaced cluster."""
     member = world.member(target)
     return seen(None if member is Member.UNKNOWN else member is not Member.OLD)
 
@@ -192,12 +192,12 @@ def store_was_forced(world: World, case: Case, _target: str) -> Seen:
 
 
 def nobody_took_over(world: World, _case: Case, _target: str) -> Seen:
-    """Tell whether the DR site still follows and no member of the city's store was restarted alone."""
+    """Return whether the DR site is still a standby and no etcd member was restarted as a single-member cluster."""
     return all_seen((world.one_store, seen(world.forced == NOBODY), world.following(Side.DR)))
 
 
 def city_decides(world: World, _case: Case, _target: str) -> Seen:
-    """Tell whether the lease of the city's own cluster decides who leads."""
+    """Return whether the city cluster's own leader lease determines the primary."""
     return all_seen((world.quorum, negated(world.following(Side.CITY))))
 
 
@@ -206,5 +206,5 @@ def writes_pass(world: World, _case: Case, _target: str) -> Seen:
 
 
 def routed_to(side: Side) -> Look:
-    """Return a look at whether the entrance points to a side."""
+    """Return the condition that DNS and the database proxies route to the given cluster."""
     return lambda world, _case, _target: seen(None if world.route is None else world.route is side)

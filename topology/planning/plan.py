@@ -1,4 +1,4 @@
-"""Plans from an observed world, purely: no input, no output, no clock."""
+"""Builds failover and recovery plans from the observed cluster state. Pure: no I/O and no clock."""
 
 from __future__ import annotations
 
@@ -24,13 +24,16 @@ TABLE: dict[Kind, tuple[Rule, ...]] = {
 
 
 def plan(kind: Kind, world: World, case: Case) -> Plan | Refusal:
-    """Return the steps that are still to be done, or the first one whose guard does not hold.
+    """Return the remaining steps, or a refusal for the first step whose precondition does not hold.
 
-    Invariants of every plan: at most one side whose writes are acknowledged; no promotion before the lost sites are
-    fenced, and proven off where a fence on our side cannot stop them; nobody is promoted who lacks an acknowledged
-    write, unless a second person agreed; an unknown is never a pass. A guard is judged in the world that the steps
-    before it are expected to leave, and again by the executor in the world it then sees. Planning again from what is
-    seen after an interruption gives the rest of the plan.
+    Every plan keeps these invariants:
+    - At most one cluster acknowledges writes.
+    - No node is promoted before the lost sites are fenced and, where fencing cannot stop them, confirmed off.
+    - No node that lacks an acknowledged write is promoted without a second person's approval.
+    - An unknown observation never satisfies a precondition.
+
+    Each precondition is evaluated against the state that the earlier steps are expected to produce; the executor
+    evaluates it again against the observed state. Planning again after an interruption yields the rest of the plan.
     """
     steps: list[Step] = []
     for step in _candidates(TABLE[kind], world, case):
@@ -45,7 +48,7 @@ def plan(kind: Kind, world: World, case: Case) -> Plan | Refusal:
 
 
 def position(kind: Kind, step: Step) -> int:
-    """Return where the rule of a step stands in its plan."""
+    """Return the index of a step's rule among the rules of its plan kind."""
     return [rule.id for rule in TABLE[kind]].index(step.rule.id)
 
 

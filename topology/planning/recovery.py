@@ -1,4 +1,4 @@
-"""Says what is the matter with a service, and which plan leads out of it; pure."""
+"""Diagnoses a service from its observed state and selects a recovery plan. Pure: no I/O."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _ANY = Case((), "")
 
 @dataclass(frozen=True)
 class Notice:
-    """What citizens notice: whether they are served, and in words."""
+    """The impact on clients: whether they are served, and a description."""
 
     served: Seen
     text: Text
@@ -25,10 +25,10 @@ class Notice:
 
 @dataclass(frozen=True)
 class Situation:
-    """One row: what is the matter while `holds`, what citizens notice of it, and the plans that may lead out.
+    """A diagnosis rule: when it applies (`holds`), the problem, the impact on clients and the candidate plans.
 
-    Of several plans the first that its guards let pass is taken; where there is none, time or a repair has to help,
-    or what `fix` says.
+    The first candidate whose preconditions hold is chosen. Without one, the operator must wait, repair the failed
+    component, or follow `fix`.
     """
 
     id: str
@@ -41,9 +41,9 @@ class Situation:
 
 @dataclass(frozen=True)
 class Advice:
-    """What is the matter, and the `plan` that leads out; without one, `refused` are the steps that must not be done.
+    """The diagnosis of one service and its recovery `plan`. Without a plan, `refused` lists the blocked steps.
 
-    `leader` is the site that leads, NOBODY where none is known to.
+    `leader` is the site of the primary, or NO_SITE if no primary is known.
     """
 
     situation: str
@@ -60,7 +60,7 @@ class Advice:
 
 
 def advise(world: World, to: str = "") -> Advice:
-    """Return what to do for a service; `to` is the site that shall lead where a plan leaves the choice."""
+    """Diagnose a service and choose its recovery plan. `to` is the preferred site of the primary, given a choice."""
     found = next(row for row in SITUATIONS if row.holds(world))
     refused: list[Refusal] = []
     for kind, cases in found.ways:
@@ -75,7 +75,7 @@ def advise(world: World, to: str = "") -> Advice:
 
 
 def move_in_order(world: World, to: str) -> tuple[Kind, Case] | None:
-    """Return the plan by which a service that is led is led from another site, None where nobody leads."""
+    """Return the kind and context of the planned move of the primary to site `to`, or None if there is no primary."""
     if _dr_leads(world):
         return Kind.FAILBACK, Case(world.city, to)
     if not _city_leads(world):
@@ -84,7 +84,7 @@ def move_in_order(world: World, to: str) -> tuple[Kind, Case] | None:
 
 
 def leader(world: World) -> str:
-    """Return the site that leads, NOBODY where none is known to."""
+    """Return the site of the primary, or NO_SITE if no primary is known."""
     return world.dr if _dr_leads(world) else world.holder if _city_leads(world) else NOBODY
 
 
@@ -114,13 +114,13 @@ def _dr_leads(world: World) -> bool:
 
 
 def _is_held_back(world: World) -> bool:
-    """Tell whether a database of the city is stopped, or the site that leads is shut out, so that no copy follows."""
+    """Return whether replication is blocked because a city database is stopped or the primary's site is fenced."""
     stopped = any(_is(looks.is_stopped, world, site) for site in world.city)
     return stopped or world.sites[world.holder].fenced is not Seen.NO
 
 
 def _lacks_copy(world: World) -> bool:
-    """Tell whether a site of the city that does not lead is shut out or no synchronous copy."""
+    """Return whether a city site other than the primary's is fenced or is not a synchronous standby."""
     return any(
         world.sites[site].fenced is Seen.YES or not _is(looks.is_copy, world, site)
         for site in _others(world, world.holder)
@@ -128,7 +128,7 @@ def _lacks_copy(world: World) -> bool:
 
 
 def _waits_for_dr(world: World) -> bool:
-    """Tell whether the city's databases were off and wait to hear from the DR site whether it leads."""
+    """Return whether the city's databases restarted and are waiting to learn whether the DR site took over."""
     silent = all(world.nodes[site].role is Role.UNKNOWN for site in world.city)
     return bool(world.dr) and silent and _reached(world, *world.city) and not _reached(world, world.dr)
 
@@ -168,52 +168,59 @@ def _all_in(world: World) -> Iterator[Case]:
     yield from (Case((*world.city, *filter(None, [world.dr])), to) for to in world.city)
 
 
-_SERVED = Notice(Seen.YES, Text("they are served", "业务正常"))
-_BY_DR = Notice(Seen.YES, Text("they are served, by the DR site", "业务正常，由灾备中心提供"))
+_SERVED = Notice(Seen.YES, Text("the service is available", "业务正常"))
+_BY_DR = Notice(Seen.YES, Text("the service is available from the DR site", "业务正常，由灾备中心提供"))
 _NO_COPY = Notice(
-    Seen.YES, Text("they are served; the next failure may interrupt them", "业务正常；再次故障可能造成中断")
+    Seen.YES, Text("the service is available; another failure may interrupt it", "业务正常；再次故障可能造成中断")
 )
-_INTERRUPTED = Notice(Seen.NO, Text("they are not served", "业务中断"))
-_NOT_KNOWN = Notice(Seen.UNKNOWN, Text("that is not known", "情况未知"))
+_INTERRUPTED = Notice(Seen.NO, Text("the service is down", "业务中断"))
+_NOT_KNOWN = Notice(Seen.UNKNOWN, Text("availability is unknown", "情况未知"))
 WELL = "well"
 SITUATIONS: tuple[Situation, ...] = (
     Situation(
         "nobody-answers",
         lambda world: not any(_reached(world, site) for site in world.sites),
-        Text("no site answers from here", "从此处无法连接任何数据中心"),
+        Text("no site is reachable from this machine", "从本机无法连接任何数据中心"),
         _NOT_KNOWN,
     ),
     Situation(
         "dr-leads",
         lambda world: _dr_leads(world) and _reached(world, *world.city),
-        Text("{dr} leads, and the city is back", "{dr} 为主库，城内中心已恢复"),
+        Text("the primary is at {dr}, and the city sites are reachable again", "主库位于 {dr}，同城中心已恢复"),
         _BY_DR,
         ((Kind.FAILBACK, _back_to_city),),
     ),
     Situation(
         "dr-without-entrance",
         lambda world: _dr_leads(world) and world.route is not Side.DR,
-        Text("{dr} leads, but the entrance does not lead there", "{dr} 已成为主库，但统一入口尚未指向该中心"),
+        Text(
+            "the primary is at {dr}, but clients are not routed there yet", "主库位于 {dr}，但业务流量尚未路由到该中心"
+        ),
         _INTERRUPTED,
         ((Kind.CITY_FAILOVER, _dr_without_city),),
     ),
     Situation(
         "dr-leads-alone",
         _dr_leads,
-        Text("{dr} leads; {dark} cannot be reached", "{dr} 为主库；无法连接 {dark}"),
+        Text("the primary is at {dr}; {dark} cannot be reached", "主库位于 {dr}；无法连接 {dark}"),
         _BY_DR,
     ),
     Situation(
         "survivor-stopped-half-way",
         lambda world: world.forced != NOBODY and not _city_leads(world),
-        Text("{forced} was to take over alone and does not lead yet", "{forced} 正在独自接管，尚未成为主库"),
+        Text(
+            "the takeover by {forced} is incomplete: its database is not promoted yet",
+            "{forced} 正在独自接管，尚未成为主库",
+        ),
         _INTERRUPTED,
         ((Kind.TAKEOVER, _city_site_alone),),
     ),
     Situation(
         "survivor-leads",
         lambda world: world.forced != NOBODY and _reached(world, *world.sites),
-        Text("{forced} took over alone, and the other sites are back", "{forced} 已独自接管，其他中心已恢复"),
+        Text(
+            "{forced} took over alone, and the other sites are reachable again", "{forced} 已独自接管，其他中心已恢复"
+        ),
         _NO_COPY,
         ((Kind.TAKE_BACK, _city_site_alone),),
     ),
@@ -227,8 +234,8 @@ SITUATIONS: tuple[Situation, ...] = (
         "take-over-left",
         lambda world: _city_leads(world) and _reached(world, *world.city) and _is_held_back(world),
         Text(
-            "{leader} leads; databases are stopped or shut out for a take-over that never came",
-            "{leader} 为主库；为接管而停止或隔离的数据库尚未恢复，而接管并未发生",
+            "the primary is at {leader}; databases are still stopped or fenced for a takeover that did not happen",
+            "主库位于 {leader}；为接管而停止或隔离的数据库尚未恢复，而接管并未发生",
         ),
         _NO_COPY,
         ((Kind.RESTART, _all_in),),
@@ -237,8 +244,8 @@ SITUATIONS: tuple[Situation, ...] = (
         "without-copy",
         lambda world: _city_leads(world) and _reached(world, *world.city) and _lacks_copy(world),
         Text(
-            "{leader} leads; the other site of the city is shut out or no copy yet",
-            "{leader} 为主库；城内另一中心被隔离或尚未成为同步副本",
+            "the primary is at {leader}; the other city site is fenced or is not yet a synchronous standby",
+            "主库位于 {leader}；同城另一中心已隔离或尚未成为同步备库",
         ),
         _NO_COPY,
         ((Kind.REPROTECT, _city_site_without_another), (Kind.RESTART, _all_in)),
@@ -246,30 +253,36 @@ SITUATIONS: tuple[Situation, ...] = (
     Situation(
         "site-lost",
         lambda world: _city_leads(world) and not _reached(world, *world.city),
-        Text("{leader} leads; {dark} cannot be reached", "{leader} 为主库；无法连接 {dark}"),
+        Text("the primary is at {leader}; {dark} cannot be reached", "主库位于 {leader}；无法连接 {dark}"),
         _NO_COPY,
     ),
     Situation(
         "dr-lost",
         lambda world: _city_leads(world) and not _dr_follows(world),
-        Text("the city is well; {dr} is not known to follow it", "城内正常；无法确认 {dr} 正在跟随"),
+        Text(
+            "the city cluster is healthy; replication to {dr} cannot be confirmed",
+            "同城集群健康；无法确认 {dr} 正在复制",
+        ),
         _SERVED,
         ((Kind.RESTART, _all_in),),
     ),
     Situation(
-        WELL, _city_leads, Text("{leader} leads, and every copy follows", "{leader} 为主库，各副本均在跟随"), _SERVED
+        WELL,
+        _city_leads,
+        Text("the primary is at {leader}, and all standbys are replicating", "主库位于 {leader}，各备库均在复制"),
+        _SERVED,
     ),
     Situation(
         "nobody-leads",
         lambda world: _reached(world, *world.sites),
-        Text("every site can be reached, and nobody leads", "各中心均可连接，但没有主库"),
+        Text("all sites are reachable, but there is no primary", "各中心均可连接，但没有主库"),
         _INTERRUPTED,
         ((Kind.FAILBACK, _back_to_city), (Kind.CITY_SWITCHOVER, _dr_in_order), (Kind.RESTART, _all_in)),
     ),
     Situation(
         "city-lost",
         lambda world: not any(_reached(world, site) for site in world.city),
-        Text("the whole city cannot be reached: {dark}", "无法连接城内所有中心：{dark}"),
+        Text("all city sites are unreachable: {dark}", "无法连接同城所有中心：{dark}"),
         _INTERRUPTED,
         ((Kind.CITY_FAILOVER, _dr_without_city),),
     ),
@@ -277,19 +290,19 @@ SITUATIONS: tuple[Situation, ...] = (
         "city-waits",
         lambda world: world.quorum is Seen.YES and _waits_for_dr(world),
         Text(
-            "the city's databases were off, and wait: {dr} may have taken over, and cannot be reached",
-            "城内数据库曾停止运行，正等待 {dr} 答复其是否已接管；目前无法连接该中心",
+            "the city's databases restarted and are waiting, because {dr} is unreachable and may have taken over",
+            "同城数据库曾停止运行，正等待 {dr} 答复其是否已接管；目前无法连接该中心",
         ),
         _INTERRUPTED,
         fix=Text(
-            "ask the team at {dr}. If it did not take over, on each database host: sudo touch /run/patroni/started",
+            "ask the team at {dr}. If it did not take over, run on each database host: sudo touch /run/patroni/started",
             "请向 {dr} 的值班人员确认。若其未接管，请在各数据库主机上执行：sudo touch /run/patroni/started",
         ),
     ),
     Situation(
         "primary-lost",
         lambda world: world.quorum is Seen.YES,
-        Text("nobody leads; {dark} cannot be reached", "没有主库；无法连接 {dark}"),
+        Text("there is no primary; {dark} cannot be reached", "没有主库；无法连接 {dark}"),
         _INTERRUPTED,
         ((Kind.FAILOVER, _city_site_without_another), (Kind.RESTART, _all_in)),
     ),
@@ -297,11 +310,11 @@ SITUATIONS: tuple[Situation, ...] = (
         "majority-lost",
         lambda _: True,
         Text(
-            "nobody leads, and no majority is left to decide who may; {dark} cannot be reached",
+            "there is no primary, and etcd has lost its quorum; {dark} cannot be reached",
             "没有主库，且失去仲裁多数派；无法连接 {dark}",
         ),
         _INTERRUPTED,
         ((Kind.TAKEOVER, _city_site_alone), (Kind.CITY_FAILOVER, _dr_without_city)),
     ),
 )
-"""In order: the first that holds is what is the matter."""
+"""The diagnosis rules in order of precedence: the first that applies is the diagnosis."""

@@ -1,4 +1,4 @@
-"""What a plan is made of: rows with a rule, a guard, a proof that it is done, and what it costs."""
+"""The building blocks of a plan: step rules with a precondition, a completion check and a predicted duration."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from topology.planning.world import Seen, World
 
 
 class Kind(StrEnum):
-    """The plans there are; each has a table of rows."""
+    """The kinds of plan. Each has an ordered list of step rules."""
 
     SWITCHOVER = "switchover"
     FAILOVER = "failover"
@@ -26,7 +26,7 @@ class Kind(StrEnum):
 
 
 class Action(StrEnum):
-    """What an executor can do to the world; each is idempotent."""
+    """The actions that an executor can perform. Each is idempotent."""
 
     FENCE = "fence"
     UNFENCE = "unfence"
@@ -52,7 +52,7 @@ class Action(StrEnum):
 
 
 class Undo(StrEnum):
-    """`heal` always runs at the end, `person` never runs by itself, `none` has nothing to take back."""
+    """How a step is undone: `heal` automatically when the run ends, `person` only by an operator, `none` not at all."""
 
     HEAL = "heal"
     PERSON = "person"
@@ -60,7 +60,7 @@ class Undo(StrEnum):
 
 
 class Consent(StrEnum):
-    """Who must agree: nobody beyond the plan's start, or a second person because rows may be lost."""
+    """The approval a step needs: only that to start the plan, or also a second person's because data may be lost."""
 
     START = "start"
     SECOND_PERSON = "second-person"
@@ -68,7 +68,7 @@ class Consent(StrEnum):
 
 @dataclass(frozen=True)
 class Case:
-    """`lost` are the sites given up, `to` is the site that shall be primary."""
+    """The parameters of a plan: `lost` are the sites treated as failed, `to` is the site of the new primary."""
 
     lost: tuple[str, ...]
     to: str
@@ -80,12 +80,14 @@ Change = Callable[[World, Case, str], World]
 
 @dataclass(frozen=True)
 class Rule:
-    """One row: for each target, do `action` unless `done`, only when `guard` holds; `expect` is the world afterwards.
+    """The definition of a plan step: for each target, perform `action` unless `done` holds, provided `guard` holds.
 
-    `predicted_s` comes from measured runs (n in the reason where it is small). `timeout_s` without progress ends the
-    step as unknown; journals record it, so a run that began under another value does not resume.
-    `usual_s` is what runs took of a step that is given more, since it may need somebody to go and look; 0: the same.
-    `serves` is whether clients are served on while it is done: an outage does not count from it.
+    `expect` returns the cluster state expected after the step.
+    `predicted_s` is the duration, based on measured runs (`reason` gives the sample size if it is small).
+    After `timeout_s` without progress the step ends with an unknown outcome. Journals record the timeout, so a run
+    that started with a different value cannot be resumed.
+    `usual_s` is the measured duration if `predicted_s` adds time for a manual check; 0 means the same as `predicted_s`.
+    `serves` is true if clients are still served during the step, so that it does not mark the start of an outage.
     """
 
     id: str
@@ -105,7 +107,7 @@ class Rule:
 
 @dataclass(frozen=True)
 class Step:
-    """One row applied to one target; `id` is stable over a resumed run."""
+    """A step rule applied to one target site. Its `id` stays the same when a run is resumed."""
 
     rule: Rule
     target: str
@@ -117,7 +119,7 @@ class Step:
 
 @dataclass(frozen=True)
 class Plan:
-    """Steps in order; empty when the world is already as the plan wants it."""
+    """An ordered list of steps; empty if the cluster is already in the desired state."""
 
     kind: Kind
     case: Case
@@ -134,7 +136,7 @@ class Plan:
 
 @dataclass(frozen=True)
 class Refusal:
-    """The step whose guard does not hold; `answer` is no or unknown, and neither is a pass."""
+    """The step that blocks a plan because its precondition is false or unknown (`answer` says which)."""
 
     step: Step
     answer: Seen

@@ -1,4 +1,4 @@
-"""The observed world of one service over its sites; unknown is a value."""
+"""The observed state of one database service across its sites. Any observation may be unknown."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from enum import StrEnum
 
 
 class Seen(StrEnum):
-    """An observation: yes, no, or not known."""
+    """The result of an observation: yes, no or unknown."""
 
     YES = "yes"
     NO = "no"
@@ -16,7 +16,7 @@ class Seen(StrEnum):
 
 
 class Role(StrEnum):
-    """What a database node does; `standby-leader` leads a cluster that follows the other one."""
+    """The role of a database node. A `standby-leader` leads a Patroni standby cluster, which replicates the other."""
 
     PRIMARY = "primary"
     STANDBY = "standby"
@@ -26,7 +26,7 @@ class Role(StrEnum):
 
 
 class Member(StrEnum):
-    """A site's part of the consensus store: in it, data of a store that is no more, nothing, or not known."""
+    """The state of a site's etcd member: in the cluster, holding data of a replaced cluster, wiped, or unknown."""
 
     IN = "in"
     OLD = "old"
@@ -35,7 +35,7 @@ class Member(StrEnum):
 
 
 class Side(StrEnum):
-    """The two clusters of a service: the pair in the city, and the one at the DR site."""
+    """One of a service's two Patroni clusters: the one across the two same-city sites, or the one at the DR site."""
 
     CITY = "city"
     DR = "dr"
@@ -47,8 +47,10 @@ WHO_KNOWS = "?"
 
 @dataclass(frozen=True)
 class SiteView:
-    """`fenced`: every other border that answers refuses its packets (no: none does, unknown: some do);
-    `off`: its database is proven stopped for good.
+    """The observed state of one site.
+
+    `fenced` is yes if all other reachable sites drop its packets, no if none does, and unknown if only some do.
+    `off` is yes if its database is confirmed stopped and cannot restart by itself.
     """
 
     reached: Seen = Seen.YES
@@ -58,8 +60,10 @@ class SiteView:
 
 @dataclass(frozen=True)
 class NodeView:
-    """`streaming`: its replay moves with the node it follows, on the same history, never taken from its own word;
-    `complete`: it has replayed the last record that the other cluster wrote.
+    """The observed state of one database node.
+
+    `streaming`: its replay position advances with its upstream's, on the same timeline history. The status that the
+    node reports about itself is not trusted. `complete`: it has replayed the last WAL record of the other cluster.
     """
 
     role: Role = Role.STANDBY
@@ -69,13 +73,21 @@ class NodeView:
 
 @dataclass(frozen=True)
 class World:
-    """One service: `holder` is the site that holds the city's lease (NOBODY, WHO_KNOWS), `copies` the sites that must
-    have a write before it is acknowledged (None: unknown), `quorum` whether the city's consensus store answers us,
-    `members` what a site's part of it is, `forced` where it was restarted alone, `one_store` whether every member of it
-    answers and none leads but with a majority, `follows` which cluster follows the other, `forked` whether the two
-    clusters' histories differ, `route` where the entrance points, `writes` whether a client's write was acknowledged
-    just now, `saved` whether the city's writes beyond the fork are saved or there are none, `prepared` the site to
-    which a planned move was prepared.
+    """The observed state of one database service, from which recovery plans are built.
+
+    Attributes:
+        holder: The site that holds the city cluster's leader lease, or NO_SITE, or UNKNOWN_SITE.
+        copies: The sites that must receive a write before it is acknowledged; None if unknown.
+        quorum: Whether the city's etcd cluster responds.
+        members: The state of each site's etcd member.
+        forced: The site where etcd was restarted as a single-member cluster, if any.
+        one_store: Whether all etcd members respond and none is leader without a majority.
+        follows: Whether each cluster replicates from the other.
+        forked: Whether the timeline histories of the two clusters have diverged.
+        route: The cluster that DNS and the database proxies route to.
+        writes: Whether a client write has just been acknowledged.
+        saved: Whether the city's writes after the point of divergence are saved, or there are none.
+        prepared: The site to which a switchover has been prepared.
     """
 
     sites: Mapping[str, SiteView]
@@ -96,45 +108,45 @@ class World:
     prepared: str = NOBODY
 
     def following(self, side: Side) -> Seen:
-        """Return whether a cluster follows the other one; in a healthy cloud the DR cluster does."""
+        """Return whether a cluster replicates from the other. Normally only the DR cluster does."""
         return (self.follows or {Side.CITY: Seen.NO, Side.DR: Seen.YES})[side]
 
     def member(self, site: str) -> Member:
-        """Return what a site's part of the consensus store is."""
+        """Return the state of a site's etcd member."""
         return (self.members or {}).get(site, Member.IN)
 
     def with_site(self, name: str, **changes: Seen) -> World:
-        """Return the world with one site seen otherwise."""
+        """Return a copy with changed observations of one site."""
         return replace(self, sites={**self.sites, name: replace(self.sites[name], **changes)})
 
     def with_nodes(self, roles: Mapping[str, Role], streaming: Seen = Seen.YES) -> World:
-        """Return the world with these nodes in these roles."""
+        """Return a copy in which the given nodes have the given roles."""
         return replace(self, nodes={**self.nodes, **{site: NodeView(role, streaming) for site, role in roles.items()}})
 
     def with_complete(self, *sites: str) -> World:
-        """Return the world in which these sites have the last record that the other cluster wrote."""
+        """Return a copy in which the given sites have replayed the other cluster's last WAL record."""
         nodes = {site: replace(self.nodes[site], complete=Seen.YES) for site in sites}
         return replace(self, nodes={**self.nodes, **nodes})
 
     def with_follows(self, side: Side, seen: Seen) -> World:
-        """Return the world with one cluster following the other, or not."""
+        """Return a copy that changes whether one cluster replicates from the other."""
         return replace(self, follows={**{s: self.following(s) for s in Side}, side: seen})
 
     def with_member(self, site: str, member: Member) -> World:
-        """Return the world with another part of the consensus store at a site."""
+        """Return a copy with a changed state of one site's etcd member."""
         return replace(self, members={**{s: self.member(s) for s in self.sites}, site: member})
 
 
 def all_seen(answers: Iterable[Seen]) -> Seen:
-    """Return yes when all are, no when one is not, else unknown."""
+    """Return the three-valued AND: no if any answer is no, else unknown if any is unknown, else yes."""
     found = set(answers)
     if Seen.NO in found:
         return Seen.NO
     return Seen.UNKNOWN if Seen.UNKNOWN in found else Seen.YES
 
 
-def seen(fact: bool | None) -> Seen:  # noqa: FBT001 - the one place where truth becomes an observation
-    """Return what is seen of a fact; None is not known."""
+def seen(fact: bool | None) -> Seen:  # noqa: FBT001 - the boolean is the value to convert, not a flag
+    """Convert an optional boolean to a Tristate; None becomes unknown."""
     return Seen.UNKNOWN if fact is None else Seen.YES if fact else Seen.NO
 
 
