@@ -1,4 +1,4 @@
-"""Which failures a cloud survives, which not and why: one frozen value."""
+"""The resilience assessment of a cloud: which failures it survives, which it does not, and why."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ Outcome = tuple[Subject, Judged]
 
 @dataclass(frozen=True)
 class Assessment:
-    """`effects` are the failures of sites and lines; `findings` also have those of single hosts.
+    """The graded outcome of every single and double failure for every service and application of a cloud.
 
-    What does not work even while all is well is in `unwell`, and no failure is held against it.
-
-    `rooms` are by the number of an effect that darkens sites. `city_lost` is what becomes of everything when no active
-    site is left.
+    `effects` lists the site and link failures; `findings` also covers failures of single hosts.
+    `inoperable` lists subjects that do not work even without a failure; they are excluded from the failure analysis.
+    `rooms` gives the spare capacity after each site failure, by index into `effects`.
+    `city_lost` gives the outcomes when all active sites are lost.
     """
 
     cloud: Cloud = field(repr=False)
@@ -39,7 +39,7 @@ class Assessment:
 
     @property
     def broken(self) -> tuple[tuple[Key, Subject, Judged], ...]:
-        """The single failures that break the promise of a tier, each with what is promised and not kept."""
+        """The single failures that violate a tier's objectives, each with the affected subject and its outcome."""
         return tuple(
             (key, found.subject, judged)
             for found in self.findings
@@ -48,25 +48,25 @@ class Assessment:
         )
 
     def outcomes(self, key: Key) -> Iterator[Outcome]:
-        """Yield what a single failure does to each subject that meets it."""
+        """Yield the outcome of a single failure for each subject that is exposed to it."""
         return ((found.subject, found.singles[key]) for found in self.findings if key in found.singles)
 
     @property
     def shared(self) -> tuple[Key, ...]:
-        """Every single failure that several subjects may meet; those of an application's hosts are in its findings."""
+        """The single failures that can affect several subjects, which excludes those of an application's own hosts."""
         met = (key for found in self.findings for key in found.singles)
         return tuple(dict.fromkeys(key for key in met if isinstance(key, int) or key.service))
 
     @property
     def site_lost(self) -> dict[str, tuple[Outcome, ...]]:
-        """What becomes of everything that is judged when one active site is lost, by that site."""
+        """The outcomes for all graded subjects when one active site is lost, by site."""
         active = [name for name, site in self.cloud.sites.items() if site.role is SiteRole.ACTIVE]
         alone = {effect.sites: number for number, effect in enumerate(self.effects) if not effect.lines}
         return {site: tuple(one for one in self.outcomes(alone[frozenset({site})]) if one[0].judged) for site in active}
 
 
 def assess(cloud: Cloud, learned: Learned | None = None) -> Assessment:
-    """Judge every single and every double failure; `learned` are seconds that this cloud's own drills measured."""
+    """Grade every single and double failure. `learned` holds step durations measured in this cloud's drills."""
     effects, known = effects_of(cloud), learned or {}
     search = Search(cloud, effects, known)
     placed = subjects_of(cloud)

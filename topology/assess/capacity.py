@@ -1,4 +1,4 @@
-"""What stands at each site, and whether the others have room for it."""
+"""Resource usage per site, and whether the remaining sites can absorb the servers of a failed one."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ Amount = Counter[str]
 
 @dataclass(frozen=True)
 class Room:
-    """What the servers of dark sites take, and what is free at each site that is up."""
+    """The resources that the servers of the failed sites need (`lost`) and those free at each remaining site."""
 
     lost: Amount
     free: Mapping[str, Amount]
 
     @cached_property
     def fits(self) -> bool:
-        """Whether the sites that are up have room for all that was lost."""
+        """Whether the remaining sites together have enough capacity for the lost servers."""
         left = sum(self.free.values(), Amount())
         return all(left[name] >= need for name, need in self.lost.items())
 
 
 class Capacity:
-    """The sites of a cloud with all that is placed there."""
+    """The total and the used resources of each site of a cloud."""
 
     def __init__(self, cloud: Cloud) -> None:
         self.used = {site: Amount() for site in cloud.sites}
@@ -44,6 +44,6 @@ class Capacity:
         }
 
     def without(self, dark: Collection[str]) -> Room:
-        """Return what is left when some sites are dark."""
+        """Return the needed and the free resources after the given sites fail."""
         lost = sum((self.used[site] for site in dark), Amount())
         return Room(lost, {site: has - self.used[site] for site, has in self._has.items() if site not in dark})

@@ -1,4 +1,4 @@
-"""How many single and double failures a cloud survives; each host counts, and not every pair has to be looked at."""
+"""Counts the single and double failures that a cloud survives, per host, without enumerating every pair."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ Counts = Counter[Grade]
 
 
 class Census:
-    """Counts the failures of a cloud by the worst that each does to anything that is judged.
+    """Counts a cloud's failures by the worst grade that each causes for any graded subject.
 
-    Sites, lines and the hosts of services are met by several subjects, the hosts of an application by it alone.
+    A failed site, link or service host can affect several subjects; an application's host affects only that application.
     """
 
     def __init__(self, effects: Sequence[Effect], placed: Collection[Subject], findings: Collection[Findings]) -> None:
@@ -43,7 +43,7 @@ class Census:
     def doubles(self) -> Counts:
         """Return how many pairs of failures there are of each grade.
 
-        Two failures that no subject meets together do what the worse of them does alone.
+        A pair of failures with no subject in common has the grade of the worse of the two.
         """
         singles, counts, below = self.singles(), Counter[Grade](), 0
         for grade in Grade:
@@ -56,7 +56,7 @@ class Census:
         return counts
 
     def _worse(self) -> Iterator[tuple[Grade, Grade, int]]:
-        """Yield the pairs that are worse than either alone: that grade, the one together, how many there are."""
+        """Yield (grade alone, grade combined, number of pairs) for pairs that are worse than either failure alone."""
         shared: dict[Pair, Grade] = {}
         for found in self._judged:
             for pair, judged in found.doubles.items():

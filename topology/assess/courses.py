@@ -1,4 +1,4 @@
-"""What becomes of a database after failures: who leads it, by whose decision, after how long, with what loss."""
+"""The outcome of failures for a database: the new primary, whether an operator must act, outage and data loss."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from topology.assess.ways_out import WayOut, ways_out
 
 
 class Survival(IntEnum):
-    """How something goes on, the best first: not touched, by itself, when a person decides so, nobody knows, not."""
+    """How a service survives, best first: unaffected, automatically, by an operator's decision, unknown, not at all."""
 
     UNTOUCHED = 0
     ITSELF = 1
@@ -24,7 +24,7 @@ class Survival(IntEnum):
 
 
 class Loss(StrEnum):
-    """Acknowledged writes that are gone: none, those a copy had not received yet, or nobody knows."""
+    """The loss of acknowledged writes: none, those not yet replicated, or unknown."""
 
     NONE = "none"
     UNSENT = "unsent"
@@ -32,10 +32,11 @@ class Loss(StrEnum):
 
 
 class Course(NamedTuple):
-    """`leader` is the site that leads afterwards, `knows` are the sites whose proxies can know it.
+    """One possible outcome of a failure for a database.
 
-    `given_up` are sites that people shut out for good, `quorum` is whether the store still has a majority by itself.
-    `terms` make up the outage; a person's decision comes on top.
+    `leader` is the site of the primary afterwards, and `knows` lists the sites whose proxies can discover it.
+    `given_up` lists the sites that an operator fences. `quorum` is whether etcd keeps its quorum without intervention.
+    `terms` are the phases of the outage, excluding the time an operator takes to decide.
     """
 
     survival: Survival
@@ -48,7 +49,7 @@ class Course(NamedTuple):
 
 
 def courses(database: Database, states: Iterable[State], damage: Damage) -> frozenset[Course]:
-    """Return what each state means for clients, or leads to by the best that people can do."""
+    """Return the outcome of each state, assuming the best recovery plan wherever an operator must act."""
     return frozenset(_course(database, state, damage)._replace(quorum=bool(state.voice)) for state in states)
 
 
@@ -72,7 +73,7 @@ def _course(database: Database, state: State, damage: Damage) -> Course:
 
 
 def _has_lost(database: Database, state: State) -> bool:
-    """Tell whether a server has taken over that nobody waited for."""
+    """Return whether an asynchronous standby was promoted, which loses unreplicated writes."""
     return state.took_over and not database.sync
 
 

@@ -1,4 +1,4 @@
-"""What is left of some hosts after failures, and where a majority of a consensus store is heard."""
+"""Models which hosts survive a set of failures, and which sites still reach an etcd quorum."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import NamedTuple
 from topology.assess.ground import Ground
 
 Placement = tuple[tuple[str, int], ...]
-"""Servers by site."""
+"""The number of servers per site."""
 
 
 class Post(NamedTuple):
-    """Servers that can stand for each other: what they do, where; `votes` is false for a DR server without a store."""
+    """The role and site of interchangeable servers. `votes` is false for a DR server without an etcd member."""
 
     role: str
     site: str
@@ -20,13 +20,13 @@ class Post(NamedTuple):
 
 
 class Damage(NamedTuple):
-    """The ground that is left, and a post for each single host that is down besides."""
+    """A failure state: the remaining site connectivity, and in `hits` one entry per additional failed host."""
 
     ground: Ground
     hits: tuple[Post, ...] = ()
 
     def left(self, post: Post, count: int) -> int:
-        """Return how many of the servers at a post are up."""
+        """Return how many of the `count` servers with this role and site are up."""
         return count - self.hits.count(post) if post.site in self.ground.near else 0
 
     def standing(self, role: str, placed: Placement) -> tuple[str, ...]:
@@ -35,12 +35,12 @@ class Damage(NamedTuple):
 
 
 class Store(NamedTuple):
-    """A consensus store by its members."""
+    """The model of an etcd cluster: its number of members per site."""
 
     members: Placement
 
     def leaders(self, damage: Damage, before: str = "") -> tuple[str, ...]:
-        """Return the sites whose members may lead a majority now: the one that did before as long as it can."""
+        """Return the sites that can host the etcd leader; only the previous leader's site if it still has a quorum."""
         up = {site: damage.left(Post("store", site), count) for site, count in self.members}
         most = sum(count for _, count in self.members)
         able = tuple(
@@ -51,7 +51,7 @@ class Store(NamedTuple):
         return (before,) if before in able else able
 
     def heard_from(self, damage: Damage, leader: str) -> frozenset[str]:
-        """Return the sites that reach a member which follows this leader; none without one."""
+        """Return the sites that reach an etcd member connected to this leader; none if there is no leader."""
         return frozenset(self._hearing(damage, leader)) if leader else frozenset()
 
     def _hearing(self, damage: Damage, leader: str) -> Iterator[str]:

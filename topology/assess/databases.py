@@ -1,4 +1,4 @@
-"""What a database cluster does by itself when something fails; measured on real ones (docs/replication.md)."""
+"""Models how a Patroni cluster reacts to failures by itself, based on measurements (docs/replication.md)."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from typing import NamedTuple
 from topology.assess.damage import Damage, Placement, Post, Store
 
 Node = tuple[str, int]
-"""A server by its site and number, counting from 0; single hosts go down in this order."""
+"""A server, as its site and zero-based index. Single-host failures hit the lowest indexes first."""
 ENOUGH = 4
-"""Two servers of a site that are hit, a primary and a copy that are not: more of them change nothing."""
+"""Servers modelled per site: two that fail, a primary and a standby. More would not change any outcome."""
 
 
 class Database(NamedTuple):
-    """A database service: its servers at active sites, those at DR sites, and the store that decides who leads.
+    """The model of a database service: its servers at active sites and at DR sites, and its etcd cluster.
 
-    `sync`: a commit waits for one more server of the city; `strict`: it does so even where none is left. `lease_s` is
-    how long a primary holds its lease.
+    `sync`: a commit waits for one standby in the city. `strict`: it waits even if no standby is left.
+    `lease_s` is the TTL of the primary's leader lease.
     """
 
     city: Placement
@@ -32,18 +32,24 @@ class Database(NamedTuple):
         return tuple((site, number) for site, count in self.city for number in range(min(count, ENOUGH)))
 
     def follows_at(self, damage: Damage) -> tuple[str, ...]:
-        """Return the DR sites whose cluster can still lead: a majority of the store of its own is up."""
+        """Return the DR sites whose cluster can still be promoted, because its own etcd has a quorum."""
         return tuple(
             site for site, count in self.dr if 2 * damage.left(Post("database", site), voters(count)) > voters(count)
         )
 
 
 class State(NamedTuple):
-    """`leader` writes as long as it `leads`, else it did last; `complete` are those that have every write it promised.
+    """One possible state of a modelled database cluster.
 
-    `copy` is the one that commits wait for, `voice` the site that leads the store. What has happened on the way:
-    another took over, commits waited for a copy that was gone. `stuck`: commits wait for a copy that is not there.
-    `doubtful`: nobody has measured what happens then.
+    Attributes:
+        voice: The site of the etcd leader.
+        leader: The primary, or the last primary if `leads` is false.
+        copy: The synchronous standby.
+        complete: The nodes that have every acknowledged write.
+        took_over: A standby has been promoted.
+        waited: Commits had to wait for a failed synchronous standby.
+        stuck: Commits block because no synchronous standby is available.
+        doubtful: The behaviour in this state has not been measured.
     """
 
     voice: str
@@ -58,12 +64,12 @@ class State(NamedTuple):
 
 
 def voters(servers: int) -> int:
-    """Return how many servers of a DR cluster hold its own store: an odd number."""
+    """Return how many servers of a DR cluster are members of its own etcd: the largest odd number."""
     return servers if servers % 2 else max(servers - 1, 0)
 
 
 def healthy(database: Database, damage: Damage) -> frozenset[State]:
-    """Return the states a cluster can be in while nothing has failed: whoever leads, whoever is the copy."""
+    """Return the possible states without failures: every choice of primary and synchronous standby."""
     found: set[State] = set()
     for voice in database.store.leaders(damage):
         heard = database.store.heard_from(damage, voice)
@@ -75,7 +81,7 @@ def healthy(database: Database, damage: Damage) -> frozenset[State]:
 
 
 def settled(database: Database, states: Iterable[State], damage: Damage) -> frozenset[State]:
-    """Return the states that these can come to by themselves after more has failed."""
+    """Return the states that the cluster can reach by itself from `states` after further failures."""
     return frozenset(after for state in states for after in _settled(database, state, damage))
 
 
@@ -95,7 +101,7 @@ def _led(database: Database, state: State, heard: frozenset[str], damage: Damage
             yield from _with_copy(database, state, up, damage)
             return
         if all(node in up and damage.ground.joined(node[0], state.leader[0]) for node in database.nodes):
-            # without a store the primary goes on while every other node agrees; measured only where none has a store
+            # Without etcd, the primary stays up while it reaches all other nodes. Measured only if none reaches etcd.
             yield state._replace(doubtful=any(site in heard for site, _ in database.nodes))
             return
     heirs = [n for n in up if n != state.leader and n[0] in heard and (n in state.complete or not database.sync)]
@@ -106,7 +112,7 @@ def _led(database: Database, state: State, heard: frozenset[str], damage: Damage
 
 
 def _with_copy(database: Database, state: State, up: tuple[Node, ...], damage: Damage) -> Iterator[State]:
-    """Yield a primary's state with each copy that it may find among those it reaches."""
+    """Yield one state for each reachable node that the primary could choose as its synchronous standby."""
     leader = state.leader
     near = [node for node in up if node != leader and damage.ground.joined(node[0], leader[0])]
     if not database.sync:
@@ -116,7 +122,7 @@ def _with_copy(database: Database, state: State, up: tuple[Node, ...], damage: D
     elif near:
         yield from (_copied(state, node) for node in near)
     elif database.strict:
-        # the standby at a DR site counts when no other is left
+        # A standby at a DR site becomes synchronous if no other standby is left.
         remote = [(site, 0) for site in database.follows_at(damage) if damage.ground.joined(site, leader[0])]
         yield from (_copied(state, node) for node in remote)
         if not remote:
@@ -131,6 +137,6 @@ def _copied(state: State, copy: Node | None) -> State:
 
 
 def stands(node: Node, damage: Damage) -> bool:
-    """Tell whether a server is up."""
+    """Return whether a server is up."""
     site, number = node
     return site in damage.ground.near and number >= damage.hits.count(Post("database", site))

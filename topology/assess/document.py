@@ -1,4 +1,4 @@
-"""An assessment as JSON values; texts are in both languages."""
+"""Serialises an assessment to JSON values, with texts in both languages."""
 
 from __future__ import annotations
 
@@ -19,9 +19,10 @@ JSON = dict[str, Any]
 
 
 def document(assessment: Assessment) -> JSON:
-    """Return the assessment: `failures` are single ones, `pairs` those that are worse together than either alone.
+    """Return the assessment as JSON values.
 
-    `tiers` are named with the strictest first.
+    `failures` lists single failures, `pairs` the double failures that are worse than either alone, and `tiers` the tier
+    names, strictest first.
     """
     tiers = assessment.cloud.tiers
     return {
@@ -39,7 +40,7 @@ def document(assessment: Assessment) -> JSON:
 
 
 def counts(numbers: Counts) -> JSON:
-    """Return how many failures there are of each grade, and in all."""
+    """Return the number of failures per grade and in total."""
     return {"total": numbers.total(), **{grade.name.lower(): numbers[grade] for grade in Grade}}
 
 
@@ -57,9 +58,9 @@ def unwell(assessment: Assessment, pair: Outcome) -> JSON:
 
 
 def outcome(assessment: Assessment, pair: Outcome) -> JSON:
-    """Return what becomes of one subject.
+    """Return the outcome for one subject as JSON values.
 
-    `seconds` is the outage without the time in which people decide, `usual_seconds` what it was in drills.
+    `seconds` is the predicted outage without operator decision time; `usual_seconds` is the outage seen in drills.
     """
     one, judged = pair
     fate, learned = judged.fate, assessment.learned
@@ -84,9 +85,9 @@ def outcome(assessment: Assessment, pair: Outcome) -> JSON:
 
 
 def parts(assessment: Assessment, key: Key, found: Findings | None = None) -> list[JSON]:
-    """Return what fails: every part whose failure is this one, or any one of some hosts.
+    """Return the components of a failure: all that have the same effect, or a group of which any one host fails.
 
-    `any_of` are the names of a service's servers, or the applications that each have `number` of them there.
+    `any_of` names the service's servers, or the applications that each have `number` servers at the site.
     """
     if isinstance(key, int):
         return [{"kind": str(part.kind), "name": part.name} for part in assessment.effects[key].parts]
@@ -127,7 +128,7 @@ def _room(room: Room | None) -> JSON | None:
 
 
 def _terms(assessment: Assessment) -> JSON:
-    """Return what each term of an outage is, and where its seconds come from."""
+    """Return the description of each outage phase and the source of its duration."""
     learned = assessment.learned
     judged = [one for found in assessment.findings for one in (*found.singles.values(), *found.doubles.values())]
     judged += [one for _, one in assessment.city_lost]

@@ -1,4 +1,4 @@
-"""What drills have shown of a cloud, as whoever keeps their reports passes it in."""
+"""Drill results, supplied by the caller, that serve as evidence in an assessment."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from topology.language.drill_requirements import REHEARSALS
 
 @dataclass(frozen=True)
 class Drilled:
-    """One drill that came to its end; `outage_s` and `lost` are None where nothing was measured.
+    """The result of one completed drill. `outage_s` and `lost` are None if they were not measured.
 
-    `topology_sha256` is the digest of the topology that it was run on.
+    `topology_sha256` is the digest of the topology that the drill ran on.
     """
 
     run: str
@@ -26,7 +26,7 @@ class Drilled:
 
     @property
     def gone(self) -> tuple[str, ...]:
-        """What it took away."""
+        """The components whose failure the drill's scenario simulates."""
         known = REHEARSALS.get(self.scenario)
         return known.gone if known else ()
 
@@ -35,6 +35,6 @@ class Drilled:
 
 
 def last_passed(drills: Iterable[Drilled], gone: str) -> Drilled | None:
-    """Return the latest drill that passed and took this away."""
+    """Return the latest passed drill that simulated the failure of the component `gone`."""
     passed = (one for one in drills if one.verdict == "pass" and gone in one.gone)
     return max(passed, key=lambda one: (one.day, one.run), default=None)

@@ -1,4 +1,4 @@
-"""What becomes of each kind of thing after failures, as its clients see it."""
+"""Predicts the outcome of failures for each kind of service, from its clients' point of view."""
 
 from __future__ import annotations
 
@@ -14,13 +14,14 @@ from topology.assess.shapes import Portal, Replicas, Servers, Shape
 from topology.assess.terms import Term
 
 Path = tuple[Damage, ...]
-"""What is gone after each failure, one after the other; a single entry for all at once."""
+"""The cumulative failure state after each successive failure; a single entry if all occur at once."""
 
 
 class Fate(NamedTuple):
-    """`serves` are the sites at which clients are served afterwards, `leader` the one that leads its database.
+    """One possible outcome of failures for a service or an application.
 
-    `quorum` is whether the store that decides who leads has a majority; None for what needs no store.
+    `serves` lists the sites that serve clients afterwards, and `leader` is the site of its database's primary.
+    `quorum` is whether its etcd cluster has a quorum, or None if it does not depend on etcd.
     """
 
     survival: Survival
@@ -32,7 +33,7 @@ class Fate(NamedTuple):
 
 
 class Fates:
-    """Answers for one cloud, each question once."""
+    """Predicts failure outcomes for one cloud and caches them."""
 
     def __init__(self, whole: Ground) -> None:
         self._whole = Damage(whole)
@@ -41,11 +42,11 @@ class Fates:
         self._known: dict[tuple[type, Shape, Path], frozenset[Fate]] = {}
 
     def of(self, shape: Shape, path: Path) -> frozenset[Fate]:
-        """Return what can become of it; several, where it depends on who led before."""
-        # two shapes of different kinds may hold the same values
+        """Return the possible outcomes; there are several if they depend on where the primary was."""
+        # Models of different types can be equal as tuples, so the type is part of the cache key.
         question = type(shape), shape, path
         if question not in self._known:
-            # a database that nobody can lead while all is well has no course at all
+            # A database that cannot elect a primary even without failures has no outcomes, and counts as down.
             self._known[question] = frozenset(self._answer(shape, path)) or frozenset({Fate(Survival.NOT)})
         return self._known[question]
 
@@ -77,7 +78,7 @@ class Fates:
 
 
 def _of_database(path: Path) -> Path:
-    """Return the path with those hosts alone that a database has anything to do with."""
+    """Return the failure sequence without the host failures that cannot affect a database."""
     return tuple(Damage(d.ground, tuple(h for h in d.hits if h.role in {"database", "store"})) for d in path)
 
 
@@ -93,7 +94,7 @@ def _some_gone(placed: Placement, damage: Damage) -> bool:
 
 
 def _of_replicas(shape: Replicas, damage: Damage) -> Fate:
-    """Judge by the worst-placed object: the one whose copies are on the very servers that are down."""
+    """Predict the outcome for the worst-placed object, whose replicas are on exactly the failed servers."""
     down = {site: count - damage.left(Post("server", site), count) for site, count in shape.servers}
     each = shape.copies // len(down)
     copies = {site: max(0, each - gone) for site, gone in down.items()}
@@ -108,7 +109,7 @@ def _of_replicas(shape: Replicas, damage: Damage) -> Fate:
     whole = tuple(site for site, gone in down.items() if not gone)
     if not whole:
         return Fate(Survival.NOT)
-    # A site with a whole copy still reads, and an operator can let it write alone.
+    # A site with a complete replica still serves reads, and an operator can allow it to accept writes alone.
     unsent = shape.copies - len(whole) >= shape.quorum
     return Fate(Survival.PERSON, whole, whole[0], Loss.UNSENT if unsent else Loss.NONE)
 
@@ -137,7 +138,7 @@ def _of_portal(shape: Portal, course: Course, damage: Damage) -> Fate:
 
 
 def _ready(shape: Portal, course: Course, damage: Damage) -> Iterator[str]:
-    """Yield the sites at which it reaches a proxy that reaches the primary and can know of it."""
+    """Yield the sites where the application reaches a proxy that can discover and reach the primary."""
     joined = damage.ground.joined
     doors = [site for site in damage.standing("entrance", shape.entrance) if site in course.knows]
     doors = [site for site in doors if joined(site, course.leader)]

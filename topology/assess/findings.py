@@ -1,4 +1,4 @@
-"""What single failures do to promises, as findings at the lines of the topology."""
+"""Reports the effect of single failures on tier objectives as findings at their lines in the topology file."""
 
 from __future__ import annotations
 
@@ -18,22 +18,25 @@ from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.rules import Path, Rule
 from topology.language.positions import Places
 
-BROKEN = Rule("A001", Text("What a tier promises outlives every single failure.", "等级的承诺能承受任何单一故障。"))
+BROKEN = Rule("A001", Text("Tier objectives are met after every single failure.", "任何单一故障下均能达到等级目标。"))
 UNKNOWN = Rule(
     "A002",
-    Text("What every single failure does to a promise is known.", "任何单一故障对承诺的后果均为已知。"),
+    Text("The effect of every single failure on tier objectives is known.", "任何单一故障对等级目标的影响均为已知。"),
     Severity.WARNING,
 )
 PERSON = Rule(
-    "A003", Text("Nobody has to decide anything for service to go on.", "无需人工决定即可继续服务。"), Severity.NOTE
+    "A003", Text("Service continues without an operator's decision.", "无需人工决定即可继续服务。"), Severity.NOTE
 )
 UNPROMISED = Rule(
     "A004",
-    Text("What ends with a single failure has no tier: nothing was promised.", "随单一故障中断者没有等级：并无承诺。"),
+    Text(
+        "A service that a single failure stops has no tier, so no objective is violated.",
+        "因单一故障而中断的服务未设等级，因此不违反任何目标。",
+    ),
     Severity.NOTE,
 )
 IDLE = Rule(
-    "A005", Text("What the topology has works while nothing has failed.", "没有任何故障时，拓扑中的一切均可工作。")
+    "A005", Text("Everything in the topology works when nothing has failed.", "没有任何故障时，拓扑中的一切均可工作。")
 )
 ASSESS_RULES: dict[str, Rule] = {rule.id: rule for rule in (BROKEN, UNKNOWN, PERSON, UNPROMISED, IDLE)}
 _BY_GRADE = {Grade.PERSON: PERSON, Grade.UNKNOWN: UNKNOWN, Grade.BROKEN: BROKEN, Grade.DOWN: BROKEN}
@@ -41,14 +44,14 @@ NOTHING_FAILED = Text("no failure at all", "没有任何故障")
 
 
 class Struck(NamedTuple):
-    """Failures that do the same, each by its name, and what speaks against them."""
+    """The names of failures that have the same effect, and the findings that they cause."""
 
     failures: tuple[Text, ...]
     findings: tuple[Finding, ...]
 
 
 def struck(assessment: Assessment, places: Places, since: Since | None = None) -> Iterator[Struck]:
-    """Yield every single failure with its findings; with `since`, those of what fares worse now alone."""
+    """Yield every single failure with its findings; with `since`, only findings for outcomes that became worse."""
     finder = _Finder(assessment, places, since)
     yield Struck((NOTHING_FAILED,), tuple(finder.idle()))
     for key in assessment.shared:
@@ -67,12 +70,14 @@ def struck(assessment: Assessment, places: Places, since: Since | None = None) -
 
 @dataclass(frozen=True)
 class _Finder:
+    """Builds the findings of an assessment and locates them in the topology file."""
+
     assessment: Assessment
     places: Places
     since: Since | None
 
     def findings(self, outcomes: Iterable[Outcome], parts: Sequence[Part], failure: Text) -> Iterator[Finding]:
-        """Yield what a failure does to promises, a finding for all that are placed alike."""
+        """Yield the findings that a failure causes, one for each group of identically placed subjects."""
         for subject, judged in outcomes:
             names = [name for name in subject.members if self._counts(name, parts)]
             if names and subject.judged and judged.grade is not Grade.KEPT:
@@ -80,7 +85,7 @@ class _Finder:
                 yield self._finding(rule, (subject, judged), failure, names)
 
     def idle(self) -> Iterator[Finding]:
-        """Yield what does not work even now."""
+        """Yield findings for subjects that do not work even without a failure."""
         for subject, judged in self.assessment.unwell:
             names = [name for name in subject.members if self.since is None or name in self.since.unwell]
             if names and subject.judged:
@@ -108,7 +113,7 @@ class _Finder:
 
     @cached_property
     def _owners(self) -> dict[str, Path]:
-        """Where in the topology each service and each application stands."""
+        """The topology path of each service and application, by name."""
         cloud = self.assessment.cloud
         applications: dict[str, Path] = {
             f"{name}-{own}": ("departments", name, "applications", own)

@@ -1,4 +1,4 @@
-"""What failures leave of the sites and the ways between them."""
+"""Computes which sites are up and reach each other after site and link failures."""
 
 from __future__ import annotations
 
@@ -13,20 +13,20 @@ from topology.model import Cloud
 
 @dataclass(frozen=True, eq=False)
 class Ground:
-    """`near` has, for each site that is up, the sites that it reaches, itself among them.
+    """The connectivity between sites: `near` maps each site that is up to the sites it reaches, including itself.
 
-    There is one object for each such state of a cloud, so that grounds are compared and remembered by identity.
+    Instances are interned per cloud, so they are compared and cached by identity.
     """
 
     near: Mapping[str, frozenset[str]]
 
     def joined(self, one: str, other: str) -> bool:
-        """Tell whether two sites are up and reach each other; a site reaches itself."""
+        """Return whether two sites are up and reach each other. A site reaches itself."""
         return other in self.near.get(one, ())
 
 
 class Grounds:
-    """Makes the grounds of one cloud, each once."""
+    """Creates and interns the Connectivity objects of one cloud."""
 
     def __init__(self, cloud: Cloud) -> None:
         self._sites = tuple(cloud.sites)
@@ -34,12 +34,12 @@ class Grounds:
         self._known: dict[object, Ground] = {}
 
     def after(self, *effects: Effect) -> Ground:
-        """Return what is left after some failures; the whole ground after none."""
+        """Return the connectivity after the given failures; full connectivity if there are none."""
         dark = frozenset[str]().union(*(effect.sites for effect in effects))
         cut = frozenset[str]().union(*(effect.lines for effect in effects))
         if (dark, cut) not in self._known:
             near = self._near([site for site in self._sites if site not in dark], cut)
-            # two sets of cut lines that leave the same ways are one ground
+            # Different sets of failed links that leave the same reachability share one object.
             self._known[dark, cut] = self._known.setdefault(tuple(near.items()), Ground(near))
         return self._known[dark, cut]
 

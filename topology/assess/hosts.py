@@ -1,4 +1,4 @@
-"""The servers of a service, by site and by what they do: what a failure takes of it."""
+"""Groups a service's servers by site and role, the units in which host failures are modelled."""
 
 from __future__ import annotations
 
@@ -12,10 +12,7 @@ from topology.model import Cloud, Service, SiteRole
 
 
 class Hosts(NamedTuple):
-    """Servers that can stand for each other: `service` is empty for those of an application.
-
-    The first of them has `first` as its number.
-    """
+    """A group of interchangeable servers, numbered from `first`. `service` is empty for an application's servers."""
 
     service: str
     site: str
@@ -24,13 +21,13 @@ class Hosts(NamedTuple):
 
     @property
     def names(self) -> tuple[str, ...]:
-        """Return the names of a service's servers; an application's are named after it."""
+        """The names of the servers. Valid only for a service: an application's servers are named after it."""
         numbers = range(self.first, self.first + self.size)
         return tuple(server_name(f"{self.service}-{self.site}", number) for number in numbers)
 
 
 def placed(cloud: Cloud, service: Service, *roles: SiteRole) -> Placement:
-    """Return how many servers a service has at each site of some roles."""
+    """Return a service's number of servers at each site that has one of the given roles."""
     placement = service.placement
     return tuple((s, placement[s]) for s, site in cloud.sites.items() if placement.get(s) and site.role in roles)
 
@@ -41,11 +38,11 @@ def everywhere(cloud: Cloud, name: str) -> Placement:
 
 
 def posts(role: str, service: str, at: Placement) -> dict[Post, Hosts]:
-    """Return the servers of a service by what they do."""
+    """Return a service's host groups by role and site."""
     return {Post(role, site): Hosts(service, site, 1, count) for site, count in at}
 
 
 def servers(cloud: Cloud, name: str) -> tuple[Shape, Mapping[Post, Hosts]]:
-    """Return what goes on as long as one server is left."""
+    """Return the default failure model: the service is available while any one server is up."""
     at = everywhere(cloud, name)
     return Servers(at), posts("server", name, at)

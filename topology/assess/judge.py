@@ -1,4 +1,4 @@
-"""Whether what becomes of something is what its tier promises."""
+"""Grades a failure outcome against the RTO and RPO of the subject's tier."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from topology.planning.world import Seen, seen
 
 
 class Grade(IntEnum):
-    """What a failure does to a promise, the best first.
+    """The effect of a failure on a tier's objectives, best first.
 
-    `PERSON`: kept if people decide in the time that is left; `BROKEN`: served again, but later or with more lost than
-    promised; `DOWN`: nothing is left that could serve, or may, before the repair.
+    `KEPT`: met automatically. `PERSON`: met if an operator decides in time. `BROKEN`: the service recovers but misses
+    its RTO or RPO. `DOWN`: nothing can, or is allowed to, serve clients until the failure is repaired.
     """
 
     KEPT = 0
@@ -30,10 +30,11 @@ class Grade(IntEnum):
 
 
 class Judged(NamedTuple):
-    """`seconds` is the outage, a person's decision not counted; None where nothing in the topology tells it.
+    """A failure outcome with its grade.
 
-    `usual` is what it was in drills, where `seconds` allows for steps that may need somebody to go and look.
-    `leaders` are all sites that may lead afterwards: where there are several, whoever led before goes on.
+    `seconds` is the predicted outage without operator decision time, or None if the topology does not determine it.
+    It includes time for manual checks; `usual` is the outage seen in drills.
+    `leaders` lists the sites that may host the primary afterwards; if there are several, the previous primary stays.
     """
 
     grade: Grade
@@ -56,17 +57,17 @@ _BY_SURVIVAL = {
 
 _BY_DELAY = {Seen.NO: Grade.KEPT, Seen.UNKNOWN: Grade.UNKNOWN, Seen.YES: Grade.BROKEN}
 SPREAD = SAFE_RTO / AWAIT_LEASE.predicted_s
-"""How much longer than predicted an outage may be; the same allowance that `validate` makes for the shortest lease."""
+"""The factor by which an outage may exceed its prediction; `validate` uses the same margin for the shortest lease."""
 
 
 def worst(fates: Collection[Fate], tier: Tier | None, learned: Learned) -> Judged:
-    """Return the worst of what may become of something."""
+    """Grade the possible outcomes and return the worst."""
     judged = max((judge(fate, tier, learned) for fate in fates), key=lambda one: (one.grade, one.seconds or 0.0))
     return judged._replace(leaders=tuple(sorted({fate.leader for fate in fates} - {""})))
 
 
 def judge(fate: Fate, tier: Tier | None, learned: Learned) -> Judged:
-    """Return the grade of a fate; without a tier nothing but the service itself is asked for."""
+    """Grade one outcome. Without a tier there is no RTO or RPO, and only survival counts."""
     terms = of_this_cloud(fate.terms, learned)
     seconds, usual = sum(term.seconds for term in terms), sum(term.usual for term in terms)
     grade = _BY_SURVIVAL[fate.survival]
@@ -78,12 +79,12 @@ def judge(fate: Fate, tier: Tier | None, learned: Learned) -> Judged:
 
 
 def _late(seconds: float, usual: float, tier: Tier) -> Seen:
-    """Tell whether an outage is longer than promised; unknown where it may lie on both sides."""
+    """Return whether an outage exceeds the RTO; unknown if the RTO is within the prediction's margin."""
     return Seen.YES if usual > tier.rto else seen(None if seconds * SPREAD > tier.rto else False)
 
 
 def _lossy(loss: Loss, tier: Tier) -> Grade:
-    """Judge a loss: a copy that is farther behind than `govcloud status` lets pass was not well before."""
+    """Grade data loss against the RPO, assuming no more replication lag than `govcloud status` accepts as healthy."""
     if loss is Loss.NONE or (loss is Loss.UNSENT and tier.rpo >= MOST_LAG_SECONDS):
         return Grade.KEPT
     return Grade.BROKEN if loss is Loss.UNSENT and tier.rpo == 0 else Grade.UNKNOWN

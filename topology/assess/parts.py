@@ -1,4 +1,4 @@
-"""What can fail: sites, cities, power feeds, lines, and the ducts and carriers that lines share."""
+"""The components that can fail: sites, cities, power feeds, WAN links, and ducts and carriers shared by links."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class PartKind(StrEnum):
 
 @dataclass(frozen=True)
 class Part:
-    """One thing that can fail."""
+    """A component that can fail."""
 
     kind: PartKind
     name: str
@@ -32,7 +32,7 @@ class Part:
 
 @dataclass(frozen=True)
 class Effect:
-    """The sites that go dark and the lines that are cut; `parts` are all whose failure has just this effect."""
+    """The sites and links that a failure takes down. `parts` lists all components whose failure has this effect."""
 
     sites: Names
     lines: Names
@@ -40,7 +40,7 @@ class Effect:
 
 
 def effects_of(cloud: Cloud) -> tuple[Effect, ...]:
-    """Return every failure of what sites and lines stand on; a site goes dark with any one of its power feeds."""
+    """Return the distinct effects of all site and link failures. A site fails if any one of its power feeds does."""
     found: dict[tuple[Names, Names], list[Part]] = {}
     for part, sites in _of_sites(cloud):
         found.setdefault((sites, frozenset()), []).append(part)

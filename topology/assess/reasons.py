@@ -1,4 +1,4 @@
-"""What a failure does to one thing, in a sentence."""
+"""Explains the outcome of a failure for one service or application in a sentence."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from topology.model import Tier
 from topology.planning.world import Seen
 
 _STUCK = Text(
-    "no second copy is left, and its tier stops writing rather than go on with one",
-    "没有第二份副本，其等级要求宁可停止写入",
+    "no synchronous standby is left, and its strict tier blocks writes without one",
+    "没有可用的同步备库，其严格等级要求此时停止写入",
 )
 _UNMEASURED = Text(
-    "its primary reaches every copy but no majority of the store, which others reach: nobody has measured that",
-    "主库能连到所有副本，却连不到仲裁多数，而其他节点可以：此情形未经实测",
+    "its primary reaches all standbys but not the etcd quorum, which other nodes reach; this case has not been measured",
+    "主库能连到所有备库，却连不到 etcd 多数派，而其他节点可以：此情形未经实测",
 )
 
 
 def why(subject: Subject, judged: Judged, tier: Tier | None) -> Text:
-    """Return what becomes of a subject; nothing for one that is not touched."""
+    """Return the explanation of a subject's outcome; empty if the subject is unaffected."""
     fate = judged.fate
     if fate.survival is Survival.NOT:
         return _STUCK if fate.leader else _down(subject)
@@ -33,7 +33,7 @@ def why(subject: Subject, judged: Judged, tier: Tier | None) -> Text:
         return _UNMEASURED
     parts = [_goes_on(subject, judged), *([_lost(fate, tier)] if fate.loss is not Loss.NONE else [])]
     if judged.late is not Seen.NO and tier:
-        parts.append(Text(f"its tier promises {duration(tier.rto)}", f"等级承诺 {duration(tier.rto)}"))
+        parts.append(Text(f"its tier's RTO is {duration(tier.rto)}", f"等级的 RTO 为 {duration(tier.rto)}"))
     told = [part for part in parts if part != NOTHING]
     return Text("; ".join(part.en for part in told), "；".join(part.zh for part in told))
 
@@ -49,27 +49,27 @@ def _goes_on(subject: Subject, judged: Judged) -> Text:
     sites = " or ".join(judged.leaders or fate.serves), "或".join(judged.leaders or fate.serves)
     if fate.survival is Survival.PERSON and subject.kind == APPLICATION:
         return Text(
-            f"only servers at {sites[0]} are left: a person has to send users there",
+            f"only servers at {sites[0]} are left: an operator must redirect users there",
             f"仅剩 {sites[1]} 的服务器：须由人决定将用户引导至该处",
         )
     if fate.survival is Survival.PERSON and isinstance(subject.shape, Replicas):
         return Text(
-            f"{sites[0]} still reads; writes stop until a person lets it write alone",
+            f"{sites[0]} still serves reads; writes stop until an operator allows it to write alone",
             f"{sites[1]} 仍可读取；写入停止，直到有人允许其单独写入",
         )
     if fate.survival is Survival.PERSON:
         usual = round(judged.usual or 0)
         by_hand = Text(
-            f", or {seconds} s if somebody has to look whether the lost sites are off",
+            f", or {seconds} s if someone must check that the lost sites are off",
             f"；若须有人查看失效中心是否已停止，则约 {seconds} 秒",
         )
         more = by_hand if seconds > usual else NOTHING
         return Text(
-            f"a person has to decide that {sites[0]} leads, about {usual} s of steps follow{more.en}",
+            f"an operator must decide to fail over to {sites[0]}, which then takes about {usual} s{more.en}",
             f"须由人决定由 {sites[1]} 接管，其后步骤约 {usual} 秒{more.zh}",
         )
     after = Text(f", after about {seconds} s", f"，约 {seconds} 秒后") if seconds else NOTHING
-    return Text(f"{sites[0]} serves by itself{after.en}", f"由 {sites[1]} 自动继续服务{after.zh}")
+    return Text(f"service continues automatically at {sites[0]}{after.en}", f"由 {sites[1]} 自动继续服务{after.zh}")
 
 
 def _lost(fate: Fate, tier: Tier | None) -> Text:
@@ -77,7 +77,7 @@ def _lost(fate: Fate, tier: Tier | None) -> Text:
     if tier is None:
         return Text(en, zh)
     allowed = duration(tier.rpo) if tier.rpo else "none"
-    most = f"at most {MOST_LAG_SECONDS} s of them where all was well"
+    most = f"at most {MOST_LAG_SECONDS} s of writes if replication was healthy"
     return Text(
         f"{en} ({most}; its tier allows {allowed})",
         f"{zh}（此前一切正常时至多 {MOST_LAG_SECONDS} 秒；等级允许：{duration(tier.rpo) if tier.rpo else '零丢失'}）",

@@ -1,4 +1,4 @@
-"""Which drills a changed topology owes again: what they showed was shown of something else."""
+"""Determines which drills must be repeated because a topology change invalidates their results."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ _NO_MATTER = {"title", "openings", "image", "volume_gb"}
 
 
 def owed(before: Cloud, after: Cloud, scenarios: Iterable[str]) -> Iterator[str]:
-    """Yield those of the scenarios whose evidence a change voids.
+    """Yield the scenarios whose results the change invalidates.
 
-    Each rests on the databases, what they stand on and who uses them, and on the sites; those that take a site or a
-    line away rest on the lines too. Departments and their applications are in no drill.
+    Every scenario depends on the sites and on the databases, their dependencies and their clients. Scenarios that fail
+    a site or a link also depend on the links. No drill involves departments or their applications.
     """
     services, lines = _services(before) != _services(after), _lines(before) != _lines(after)
     for scenario in dict.fromkeys(scenarios):

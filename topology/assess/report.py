@@ -1,4 +1,4 @@
-"""What `govcloud assess` answers: the assessment, the levels that it stands for, what drills have shown."""
+"""The result of `govcloud assess`: the assessment, the levels reached under the standards, and drill evidence."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from topology.standards.levels import Graded, Lost, Standing, graded, items
 from topology.standards.source import Source
 
 GONE = {Lost.SITE: "site", Lost.CITY: "active-sites"}
-"""What a drill takes away that shows how a loss is survived."""
+"""For each scope of loss, the component that a drill must fail to count as evidence."""
 
 
 @dataclass(frozen=True)
 class Report:
-    """`digest` is that of the topology's files, `drills` are those of this cloud that came to their end."""
+    """The assessment report. `digest` is the digest of the topology files; `drills` are the cloud's completed drills."""
 
     assessment: Assessment
     digest: str = ""
@@ -44,17 +44,17 @@ class Report:
         return tuple(blind.not_assessed(found.subject for found in self.assessment.findings))
 
     def drilled(self, lost: Lost) -> Drilled | None:
-        """Return the last drill that showed how a loss is survived."""
+        """Return the latest passed drill that covers this scope of loss."""
         return last_passed(self.drills, GONE[lost])
 
     @property
     def unwell(self) -> bool:
-        """Tell whether something promised does not work even now."""
+        """Whether a service or application with a tier does not work even without a failure."""
         return any(subject.judged and subject.tier for subject, _ in self.assessment.unwell)
 
     @property
     def exit_code(self) -> int:
-        """0 when every promise outlives every single failure, 1 when one does not, 6 when that is not known."""
+        """0 if all objectives are met after every single failure, 1 if one is violated, 6 if that is unknown."""
         if self.assessment.broken or self.unwell:
             return AnswerNo.exit_code
         return OutcomeUnknown.exit_code if self.assessment.singles[Grade.UNKNOWN] else 0
@@ -62,16 +62,21 @@ class Report:
     @property
     def messages(self) -> Sequence[GovcloudError]:
         if self.unwell:
-            what = Text("something promised does not work even now", "有所承诺的服务在没有故障时也无法工作")
-            return (AnswerNo(what),)
+            what = Text(
+                "a service or application with a tier does not work even without a failure",
+                "设有等级的服务或应用在没有故障时也无法工作",
+            )
+            return (AnswerNo(what, code="service-inoperable"),)
         if self.exit_code == AnswerNo.exit_code:
-            return (AnswerNo(Text("a single failure breaks what a tier promises", "单一故障即违背等级承诺")),)
+            what = Text("a single failure would violate a tier's RTO or RPO", "单一故障即会违反等级的 RTO 或 RPO 目标")
+            return (AnswerNo(what, code="single-failure-violates-tier"),)
         if self.exit_code:
-            return (OutcomeUnknown(Text("what a single failure does is not known", "单一故障的后果未知")),)
+            what = Text("the outcome of at least one single failure is unknown", "至少一种单一故障的后果未知")
+            return (OutcomeUnknown(what, code="failure-outcome-unknown"),)
         return ()
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values."""
+        """Return the report as JSON values."""
         return {
             "ok": self.exit_code == 0,
             "exit_code": self.exit_code,

@@ -1,4 +1,4 @@
-"""Every single and every double failure of what one subject rests on, each judged in the worst order."""
+"""Enumerates the single and double failures of a subject's dependencies and grades each in its worst order."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from topology.assess.terms import Learned
 from topology.model import Cloud
 
 Key = int | Hosts
-"""What fails: an effect by its number, or one of some hosts."""
+"""Identifies a failure: the index of a site or link effect, or a host group of which one host fails."""
 Pair = tuple[Key, Key]
 
 
@@ -31,7 +31,7 @@ class _Unit(NamedTuple):
 
 @dataclass(frozen=True)
 class Findings:
-    """What failures do to one subject; `doubles` are those that are worse than either failure alone."""
+    """The graded failures of one subject. `doubles` holds only the pairs that are worse than either failure alone."""
 
     subject: Subject
     singles: dict[Key, Judged]
@@ -39,7 +39,7 @@ class Findings:
 
 
 class Search:
-    """Judges the subjects of one cloud."""
+    """Enumerates and grades the failures of one cloud's subjects."""
 
     def __init__(self, cloud: Cloud, effects: Sequence[Effect], learned: Learned) -> None:
         self._cloud, self._effects, self._learned = cloud, effects, learned
@@ -48,13 +48,13 @@ class Search:
         self._fates = Fates(self._whole.ground)
 
     def now(self, subject: Subject) -> Judged:
-        """Judge a subject while nothing has failed."""
+        """Grade a subject with no failure."""
         return self._judged(subject, ())
 
     def findings(self, subject: Subject) -> Findings:
-        """Return what each failure does to a subject."""
+        """Grade every single and double failure for a subject."""
         units = [_Unit(number, effect=effect) for number, effect in enumerate(self._effects)]
-        # in the same order for every subject, so that a pair has one name
+        # Use the same order for every subject, so that each pair has a single key.
         units += [_Unit(hosts, post=post) for hosts, post in sorted((h, p) for p, h in subject.rests_on.items())]
         singles = {unit.key: self._judged(subject, (unit,)) for unit in units}
         doubles: dict[Pair, Judged] = {}
@@ -66,11 +66,11 @@ class Search:
         return Findings(subject, singles, doubles)
 
     def after(self, subject: Subject, effect: Effect, hits: Iterable[Post] = ()) -> Judged:
-        """Judge one more failure, which need not be one of the cloud's single ones; `hits` are single hosts."""
+        """Grade an arbitrary failure, which need not be a single one. `hits` are additional failed hosts."""
         return self._judged(subject, (_Unit(0, effect=effect), *(_Unit(0, post=post) for post in hits)))
 
     def _judged(self, subject: Subject, units: Sequence[_Unit]) -> Judged:
-        """Judge the worst that can come of some failures, whichever comes first and whoever led before."""
+        """Grade the worst outcome of the failures, over every order and every location of the primary."""
         tier = self._cloud.tiers[subject.tier] if subject.tier else None
         fates = {fate for path in self._paths(subject.shape, units) for fate in self._fates.of(subject.shape, path)}
         return worst(fates, tier, self._learned)
@@ -79,7 +79,7 @@ class Search:
         end = self._damage(units)
         yield (end,)
         if len(units) > 1 and not isinstance(shape, Servers | Store | Replicas):
-            # at once and one after the other: a copy that was given up in between cannot take over
+            # Also try the failures in sequence: a synchronous standby that was dropped in between cannot be promoted.
             yield from ((first, end) for unit in units if (first := self._damage((unit,))) not in {self._whole, end})
 
     def _damage(self, units: Sequence[_Unit]) -> Damage:

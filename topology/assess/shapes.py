@@ -1,4 +1,4 @@
-"""How things are placed, without names: what is placed alike fares alike."""
+"""Failure models of services. They hold placements but no names, so identical placements share one result."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from topology.assess.databases import Database
 
 
 class Portal(NamedTuple):
-    """A service of kind app: its servers, the entrances that lead to it and on to its database.
+    """The model of an `app` service: its servers, its DNS and database proxy servers (`entrance`), and its database.
 
-    `names_s` is how long clients may go on using the address of a server that is gone.
+    `names_s` is how long clients may keep using the address of a failed server.
     """
 
     active: Placement
@@ -22,14 +22,14 @@ class Portal(NamedTuple):
 
 
 class Servers(NamedTuple):
-    """Servers of which any one will do; those at DR sites wait until somebody sends users there."""
+    """The model of interchangeable servers. Those at DR sites serve only after an operator redirects users there."""
 
     active: Placement
     dr: Placement = ()
 
 
 class Replicas(NamedTuple):
-    """An object store: one copy at each site, spread over its servers there; at a single site up to three copies."""
+    """The model of an object store: one replica per site, or up to three replicas if there is only one site."""
 
     servers: Placement
 
@@ -39,7 +39,7 @@ class Replicas(NamedTuple):
 
     @property
     def quorum(self) -> int:
-        """Return how many copies a write needs: half of them, rounded up, as Swift counts."""
+        """The number of replicas that a write needs: half, rounded up, as in Swift."""
         return (self.copies + 1) // 2
 
 

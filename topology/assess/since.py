@@ -1,4 +1,4 @@
-"""What a change of the topology changes: verdicts, servers, addresses, room, and the drills that it owes."""
+"""Compares two revisions of a topology: failure grades, servers, subnets, resource usage and drills to repeat."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ from topology.model import Cloud
 from topology.review.context import Situation
 
 OWN = Part(PartKind.HOST, "")
-"""Any server of an application itself."""
+"""Stands for the failure of any one of an application's own servers."""
 Who = tuple[str, str]
-"""A service or an application, and its tier."""
+"""The name of a service or application, and its tier."""
 
 
 class Verdict(NamedTuple):
-    """What one failure does to some things of one tier, before and after; `before` is None for what is new."""
+    """A change in the grade of one failure for subjects of one tier. `before` is None for new subjects."""
 
     part: Part
     tier: str
@@ -40,7 +40,7 @@ class Verdict(NamedTuple):
 
 
 class Moved(NamedTuple):
-    """A department's subnet that is another now."""
+    """A department's subnet whose CIDR has changed."""
 
     department: str
     site: str
@@ -51,7 +51,7 @@ class Moved(NamedTuple):
 
 @dataclass(frozen=True)
 class Side:
-    """A topology as it was, or as it is."""
+    """One revision of a topology: its assessment and its address plan."""
 
     assessment: Assessment
     addresses: AddressPlan = field(repr=False)
@@ -63,7 +63,7 @@ class Side:
 
 @dataclass(frozen=True)
 class Since:
-    """The comparison with `revision`; `drills` are those of this cloud that came to their end."""
+    """The comparison of a topology with an earlier `revision`. `drills` are the cloud's completed drills."""
 
     revision: str
     before: Side
@@ -72,12 +72,12 @@ class Since:
 
     @cached_property
     def verdicts(self) -> tuple[Verdict, ...]:
-        """Every verdict that is another now; what is new counts where others of its tier fared better before."""
+        """All changed grades. A new subject is included only if its grade is worse than its tier's previous worst."""
         return tuple(_verdicts(_grades(self.before.assessment), _grades(self.after.assessment)))
 
     @property
     def worse(self) -> tuple[Verdict, ...]:
-        """The verdicts that a change made worse."""
+        """The grades that the change made worse."""
         return tuple(one for one in self.verdicts if one.before is None or one.before < one.after)
 
     @cached_property
@@ -86,25 +86,25 @@ class Since:
 
     @cached_property
     def owed(self) -> tuple[str, ...]:
-        """The scenarios that were drilled, or are to be by the topology, and have to be drilled again."""
+        """The scenarios, passed before or scheduled in the topology, that must be drilled again."""
         known = [drill.scenario for drill in self.drills if drill.verdict == "pass"]
         known += [drill.scenario for drill in self.before.cloud.drills.values()]
         return tuple(owed(self.before.cloud, self.after.cloud, known))
 
     @cached_property
     def moved(self) -> tuple[Moved, ...]:
-        """The subnets whose servers would all change their addresses."""
+        """The subnets whose CIDR changes, which would change the addresses of all their servers."""
         return tuple(_moved(self.before, self.after))
 
     @cached_property
     def unwell(self) -> tuple[str, ...]:
-        """What does not work even while nothing has failed, and was not so before."""
+        """The subjects that, because of the change, do not work even without a failure."""
         old, new = (dict.fromkeys(_unwell(side.assessment)) for side in (self.before, self.after))
         return tuple(name for name in new if name not in old)
 
     @property
     def exit_code(self) -> int:
-        """1 when a failure breaks a promise that it did not break before, or does worse to it; 6 when it may."""
+        """1 if the change causes or worsens a violation of an objective, 6 if it might, otherwise 0."""
         worst = max((one.after for one in self.worse), default=Grade.KEPT)
         if self.unwell or worst >= Grade.BROKEN:
             return AnswerNo.exit_code
@@ -113,14 +113,17 @@ class Since:
     @property
     def messages(self) -> Sequence[GovcloudError]:
         if self.exit_code == AnswerNo.exit_code:
-            return (AnswerNo(Text("this change breaks what a tier promises", "此变更违背等级承诺")),)
+            what = Text("this change would violate a tier's objectives", "此变更会违反等级目标")
+            return (AnswerNo(what, code="change-violates-tier"),)
         if self.exit_code:
-            what = Text("whether this change breaks a promise is not known", "此变更是否违背承诺尚属未知")
-            return (OutcomeUnknown(what),)
+            what = Text(
+                "it is unknown whether this change violates a tier's objectives", "无法确定此变更是否违反等级目标"
+            )
+            return (OutcomeUnknown(what, code="change-impact-unknown"),)
         return ()
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values; amounts are gains, or losses below zero."""
+        """Return the comparison as JSON values. Resource amounts are differences, negative for a decrease."""
         sides = {"before": self.before, "after": self.after}
         return {
             "ok": self.exit_code == 0,
@@ -153,7 +156,7 @@ def _verdict(one: Verdict) -> dict[str, Any]:
 
 
 def _grades(assessment: Assessment) -> dict[Part, dict[Who, Grade]]:
-    """Return what each failure that several may meet does to each member of what is judged and promised."""
+    """Return, for each failed component, the grade of every graded service and application that has a tier."""
     found: dict[Part, dict[Who, Grade]] = {}
     for key in assessment.shared:
         own = {
@@ -193,7 +196,7 @@ def _verdicts(before: Mapping[Part, dict[Who, Grade]], after: Mapping[Part, dict
 
 
 def gains(before: Cloud, after: Cloud) -> dict[str, dict[str, int]]:
-    """Return by site how many servers, floating addresses, subnets, CPUs, GiB of memory and disk are used more."""
+    """Return each site's change in servers, floating IPs, subnets, vCPUs, and GiB of memory and disk."""
     old, new = _used(before), _used(after)
     return {
         site: {name: new.get(site, Amount())[name] - old.get(site, Amount())[name] for name in _KINDS}

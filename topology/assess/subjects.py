@@ -1,4 +1,4 @@
-"""What must go on: each service, and the applications of the departments, those that are placed alike together."""
+"""The subjects of an assessment: each service, and each group of identically placed department applications."""
 
 from __future__ import annotations
 
@@ -17,10 +17,11 @@ APPLICATION = "application"
 
 @dataclass(frozen=True)
 class Subject:
-    """`members` are the applications of a group, or the service alone; `rests_on` are the servers by what they do.
+    """A service, or a group of identically placed applications, whose availability is assessed.
 
-    `judged` is false for what only databases use, a consensus store or one for backups that is promised nothing: they
-    tell whether its loss matters.
+    `members` holds their names, and `rests_on` the servers they depend on, by role and site.
+    `judged` is false for an etcd cluster or a backup object store without a tier that databases use. Its failure is
+    graded through its effect on those databases.
     """
 
     kind: str
@@ -37,7 +38,7 @@ class Subject:
 
 
 def subjects_of(cloud: Cloud) -> tuple[Subject, ...]:
-    """Return every service in the order of the file, then the groups of applications; all that have a server."""
+    """Return the services in file order, then the application groups. Those without servers are omitted."""
     placed = (name for name, service in cloud.services.items() if any(service.placement.values()))
     return (*(_service(cloud, name) for name in placed), *_applications(cloud))
 
@@ -66,7 +67,7 @@ def _applications(cloud: Cloud) -> Iterator[Subject]:
             dr = tuple((s, n) for s, n in counts if n and cloud.sites[s].role is SiteRole.DR)
             if not active and not dr:
                 continue
-            # what stands at DR sites alone is served there
+            # An application that is placed only at DR sites serves its users from there.
             shape = Servers(active, dr) if active else Servers(dr)
             kept = cloud.templates[own.template].volume_gb > 0
             groups.setdefault((own.tier, shape, kept), []).append(f"{name}-{application}")

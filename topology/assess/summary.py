@@ -1,4 +1,4 @@
-"""The short answer: how many failures are survived, which not, and why."""
+"""The text summary of an assessment: how many failures are survived, which are not, and why."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from topology.assess.judge import Grade
 from topology.assess.reasons import why
 
 MOST = 5
-"""Failures that are explained; the document has them all."""
+"""How many failures the summary explains. The JSON document lists all of them."""
 
 
 class Ended(NamedTuple):
-    """A single failure that is not survived as promised, and what it ends."""
+    """A single failure after which objectives are not known to be met, with the affected subjects."""
 
     failure: Text
     outcomes: tuple[Outcome, ...]
 
 
 def summary(assessment: Assessment) -> Iterator[Text]:
-    """Yield the answer, line by line."""
+    """Yield the lines of the summary."""
     yield _survived(assessment)
     if idle := tuple(one for one in assessment.unwell if one[0].judged):
-        yield Text("not working even while nothing has failed:", "没有任何故障时也无法工作：")
+        yield Text("not working even without a failure:", "没有任何故障时也无法工作：")
         yield from _explained(assessment, idle)
     ended = tuple(_ended(assessment))
     for one in islice(ended, MOST):
         known = any(judged.grade is not Grade.UNKNOWN for _, judged in one.outcomes)
-        said = Text("not survived", "不能承受") if known else Text("not known whether survived", "能否承受未知")
+        said = Text("not survived", "不能承受") if known else Text("outcome unknown", "能否承受未知")
         yield Text(f"{said.en}: {one.failure.en}", f"{said.zh}：{one.failure.zh}")
         yield from _explained(assessment, one.outcomes)
     if len(ended) > MOST:
@@ -44,9 +44,9 @@ def summary(assessment: Assessment) -> Iterator[Text]:
 def _survived(assessment: Assessment) -> Text:
     counts, name = assessment.singles, assessment.cloud.name
     kept, person, total = counts[Grade.KEPT], counts[Grade.PERSON], counts.total()
-    en, zh = f"{name} survives {kept} of {total} single failures by itself", f"{name} 可自行承受"
+    en, zh = f"{name} survives {kept} of {total} single failures automatically", f"{name} 可自行承受"
     return Text(
-        f"{en}, {person} more if people decide in time" if person else en,
+        f"{en}, {person} more if an operator decides in time" if person else en,
         f"{zh} {total} 种单一故障中的 {kept} 种" + (f"，另有 {person} 种须由人及时决定" if person else ""),
     )
 
@@ -54,7 +54,8 @@ def _survived(assessment: Assessment) -> Text:
 def _twice(counts: Counts) -> Text:
     kept, person, total = counts[Grade.KEPT], counts[Grade.PERSON], counts.total()
     return Text(
-        f"two failures, at once or in turn: {kept:,} of {total:,} pairs by itself, {person:,} more if people decide",
+        f"double failures (simultaneous or successive): survives {kept:,} of {total:,} automatically, "
+        f"{person:,} more if an operator decides",
         f"两处同时或先后故障：{total:,} 种组合中可自行承受 {kept:,} 种，另有 {person:,} 种须由人决定",
     )
 
@@ -74,7 +75,7 @@ def _ended(assessment: Assessment) -> Iterator[Ended]:
 
 
 def _explained(assessment: Assessment, outcomes: tuple[Outcome, ...]) -> Iterator[Text]:
-    """Yield a line for each reason, with all that share it."""
+    """Yield one line per explanation, naming all subjects that it applies to."""
     alike: dict[Text, list[str]] = {}
     for subject, judged in outcomes:
         tier = assessment.cloud.tiers[subject.tier] if subject.tier else None

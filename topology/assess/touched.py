@@ -1,4 +1,4 @@
-"""What a changed topology does to the servers that stand: made, deleted, replaced, restarted."""
+"""The effect of a topology change on existing servers: which are created, deleted, replaced or restarted."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from topology.planning.rows_city import SWITCH
 from topology.review.context import ServerSet, Situation
 
 Place = tuple[Path, str]
-"""Whose servers, and at which site."""
+"""The topology path of the servers' owner, and their site."""
 
 
 @dataclass(frozen=True)
 class Act:
-    """A row: what happens to how many servers of a set that was, and still is, there."""
+    """A kind of server change. `count` returns how many servers it affects, given the old and the new server set."""
 
     id: str
     meaning: Text
@@ -28,13 +28,13 @@ class Act:
 
 
 class Pause(NamedTuple):
-    """The longest time that a database takes no writes while its servers restart; None: until each is back."""
+    """The longest write outage of a database while its servers restart; None means until the server is back."""
 
     seconds: float | None
 
 
 class Touched(NamedTuple):
-    """`owner` is the path of a service or an application, `names` are those of its servers, `pause` is a database's."""
+    """A change to named servers at one site. `owner` is their topology path; `pause` is set for databases only."""
 
     act: Act
     owner: str
@@ -52,11 +52,11 @@ def _staying(old: ServerSet, new: ServerSet) -> int:
 
 
 ACTS = (
-    Act("make", Text("made", "新建"), lambda old, new: new.servers - old.servers),
+    Act("make", Text("created", "新建"), lambda old, new: new.servers - old.servers),
     Act("delete", Text("deleted with their disks", "连同磁盘删除"), lambda old, new: old.servers - new.servers),
     Act(
         "replace",
-        Text("replaced: they would stand elsewhere", "替换：所在网络区、可用区或云已不同"),
+        Text("replaced: their zone, availability zone or cloud changes", "替换：所在网络区、可用区或云已不同"),
         lambda old, new: _staying(old, new) * (old.zone != new.zone),
     ),
     Act(
@@ -69,12 +69,12 @@ ACTS = (
     ),
     Act(
         "lose-volume",
-        Text("lose their volume and what is on it", "失去数据卷及其中数据"),
+        Text("lose their volume and its data", "失去数据卷及其中数据"),
         lambda old, new: _staying(old, new) * bool(old.volume_gb and not new.volume_gb),
     ),
     Act(
         "refuse-volume",
-        Text("refused: no volume can shrink", "拒绝：数据卷无法缩小"),
+        Text("refused: a volume cannot shrink", "拒绝：数据卷无法缩小"),
         lambda old, new: _staying(old, new) * bool(new.volume_gb and old.volume_gb > new.volume_gb),
     ),
     Act(
@@ -86,7 +86,7 @@ ACTS = (
 
 
 def touched(before: Cloud, after: Cloud) -> Iterator[Touched]:
-    """Yield what happens where, in the order of the new file, then what is no longer in it."""
+    """Yield the server changes in the order of the new file, then those of removed entries."""
     old, new = _sets(before), _sets(after)
     for place in dict.fromkeys((*new, *old)):
         known = old.get(place) or new[place]._replace(servers=0)
@@ -100,9 +100,9 @@ def touched(before: Cloud, after: Cloud) -> Iterator[Touched]:
 
 
 def pause_of(cloud: Cloud, service: str) -> Pause | None:
-    """Return how long a service takes no writes while its servers restart, as measured; None for no database.
+    """Return a service's measured write outage while its servers restart, or None if it is not a database.
 
-    A lone server has nobody to take over, and where a tier is strict no write counts while the only copy is away.
+    A single server has no standby to switch over to, and a strict tier blocks writes while its only standby is down.
     """
     one = cloud.services[service]
     if one.kind != "postgresql":
@@ -115,18 +115,18 @@ def pause_of(cloud: Cloud, service: str) -> Pause | None:
 
 
 def paused(pause: Pause | None) -> dict[str, bool | float | None]:
-    """Return a pause as JSON values."""
+    """Return a write outage as JSON values."""
     return {"writes_stop": pause is not None, "writes_stop_s": pause.seconds if pause else None}
 
 
 def _server(place: Place, number: int) -> str:
-    """Return the name of a server: of a service with its site, of an application with its department."""
+    """Return a server's name, built from service and site, or from department and application."""
     path, site = place
     return server_name(f"{path[1]}-{site}" if path[0] == "services" else f"{path[1]}-{path[3]}", number)
 
 
 def _sets(cloud: Cloud) -> dict[Place, ServerSet]:
-    """Return the servers of each place; their zone is written with the cloud and availability zone that it is in."""
+    """Return the server sets by owner and site. `zone` is extended by the OpenStack cloud and availability zone."""
     sites = cloud.sites
     return {
         (one.path, one.site): one._replace(

@@ -1,4 +1,4 @@
-"""What people can do for a database that nobody leads: the planner is asked, with the world as it would then be."""
+"""Finds manual recovery plans for a database without a primary by running the planner on the simulated state."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from topology.planning.world import NOBODY, NodeView, Role, SiteView, World, see
 
 
 class WayOut(NamedTuple):
-    """A plan that makes a site lead; `whole`: it has every acknowledged write."""
+    """A plan that promotes a site. `whole` is true if that site has every acknowledged write."""
 
     plan: Plan
     whole: bool
@@ -24,10 +24,10 @@ class WayOut(NamedTuple):
 
 
 def ways_out(database: Database, state: State, damage: Damage) -> Iterator[WayOut]:
-    """Yield every plan that the planner would begin; what it refuses is none."""
+    """Yield every recovery plan that the planner accepts."""
     members = damage.standing("store", database.store.members)
     for site in damage.standing("database", database.city):
-        if site in members:  # the store is restarted with the survivor's own member alone
+        if site in members:  # A takeover restarts etcd from the surviving site's own member.
             world = _world(database, state, damage)
             yield from _made(Kind.TAKEOVER, world, Case(tuple(s for s in world.sites if s != site), site), whole=True)
     for site in database.follows_at(damage):
@@ -42,7 +42,7 @@ def _made(kind: Kind, world: World, case: Case, *, whole: bool) -> Iterator[WayO
 
 
 def _world(database: Database, state: State, damage: Damage, dr: str = NOBODY) -> World:
-    """Return the world as somebody sees it who reaches every site that is up."""
+    """Return the cluster state as seen by an observer who reaches every site that is up."""
     up = damage.ground.near
     complete = frozenset(site for site, number in state.complete if stands((site, number), damage))
     placed = (*database.city, *((dr, 1),) * bool(dr), *database.store.members)
