@@ -1,4 +1,8 @@
-"""Addresses of the labs: for each a /24 of the benchmarking range and 64 of the management range, cut into lines."""
+"""Address allocation for labs.
+
+Each lab has a slot: one /24 of the benchmarking range (RFC 2544) and 64 addresses of its cloud's management range.
+Both are split into /30 point-to-point links.
+"""
 
 from __future__ import annotations
 
@@ -13,20 +17,20 @@ RANGE = IPv4Network("198.18.0.0/15")
 SLOTS = 2 ** (24 - RANGE.prefixlen)
 SITES_PER_LAB = 8
 BLOCK = 64
-"""Addresses that one lab takes of its cloud's management range."""
+"""Number of addresses that one lab uses in its cloud's management range."""
 _SEATS = 8
 _EDGES = 16
 
 
 class SiteLink(NamedTuple):
-    """The two ends of one line of a site: the one farther from its control plane, the nearer one."""
+    """The addresses of a point-to-point link of a site; `inside` is the end nearer to the site's control plane."""
 
     outside: IPv4Interface
     inside: IPv4Interface
 
 
 class MachineRoute(NamedTuple):
-    """A network the machine knows a way to; `near` ones it is part of, the others are behind a gateway."""
+    """A route of the lab machine; `is_direct` means that the network is directly connected, with no gateway."""
 
     network: IPv4Network
     device: str
@@ -39,28 +43,28 @@ def slot_network(slot: int) -> IPv4Network:
 
 
 def site_link(slot: int, index: int) -> SiteLink:
-    """Return the operator's line to the control plane of the site with this index in the lab's slot."""
+    """Return the addresses of the link from the lab machine to the control plane of site number `index`."""
     return _line(slot_network(slot), index)
 
 
 def edge_link(slot: int, index: int) -> SiteLink:
-    """Return the line between a site's edge and its control plane."""
+    """Return the addresses of the link between a site's edge router and its control plane."""
     return _line(slot_network(slot), index + _EDGES)
 
 
 def management_block(management: IPv4Network, slot: int) -> IPv4Network:
-    """Return what the lab in this slot takes of the management range; a narrow range goes round."""
+    """Return the block of the management range for this slot; slots wrap around if the range is small."""
     blocks = max(1, management.num_addresses // BLOCK)
     return IPv4Network((int(management.network_address) + slot % blocks * BLOCK, 26))
 
 
 def operator_link(management: IPv4Network, slot: int, index: int) -> SiteLink:
-    """Return the operator's line to a site's edge."""
+    """Return the addresses of the link from the lab machine to a site's edge router."""
     return _line(management_block(management, slot), index)
 
 
 def seat_link(management: IPv4Network, slot: int, index: int) -> SiteLink:
-    """Return the line between the seat inside a site and the site's edge."""
+    """Return the addresses of the link between a site's operator workstation and its edge router."""
     return _line(management_block(management, slot), index + _SEATS)
 
 
@@ -72,9 +76,10 @@ def _line(block: IPv4Network, index: int) -> SiteLink:
 def choose_slot(
     cloud: str, management: IPv4Network, taken: Collection[IPv4Network], wanted: int | None = None
 ) -> int | None:
-    """Return `wanted` if free, else a free one, the same for a cloud while nothing else takes it; None if full.
+    """Return `wanted` if that slot is free, else another free slot, or None if all are in use.
 
-    A route to the whole management range or more, as to an organisation's network, does not take a slot of it.
+    The search starts at a hash of the cloud's name, so a cloud normally gets the same slot. A route that covers the whole
+    management range, such as one to a corporate network, does not count as using a slot.
     """
     start = int.from_bytes(hashlib.sha256(cloud.encode()).digest()[:4])
     order = [] if wanted is None else [wanted]
@@ -89,17 +94,17 @@ def choose_slot(
 
 
 def number_sites(names: Collection[str], known: dict[str, int]) -> dict[str, int]:
-    """Return an index for every name; a site keeps the index it had, whatever comes or goes before it."""
+    """Return an index for every site name; a site keeps its `known` index when other sites are added or removed."""
     kept = {name: known[name] for name in names if name in known}
     free = (index for index in range(SITES_PER_LAB) if index not in kept.values())
     return {name: kept[name] if name in kept else next(free) for name in names}
 
 
 def collisions(cloud: Cloud, routes: Collection[MachineRoute]) -> tuple[str, ...]:
-    """Return, in words of no language, which of the machine's networks a lab of the cloud would hide or lose.
+    """Return the conflicts between the machine's routes and the cloud's address ranges, as language-neutral strings.
 
-    Where the machine's own network touches a zone, or a route leads into one, the same address is in two places. A
-    route to more than the zone, as to an organisation's whole network, is no trouble: the lab's are more specific.
+    A zone conflicts with a directly connected network that overlaps it, and with any route to a part of it. A wider route,
+    such as one to a whole corporate network, is no conflict because the lab's routes are more specific.
     """
     zones = [(name, net) for name in cloud.zones for net in cloud.ranges_of(name)]
     found = [

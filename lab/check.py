@@ -1,4 +1,4 @@
-"""Tries what a lab needs of this machine, each thing really."""
+"""Checks that this machine can run a lab, by trying out each prerequisite."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ BRIDGING = "table bridge t { chain c { type filter hook forward priority 0; meta
 
 @dataclass(frozen=True)
 class Row:
-    """One thing tried; `by_up` says that `lab up` brings it."""
+    """The result of one prerequisite check; `fixed_by_up` means that `lab up` installs what is missing."""
 
     id: str
     ok: bool
@@ -45,9 +45,9 @@ class Row:
 
 
 def check(cloud: Cloud, place: Place) -> list[Row]:
-    """Return one row per thing the lab needs; takes about 0.1 s and leaves nothing behind.
+    """Check every prerequisite of the lab; this takes about 0.1 s and leaves nothing behind.
 
-    What needs a tool that is still to be installed cannot be tried yet and has no row; `up` tries it after installing.
+    Checks that need a package that is not installed yet are skipped; `lab up` runs them after installing it.
     """
     rows = quick(cloud, place)
     if not all(row.ok for row in rows):
@@ -64,16 +64,17 @@ def check(cloud: Cloud, place: Place) -> list[Row]:
 
 
 def quick(cloud: Cloud, place: Place) -> list[Row]:
-    """Return the rows that need no tool: who we are, memory and disk."""
+    """Run the checks that need no external tool: root, capabilities, memory and disk space."""
     return [_root(), _capabilities(), _memory(cloud, place), _disk(place)]
 
 
 def refuse(rows: Sequence[Row]) -> None:
-    """Raise GateRefused with everything that is missing and that `up` cannot bring."""
+    """Raise GateRefused listing every failed check that `lab up` cannot fix by itself."""
     bad = [row for row in rows if not row.ok and not row.by_up]
     if bad:
         raise GateRefused(
             Text("; ".join(row.what.en for row in bad), "；".join(row.what.zh for row in bad)),
+            code="lab-prerequisite-missing",
             where="lab",
             fix=Text("; ".join(row.fix.en for row in bad), "；".join(row.fix.zh for row in bad)),
         )
@@ -83,7 +84,7 @@ def _root() -> Row:
     return Row(
         "root",
         os.geteuid() == 0,
-        Text("root: the lab makes network namespaces and mounts", "root：实验环境要创建网络命名空间和挂载"),
+        Text("root privileges, to create network namespaces and mounts", "root 权限：用于创建网络命名空间和挂载"),
         Text("run it with sudo, or in a virtual machine", "请用 sudo 运行，或在虚拟机中运行"),
     )
 
@@ -97,7 +98,7 @@ def _capabilities() -> Row:
         "capabilities",
         not lack,
         Text(f"capabilities {names}", f"权能 {names}"),
-        Text("in a container: start it privileged, or use a virtual machine", "容器中请以特权方式启动，或使用虚拟机"),
+        Text("run the container in privileged mode, or use a virtual machine", "请以特权模式启动容器，或使用虚拟机"),
     )
 
 
@@ -109,7 +110,7 @@ def _memory(cloud: Cloud, place: Place) -> Row:
         "memory",
         free >= wanted,
         Text(f"memory: {free} MiB available, {wanted} needed", f"内存：可用 {free} MiB，需要 {wanted} MiB"),
-        Text("end other programs or give the machine more memory", "请结束其他程序，或增加内存"),
+        Text("stop other programs or add memory to the machine", "请结束其他程序，或增加内存"),
     )
 
 
@@ -146,7 +147,7 @@ def _packages(missing: Sequence[str]) -> Row:
 
 
 def sweep(place: Place) -> None:
-    """Remove what a check that was killed left behind."""
+    """Remove the namespaces and directories left behind by a check that was killed."""
     for left in NETNS.glob(f"{place.prefix}-check-*"):
         if _orphaned(left):
             run("ip", "netns", "delete", left.name)
@@ -163,7 +164,7 @@ def _orphaned(left: Path) -> bool:
 
 @contextmanager
 def _namespace(place: Place) -> Iterator[str]:
-    """Give a network namespace to try things in; an empty name when the machine makes none."""
+    """Create a temporary network namespace for the checks; yield an empty name if that is not possible."""
     name = f"{place.prefix}-check-{os.getpid()}"
     made = _works("ip", "netns", "add", name)
     try:
@@ -187,14 +188,14 @@ def _namespaces(namespace: str) -> Row:
         bool(namespace),
         Text("network namespaces", "网络命名空间"),
         Text(
-            "a kernel with CONFIG_NET_NS, and no seccomp or AppArmor profile that forbids them",
-            "需要内核 CONFIG_NET_NS，且未被 seccomp 或 AppArmor 禁止",
+            "use a kernel with CONFIG_NET_NS, and make sure that no seccomp or AppArmor profile forbids namespaces",
+            "请使用启用了 CONFIG_NET_NS 的内核，并确认 seccomp 或 AppArmor 未禁止命名空间",
         ),
     )
 
 
 def _kernel(namespace: str) -> list[Row]:
-    """Try the kernel's bridges, lines and packet filters inside the namespace."""
+    """Check kernel support for bridges, veth pairs and nftables inside the namespace."""
 
     def nft(rules: str) -> Callable[[], bool]:
         return lambda: _works("ip", "netns", "exec", namespace, "nft", "-f", "-", stdin=rules)
@@ -230,24 +231,24 @@ def _kernel(namespace: str) -> list[Row]:
 
 
 def _addresses(cloud: Cloud, place: Place) -> Row:
-    """Compare the zones and the management network with what the machine itself has a way to."""
+    """Check that the zones and the management range do not conflict with the machine's own routes."""
     all_found = collisions(cloud, machine_routes(place.mark))
     found = "; ".join([*all_found[:SHOWN], *(["..."] if len(all_found) > SHOWN else [])])
     return Row(
         "addresses",
         not found,
-        Text(f"addresses that are in use already: {found}", f"地址已被占用：{found}")
+        Text(f"address ranges already in use on this machine: {found}", f"本机已占用的地址段：{found}")
         if found
         else Text("the cloud's addresses are free on this machine", "本机未占用该云的地址"),
         Text(
-            "give the zone or `management` another range, leave that network, or take the other lab down",
+            "change the range of the zone or of `management`, disconnect that network, or take the other lab down",
             "请为该网络区或 management 更换地址段、断开该网络，或拆除另一个实验环境",
         ),
     )
 
 
 def _overlay(place: Place) -> Row:
-    """Mount an overlay in a mount namespace that ends with the command, so that nothing can stay mounted."""
+    """Check overlayfs by mounting one in a temporary mount namespace, so that nothing stays mounted."""
     base = _existing(place.root)
     trial = base / f"{TRIAL}{os.getpid()}"
     for name in ("lower", "upper", "work", "merged"):
@@ -275,7 +276,7 @@ def _tun() -> Row:
     return Row(
         "tun",
         ok,
-        Text("/dev/net/tun for the lines between sites", "/dev/net/tun：站点间链路"),
+        Text("/dev/net/tun for the links between sites", "/dev/net/tun：站点间线路"),
         Text("modprobe tun", "modprobe tun"),
     )
 
@@ -290,7 +291,7 @@ def _loop() -> Row:
 
 
 def _cgroups() -> Row:
-    """Make and remove a control group in the unified tree, alone or beside the old ones, as hosts need it."""
+    """Check that a cgroup can be created in the cgroup v2 hierarchy (pure or hybrid), as lab hosts require."""
     trial = UNIFIED / f"govcloud-check-{os.getpid()}"
     try:
         trial.mkdir()
@@ -301,6 +302,6 @@ def _cgroups() -> Row:
     return Row(
         "cgroups",
         ok,
-        Text(f"a writable control group tree at {UNIFIED}", f"{UNIFIED} 处可写的控制组"),
-        Text("in a container: start it privileged, or use a virtual machine", "容器中请以特权方式启动，或使用虚拟机"),
+        Text(f"a writable cgroup hierarchy at {UNIFIED}", f"{UNIFIED} 下可写的 cgroup"),
+        Text("run the container in privileged mode, or use a virtual machine", "请以特权模式启动容器，或使用虚拟机"),
     )

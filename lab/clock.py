@@ -1,4 +1,4 @@
-"""A clock of its own for one unit of a host, since all hosts of a lab share their kernel's."""
+"""Skews the clock of one systemd unit with libfaketime, because all lab hosts share the kernel's clock."""
 
 from __future__ import annotations
 
@@ -29,25 +29,32 @@ systemctl daemon-reload
 
 
 class Inside(Protocol):
-    """Runs words as root in the host and returns what they print; raises OutsideFailed."""
+    """A function that runs a command as root in a lab host and returns its output; it raises OutsideFailed."""
 
     def __call__(self, *words: str) -> str: ...
 
 
 def put_ahead(root: Path, inside: Inside, unit: str) -> None:
-    """Have a unit of the host at `root` run AHEAD_S ahead from its next start on; OutsideFailed when it would not."""
+    """Make the unit's clock run CLOCK_SKEW_S ahead from its next start; `root` is the host's root filesystem.
+
+    Raises OutsideFailed if libfaketime has no effect in the host.
+    """
     shutil.copyfile(FAKETIME, root / PRELOADED)
     told = float(inside("env", *WORDS, "date", "+%s"))
     if told < time.time() + AHEAD_S / 2:
         raise OutsideFailed(
-            Text("the host's C library takes no clock but its own", "主机的 C 库不接受其他时钟"),
+            Text(
+                "cannot skew the clock: libfaketime has no effect in this host",
+                "无法偏移时钟：libfaketime 在该主机中不生效",
+            ),
+            code="lab-clock-skew-failed",
             where=str(root),
-            fix=Text("use an image of the release this machine has", "请使用与本机相同版本的镜像"),
+            fix=Text("use an image of the same Debian release as this machine", "请使用与本机 Debian 版本相同的镜像"),
         )
     inside("bash", "-c", PUT, "put", DROP_IN.format(unit=unit), " ".join(WORDS))
 
 
 def put_right(root: Path, inside: Inside, unit: str) -> None:
-    """Have the unit start with the host's clock again from its next start on; may be repeated."""
+    """Remove the clock skew from the unit's next start on. Idempotent."""
     inside("bash", "-c", TAKE, "take", DROP_IN.format(unit=unit))
     (root / PRELOADED).unlink(missing_ok=True)

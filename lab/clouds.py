@@ -1,4 +1,4 @@
-"""The clouds.yaml that the lab keeps: several labs share one file, a file of the user's own is never touched."""
+"""Manages the labs' entries in clouds.yaml. Labs share one file; a file that the user wrote is never changed."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ Document = dict[str, Any]
 
 
 def entry(site: LabSite, password: str) -> Document:
-    """Return the clouds.yaml entry of one site's administrator; GENERATION tells these clouds from those before."""
+    """Return the clouds.yaml entry for a site's administrator; GENERATION_KEY changes when the lab is re-created."""
     return {
         GENERATION: hashlib.sha256(f"the lab of {password}".encode()).hexdigest()[:16],
         "region_name": site.name,
@@ -42,7 +42,7 @@ def entry(site: LabSite, password: str) -> Document:
 
 
 def merge(document: Document, lab: str, entries: Mapping[str, Document]) -> Document:
-    """Return the document with exactly these entries for the lab; GateRefused when another lab has one of the names."""
+    """Return the document with the lab's entries replaced; raise GateRefused if another lab uses one of the names."""
     rest = remove(document, lab)
     for other, names in rest[LABS].items():
         taken = sorted(set(names) & set(entries))
@@ -52,6 +52,7 @@ def merge(document: Document, lab: str, entries: Mapping[str, Document]) -> Docu
                     f"the lab {other} already has the entry {taken[0]} in clouds.yaml",
                     f"实验环境 {other} 已在 clouds.yaml 中使用条目 {taken[0]}",
                 ),
+                code="lab-cloud-entry-taken",
                 where=lab,
                 fix=Text(
                     f"take it down first (govcloud lab down {other}) or set OS_CLIENT_CONFIG_FILE to another file",
@@ -71,7 +72,7 @@ def remove(document: Document, lab: str) -> Document:
 
 
 def is_ours(path: Path) -> bool:
-    """Tell whether we may write the file: it carries our first line, or does not exist."""
+    """Return whether the lab may write the file: it starts with MARKER or does not exist."""
     try:
         return path.read_text(encoding="utf-8").startswith(MARKER + "\n")
     except FileNotFoundError:
@@ -81,12 +82,12 @@ def is_ours(path: Path) -> bool:
 
 
 def target(place: Place) -> Path:
-    """Return the file to write: the usual one, or the lab's own beside a file of the user's."""
+    """Return the file to write: the default clouds.yaml, or one in the lab's directory if the default is the user's."""
     return place.clouds_yaml if is_ours(place.clouds_yaml) else place.root / "clouds.yaml"
 
 
 def read(path: Path) -> Document:
-    """Return the document, empty when there is none; InputInvalid when it no longer is what we wrote."""
+    """Return the parsed file, empty if it does not exist; raise InputInvalid if it is malformed."""
     if not path.exists():
         return {}
     try:
@@ -94,7 +95,8 @@ def read(path: Path) -> Document:
         remove(document, "")
     except (yaml.YAMLError, AttributeError, TypeError, ValueError) as error:
         raise InputInvalid(
-            Text(f"clouds.yaml of the labs is damaged: {error}", f"实验环境的 clouds.yaml 已损坏：{error}"),
+            Text(f"the labs' clouds.yaml is corrupt: {error}", f"实验环境的 clouds.yaml 已损坏：{error}"),
+            code="lab-clouds-yaml-corrupt",
             where=str(path),
             fix=Text("delete the file and run `govcloud lab up` again", "请删除该文件，然后重新执行 govcloud lab up"),
         ) from error
@@ -102,12 +104,12 @@ def read(path: Path) -> Document:
 
 
 def refuse_taken(place: Place, entries: Mapping[str, Document]) -> None:
-    """Raise GateRefused early when the entries cannot be written later."""
+    """Raise GateRefused if another lab uses one of the entry names, so that `lab up` fails before starting sites."""
     merge(read(target(place)), place.cloud, entries)
 
 
 def publish(place: Place, entries: Mapping[str, Document]) -> Path:
-    """Write the lab's entries and return the file; writes nothing when they are there already."""
+    """Write the lab's entries, unless they are up to date, and return the file's path."""
     path = target(place)
     path.parent.mkdir(parents=True, exist_ok=True)
     with locked(_lock(place), seconds=WAIT_S):
@@ -119,7 +121,7 @@ def publish(place: Place, entries: Mapping[str, Document]) -> Path:
 
 
 def withdraw(place: Place) -> None:
-    """Take the lab's entries out of our file; the last one takes the file and its lock along."""
+    """Remove the lab's entries from the shared file; delete the file and its lock if no entry remains."""
     path = place.clouds_yaml
     if not path.exists() or not is_ours(path):
         return

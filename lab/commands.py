@@ -1,4 +1,4 @@
-"""Runs system commands with a deadline and says what failed."""
+"""Runs system commands with a timeout and reports their failures."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ QUICK_S = 30.0
 
 
 def inherited() -> dict[str, str]:
-    """Return what builds and daemons get of the environment: no passphrase, and no access to a cloud or a store."""
+    """Return the environment variables passed on to builds and daemons, which exclude passphrases and credentials."""
     return {name: value for name, value in os.environ.items() if _INHERITED.fullmatch(name)}
 
 
@@ -29,7 +29,7 @@ def run(
     seconds: float = QUICK_S,
     environ: Mapping[str, str] | None = None,
 ) -> str:
-    """Return what the command printed; OutsideFailed with the end of its output when it fails or takes too long."""
+    """Run a command and return its stdout; raise OutsideFailed if it fails, cannot be started or times out."""
     words = [str(word) for word in argv]
     try:
         done = subprocess.run(
@@ -43,18 +43,21 @@ def run(
         )
     except subprocess.TimeoutExpired as late:
         raise OutsideFailed(
-            Text(f"{words[0]} took longer than {seconds:.0f} s", f"{words[0]} 超过 {seconds:.0f} 秒没有结束"),
+            Text(f"{words[0]} timed out after {seconds:.0f} s", f"{words[0]} 超时（{seconds:.0f} 秒）"),
+            code="lab-command-timeout",
             where=" ".join(words),
         ) from late
     except OSError as missing:
         raise OutsideFailed(
-            Text(f"{words[0]} cannot be run: {missing.strerror}", f"{words[0]} 无法运行：{missing.strerror}"),
+            Text(f"cannot run {words[0]}: {missing.strerror}", f"无法运行 {words[0]}：{missing.strerror}"),
+            code="lab-command-not-runnable",
             where=" ".join(words),
         ) from missing
     if done.returncode:
         said = (done.stderr or done.stdout).strip()[-TAIL:]
         raise OutsideFailed(
-            Text(f"exit code {done.returncode}: {said}", f"退出码 {done.returncode}：{said}"),
+            Text(f"failed with exit code {done.returncode}: {said}", f"执行失败，退出码 {done.returncode}：{said}"),
+            code="lab-command-failed",
             where=" ".join(words),
         )
     return done.stdout

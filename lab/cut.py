@@ -1,4 +1,4 @@
-"""Cuts and slows sites, lines, carriers and hosts on purpose, and heals them; repeating it changes nothing."""
+"""Injects and heals network faults: cuts off or slows down sites, links, carriers and hosts. All are idempotent."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from topology.language.labels import TARGETS
 from topology.model import Cloud
 
 KINDS = {kind: Text(kind, TARGETS[kind].zh) for kind in ("site", "link", "carrier", "host")}
-"""In English they are named as their options are."""
+"""Display names of the target kinds; the English ones equal the command-line options."""
 
 
 @dataclass(frozen=True)
 class Targets:
-    """Names as the topology and Nova have them; a host may be written `site/host` where two sites have one."""
+    """The targets of a network fault, by topology or Nova name; an ambiguous host name is written `site/host`."""
 
     sites: tuple[str, ...] = ()
     links: tuple[str, ...] = ()
@@ -36,7 +36,7 @@ class Targets:
 
 @dataclass(frozen=True)
 class Slowness:
-    """What is added to the latency (one way, ms), the share lost (0 to 1), and a ceiling for the bandwidth."""
+    """Degradation of a link: added one-way latency, packet loss (0 to 1) and a bandwidth limit."""
 
     latency_ms: float = 0.0
     loss: float = 0.0
@@ -44,24 +44,26 @@ class Slowness:
 
 
 def cut(cloud: Cloud, place: Place, targets: Targets) -> tuple[Fault, ...]:
-    """Let nothing pass at the targets any more and return every fault that is now in force.
+    """Drop all traffic at the targets and return all active faults.
 
-    A site that is cut loses its lines, the operator's, and its API; what goes on inside it goes on.
+    A site that is cut off loses its WAN links, operator access and API access, but keeps running internally.
     """
     return _inject(cloud, place, targets, lambda fault: fault)
 
 
 def slow(cloud: Cloud, place: Place, targets: Targets, slowness: Slowness) -> tuple[Fault, ...]:
-    """Slow the lines of the targets down and return every fault that is now in force; WrongUsage for a host."""
+    """Slow down the targets' links and return all active faults; raise WrongUsage if a target is a host."""
     if targets.hosts:
         raise WrongUsage(
-            Text("a host cannot be slowed down", "主机不能减速"),
+            Text("a single host cannot be slowed down", "不能对单台主机减速"),
+            code="lab-slow-host-unsupported",
             where=targets.hosts[0],
-            fix=Text("slow its site or a link down, or cut the host", "请减速其站点或线路，或切断该主机"),
+            fix=Text("slow down its site or a link, or cut off the host", "请减速其站点或线路，或切断该主机"),
         )
     if slowness == Slowness():
         raise WrongUsage(
-            Text("nothing says how slow", "没有说明如何减速"),
+            Text("no latency, packet loss or bandwidth limit was given", "未指定时延、丢包率或带宽上限"),
+            code="lab-slowdown-missing",
             fix=Text("add --latency, --loss or --bandwidth", "请加上 --latency、--loss 或 --bandwidth"),
         )
     return _inject(
@@ -79,7 +81,7 @@ def slow(cloud: Cloud, place: Place, targets: Targets, slowness: Slowness) -> tu
 
 
 def heal(cloud: Cloud, place: Place, targets: Targets) -> tuple[Fault, ...]:
-    """Undo what was done to the targets, without any everything, and return the faults that stay in force."""
+    """Heal the faults at the targets, or all faults if no target is given; return the faults that remain active."""
     wiring = wiring_of(place)
     known = read_faults(place.run)
     gone = {fault.target for fault in known}
@@ -95,7 +97,9 @@ def _inject(cloud: Cloud, place: Place, targets: Targets, shape: Callable[[Fault
     if not targets:
         names = ", ".join(f"--{kind}" for kind in KINDS)
         raise WrongUsage(
-            Text("nothing says what", "没有说明对象"), fix=Text(f"add one of {names}", f"请加上 {names} 之一")
+            Text("no target was given", "未指定目标"),
+            code="lab-target-missing",
+            fix=Text(f"add one of {names}", f"请加上 {names} 之一"),
         )
     known = read_faults(place.run)
     faults = injected(known, map(shape, _find(cloud, place, wiring, targets, ())))
@@ -104,7 +108,7 @@ def _inject(cloud: Cloud, place: Place, targets: Targets, shape: Callable[[Fault
 
 
 def wiring_of(place: Place) -> Wiring:
-    """Return how a lab is wired. Raises OutsideFailed for one that is not up."""
+    """Return the lab's network wiring; raise OutsideFailed if the lab is not running."""
     try:
         return read_wiring(place.run)
     except FileNotFoundError:
@@ -112,7 +116,7 @@ def wiring_of(place: Place) -> Wiring:
 
 
 def _find(cloud: Cloud, place: Place, wiring: Wiring, targets: Targets, known: Collection[Fault]) -> Iterator[Fault]:
-    """Yield a cut for each target; WrongUsage with the names there are when one is not among them."""
+    """Yield a cut fault for each target; raise WrongUsage, listing the valid names, for an unknown target."""
     carriers = dict.fromkeys(line.carrier for line in wiring.lines.values())
     named: tuple[tuple[Kind, tuple[str, ...], Collection[str]], ...] = (
         ("site", targets.sites, wiring.nodes),
@@ -128,7 +132,7 @@ def _find(cloud: Cloud, place: Place, wiring: Wiring, targets: Targets, known: C
 
 
 def _host(cloud: Cloud, place: Place, name: str, known: Collection[Fault]) -> Fault:
-    """Return the cut of a host: the one that is in force, also when the host is gone, else a new one."""
+    """Return the host's active cut fault, even if the host has been deleted since, or else a new cut fault."""
     site, _, short = name.rpartition("/")
     held = [fault for fault in known if fault.kind == "host" and fault.name == short and site in {"", fault.site}]
     if len(held) == 1:
@@ -140,9 +144,12 @@ def _host(cloud: Cloud, place: Place, name: str, known: Collection[Fault]) -> Fa
 
 
 def unknown_name(kind: Kind, name: str, there: Collection[str]) -> WrongUsage:
-    """Return why a name is refused, with the names that there are."""
+    """Return the error for an unknown target name, listing the valid names."""
     word, names = KINDS[kind], ", ".join(there)
     return WrongUsage(
-        Text(f"no {word.en} is called {name}", f"没有名为 {name} 的{word.zh}"),
-        fix=Text(f"there are: {names}", f"现有：{names}") if names else Text("there are none", "现在一个也没有"),
+        Text(f"there is no {word.en} named {name}", f"没有名为 {name} 的{word.zh}"),
+        code="lab-target-unknown",
+        fix=Text(f"choose one of: {names}", f"可选：{names}")
+        if names
+        else Text("the lab has no target of this kind", "实验环境中没有此类目标"),
     )

@@ -1,4 +1,4 @@
-"""Starts the lab's own long-lived processes: titled like the services, and ready when the call returns."""
+"""Starts the lab's daemons under the process name `govlab` and waits until they are ready."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ TREE = Path(__file__).parents[1]
 
 
 def running(lock: Path) -> bool:
-    """Tell whether a process holds the lock."""
+    """Return whether a daemon holds the lock file."""
     return holder(lock) is not None
 
 
 def start(module: str, spec: Path, lock: Path, log: Path) -> bool:
     """Start `python -m module spec` unless a process holds the lock; return whether one was started.
 
-    The process says that it is ready by closing its standard output. OutsideFailed when it ends instead, or is late.
+    The daemon signals readiness by closing its stdout. Raises OutsideFailed if it exits or times out instead.
     """
     if running(lock):
         return False
     with log.open("a") as output:
         try:
             subprocess.run(
-                ["govlab", "-S", "-m", module, spec],  # the first word is what the system shows and `down` looks for
+                ["govlab", "-S", "-m", module, spec],  # argv[0] is the process name that `lab down` searches for
                 executable=PYTHON,
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
@@ -50,26 +50,27 @@ def start(module: str, spec: Path, lock: Path, log: Path) -> bool:
 
 def _failed(module: str, spec: Path, log: Path) -> OutsideFailed:
     return OutsideFailed(
-        Text(f"{module} cannot be started", f"{module} 无法启动"),
+        Text(f"the lab daemon {module} failed to start", f"实验环境守护进程 {module} 启动失败"),
+        code="lab-daemon-start-failed",
         where=str(spec),
         fix=Text(f"see {log}, then run `govcloud lab up` again", f"请查看 {log}，然后重新执行 govcloud lab up"),
     )
 
 
 def detach() -> None:
-    """Go on in a child of nobody, in a session of its own."""
+    """Daemonize: continue in a forked child, in a new session, while the parent exits."""
     if os.fork():
         os._exit(0)
     os.setsid()
 
 
 def hold(path: Path) -> None:
-    """Keep the lock for the life of this process; BlockingIOError when another process has it."""
+    """Hold the lock for the life of this process; raise BlockingIOError if another process holds it."""
     file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
 def tell_ready() -> None:
-    """Tell the process that started this one that it serves."""
+    """Signal readiness to the starting process by closing stdout."""
     os.close(1)
     os.open(os.devnull, os.O_WRONLY)

@@ -1,4 +1,4 @@
-"""Takes a lab down by names alone: works when everything that kept state was killed."""
+"""Tears a lab down. Resources are found by name, so this also works after all its processes were killed."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ ROUNDS = 5
 
 
 def down(cloud_name: str, place: Place, *, wipe: bool = True) -> None:
-    """Remove the lab's processes, namespaces, lines, mounts and, with `wipe`, its files; caches stay.
+    """Remove the lab's processes, namespaces, interfaces, mounts and, with `wipe`, its files. Caches are kept.
 
-    Without `wipe` the databases end in order and a later `up` goes on with them. Raises GateRefused when an `up`
-    of the same lab is at work.
+    Without `wipe` the databases are shut down cleanly and a later `lab up` reuses them. Raises GateRefused while `lab up`
+    is running for the same lab.
     """
     assert cloud_name == place.cloud
     with locked(place.run / "up.lock"):
@@ -52,7 +52,7 @@ def down(cloud_name: str, place: Place, *, wipe: bool = True) -> None:
 
 
 def _end_databases(place: Place) -> None:
-    """Ask every database to write what it has and end; who takes too long is killed with the rest."""
+    """Send SIGTERM to every MariaDB and wait; one that outlasts the grace period is killed later with the rest."""
     asked = {pid for data in place.sites.glob("*/db") if (pid := holder(data_lock(data)))}
     for pid in asked:
         with contextlib.suppress(ProcessLookupError):
@@ -63,7 +63,7 @@ def _end_databases(place: Place) -> None:
 
 
 def _kill_all(place: Place) -> None:
-    """Kill whatever runs in the lab's namespaces and control groups or names its folders, until nothing is left."""
+    """Kill all processes in the lab's namespaces and cgroups, and lab daemons that use its directories."""
     for _ in range(ROUNDS):
         numbers = {(NETNS / name).stat().st_ino for name in namespaces(place.mark)}
         found = inside(numbers) | of_lab((place.root, place.run))
@@ -76,13 +76,13 @@ def _kill_all(place: Place) -> None:
 
 
 def _forget_hosts(place: Place) -> None:
-    """Remove what systemd-nspawn keeps for each host outside the lab's folders."""
+    """Remove the state that systemd-nspawn keeps for each host outside the lab's directories."""
     for folder in place.sites.glob(f"*/{HOSTS}/*"):
         Machine("", folder).forget()
 
 
 def _unmount(place: Place) -> None:
-    """Unmount what is mounted below the lab's folders, the innermost first."""
+    """Unmount everything below the lab's directories, deepest first."""
     lines = Path("/proc/self/mounts").read_text().splitlines()
     points = [line.split()[1].encode().decode("unicode_escape") for line in lines]
     below = [point for point in points if point.startswith((f"{place.root}/", f"{place.run}/"))]

@@ -1,4 +1,4 @@
-"""What pip is told about package indexes on this machine, in uv's words; run as a script it prints shell exports."""
+"""Translates this machine's pip index settings into uv environment variables; as a script, prints shell exports."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 
 class Setting(NamedTuple):
-    """One setting that both tools know; `between` is what uv wants between several values."""
+    """A pip setting and the equivalent uv variable; `separator` joins multiple values for uv."""
 
     pip: str
     uv: str
@@ -31,16 +31,16 @@ SECTIONS = ("install", "global")
 
 
 def uv_settings(environ: Mapping[str, str], root: Path = Path("/")) -> dict[str, str]:
-    """Return the variables for uv that say what pip is told and that `environ` does not say already."""
+    """Return the uv variables equivalent to pip's settings, except those already set in `environ`."""
     files = [_read(path) for path in _files(environ, root)]
     found = {s: _told(s.pip, environ, files) for s in SETTINGS if not environ.get(s.uv)}
     lent = {s.uv: s.between.join(values) if s.between else values[-1] for s, values in found.items() if values}
-    # Pinned versions and hashes decide what is right, so any of the indexes may serve it.
+    # Versions and hashes are pinned, so it is safe to take a package from any of the indexes.
     return {**lent, "UV_INDEX_STRATEGY": "unsafe-best-match"} if "UV_INDEX" in lent else lent
 
 
 def _told(name: str, environ: Mapping[str, str], files: list[configparser.RawConfigParser]) -> list[str]:
-    """Return the values that pip would use: of the environment, else of the first file that has them."""
+    """Return the values that pip would use: from the environment, else from the first file that sets them."""
     spoken = environ.get(f"PIP_{name.upper().replace('-', '_')}")
     if spoken:
         return spoken.split()
@@ -49,7 +49,7 @@ def _told(name: str, environ: Mapping[str, str], files: list[configparser.RawCon
 
 
 def _files(environ: Mapping[str, str], root: Path) -> Iterator[Path]:
-    """Yield pip's configuration files, the strongest first."""
+    """Yield pip's configuration files, highest precedence first."""
     home = Path(environ.get("HOME") or "/root")
     if environ.get("PIP_CONFIG_FILE"):
         yield Path(environ["PIP_CONFIG_FILE"])
@@ -64,7 +64,7 @@ def _read(path: Path) -> configparser.RawConfigParser:
     try:
         parser.read(path, encoding="utf-8")
     except (configparser.Error, UnicodeDecodeError):
-        print(f"{path}: not understood, left out", file=sys.stderr)
+        print(f"{path}: cannot be parsed; ignoring it", file=sys.stderr)
     return parser
 
 

@@ -1,4 +1,4 @@
-"""The faults a lab can do to its sites, lines and hosts, by name; each can be undone and both may be repeated."""
+"""Injects and heals named faults in a lab's sites, links and hosts. Both operations are idempotent."""
 
 from __future__ import annotations
 
@@ -35,28 +35,28 @@ free=$(df --output=avail -B1 "$(dirname "$1")" | tail -1)
 fallocate --length "$free" "$1"
 cat /dev/zero >> "$1" 2> /dev/null || true
 """
-"""Takes what is free, to the last block: what `df` calls free may be less than there is."""
+"""Fills the disk to the last block; `cat` follows `fallocate` because `df` may under-report free space."""
 START_S = 60.0
 WAIT_S = 10.0
 API_TABLE = "govcloud_api_outage"
 LINES = {"site": "sites", "link": "links", "carrier": "carriers", "host": "hosts"}
 SLOWNESS = {"slow-50ms": cut.Slowness(latency_ms=50.0), "lossy-2pct": cut.Slowness(loss=0.02)}
 SELF_KNOWN = {("power", "site"), *((fault, kind) for fault in ("cut", *SLOWNESS) for kind in LINES)}
-"""What the lab remembers by itself where it does it."""
+"""(fault, target kind) pairs that the network and power modules record themselves, so STATE_FILE omits them."""
 Applied = tuple[str, str, str]
-"""Fault, kind of target and its name."""
+"""An active fault: (fault name, target kind, target name)."""
 
 
 @dataclass(frozen=True)
 class Verb:
-    """How a fault is done to a target of a kind, and undone."""
+    """The functions that inject and heal one fault; each takes the target's kind and name."""
 
     inject: Callable[[str, str], None]
     heal: Callable[[str, str], None]
 
 
 class LabInjector:
-    """What a lab does on purpose; `listen` hears what comes back up when power does."""
+    """The fault injector for a lab; `listen` receives startup progress when a site is powered back on."""
 
     def __init__(self, cloud: Cloud, place: Place, listen: Listen = lambda *_: None) -> None:
         self._cloud, self._place, self._listen = cloud, place, listen
@@ -77,26 +77,26 @@ class LabInjector:
         return frozenset(self._verbs)
 
     def inject(self, fault: str, kind: str, name: str) -> None:
-        """Do it. Raises WrongUsage for a fault or target there is not, OutsideFailed when it cannot be done."""
+        """Inject a fault. Raises WrongUsage for an unknown fault or target, OutsideFailed if the injection fails."""
         verb = self._verb(fault)
         if (fault, kind) not in SELF_KNOWN:
-            self._note((fault, kind, name), there=True)  # first: a kill must not leave what nobody knows of
+            self._note((fault, kind, name), there=True)  # record first, so a crash leaves no unrecorded fault
         verb.inject(kind, name)
 
     def heal(self, fault: str, kind: str, name: str) -> None:
-        """Undo it. Raises OutsideFailed when it cannot be undone; it is then still in force."""
+        """Heal a fault. Raises OutsideFailed if that fails; the fault then remains active."""
         verb = self._verb(fault)
         if (fault, kind, name) in self.in_force():
             verb.heal(kind, name)
         self._note((fault, kind, name), there=False)
 
     def in_force(self) -> set[Applied]:
-        """Return what is in force, whoever did it."""
+        """Return all active faults, including those injected with `govcloud lab` commands."""
         without = dark(self._place)
         return self._noted() | self._on_lines(without) | {("power", "site", name) for name in without}
 
     def hold_down(self, host: str) -> None:
-        """Stop the database of a host, by a way that needs no line, and keep it from starting with the host."""
+        """Stop and disable Patroni on a host without using the network, so that it does not start at boot."""
         machine = self._machine(host)
         if machine.running():
             groups.freeze(machine.group, frozen=False)
@@ -105,19 +105,20 @@ class LabInjector:
             (top / "etc/systemd/system/multi-user.target.wants" / f"{UNIT}.service").unlink(missing_ok=True)
 
     def is_off(self, host: str) -> bool:
-        """Tell whether nothing of a host runs. Raises WrongUsage for a host there is not."""
+        """Return whether the host is powered off. Raises WrongUsage for an unknown host."""
         return not self._machine(host).running()
 
     def enter(self, host: str, words: Sequence[str], seconds: float) -> str:
-        """Return what a command printed that ran as root in a host, whatever is cut. Raises OutsideFailed."""
+        """Run a command as root in a host, bypassing the network, and return its output. Raises OutsideFailed."""
         return run(*way_in(self._cloud, self._place, host, words), seconds=seconds)
 
     def _verb(self, fault: str) -> Verb:
         if fault not in self._verbs:
             there = ", ".join(self._verbs)
             raise WrongUsage(
-                Text(f"the lab cannot do {fault}", f"实验环境无法实施 {fault}"),
-                fix=Text(f"it can: {there}", f"可实施：{there}"),
+                Text(f"the lab does not support the fault {fault}", f"实验环境不支持故障 {fault}"),
+                code="lab-fault-unsupported",
+                fix=Text(f"choose one of: {there}", f"可选：{there}"),
             )
         return self._verbs[fault]
 
@@ -133,7 +134,7 @@ class LabInjector:
                 write_private(self._place.run / FILE, json.dumps(sorted(changed)))
 
     def _on_lines(self, without: Mapping[str, bool]) -> set[Applied]:
-        """Return cuts and slownesses, but for the cuts that come with a lack of power."""
+        """Return the active network faults, except the cuts that only result from a site's power outage."""
         found: set[Applied] = set()
         for fault in read_faults(self._place.run):
             powerless = fault.kind == "site" and without.get(fault.name) is False
@@ -213,7 +214,7 @@ class LabInjector:
 
 
 def mute_rules() -> str:
-    """Return the rules by which a control plane hears nobody but itself."""
+    """Return nftables rules that make a control plane drop all incoming traffic except loopback."""
     clear = CLEAR.format(family="inet", table=API_TABLE)
     chain = 'chain in { type filter hook input priority -300; policy accept; iifname != "lo" drop; }'
     return f"{clear}table inet {API_TABLE} {{\n  {chain}\n}}\n"
@@ -228,6 +229,6 @@ def _powered(kind: str, name: str) -> power.Targets:
 
 
 def _slow_name(fault: Fault) -> str:
-    """Return what drills call a slowness; one of somebody's own measure is `slow`."""
+    """Return the drill fault name of a slowdown, or `slow` if its parameters match no predefined fault."""
     asked = cut.Slowness(fault.latency_ms, fault.loss, fault.bandwidth_mbps)
     return next((name for name, slowness in SLOWNESS.items() if slowness == asked), "slow")

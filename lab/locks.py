@@ -17,9 +17,9 @@ from lab.processes import holder
 
 @contextlib.contextmanager
 def locked(path: Path, seconds: float = 0.0) -> Iterator[None]:
-    """Hold the lock for the length of the block; GateRefused when another process keeps it for `seconds`.
+    """Hold a file lock during the block; raise GateRefused if it cannot be acquired within `seconds`.
 
-    The holder may delete the file: who waited for it then takes the new one.
+    The holder may delete the file; a waiting process then locks the newly created one.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     end = time.monotonic() + seconds
@@ -44,7 +44,8 @@ def _taken(file: BinaryIO, path: Path) -> bool:
 def _busy(path: Path) -> GateRefused:
     pid = holder(path)
     return GateRefused(
-        Text(f"another process (pid {pid}) is at work here", f"另一个进程（pid {pid}）正在使用"),
+        Text(f"another process (pid {pid}) holds this lock", f"另一个进程（pid {pid}）持有该锁"),
+        code="lab-lock-held",
         where=str(path),
-        fix=Text("wait until it has ended, then repeat", "请等它结束后重试"),
+        fix=Text("wait for it to finish, then try again", "请等它结束后重试"),
     )

@@ -1,4 +1,4 @@
-"""Network namespaces: what exists, how to make one, how to work inside one."""
+"""Lists and creates network namespaces, and runs code inside them."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ T = TypeVar("T")
 
 
 def namespaces(mark: str) -> list[str]:
-    """Return the names of the namespaces that begin with `mark`."""
+    """Return the names of the namespaces that begin with `name_prefix`."""
     return sorted(entry.name for entry in NETNS.glob("*") if entry.name.startswith(mark)) if NETNS.is_dir() else []
 
 
 def exists(namespace: str) -> bool:
-    """Tell whether the name leads to a network namespace, and not to an empty file."""
+    """Return whether the name refers to a network namespace rather than a leftover empty file."""
     try:
         return (NETNS / namespace).stat().st_dev == Path("/proc/self/ns/net").stat().st_dev
     except FileNotFoundError:
@@ -31,7 +31,7 @@ def exists(namespace: str) -> bool:
 
 
 def ensure(namespace: str) -> bool:
-    """Make the namespace unless it exists, with its loopback up; return whether it was made."""
+    """Create the namespace, with its loopback up, unless it exists; return whether it was created."""
     if exists(namespace):
         return False
     (NETNS / namespace).unlink(missing_ok=True)  # left by a killed `ip netns add`
@@ -41,23 +41,23 @@ def ensure(namespace: str) -> bool:
 
 
 def inode(namespace: str) -> int:
-    """Return the number by which the kernel knows a namespace."""
+    """Return the inode number that identifies the namespace."""
     return (NETNS / namespace).stat().st_ino
 
 
 def inside(namespace: str, *argv: str, stdin: str = "") -> str:
-    """Return what a command printed that ran inside the namespace; OutsideFailed as `run` has it."""
+    """Run a command inside the namespace and return its stdout; raise OutsideFailed if it fails."""
     return run("nsenter", f"--net={NETNS / namespace}", *argv, stdin=stdin)
 
 
 def is_inside(mark: str) -> bool:
-    """Tell whether this thread is inside a namespace of this mark, where the machine's own network is not seen."""
+    """Return whether this thread runs in one of the lab's namespaces, where the machine's network is not visible."""
     here = Path("/proc/thread-self/ns/net").stat().st_ino
     return here in {inode(name) for name in namespaces(mark) if exists(name)}
 
 
 def within(namespace: str, work: Callable[[], T], seconds: float = 60.0) -> T:
-    """Return what `work` returns when it runs inside the namespace, in a thread of its own; TimeoutError when late."""
+    """Call `work` in a new thread inside the namespace and return its result; raise TimeoutError after `seconds`."""
     result: list[T] = []
     errors: list[BaseException] = []
 
@@ -86,7 +86,7 @@ def join(namespace: str) -> None:
 
 @contextmanager
 def seated(namespace: str) -> Iterator[None]:
-    """Keep this thread, and what it starts meanwhile, in the namespace for the length of the block."""
+    """Run the block with this thread, and any process or thread it starts, inside the namespace."""
     with Path("/proc/thread-self/ns/net").open("rb") as before:
         join(namespace)
         try:

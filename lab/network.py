@@ -1,4 +1,4 @@
-"""Raises the network of a lab: control planes, edges, seats, the lines between the sites, and who looks after them."""
+"""Sets up a lab's network: control planes, edge routers, operator workstations, WAN links and their daemons."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from topology.model import Cloud
 
 
 def machine_routes(mark: str) -> list[MachineRoute]:
-    """Return every route of the operator's seat, but those of the lab with this mark."""
+    """Return the lab machine's routes, except default and broadcast routes and those of the lab itself."""
     own = set(_links(mark))
     rows: list[dict[str, Any]] = json.loads(run("ip", "-j", "-4", "route", "show", "table", "all") or "[]")
     wide = [r for r in rows if r.get("dev") not in own and r["dst"] != "default" and r.get("type") != "broadcast"]
@@ -40,12 +40,12 @@ def machine_routes(mark: str) -> list[MachineRoute]:
 
 
 def disconnect(mark: str) -> None:
-    """Remove the lab's interfaces at the operator's seat, and their routes with them.
+    """Remove the lab's interfaces, and with them their routes, from the lab machine's own namespace.
 
-    They would go with their namespaces too, but at a moment of the kernel's choosing.
+    Deleting the lab's namespaces would remove them too, but asynchronously.
     """
     for name in _links(mark):
-        with suppress(OutsideFailed):  # gone since it was listed
+        with suppress(OutsideFailed):  # already removed since it was listed
             run("ip", "link", "delete", name)
 
 
@@ -55,7 +55,7 @@ def _links(mark: str) -> list[str]:
 
 
 def connect(site: LabSite) -> None:
-    """Make what is missing of the site's namespace and its line; repeating it changes nothing."""
+    """Create the site's control-plane namespace and its veth link to the lab machine. Idempotent."""
     ensure(site.namespace)
     if not Path("/sys/class/net", site.link).exists():
         run("ip", "link", "add", site.link, "type", "veth", "peer", "name", INSIDE, "netns", site.namespace)
@@ -70,7 +70,7 @@ def connect(site: LabSite) -> None:
 
 
 def wire(cloud: Cloud, place: Place, sites: Sequence[LabSite]) -> Wiring:
-    """Return what is to be wired for the cloud on this machine."""
+    """Return the description of the sites and WAN links to set up for the cloud."""
     nodes = {
         site.name: Node(
             name=site.name,
@@ -92,9 +92,9 @@ def wire(cloud: Cloud, place: Place, sites: Sequence[LabSite]) -> Wiring:
 
 
 def raise_network(cloud: Cloud, place: Place, sites: Sequence[LabSite]) -> bool:
-    """Bring edges, seats, lines and agents to where they serve; return whether a process had to be started.
+    """Start the edge routers, operator workstations, WAN links and agents; return whether a process was started.
 
-    Faults that were injected stay in force. The agents wait for the sites' APIs, which may come later.
+    Injected faults stay active. The agents wait for the sites' APIs, so those may start later.
     """
     with ThreadPoolExecutor(len(sites)) as pool:
         list(pool.map(raise_border, sites))
@@ -106,7 +106,7 @@ def raise_network(cloud: Cloud, place: Place, sites: Sequence[LabSite]) -> bool:
 
 
 def _end_strange_lines(wiring: Wiring) -> None:
-    """End the processes of lines that the topology no longer has; their interfaces and routes go with them."""
+    """Kill the daemons of links that are no longer in the topology, which removes their interfaces and routes."""
     locks = {lock for lock in (wiring.run / "links").glob("*.lock") if lock.stem not in wiring.lines}
     kill({pid for lock in locks if (pid := holder(lock))})
 

@@ -1,4 +1,4 @@
-"""Remembers which sites of a lab have no power, for as long as the lab is up."""
+"""Records which sites of a lab are powered off; the record lasts until the lab is taken down."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ FILE = "power.json"
 
 
 def dark(place: Place) -> dict[str, bool]:
-    """Return the sites without power; the value tells whether the site had been cut before."""
+    """Return the powered-off sites; each value says whether the site was already cut off before it lost power."""
     path = place.run / FILE
     found: dict[str, bool] = json.loads(path.read_text()) if path.exists() else {}
     return found
 
 
 def write_dark(place: Place, sites: Mapping[str, bool]) -> None:
-    """Remember exactly these sites."""
+    """Replace the record of powered-off sites."""
     write_private(place.run / FILE, json.dumps(dict(sites)))

@@ -1,4 +1,4 @@
-"""Passwords of one lab: random, made once, kept in a file that only root reads."""
+"""A lab's passwords: random, generated once, and stored in a file that only root can read."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ ROUNDS = 1000  # 160 random bits need no slow hash, and every token request pays
 
 @dataclass(frozen=True)
 class Passwords:
-    """`admin` is for people and tools, `service` for the services among themselves."""
+    """A lab's Keystone passwords: `admin` for people and tools, `service` for the OpenStack service users."""
 
     admin: str
     service: str
@@ -25,12 +25,12 @@ class Passwords:
 
 
 def passwords_file(folder: Path) -> Path:
-    """Return where a lab with this folder keeps its passwords."""
+    """Return the path of the password file in a lab's directory."""
     return folder / "passwords.json"
 
 
 def keep_passwords(folder: Path) -> Passwords:
-    """Return the lab's passwords, made at the first call."""
+    """Return the lab's passwords, generating and storing them on the first call."""
     path = passwords_file(folder)
     if path.exists():
         return Passwords(**json.loads(path.read_text()))
@@ -40,7 +40,7 @@ def keep_passwords(folder: Path) -> Passwords:
 
 
 def write_private(path: Path, text: str) -> None:
-    """Replace the file in one step; nobody but its owner can read it at any moment."""
+    """Replace the file atomically; it is never readable by anyone but its owner."""
     draft = path.with_name(f".{path.name}.{os.getpid()}")
     with os.fdopen(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(text)

@@ -1,4 +1,4 @@
-"""What makes a cloned database a site's own: its region, addresses, passwords and keys."""
+"""Customises a site's cloned Keystone database with its own region, endpoints, passwords and keys."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.services import SERVICES
 from lab.site import LabSite
 
 REPOSITORIES = ("fernet", "credential")
-# Names, kinds and addresses have patterns that leave no room for quotes.
+# Formatting into SQL is safe here: names, service types and addresses are validated and cannot contain quotes.
 REGION_ROW = "insert ignore into region (id, description, extra) values ('{region}', '', '{{}}');"
 ENDPOINT_ROW = (
     "update endpoint join service on endpoint.service_id = service.id "
@@ -23,7 +23,7 @@ USER_ROW = (
 
 
 def personalise(site: LabSite, passwords: Passwords) -> None:
-    """Write keys and rows once; again only when the site's address has changed."""
+    """Create the site's Keystone keys and update its database; the update is repeated only if its address changes."""
     for repository in REPOSITORIES:
         _make_keys(site.state / repository)
     done = site.state / "personal"
@@ -34,7 +34,7 @@ def personalise(site: LabSite, passwords: Passwords) -> None:
 
 
 def _make_keys(repository: Path) -> None:
-    """Make keystone's two keys: 1 signs, 0 is the next; a repository cut short is completed."""
+    """Create any missing key of a Keystone key repository: 1 is the primary key, 0 the staged key."""
     repository.mkdir(mode=0o700, exist_ok=True)
     for key in ("0", "1"):
         if not (repository / key).exists():
@@ -42,7 +42,7 @@ def _make_keys(repository: Path) -> None:
 
 
 def catalog_rows(site: LabSite) -> str:
-    """Return the SQL that gives the site's region and addresses to the services of the catalogue."""
+    """Return the SQL that sets the site's region and endpoints in the service catalog."""
     endpoints = (ENDPOINT_ROW.format(url=site.url(s), region=site.name, kind=s.kind) for s in SERVICES)
     rows = ["use keystone;", REGION_ROW.format(region=site.name), *endpoints, "delete from region where id = 'REGION';"]
     return "\n".join(rows) + "\n"

@@ -1,4 +1,4 @@
-"""Where one lab lives on this machine."""
+"""The directories and the name prefix of one lab on this machine."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ RUN = Path("/run/govcloud")
 
 @dataclass(frozen=True)
 class Place:
-    """Folders and names of one lab; everything it makes carries `mark` or lies below `root` or `run`."""
+    """The directories and names of one lab; all its resources start with `name_prefix` or are under `root` or `run`."""
 
     cloud: str
     root: Path
@@ -25,7 +25,7 @@ class Place:
 
     @property
     def mark(self) -> str:
-        """Begin of every namespace's name; no cloud's name has a dot, so no lab's mark begins another's."""
+        """Prefix of the lab's namespace names. Cloud names have no dots, so it never matches another lab's names."""
         return f"{self.prefix}.{self.cloud}."
 
     @property
@@ -34,7 +34,7 @@ class Place:
 
 
 def find_place(cloud: str, environ: Mapping[str, str] = os.environ) -> Place:
-    """Return the place of the lab of `cloud`, as the environment and the defaults have it."""
+    """Return the layout of the lab for `cloud`, from the environment variables or the defaults."""
     home = Path(environ.get("HOME") or "/root")
     return Place(
         cloud=cloud,

@@ -1,4 +1,4 @@
-"""Takes the power from sites, feeds and hosts at once, with no orderly stop, and gives it back."""
+"""Simulates power loss, with no clean shutdown, for sites, power feeds and hosts, and restores power."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from topology.model import Cloud
 
 START_S = 60.0
 NOVA_FIRST = sorted(SERVICES, key=lambda service: service.name != "nova")
-"""Nova goes first: it must not see its hosts die, or it would not boot them again."""
+"""The order in which services are killed. If Nova saw its servers die, it would not boot them again."""
 
 
 @dataclass(frozen=True)
 class Targets:
-    """Names of sites, of feeds (a feed is all its sites) and of hosts."""
+    """The sites, power feeds and hosts to power off or on; a feed means all the sites that it supplies."""
 
     sites: tuple[str, ...] = ()
     feeds: tuple[str, ...] = ()
@@ -40,26 +40,27 @@ class Targets:
 
 
 def sites_of(cloud: Cloud, targets: Targets) -> tuple[str, ...]:
-    """Return the sites meant, in the order of the file; WrongUsage for a name that is none."""
+    """Return the targeted sites in topology order; raise WrongUsage for an unknown site or power feed."""
     feeds = {feed for site in cloud.sites.values() for feed in site.power}
     for names, known, word in (
         (targets.sites, set(cloud.sites), Text("site", "站点")),
-        (targets.feeds, feeds, Text("feed", "供电")),
+        (targets.feeds, feeds, Text("power feed", "供电线路")),
     ):
         for name in names:
             if name not in known:
                 there = ", ".join(sorted(known))
                 raise WrongUsage(
-                    Text(f"no {word.en} is called {name}", f"没有名为 {name} 的{word.zh}"),
+                    Text(f"there is no {word.en} named {name}", f"没有名为 {name} 的{word.zh}"),
+                    code="lab-target-unknown",
                     where=cloud.name,
-                    fix=Text(f"there are: {there}", f"现有：{there}"),
+                    fix=Text(f"choose one of: {there}", f"可选：{there}"),
                 )
     chosen = [name for name, site in cloud.sites.items() if name in targets.sites or {*site.power} & {*targets.feeds}]
     return tuple(chosen)
 
 
 def off(cloud: Cloud, place: Place, targets: Targets) -> tuple[str, ...]:
-    """Kill what runs at the targets, at once; return the sites and hosts. Repeating it changes nothing."""
+    """Kill everything that runs at the targets and return the names of the sites and hosts. Idempotent."""
     names = _some(cloud, targets)
     sites = {site.name: site for site in known_sites(cloud, place)}
     hosts = [find(sites.values(), name) for name in targets.hosts]
@@ -77,9 +78,9 @@ def off(cloud: Cloud, place: Place, targets: Targets) -> tuple[str, ...]:
 
 
 def on(cloud: Cloud, place: Place, targets: Targets, listen: Listen) -> tuple[str, ...]:
-    """Bring back what ran at the targets when it lost its power; return the sites and hosts.
+    """Restart what was running at the targets when they lost power, and return the names of the sites and hosts.
 
-    Raises GateRefused for a host of a site that has no power itself, OutsideFailed when something does not come back.
+    Raises GateRefused for a host whose site is still powered off, OutsideFailed if something fails to start.
     """
     names = _some(cloud, targets)
     sites = {site.name: site for site in known_sites(cloud, place)}
@@ -92,7 +93,7 @@ def on(cloud: Cloud, place: Place, targets: Targets, listen: Listen) -> tuple[st
         cut.heal(cloud, place, cut.Targets(sites=healed))
     if names:
         up(cloud, place, listen, despite=names)
-    write_dark(place, left)  # last: what did not come back is still without power
+    write_dark(place, left)  # written last, so a site that failed to start still counts as powered off
     for host in hosts:
         _start(place, next(site for site in sites.values() if site.namespace == host.site), host)
     return (*names, *targets.hosts)
@@ -101,7 +102,8 @@ def on(cloud: Cloud, place: Place, targets: Targets, listen: Listen) -> tuple[st
 def _some(cloud: Cloud, targets: Targets) -> tuple[str, ...]:
     if targets == Targets():
         raise WrongUsage(
-            Text("nothing says what", "没有说明对象"),
+            Text("no target was given", "未指定目标"),
+            code="lab-target-missing",
             fix=Text("add --site, --feed or --host", "请加上 --site、--feed 或 --host"),
         )
     return sites_of(cloud, targets)
@@ -112,27 +114,33 @@ def _kill_site(site: LabSite) -> None:
     locks = [*(site.lock(service) for service in NOVA_FIRST), data_lock(site.data)]
     kill([pid for lock in locks if (pid := holder(lock))])
     if groups.populated(site.namespace) and not groups.kill(site.namespace):
-        raise OutsideFailed(Text("the hosts cannot be killed", "主机无法终止"), where=site.name)
+        raise OutsideFailed(
+            Text("some processes of the site's hosts could not be killed", "该站点主机的部分进程无法终止"),
+            code="lab-host-kill-failed",
+            where=site.name,
+        )
 
 
 def _refuse_dark(sites: Collection[LabSite], hosts: Collection[Machine], without: Collection[str]) -> None:
     for site in sites:
         if site.name in without and any(host.site == site.namespace for host in hosts):
             raise GateRefused(
-                Text("the site of this host has no power", "该主机所在站点没有供电"),
+                Text("the host's site is powered off", "该主机所在站点已断电"),
+                code="lab-site-powered-off",
                 where=site.name,
-                fix=Text(f"power the site on: --site {site.name}", f"请先给站点供电：--site {site.name}"),
+                fix=Text(f"power on the site first, with --site {site.name}", f"请先给站点供电：--site {site.name}"),
             )
 
 
 def _start(place: Place, site: LabSite, host: Machine) -> None:
-    """Ask Nova to start the server, as soon as it has noticed that the host is off."""
+    """Start the server through Nova, retrying until Nova has noticed that it is off."""
     password = keep_passwords(place.root).admin
     asked, end = False, time.monotonic() + START_S
     while not host.running():
         if time.monotonic() > end:
             raise OutsideFailed(
-                Text("Nova does not start the host", "Nova 没有启动该主机"),
+                Text(f"Nova did not start the host within {START_S:.0f} s", f"Nova 未在 {START_S:.0f} 秒内启动该主机"),
+                code="lab-host-power-on-timeout",
                 where=host.spec.name,
                 fix=Text(f"see {site.log}/nova.log", f"请查看 {site.log}/nova.log"),
             )

@@ -1,4 +1,4 @@
-"""Finds the lab's processes from what the kernel knows: file locks, namespaces, command lines."""
+"""Finds the lab's processes by their file locks, namespaces and command lines, without PID files."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ FLOCK = "@hhqqi4x"  # struct flock: type, whence, start, length, pid
 PROC = Path("/proc")
 ROOT = Path("/")
 EXEC_S = 1.0
-"""How long a process may be without words before it counts as having none."""
+"""How long to wait for the command line of a process that is in the middle of exec."""
 
 
 def holder(lock: Path) -> int | None:
-    """Return the pid of the process that keeps a POSIX lock on the file; the kernel frees it when the process dies."""
+    """Return the PID of the process that holds a POSIX lock on the file, or None."""
     try:
         with lock.open("rb+") as file:
             asked = struct.pack(FLOCK, fcntl.F_WRLCK, os.SEEK_SET, 0, 0, 0)
@@ -30,16 +30,16 @@ def holder(lock: Path) -> int | None:
 
 
 def pids() -> Iterator[int]:
-    """Yield every process of the machine."""
+    """Yield the PID of every process on the machine."""
     return (int(entry.name) for entry in PROC.iterdir() if entry.name.isdigit())
 
 
 def command_line(pid: int) -> str:
-    """Return the words of a process joined by spaces, empty when it has ended or belongs to the kernel."""
+    """Return a process's command line, or an empty string if it has exited or is a kernel thread."""
     end = time.monotonic() + EXEC_S
     try:
         while not (words := (PROC / str(pid) / "cmdline").read_bytes()) and time.monotonic() < end:
-            # Amid exec a process has a program already and no words yet; the dead and the kernel's have neither.
+            # During exec, `exe` is set while `cmdline` is still empty. Zombies and kernel threads have neither.
             (PROC / str(pid) / "exe").readlink()
             time.sleep(0.001)
     except OSError:
@@ -48,7 +48,7 @@ def command_line(pid: int) -> str:
 
 
 def same_root(pid: int) -> bool:
-    """Tell whether a path means the same to that process: in a container or a chroot it names somebody else's lab."""
+    """Return whether the process shares our root directory; in a container the same path is a different lab."""
     try:
         return ROOT.samefile(PROC / str(pid) / "root")
     except OSError:
@@ -56,7 +56,7 @@ def same_root(pid: int) -> bool:
 
 
 def of_lab(folders: Collection[Path]) -> set[int]:
-    """Return the services, zygotes and databases that work below one of the folders; nobody's editor or shell."""
+    """Return the PIDs of lab services, zygotes and databases that use the directories; never an editor or shell."""
     found = set()
     for pid in filter(same_root, pids()):
         line = command_line(pid)
@@ -77,7 +77,7 @@ def inside(namespaces: Collection[int]) -> set[int]:
 
 
 def alive(pid: int) -> bool:
-    """Tell whether a process still has its files and locks; a dying one loses its command line before them."""
+    """Return whether a process may still hold files and locks; an exiting one loses its command line earlier."""
     try:
         return _stat(pid)[0] not in "ZX"
     except OSError:
@@ -90,7 +90,7 @@ def _stat(pid: int) -> list[str]:
 
 
 def memory_mib(pid: int) -> float:
-    """Return the proportional share of memory of a process in MiB, 0 when it has ended."""
+    """Return a process's proportional set size (PSS) in MiB, or 0 if it has exited."""
     with contextlib.suppress(OSError):
         for line in (PROC / str(pid) / "smaps_rollup").read_text().splitlines():
             if line.startswith("Pss:"):
@@ -108,7 +108,7 @@ def uptime_s(pid: int) -> float:
 
 
 def kill(targets: Collection[int], *, seconds: float = 5.0) -> None:
-    """Kill at once and return when all are gone, or after `seconds`."""
+    """Send SIGKILL to the processes and wait up to `seconds` for them to exit."""
     for pid in targets:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)

@@ -1,4 +1,4 @@
-"""The six services of every site, with the ports and the catalogue of a stock OpenStack."""
+"""The six OpenStack services of every lab site, with their standard ports and catalog entries."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Service(NamedTuple):
-    """`kind` is the catalogue type, `path` what its endpoint has after the port."""
+    """An OpenStack API service; `kind` is its catalog type and `path` the path of its endpoint URL."""
 
     name: str
     port: int
@@ -14,7 +14,7 @@ class Service(NamedTuple):
     path: str = ""
 
 
-# Started in this order: the later ones ask the earlier ones.
+# Started in this order, because later services call earlier ones.
 SERVICES = (
     Service("keystone", 5000, "identity", "/v3"),
     Service("placement", 8778, "placement"),
@@ -28,5 +28,5 @@ DATABASES = ("keystone", "placement", "glance", "nova_api", "nova_cell0", "nova"
 
 
 def endpoint(service: Service, host: str) -> str:
-    """Return the endpoint that the catalogue of a site at `host` lists."""
+    """Return the service's catalog endpoint URL for a site whose API address is `host`."""
     return f"http://{host}:{service.port}{service.path}"

@@ -1,4 +1,4 @@
-"""What a lab was told at `lab up` and goes by until it is told otherwise."""
+"""Stores the options given to `lab up`, which apply until a later `lab up` changes them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.place import Place
 
 
 def keep_boot(place: Place, wanted: Boot | None) -> Boot:
-    """Return which servers of the lab become hosts: as wanted now, else as before, else those with a service."""
+    """Store and return the boot mode: `wanted` if given, else the stored mode, else "services"."""
     path = place.root / "settings.json"
     kept = json.loads(path.read_text()) if path.exists() else {}
     boot: Boot = wanted or kept.get("boot", "services")

@@ -1,4 +1,4 @@
-"""Finds the way into a host or into a site."""
+"""Builds the command line that runs a command or shell in a lab host or on a site's operator workstation."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ from topology.model import Cloud
 def way_in(
     cloud: Cloud, place: Place, name: str, command: Sequence[str], environ: Mapping[str, str] = os.environ
 ) -> list[str]:
-    """Return the words that run the command, or a shell, as root in a host or at the operator's seat in a site.
+    """Return the argv that runs `command`, or a shell, as root in a host or on a site's operator workstation.
 
-    Raises WrongUsage for a name that is neither, OutsideFailed when the host or the site is not up.
+    Raises WrongUsage if `name` is neither a host nor a site, OutsideFailed if it is not running.
     """
     sites = {site.name: site for site in known_sites(cloud, place)}
     if name in sites:
         seat = sites[name].seat
         if not exists(seat):
-            raise _not_up(name, Text("govcloud lab up TOPOLOGY", "govcloud lab up 拓扑文件"))
+            raise _not_up(name, Text("run `govcloud lab up TOPOLOGY`", "请执行 govcloud lab up 拓扑文件"))
         return ["nsenter", f"--net={NETNS / seat}", "--", *(command or [environ.get("SHELL") or "/bin/sh"])]
     init = find(sites.values(), name).init()
     if init is None:
@@ -45,4 +45,9 @@ def way_in(
 
 
 def _not_up(name: str, fix: Text) -> OutsideFailed:
-    return OutsideFailed(Text("is not up", "没有启动"), where=name, fix=fix)
+    return OutsideFailed(
+        Text("this host or site is not running", "该主机或站点未运行"),
+        code="lab-target-not-running",
+        where=name,
+        fix=fix,
+    )

@@ -17,9 +17,10 @@ INSIDE = "api0"
 
 @dataclass(frozen=True)
 class LabSite:
-    """`link` and `operator_link` are interfaces at the operator's seat, to the control plane and to the edge.
+    """One site of a lab: its namespaces, interfaces, addresses and directories.
 
-    `folder` keeps data, `run` keeps sockets and locks.
+    `api_interface` and `operator_interface` are the lab machine's interfaces to the site's control plane and edge router.
+    `entry` is the site's name in clouds.yaml. `folder` holds data; `run` holds sockets and locks.
     """
 
     name: str
@@ -39,12 +40,12 @@ class LabSite:
 
     @property
     def edge(self) -> str:
-        """The namespace of the site's border router."""
+        """The namespace of the site's edge router."""
         return f"{self.namespace}.edge"
 
     @property
     def seat(self) -> str:
-        """The namespace of the operator's seat inside the site."""
+        """The namespace of the operator workstation inside the site."""
         return f"{self.namespace}.seat"
 
     @property
@@ -72,7 +73,7 @@ class LabSite:
         return self.run / "mysql.sock"
 
     def lock(self, service: Service) -> Path:
-        """Return the file that the service's process keeps locked as long as it lives."""
+        """Return the file that the service's process keeps locked while it runs."""
         return self.run / f"{service.name}.lock"
 
     def url(self, service: Service) -> str:
@@ -84,7 +85,7 @@ class LabSite:
 
 
 def plan_sites(cloud: Cloud, place: Place, slot: int, known: dict[str, int]) -> tuple[LabSite, ...]:
-    """Return the sites of the cloud, placed; `known` are the indices given before."""
+    """Assign names, addresses and directories to the cloud's sites; `known` holds the indices assigned earlier."""
     numbers = number_sites(tuple(cloud.sites), known)
     placed = []
     for name, site in cloud.sites.items():

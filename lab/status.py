@@ -1,4 +1,4 @@
-"""Says of every site of a lab whether it is up, down or cut, how fast it answers and what it takes."""
+"""Reports the state, API response times and memory use of every site of a lab."""
 
 from __future__ import annotations
 
@@ -22,12 +22,15 @@ from topology.model import Cloud
 
 PROBE_S = 2.0
 State = Literal["up", "down", "cut", "partial", "off"]
-"""`off` has no power, `down` does not answer although it has."""
+"""`off`: powered off. `down`: powered, but no service responds. `partial`: only some services respond."""
 
 
 @dataclass(frozen=True)
 class SiteStatus:
-    """`answers` is seconds per service, None where it does not answer; a cut site is asked from inside."""
+    """The status of one lab site; `answers` is each service's response time in seconds, None if it did not respond.
+
+    Services are probed from inside the site, so a site that is cut off still has response times.
+    """
 
     site: str
     state: State
@@ -39,7 +42,7 @@ class SiteStatus:
 
 
 def status(cloud: Cloud, place: Place) -> tuple[SiteStatus, ...]:
-    """Return one row per site; OutsideFailed when the lab has never been raised."""
+    """Return the status of every site; raise OutsideFailed if the lab has not been started."""
     sites = known_sites(cloud, place)
     cut = {fault.name for fault in read_faults(place.run) if fault.act == "cut" and fault.kind == "site"}
     without = dark(place)

@@ -1,4 +1,4 @@
-"""Raises a lab: what is missing is made, what runs is left alone."""
+"""Starts a lab: creates what is missing and leaves alone what is already running."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ Started = dict[Service, list[LabSite]]
 
 @dataclass(frozen=True)
 class Raised:
-    """`clouds_yaml` has an entry per site; `changed` is False when the lab was up already; `hint` may be empty."""
+    """The result of `lab up`; `changed` is False if the lab was already running, and `hint` may be empty."""
 
     sites: tuple[LabSite, ...]
     clouds_yaml: Path
@@ -44,7 +44,7 @@ class Raised:
 
 @dataclass
 class _Watch:
-    """Tells the listener what has ended: site ("" for the machine), stage, seconds since the beginning."""
+    """Reports each finished stage to the listener, with its site ("" for the machine) and the elapsed seconds."""
 
     listen: Listen
     began: float = field(default_factory=time.monotonic)
@@ -62,12 +62,13 @@ def up(
     boot: config.Boot | None = None,
     despite: Collection[str] = (),
 ) -> Raised:
-    """Return the running lab of the cloud; base systems for the `recipes` are built on the way.
+    """Start the cloud's lab, building the base images for `recipes` in parallel. Running it again resumes after a failure.
 
-    The listener hears installed, checked, template, base, published of the machine (site ""), prepared, ready of each
-    site. `boot` says which servers become hosts; without it, it stays as it was.
-    A site whose power was taken stays off, but for those in `despite`. Raises GateRefused when the machine cannot do it
-    or another `up` is at work, OutsideFailed when something failed; repeating it goes on where it stopped.
+    The listener receives the stages installed, checked, template, base and published for the machine (site ""), and
+    prepared and ready for each site. `boot` selects which servers really boot; None keeps the stored mode. Powered-off
+    sites stay off unless they are listed in `power_on`.
+
+    Raises GateRefused if a prerequisite is missing or another `lab up` is running, OutsideFailed if a stage fails.
     """
     watch = _Watch(listen)
     _refuse_seat(place)
@@ -83,17 +84,20 @@ def _refuse_seat(place: Place) -> None:
     if is_inside(place.mark):
         raise GateRefused(
             Text(
-                "a seat inside a site cannot raise the lab, or power it on",
-                "数据中心内的席位不能启动实验环境或供电",
+                "the lab cannot be started or powered on from a site's operator workstation",
+                "不能从站点内的运维终端启动实验环境或恢复供电",
             ),
+            code="lab-inside-site",
             where=place.cloud,
-            fix=Text("do it on the machine itself, outside the seat", "请离开席位，在本机上执行"),
+            fix=Text(
+                "leave the site's shell and run the command on the lab machine", "请退出站点内的 shell，在本机上执行"
+            ),
         )
 
 
 @contextmanager
 def _bases(recipes: Sequence[Path], cache: Path, watch: _Watch) -> Iterator[None]:
-    """Build base systems beside the block; the block's failure comes first, then theirs."""
+    """Build the base images in the background during the block; an error in the block takes precedence."""
 
     def build() -> None:
         for recipe in recipes:
@@ -135,14 +139,16 @@ def _own(place: Place) -> Passwords:
 
 
 def assign(cloud: Cloud, place: Place) -> tuple[LabSite, ...]:
-    """Return the sites with the addresses they had, else with free ones, and remember them."""
+    """Return the sites with their stored addresses, or with newly allocated ones, and store the allocation."""
     path = place.root / "addresses.json"
     kept = json.loads(path.read_text()) if path.exists() else {}
     taken = [route.network for route in network.machine_routes(place.mark)]
     slot = choose_slot(place.cloud, cloud.management, taken, kept.get("slot"))
     if slot is None:
         raise GateRefused(
-            Text("198.18.0.0/15 has no free /24 left", "198.18.0.0/15 中已没有空闲的 /24"), where=place.cloud
+            Text("no free /24 is left in 198.18.0.0/15 for the lab", "198.18.0.0/15 中已没有可供实验环境使用的 /24"),
+            code="lab-addresses-exhausted",
+            where=place.cloud,
         )
     sites = plan_sites(cloud, place, slot, kept.get("sites", {}))
     numbers = {site.name: site.number for site in sites}
@@ -153,7 +159,7 @@ def assign(cloud: Cloud, place: Place) -> tuple[LabSite, ...]:
 
 
 def known_sites(cloud: Cloud, place: Place) -> tuple[LabSite, ...]:
-    """Return the sites of a lab that has been raised; OutsideFailed when it has not."""
+    """Return the sites of a lab that has been started; raise OutsideFailed if it has not."""
     path = place.root / "addresses.json"
     if not path.exists():
         raise not_up(place)
@@ -162,17 +168,18 @@ def known_sites(cloud: Cloud, place: Place) -> tuple[LabSite, ...]:
 
 
 def not_up(place: Place) -> OutsideFailed:
-    """Return why nothing can be done to a lab that was never raised, or is down."""
+    """Return the error for a lab that was never started or has been taken down."""
     return OutsideFailed(
-        Text("this lab is not up", "该实验环境没有启动"),
+        Text("this lab is not running", "该实验环境未运行"),
+        code="lab-not-running",
         where=place.cloud,
-        fix=Text("govcloud lab up TOPOLOGY", "govcloud lab up 拓扑文件"),
+        fix=Text("run `govcloud lab up TOPOLOGY`", "请执行 govcloud lab up 拓扑文件"),
     )
 
 
 @dataclass(frozen=True)
 class _Installation:
-    """What every site is raised with."""
+    """The inputs that all sites share: the OpenStack virtualenv, database template, passwords and boot settings."""
 
     venv: Path
     pristine: Path
@@ -183,9 +190,9 @@ class _Installation:
 def _raise_sites(
     sites: Sequence[LabSite], installation: _Installation, watch: _Watch, wire: Callable[[], bool]
 ) -> bool:
-    """Bring every site to where all services answer; return whether anything had to be done.
+    """Start the sites and wait until all their services respond; return whether anything had to be started.
 
-    The network is wired before the services start: Nova boots at its start the servers it had.
+    The network is set up first, because Nova boots its existing servers as soon as it starts.
     """
 
     def prepare(site: LabSite) -> None:
@@ -215,12 +222,12 @@ def _raise_sites(
 
 
 def ready_mark(site: LabSite) -> Path:
-    """Return the file that says that all services of the site have answered."""
+    """Return the marker file that exists once all services of the site have responded."""
     return site.run / "ready"
 
 
 def _prepare(site: LabSite, installation: _Installation) -> None:
-    """Namespace, folders, configuration and databases of one site; ends the services whose configuration changed."""
+    """Set up a site's namespace, directories, configuration and database; stop services whose settings changed."""
     network.connect(site)
     for folder in (site.etc, site.state, site.log, site.run):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -234,7 +241,7 @@ def _prepare(site: LabSite, installation: _Installation) -> None:
 
 
 def _configure(site: LabSite, installation: _Installation) -> list[Service]:
-    """Write the files that differ and return the services that read them."""
+    """Write the configuration files that changed and return the services that must restart."""
     outdated = []
     for name, text in config.render(
         site, installation.venv, installation.passwords.service, installation.hosting
@@ -250,6 +257,6 @@ def _hint(place: Place, file: Path) -> Text:
     if file == place.clouds_yaml:
         return Text("", "")
     return Text(
-        f"{place.clouds_yaml} is your own and was left alone: export OS_CLIENT_CONFIG_FILE={file}",
+        f"{place.clouds_yaml} was not written by the lab and is unchanged; run: export OS_CLIENT_CONFIG_FILE={file}",
         f"{place.clouds_yaml} 是您自己的文件，未作改动：请执行 export OS_CLIENT_CONFIG_FILE={file}",
     )

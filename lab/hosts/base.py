@@ -1,4 +1,4 @@
-"""Builds the root filesystem that hosts stand on: once per recipe, kept in the cache by content hash."""
+"""Builds the base image (root filesystem) of lab hosts, once per recipe, and caches it by content hash."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ from lab.processes import alive
 BUILD_S = 1200.0
 LARGEST = 64 * 1024
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
-# Killed with us, in mount and process namespaces of its own: nothing of an interrupted build goes on or stays mounted.
+# The build dies with this process and has its own mount and PID namespaces, so it leaves no processes or mounts behind.
 WITH_US = ("setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--fork", "--kill-child=KILL")
 
 
 def base_path(cache: Path, text: str) -> Path:
-    """Return where the base of this recipe lives; another recipe, or another way to build it, lives elsewhere."""
+    """Return the cache directory of a recipe's base image; it changes with the recipe and with the setup code."""
     whole = hashlib.sha256(Path(finish.__file__).read_bytes() + text.encode())
     return cache / f"base-{whole.hexdigest()[:12]}"
 
 
 def make_base(cache: Path, text: str) -> Path:
-    """Return the folder of the base, built when it is missing; `root` is its filesystem, `user` names its user.
+    """Return the base image's directory, building it if needed; it holds the filesystem `root` and the file `user`.
 
-    Raises InputInvalid when the text is no recipe, OutsideFailed when it cannot be built.
+    Raises InputInvalid if the text is not a recipe, OutsideFailed if the build fails.
     """
     recipe = parse(text)
     base = base_path(cache, text)
@@ -50,7 +50,7 @@ def make_base(cache: Path, text: str) -> Path:
 
 
 def _sweep(base: Path) -> None:
-    """Remove what builds that were killed left behind."""
+    """Remove the drafts left behind by builds that were killed."""
     for left in base.parent.glob(f"{base.name}.draft-*"):
         if not alive(int(left.name.rpartition("-")[2])):
             run("rm", "-rf", "--one-file-system", left, seconds=120)
@@ -65,10 +65,10 @@ def _build(recipe: Recipe, draft: Path) -> None:
 
 
 def unpack(recipe: Recipe, root: Path, seconds: float = BUILD_S) -> None:
-    """Install the recipe's packages into a new folder within `seconds`; nothing of them is started."""
+    """Install the recipe's packages into a new directory with mmdebstrap, without starting their services."""
     shaped = (f"--variant={recipe.variant}", f"--architectures={recipe.architecture}")
     apt = [f"--aptopt={option}" for option in finish.APT]
-    # Each file would be waited for until it is on the disk.
+    # Without force-unsafe-io, dpkg would fsync every file.
     dpkg = ["--dpkgopt=force-unsafe-io", *(f"--dpkgopt=path-exclude={path}" for path in finish.LEFT_OUT)]
     run(
         *(*WITH_US, "mmdebstrap", "--quiet", "--mode=root", "--format=directory", *shaped, *apt, *dpkg),
@@ -79,13 +79,13 @@ def unpack(recipe: Recipe, root: Path, seconds: float = BUILD_S) -> None:
 
 
 def _sources(recipe: Recipe) -> list[str]:
-    """Return the machine's own Debian sources of the release, or nothing: mmdebstrap then knows where Debian is."""
+    """Return this machine's APT sources for the release; with none, mmdebstrap uses its default mirror."""
     told = run("apt-get", "indextargets", "--format", "$(SITE) $(RELEASE) $(COMPONENT)", "Created-By: Packages")
     return list(source_lines(told, recipe))
 
 
 def source_lines(told: str, recipe: Recipe) -> Iterator[str]:
-    """Yield a line of sources.list for each target "site release component" that belongs to the release."""
+    """Yield a sources.list line for each APT index target ("site release component") of the recipe's release."""
     releases = {recipe.suite, f"{recipe.suite}-updates", f"{recipe.suite}-security"}
     signed = f"[signed-by={KEYRING}] " if KEYRING.exists() else ""
     for site, release, component in dict.fromkeys(tuple(line.split()) for line in told.splitlines() if line):
@@ -94,11 +94,15 @@ def source_lines(told: str, recipe: Recipe) -> Iterator[str]:
 
 
 def main() -> int:
-    """Print the folder of the base for the recipe on standard input; the argument is the cache."""
+    """Build the base image for the recipe on stdin and print its directory; argv[1] is the cache directory."""
     try:
         data = sys.stdin.buffer.read(LARGEST + 1)
         if len(data) > LARGEST:
-            raise InputInvalid(Text("the image is too long for a recipe", "该镜像过长，不是配方"), where="image")
+            raise InputInvalid(
+                Text("the image is too large to be a base image recipe", "该镜像过大，不是基础镜像配方"),
+                code="lab-recipe-invalid",
+                where="image",
+            )
         print(make_base(Path(sys.argv[1]), data.decode(errors="replace")))
     except GovcloudError as error:
         print(error.say("en"), file=sys.stderr)

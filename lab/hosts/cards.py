@@ -1,4 +1,4 @@
-"""Plugs a host's network cards: a pair of ends, one in the host, one on the border router's bridge."""
+"""Manages a lab host's NICs: veth pairs with one end in the host and the other on a bridge of the edge router."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from lab.namespaces import NETNS
 
 
 def batch(namespace: str, lines: Iterable[str]) -> None:
-    """Run lines of `ip` in a namespace, in one process."""
+    """Run several `ip` commands in a namespace with a single `ip -batch` process."""
     text = "\n".join(lines)
     if text:
         run("ip", "-n", namespace, "-batch", "-", stdin=f"{text}\n")
 
 
 def drop_namespace(name: str) -> None:
-    """Remove the namespace, and with it the cards, if it is there."""
+    """Delete the namespace, and with it the NICs, if it exists."""
     if (NETNS / name).exists():
         run("ip", "netns", "delete", name)
 
@@ -30,7 +30,7 @@ def devices(namespace: str) -> set[str]:
 
 
 def plug(host: str, edge: str, cards: Iterable[Card]) -> None:
-    """Give the host these cards, unless it has them, and bring them up with their addresses and routes."""
+    """Create the NICs that the host lacks, and bring all of them up with their addresses and routes."""
     have, bridges = devices(host), devices(edge)
     for card in cards:
         if card.bridge not in bridges:
@@ -44,7 +44,7 @@ def plug(host: str, edge: str, cards: Iterable[Card]) -> None:
 
 
 def take_down(host: str) -> None:
-    """Take the host's cards down. Its namespace outlives its processes, and would keep answering pings."""
+    """Set the host's NICs down. Its namespace outlives its processes and would otherwise keep answering pings."""
     if (NETNS / host).exists():
         batch(host, [f"link set {device} down" for device in devices(host) - {"lo"}])
 
@@ -53,7 +53,7 @@ def _bridge(edge: str, name: str) -> None:
     try:
         batch(edge, [f"link add {name} type bridge forward_delay 0"])
     except OutsideFailed:
-        if name not in devices(edge):  # else another host of the network was quicker
+        if name not in devices(edge):  # otherwise another host on this network created it concurrently
             raise
     batch(edge, [f"link set {name} up"])
 
@@ -67,6 +67,6 @@ def _pair(host: str, edge: str, card: Card) -> None:
 
 
 def unplug(host: str, card: Card) -> None:
-    """Take the card out of the host, and its other end with it."""
+    """Delete the NIC from the host, which also deletes its veth peer."""
     if card.device in devices(host):
         batch(host, [f"link delete {card.device}"])

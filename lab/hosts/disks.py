@@ -1,4 +1,4 @@
-"""Gives hosts their disks: one of their own, and Cinder's files as block devices."""
+"""Provides the disks of lab hosts: a root disk, and Cinder volume files attached as loop devices."""
 
 from __future__ import annotations
 
@@ -16,31 +16,31 @@ DISK_GROUP = 6
 
 
 def loop(file: str) -> str:
-    """Return the loop device of the file, made when there is none."""
+    """Return the file's loop device, attaching one if needed."""
     return attached(file) or run("losetup", "--find", "--show", file).strip()
 
 
 def attached(file: str) -> str:
-    """Return the loop device of the file, empty when there is none."""
+    """Return the file's loop device, or an empty string if it has none."""
     return run("losetup", "--associated", file, "--output", "NAME", "--noheadings").strip()
 
 
 def release(file: str) -> None:
-    """Take the loop device of the file away; one that is still in use goes when its last user does."""
+    """Detach the file's loop device; the kernel defers this while the device is in use."""
     if device := attached(file):
         run("losetup", "--detach", device)
 
 
 def grow(file: str) -> None:
-    """Let the loop device of the file have the file's new size."""
+    """Resize the file's loop device to the file's current size."""
     if device := attached(file):
         run("losetup", "--set-capacity", device)
 
 
 def mount_own(file: Path, point: Path, gigabytes: int) -> None:
-    """Mount the file system in the file, made when there is none; of the machine's disk it takes what is written to it.
+    """Mount the ext4 filesystem in a sparse file, creating it if needed.
 
-    It has no journal: a lab does not outlive its machine, and a host that dies leaves the file system mounted.
+    It needs no journal: a lab does not survive a reboot of its machine, and a host's crash leaves the filesystem mounted.
     """
     if point.is_mount():
         return
@@ -55,16 +55,16 @@ def mount_own(file: Path, point: Path, gigabytes: int) -> None:
 
 
 def release_below(folder: Path) -> None:
-    """Take away the loop devices of all files below the folder."""
+    """Detach the loop devices of all files under the directory."""
     rows = run("losetup", "--list", "--noheadings", "--raw", "--output", "NAME,BACK-FILE").splitlines()
     named = [row.split(" ", 1) for row in rows]
     for name in [name for name, *file in named if file and file[0].startswith(f"{folder}/")]:
-        with contextlib.suppress(OutsideFailed):  # it went with its last mount
+        with contextlib.suppress(OutsideFailed):  # already detached by its last unmount
             run("losetup", "--detach", name)
 
 
 def show(init: int, volume: Volume) -> None:
-    """Make the volume's node in a host that runs; `init` is the host's first process."""
+    """Create the volume's device node in a running host; `init` is the PID of the host's init process."""
     number = Path(loop(volume.file)).stat().st_rdev
     with _devices(init) as folder:
         _unlink(folder, volume.name)
@@ -73,14 +73,14 @@ def show(init: int, volume: Volume) -> None:
 
 
 def hide(init: int, volume: Volume) -> None:
-    """Remove the volume's node from a host that runs."""
+    """Remove the volume's device node from a running host."""
     with _devices(init) as folder:
         _unlink(folder, volume.name)
 
 
 @contextlib.contextmanager
 def _devices(init: int) -> Iterator[int]:
-    """Open the host's /dev; the host cannot lead us elsewhere by putting a link there."""
+    """Open the host's /dev without following a symlink, so that the host cannot redirect our writes."""
     folder = os.open(f"/proc/{init}/root/dev", os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
         yield folder
@@ -94,7 +94,7 @@ def _unlink(folder: int, name: str) -> None:
 
 
 def name_all(folder: Path, volumes: Iterable[Volume]) -> None:
-    """Keep exactly these volumes' names in the folder that a host has as /dev/disk."""
+    """Rewrite the by-id symlinks for these volumes in the directory that the host sees as /dev/disk."""
     names = folder / "by-id"
     names.mkdir(parents=True, exist_ok=True)
     wanted = {volume.serial: f"../../{volume.name}" for volume in volumes}

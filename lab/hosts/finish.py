@@ -1,4 +1,4 @@
-"""Turns a fresh Debian root into the image of a server: its user, its console, nothing that a host must not share."""
+"""Turns a fresh Debian root filesystem into a server image: adds the user and console, removes per-host identity."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from lab.commands import run
 
 CONSOLE = "/run/console.log"
-"""Where a host finds its console: a file of the machine, bound into it."""
+"""The console log inside a host; it is a bind mount of a file on the lab machine."""
 
 APT = ('Apt::Install-Recommends "false"', 'Acquire::Languages "none"', 'Acquire::Retries "3"')
 LEFT_OUT = ("/usr/share/man/*", "/usr/share/doc/*", "/usr/share/locale/*", "/usr/share/info/*")
@@ -27,7 +27,7 @@ MASKED = (
     "systemd-udev-trigger.service",
     "systemd-udevd.service",
 )
-# A host has no disks of its own to find and no command line; each would be asked again whenever a unit is added.
+# A host has no disks to discover and no kernel command line, and every daemon-reload would run these generators again.
 SILENT_GENERATORS = (
     "systemd-cryptsetup-generator",
     "systemd-debug-generator",
@@ -57,7 +57,7 @@ StandardOutput=append:{CONSOLE}
 [Install]
 WantedBy=multi-user.target
 """
-# Only what user data can ask for: the rest is done from outside, before the first boot.
+# Only the modules that user data needs; the lab sets up the rest from outside before the first boot.
 CLOUD_INIT = """datasource_list: [NoCloud]
 network: {config: disabled}
 manage_etc_hosts: false
@@ -73,7 +73,7 @@ GENERATORS = Path("etc/systemd/system-generators")
 
 
 def finish(root: Path, user: str) -> None:
-    """Make the user, the settings and the units; the root must not be in use."""
+    """Create the user, settings and systemd units in a root filesystem that is not in use."""
     run("chroot", root, "useradd", "--create-home", "--shell", "/bin/bash", user)
     _write(root / "etc/sudoers.d" / user, f"{user} ALL=(ALL) NOPASSWD:ALL\n", 0o440)
     _write(root / "etc/ssh/sshd_config.d/image.conf", SSHD)
@@ -88,7 +88,7 @@ def finish(root: Path, user: str) -> None:
     if (root / AUTHORITIES).exists():
         _write(root / AUTHORITIES, "# No authority of the internet is trusted, which no host reaches.\n")
         run("chroot", root, "update-ca-certificates", "--fresh")
-    # A lab does not outlive its machine, so nothing in it waits for a disk.
+    # A lab does not survive a reboot of its machine, so fsync would only cost time.
     _write(root / "etc/dpkg/dpkg.cfg.d/lab", "force-unsafe-io\n")
     _write(root / "etc/machine-id", "")
     _write(root / "etc/apt/sources.list", "")

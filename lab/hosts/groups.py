@@ -1,4 +1,4 @@
-"""Control groups of the hosts: what runs in one, what it takes, and its end."""
+"""Manages the cgroups of lab hosts: creation, process lists, memory use, freezing and killing."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from pathlib import Path
 TREE = Path("/sys/fs/cgroup")
 PURE = (TREE / "cgroup.controllers").exists()
 UNIFIED = TREE if PURE else TREE / "unified"
-# In a hybrid tree the old hierarchies account and limit; without them a host would count as part of its starter.
+# In hybrid mode the v1 hierarchies do accounting and limits; without them a host is charged to the process starting it.
 TREES = (TREE,) if PURE else tuple(TREE / name for name in ("unified", "systemd", "memory", "pids", "cpuacct"))
 MEMORY = TREE if PURE else TREE / "memory"
 USAGE, LIMIT = ("memory.current", "memory.max") if PURE else ("memory.usage_in_bytes", "memory.limit_in_bytes")
 
 
 def folders(name: str) -> list[Path]:
-    """Return the group's folder in every hierarchy."""
+    """Return the cgroup's directory in every hierarchy."""
     return [tree / name for tree in TREES if tree.is_dir()]
 
 
 def make(name: str, memory_mb: int) -> None:
-    """Make the group and limit its memory, where the kernel has a controller for it."""
+    """Create the cgroup and limit its memory, if the memory controller is available."""
     for folder in folders(name):
         folder.mkdir(parents=True, exist_ok=True)
         if PURE:
@@ -35,12 +35,12 @@ def make(name: str, memory_mb: int) -> None:
 
 
 def events(name: str) -> Path:
-    """Return the file that the kernel reports changes of the group through."""
+    """Return the path of the cgroup's `cgroup.events` file."""
     return UNIFIED / name / "cgroup.events"
 
 
 def populated(name: str) -> bool:
-    """Tell whether any process runs in the group or below it."""
+    """Return whether any process runs in the cgroup or its descendants."""
     try:
         return "populated 1" in events(name).read_text()
     except OSError:
@@ -48,7 +48,7 @@ def populated(name: str) -> bool:
 
 
 def processes(name: str) -> Iterator[int]:
-    """Yield the processes in the group and below it."""
+    """Yield the PIDs in the cgroup and its descendants."""
     for folder, _, files in os.walk(UNIFIED / name):
         if "cgroup.procs" in files:
             with contextlib.suppress(OSError):
@@ -56,14 +56,14 @@ def processes(name: str) -> Iterator[int]:
 
 
 def kill(name: str, seconds: float = 5.0) -> bool:
-    """Kill everything in the group at once; tell whether it is empty, at most `seconds` later."""
+    """Kill all processes in the cgroup; return whether it became empty within `seconds`."""
     with contextlib.suppress(FileNotFoundError):
         (UNIFIED / name / "cgroup.kill").write_text("1")
     return emptied(name, seconds)
 
 
 def emptied(name: str, seconds: float) -> bool:
-    """Wait until nothing runs in the group; tell whether that came within `seconds`."""
+    """Wait until the cgroup is empty; return False if it is not after `seconds`."""
     end = time.monotonic() + seconds
     while populated(name):
         if time.monotonic() > end:
@@ -73,12 +73,12 @@ def emptied(name: str, seconds: float) -> bool:
 
 
 def freeze(name: str, *, frozen: bool) -> None:
-    """Stop the clock of everything in the group, or let it go on."""
+    """Freeze or thaw all processes in the cgroup."""
     (UNIFIED / name / "cgroup.freeze").write_text(str(int(frozen)))
 
 
 def frozen(name: str) -> bool:
-    """Tell whether the group is frozen."""
+    """Return whether the cgroup is frozen."""
     try:
         return (UNIFIED / name / "cgroup.freeze").read_text().strip() == "1"
     except OSError:
@@ -86,7 +86,7 @@ def frozen(name: str) -> bool:
 
 
 def memory_mib(name: str) -> float:
-    """Return what the group takes in MiB, 0 when there is none."""
+    """Return the cgroup's memory use in MiB, or 0 if it does not exist."""
     try:
         return int((MEMORY / name / USAGE).read_text()) / 2**20
     except OSError:
@@ -94,7 +94,7 @@ def memory_mib(name: str) -> float:
 
 
 def remove(name: str, *, itself: bool = True) -> None:
-    """Remove the empty groups below this one, and this one too unless told otherwise."""
+    """Remove the empty descendants of the cgroup and, with `itself`, the cgroup too."""
     for top in folders(name):
         for folder, _, _ in os.walk(top, topdown=False):
             if itself or Path(folder) != top:
@@ -103,5 +103,5 @@ def remove(name: str, *, itself: bool = True) -> None:
 
 
 def begin_with(mark: str) -> list[str]:
-    """Return the names of the top groups that begin with `mark`."""
+    """Return the names of the top-level cgroups that begin with `name_prefix`."""
     return sorted({entry.name for tree in TREES if tree.is_dir() for entry in tree.glob(f"{mark}*") if entry.is_dir()})

@@ -1,4 +1,4 @@
-"""One host: a systemd-nspawn container on a copy-on-write view of its base; its control group says whether it runs."""
+"""One lab host: a systemd-nspawn container on an overlay of its base image. It runs while its cgroup has processes."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from lab.namespaces import NETNS, ensure, exists
 
 START_S = 10.0
 CONSOLE_KEPT = 256 * 1024
-CLEAN_END = signal.SIGRTMIN + 4  # what systemd takes for "power off"
-# Enters the control groups, then runs the words in the file; again when the host reboots itself, which ends with 133.
-# A host that has powered itself off must not answer any longer, so its cards are taken down at the end.
+CLEAN_END = signal.SIGRTMIN + 4  # systemd's signal for a clean power-off
+# Joins the cgroups and runs the systemd-nspawn argv stored in a file, again after each reboot (exit code 133).
+# Finally it sets the NICs down, because a host that has powered itself off must stop answering.
 KEEPER = """
 namespace=$1; words=$2; base=$3; shift 3
 for group; do echo $$ > "$group/cgroup.procs"; done
@@ -39,7 +39,7 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 @dataclass(frozen=True)
 class Machine:
-    """A host by its folder, which carries the server's identity, and the namespace of its site."""
+    """A lab host, identified by its site's namespace and by its directory, which is named after the server's UUID."""
 
     site: str
     folder: Path
@@ -66,7 +66,7 @@ class Machine:
 
     @property
     def own(self) -> Path:
-        """Where the host's own disk is mounted: whatever differs from its base."""
+        """The mount point of the host's root disk, which holds all changes to the base image."""
         return self.folder / "own"
 
     @property
@@ -75,7 +75,7 @@ class Machine:
 
     @property
     def known(self) -> bool:
-        """Tell whether the host has been specified here."""
+        """Whether a spec has been saved for the host."""
         return (self.folder / "spec.json").exists()
 
     @property
@@ -83,7 +83,7 @@ class Machine:
         return read_spec(self.folder / "spec.json")
 
     def save(self, spec: Spec) -> None:
-        """Remember the spec; it is never seen half-written."""
+        """Save the spec atomically."""
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         draft = self.folder / "spec.new"
         draft.touch(mode=0o600)
@@ -94,7 +94,7 @@ class Machine:
         return groups.populated(self.group)
 
     def init(self) -> int | None:
-        """Return the host's first process, None while there is none."""
+        """Return the PID of the host's init process, or None if it is not running."""
         for pid in groups.processes(self.group):
             with contextlib.suppress(OSError):
                 status = Path(f"/proc/{pid}/status").read_text()
@@ -104,7 +104,7 @@ class Machine:
         return None
 
     def boot(self) -> None:
-        """Start the host unless it runs; returns when its first process does, OutsideFailed when it does not come."""
+        """Start the host unless it is running, and wait for its init process; raise OutsideFailed if none appears."""
         if self.running():
             return
         spec = self.spec
@@ -112,7 +112,7 @@ class Machine:
         ensure(self.namespace)
         self._have_edge()
         cards.plug(self.namespace, self.edge, spec.cards)
-        groups.remove(self.group, itself=False)  # what a killed host leaves there would stop the next
+        groups.remove(self.group, itself=False)  # child cgroups left by a killed host would block the boot
         groups.make(self.group, spec.memory_mb)
         self._write_words(spec)
         self._start()
@@ -121,7 +121,7 @@ class Machine:
         try:
             ensure(self.edge)
         except OutsideFailed:
-            if not exists(self.edge):  # else another host of the site was quicker
+            if not exists(self.edge):  # otherwise another host of the site created it concurrently
                 raise
 
     def _mount(self, base: Path, disk_gb: int) -> None:
@@ -129,7 +129,7 @@ class Machine:
         for folder in (self.own / "upper", self.own / "work", self.root):
             folder.mkdir(exist_ok=True)
         if not self.root.is_mount():
-            # The kernel's mark of an unclean end; a lab does not outlive its machine, and what was written is there.
+            # A volatile overlay leaves this marker, which blocks a remount. No data is lost unless the machine reboots.
             run("rm", "-rf", self.own / "work" / "work" / "incompat")
             layers = f"lowerdir={base}/root,upperdir={self.own}/upper,workdir={self.own}/work,volatile"
             run("mount", "-t", "overlay", self.namespace, "-o", layers, self.root)
@@ -183,9 +183,10 @@ class Machine:
             if time.monotonic() > end or (began and not self.running()):
                 said = self.console.read_text(errors="replace")[-400:].strip()
                 raise OutsideFailed(
-                    Text(f"the host did not start: {said}", f"主机没有启动：{said}"),
+                    Text(f"the host failed to start: {said}", f"主机启动失败：{said}"),
+                    code="lab-host-boot-failed",
                     where=self.uuid,
-                    fix=Text("govcloud lab check", "govcloud lab check"),
+                    fix=Text("run `govcloud lab check`", "请执行 govcloud lab check"),
                 )
             time.sleep(0.01)
 
@@ -195,18 +196,22 @@ class Machine:
             self.console.write_bytes(kept)
 
     def stop(self, grace: float = 0.0) -> None:
-        """End the host: in order within `grace` seconds, else at once."""
+        """Stop the host: allow `grace` seconds for a clean shutdown, then kill it."""
         init = self.init()
         if grace and init:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(init, CLEAN_END)
             groups.emptied(self.group, grace)
-        cards.take_down(self.namespace)  # first: a host without power does not close its connections
+        cards.take_down(self.namespace)  # before the kill: a host that loses power does not close its connections
         if not groups.kill(self.group):
-            raise OutsideFailed(Text("the host cannot be killed", "主机无法终止"), where=self.uuid)
+            raise OutsideFailed(
+                Text("some processes of the host could not be killed", "该主机的部分进程无法终止"),
+                code="lab-host-kill-failed",
+                where=self.uuid,
+            )
 
     def remove(self) -> None:
-        """End the host and take away everything it had."""
+        """Stop the host and delete its namespace, mounts, loop devices, cgroup and files."""
         self.stop()
         volumes = self.spec.volumes if self.known else ()
         cards.drop_namespace(self.namespace)
@@ -220,11 +225,11 @@ class Machine:
         run("rm", "-rf", "--one-file-system", self.folder, seconds=120)
 
     def forget(self) -> None:
-        """Remove what systemd-nspawn keeps for the host outside its folder."""
+        """Remove the state that systemd-nspawn keeps for the host outside its directory."""
         shutil.rmtree(PROPAGATE / self.uuid, ignore_errors=True)
 
     def attach_volume(self, volume: Volume) -> None:
-        """Give the host a disk, now and at every boot."""
+        """Attach a volume, both to the running host and for later boots."""
         spec = self.spec
         others = [other for other in spec.volumes if other.device != volume.device]
         self._change(replace(spec, volumes=(*others, volume)))
@@ -232,7 +237,7 @@ class Machine:
             disks.show(init, volume)
 
     def detach_volume(self, device: str) -> None:
-        """Take the disk away."""
+        """Detach the volume at this device path."""
         spec = self.spec
         init = self.init()
         for volume in [volume for volume in spec.volumes if volume.device == device]:
@@ -242,14 +247,14 @@ class Machine:
             disks.release(volume.file)
 
     def attach_card(self, card: Card) -> None:
-        """Give the host a network card, now and at every boot."""
+        """Attach a NIC, both to the running host and for later boots."""
         spec = self.spec
         self._change(replace(spec, cards=(*spec.cards, card)))
         if self.running():
             cards.plug(self.namespace, self.edge, [card])
 
     def detach_card(self, port: str) -> None:
-        """Take the network card with this port away."""
+        """Detach the NIC of this Neutron port."""
         spec = self.spec
         for card in [card for card in spec.cards if card.port == port]:
             if (NETNS / self.namespace).exists():
@@ -257,17 +262,17 @@ class Machine:
             self._change(replace(spec, cards=tuple(other for other in spec.cards if other != card)))
 
     def resize(self, memory_mb: int) -> None:
-        """Give the host another memory at its next boot."""
+        """Set the host's memory limit from its next boot on."""
         spec = self.spec
         if spec.memory_mb != memory_mb:
             self.save(replace(spec, memory_mb=memory_mb))
 
     def next_card(self) -> int:
-        """Return the number that a further network card gets."""
+        """Return the index N of the next NIC, ethN."""
         return 1 + max((int(card.device.removeprefix("eth")) for card in self.spec.cards), default=-1)
 
     def printed(self) -> bytes:
-        """Return what the host wrote to its console."""
+        """Return the host's console output."""
         return self.console.read_bytes() if self.console.exists() else b""
 
     def _change(self, spec: Spec) -> None:
@@ -276,7 +281,7 @@ class Machine:
             self._write_words(spec)
 
     def journal(self, lines: int = 300) -> str:
-        """Return the host's own journal of this boot; empty when it is off or does not answer."""
+        """Return the host's systemd journal for this boot, or an empty string if it is off or cannot be read."""
         init = self.init()
         if init is None:
             return ""

@@ -1,4 +1,4 @@
-"""The recipe of a base image: what Glance holds and the lab builds a root filesystem from."""
+"""Base image recipes: YAML files, stored in Glance as images, from which the lab builds root filesystems."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Package = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9+.-]{1,63}$
 
 
 class Recipe(Strict):
-    """A Debian release, what is installed of it, and the user that the key pair of a server is given to."""
+    """A base image recipe: the Debian release, its packages, and the user who receives the server's SSH key."""
 
     suite: Word
     architecture: Literal["amd64", "arm64"]
@@ -31,20 +31,21 @@ class Recipe(Strict):
 
 
 def recipes_of(cloud: Cloud, topology: Path) -> list[Path]:
-    """Return the files of the cloud's images that are recipes; the others are for clouds that are no lab."""
+    """Return the cloud's image files that are recipes; other image files are meant for real clouds."""
     folder = topology if topology.is_dir() else topology.parent
     files = [image.path_in(folder) for image in cloud.images.values()]
     return [file for file in files if file and file.suffix in SUFFIXES and file.exists()]
 
 
 def parse(text: str) -> Recipe:
-    """Return the recipe; InputInvalid when the text is something else, such as the bytes of another image."""
+    """Parse a recipe; raise InputInvalid if the text is something else, such as a disk image."""
     try:
         return Recipe.model_validate(yaml.safe_load(text))
     except (yaml.YAMLError, ValidationError) as error:
         said = str(error).splitlines()[0]
         raise InputInvalid(
-            Text(f"the image is no recipe of a base system: {said}", f"该镜像不是基础系统的配方：{said}"),
+            Text(f"the image is not a valid base image recipe: {said}", f"该镜像不是有效的基础镜像配方：{said}"),
+            code="lab-recipe-invalid",
             where="image",
-            fix=Text("see topology/images/debian-12.yaml for one", "样例见 topology/images/debian-12.yaml"),
+            fix=Text("see topology/images/debian-12.yaml for an example", "样例见 topology/images/debian-12.yaml"),
         ) from error

@@ -1,4 +1,4 @@
-"""The hosts of a lab, found in its folders."""
+"""Lists and looks up the hosts of a lab from its directories."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from lab.hosts import groups
 from lab.hosts.machine import Machine
 
 HOSTS = "hosts"
-"""The folder of a site that has a folder for each of its hosts."""
+"""The subdirectory of a site that contains one directory per host."""
 
 
 @dataclass(frozen=True)
 class HostStatus:
-    """One booted or booting server; `memory_mib` is what it takes, `address` may be empty."""
+    """The status of one lab host; `memory_mib` is its current memory use, and `address` may be empty."""
 
     name: str
     uuid: str
@@ -37,7 +37,7 @@ def machines(namespace: str, folder: Path) -> Iterator[Machine]:
 
 
 class Placed(Protocol):
-    """What the roster needs of a site: its name, its namespace and where it keeps its hosts."""
+    """The attributes of a site that are needed to find its hosts."""
 
     @property
     def name(self) -> str: ...
@@ -48,7 +48,7 @@ class Placed(Protocol):
 
 
 def find(sites: Iterable[Placed], name: str) -> Machine:
-    """Return the host with this name, `site/name` where two sites have one, or server id; WrongUsage for another."""
+    """Return the host with this name, `site/name` or server UUID; raise WrongUsage if it is unknown or ambiguous."""
     rows = [(site.name, machine) for site in sites for machine in machines(site.namespace, site.folder)]
     names = [(f"{site}/{machine.spec.name}", machine) for site, machine in rows]
     found = [m for full, m in names if name in {full, full.partition("/")[2], m.uuid}]
@@ -56,14 +56,14 @@ def find(sites: Iterable[Placed], name: str) -> Machine:
         return found[0]
     there = ", ".join(full for full, machine in names if not found or machine in found) or "-"
     if found:
-        what = Text(f"several sites have a host {name}", f"多个站点有名为 {name} 的主机")
-        raise WrongUsage(what, fix=Text(f"say which: {there}", f"请指明：{there}"))
-    what = Text(f"no host is called {name}", f"没有名为 {name} 的主机")
-    raise WrongUsage(what, fix=Text(f"there are: {there}", f"现有：{there}"))
+        what = Text(f"several sites have a host named {name}", f"多个站点有名为 {name} 的主机")
+        raise WrongUsage(what, code="lab-host-ambiguous", fix=Text(f"specify one of: {there}", f"请指明：{there}"))
+    what = Text(f"there is no host named {name}", f"没有名为 {name} 的主机")
+    raise WrongUsage(what, code="lab-target-unknown", fix=Text(f"choose one of: {there}", f"可选：{there}"))
 
 
 def look(site: str, found: Iterable[Machine]) -> tuple[HostStatus, ...]:
-    """Return how the hosts of a site are, by name."""
+    """Return the status of a site's hosts, sorted by name."""
     rows = (
         HostStatus(
             name=machine.spec.name,

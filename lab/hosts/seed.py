@@ -1,4 +1,4 @@
-"""Gives a host its identity before its first boot: name, key, and user data if there is any."""
+"""Writes a host's identity before its first boot: hostname, SSH key and any cloud-init user data."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ DISABLED = Path("etc/cloud/cloud-init.disabled")
 
 
 def seed(root: Path, spec: Spec, user: str) -> None:
-    """Write what the metadata service would have told the host; the root is a fresh copy of its base."""
+    """Write the data that the metadata service would provide into the host's fresh root filesystem."""
     nameservers = dict.fromkeys(server for card in spec.cards for server in card.nameservers)
     _put(root / "etc/hostname", f"{spec.name}\n")
     _put(root / "etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {spec.name}\n")
@@ -23,7 +23,7 @@ def seed(root: Path, spec: Spec, user: str) -> None:
     if spec.key:
         _authorise(root, spec.key, user)
     if spec.user_data is None:
-        _put(root / DISABLED, "")  # nothing to ask for: spares the host four starts of Python
+        _put(root / DISABLED, "")  # without user data, disabling cloud-init saves four Python startups
     else:
         _put(root / USER_DATA / "user-data", base64.b64decode(spec.user_data), 0o600)
         _put(root / USER_DATA / "meta-data", json.dumps(_metadata(spec)))
@@ -46,6 +46,6 @@ def _authorise(root: Path, key: str, user: str) -> None:
 
 def _put(path: Path, content: str | bytes, mode: int = 0o644) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.unlink(missing_ok=True)  # the base may have a link here
+    path.unlink(missing_ok=True)  # the base image may have a symlink here
     path.write_bytes(content.encode() if isinstance(content, str) else content)
     path.chmod(mode)

@@ -1,4 +1,4 @@
-"""What a host is: its image, key, network cards and volumes, as Nova and Neutron gave them."""
+"""The specification of a lab host: its image, SSH key, NICs and volumes, as given by Nova and Neutron."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ DEFAULT_DISK_GB = 10
 
 @dataclass(frozen=True)
 class Card:
-    """One Neutron port; `addresses` carry their prefix length, `routes` are the words after `ip route replace`."""
+    """The NIC for one Neutron port; `addresses` are in CIDR notation, `routes` are `ip route replace` arguments."""
 
     port: str
     network: str
@@ -28,7 +28,7 @@ class Card:
 
     @property
     def tap(self) -> str:
-        """The other end of the card, at the border router."""
+        """The name of the NIC's veth peer on the edge router."""
         return f"tap{self.port[:11]}"
 
     @property
@@ -38,7 +38,7 @@ class Card:
 
 @dataclass(frozen=True)
 class Volume:
-    """A file of Cinder's that is a disk of the host, such as /dev/vdb."""
+    """A Cinder volume: its backing file and its device path in the host, such as /dev/vdb."""
 
     id: str
     device: str
@@ -50,13 +50,13 @@ class Volume:
 
     @property
     def serial(self) -> str:
-        """The name of the disk below /dev/disk/by-id, as a virtual machine has it."""
+        """The disk's name under /dev/disk/by-id, the same as in a virtual machine."""
         return f"virtio-{self.id[:20]}"
 
 
 @dataclass(frozen=True)
 class Spec:
-    """Everything needed to boot the host again; `user_data` is base64, as Nova keeps it."""
+    """Everything needed to boot a lab host; `user_data` is base64-encoded, as Nova stores it."""
 
     uuid: str
     name: str
@@ -80,7 +80,7 @@ class Spec:
 
 
 def read_spec(path: Path) -> Spec:
-    """Return the spec that was dumped into the file; FileNotFoundError when there is none."""
+    """Load a spec from its JSON file; raise FileNotFoundError if the file is missing."""
     fields: dict[str, Any] = json.loads(path.read_text())
     cards = tuple(_card(row) for row in fields.pop("cards"))
     volumes = tuple(Volume(**row) for row in fields.pop("volumes"))
@@ -93,7 +93,7 @@ def _card(row: dict[str, Any]) -> Card:
 
 
 def read_card(index: int, vif: Mapping[str, Any]) -> Card:
-    """Return the card for one entry of Nova's network information; the first card has the default route."""
+    """Return the NIC for one entry of Nova's network_info; the first NIC gets the default route."""
     network = vif["network"]
     addresses: list[str] = []
     routes: list[str] = []
@@ -125,6 +125,6 @@ def read_volumes(mappings: Mapping[str, Any] | None) -> tuple[Volume, ...]:
 
 
 def read_volume(connection: Mapping[str, Any], device: str) -> Volume:
-    """Return the volume for a connection that Cinder gave."""
+    """Return the volume described by Cinder's connection_info."""
     file = connection["data"]["device_path"]
     return Volume(id=connection.get("serial") or Path(file).name, device=device, file=file)

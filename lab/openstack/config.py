@@ -1,4 +1,4 @@
-"""Configuration files of one site's services, rendered from its place and the declared capacity."""
+"""Renders the configuration files of a lab site's OpenStack services from its layout and declared capacity."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from lab.services import SERVICES
 from lab.site import LabSite, share
 
 Boot = Literal["services", "all"]
-"""Which servers become hosts: those that carry a service, or all."""
+"""Which Nova servers really boot as containers: only those that run a govcloud service, or all."""
 Sections = Mapping[str, Mapping[str, object]]
 
 POOL = {"max_pool_size": 10, "max_overflow": 20}
 NO_NOTIFICATIONS = {"driver": "noop"}
 URLS = {service.name: service for service in SERVICES}
-NEVER = -1  # interval of a periodic task that has nothing to do here
+NEVER = -1  # the interval that disables a periodic task
 LATEST_MTU = 1500
 
 
@@ -35,7 +35,7 @@ def ini(sections: Sections) -> str:
 
 @dataclass(frozen=True)
 class Hosting:
-    """How servers become hosts: which do, where base systems are kept, and the Python that builds them."""
+    """Settings for booting servers: the boot mode, the base image cache, and the Python that builds base images."""
 
     boot: Boot
     cache: Path
@@ -43,7 +43,7 @@ class Hosting:
 
 
 def render(site: LabSite, venv: Path, password: str, hosting: Hosting) -> dict[str, str]:
-    """Return {file name: text}; every service reads exactly the file that carries its name."""
+    """Return {file name: content}; each service reads only the file named after it."""
     return {
         "keystone.conf": ini(_keystone(site)),
         "placement.conf": ini(_placement(site, password)),
@@ -55,7 +55,7 @@ def render(site: LabSite, venv: Path, password: str, hosting: Hosting) -> dict[s
 
 
 def database(site: LabSite, name: str) -> dict[str, object]:
-    """Return the options of a [database] section; the socket's folder is closed to other users."""
+    """Return the options of a [database] section; no password is needed, as only root can reach the socket."""
     return {"connection": f"mysql+mysqldb://root@localhost/{name}?unix_socket={site.socket}&charset=utf8mb4", **POOL}
 
 
@@ -99,7 +99,7 @@ def _keystone(site: LabSite) -> Sections:
         "fernet_tokens": fernet,
         "fernet_receipts": fernet,
         "credential": {"key_repository": f"{site.state}/credential"},
-        "identity": {"password_hash_rounds": 4, "max_password_length": 72},  # bcrypt's limit; beyond it warns each time
+        "identity": {"password_hash_rounds": 4, "max_password_length": 72},  # above bcrypt's limit of 72 Keystone warns
         "cache": {"enabled": "true", "backend": "dogpile.cache.memory"},
         "oslo_messaging_notifications": NO_NOTIFICATIONS,
     }
@@ -173,7 +173,7 @@ def _neutron(site: LabSite, venv: Path, password: str) -> Sections:
 
 
 def _hosts(site: LabSite, hosting: Hosting) -> dict[str, object]:
-    """Return what the compute hosts offer and how they boot."""
+    """Return Nova's [govlab] options: the compute hosts' capacity and the settings for booting servers."""
     return {
         "hosts": json.dumps(share(site.capacity, site.name)),
         "boot": hosting.boot,
@@ -211,7 +211,7 @@ def _nova(site: LabSite, password: str, hosting: Hosting) -> Sections:
             "update_resources_interval": NEVER,
             "sync_power_state_interval": NEVER,
             "shelved_poll_interval": NEVER,
-            "heal_instance_info_cache_interval": 600,  # Neutron tells of what changes
+            "heal_instance_info_cache_interval": 600,  # rarely needed: Neutron notifies Nova of changes
             "running_deleted_instance_poll_interval": 0,
         },
         "govlab": _hosts(site, hosting),

@@ -1,4 +1,4 @@
-"""One MariaDB per site: made from a template, started in the site's namespace, asked over its socket."""
+"""Runs one MariaDB per site: cloned from a template, started in the site's namespace, queried over its socket."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from lab.processes import holder
 from lab.site import LabSite
 
 START_S = 60.0
-# Nothing in a lab outlives its machine, so nothing waits for a disk. What was committed outlives a kill, as at any site
-# that loses its power: with a log that is written once a second (0), a server stopped just before came back as active.
+# A lab does not survive a reboot of its machine, so fsync is off. Commits must still survive a simulated power loss:
+# with flush-log-at-trx-commit=0 the last second would be lost, and a server that was just stopped would return ACTIVE.
 OPTIONS = (
     "--no-defaults",
     "--skip-networking",
@@ -37,19 +37,19 @@ OPTIONS = (
 
 
 def data_lock(data: Path) -> Path:
-    """Return the file that a running server of this data keeps locked."""
+    """Return the file that MariaDB keeps locked while it uses this data directory."""
     return data / "ibdata1"
 
 
 def _scratch(data: Path) -> str:
-    """Return the option that gives a server a folder of its own: at its start it deletes what others have in /tmp."""
+    """Return a --tmpdir option with a private directory; at startup MariaDB deletes other servers' files in /tmp."""
     folder = data.with_name(f"{data.name}.tmp")
     folder.mkdir(parents=True, exist_ok=True)
     return f"--tmpdir={folder}"
 
 
 def initialise(data: Path) -> None:
-    """Make an empty data directory."""
+    """Initialise an empty MariaDB data directory."""
     run(
         *("/usr/bin/eatmydata", "mariadb-install-db", "--no-defaults", f"--datadir={data}", _scratch(data)),
         *(
@@ -64,7 +64,7 @@ def initialise(data: Path) -> None:
 
 
 def start(data: Path, socket: Path, log: Path, namespace: str | None = None) -> None:
-    """Start the server unless it runs already; it outlives this process."""
+    """Start MariaDB as a detached process, unless it is already running."""
     if holder(data_lock(data)):
         return
     enter = ["/usr/bin/nsenter", f"--net=/run/netns/{namespace}", "--"] if namespace else []
@@ -81,7 +81,7 @@ def start(data: Path, socket: Path, log: Path, namespace: str | None = None) -> 
 
 
 def wait(data: Path, socket: Path, log: Path) -> None:
-    """Return when the server answers; OutsideFailed with its log's name when it does not."""
+    """Wait until MariaDB accepts queries; on timeout raise OutsideFailed, which names the log file."""
     end = time.monotonic() + START_S
     while time.monotonic() < end:
         if socket.exists():
@@ -94,18 +94,19 @@ def wait(data: Path, socket: Path, log: Path) -> None:
         time.sleep(0.05)
     raise OutsideFailed(
         Text(f"MariaDB did not start within {START_S:.0f} s", f"MariaDB 在 {START_S:.0f} 秒内没有启动"),
+        code="lab-database-start-timeout",
         where=str(data),
         fix=Text(f"see {log}", f"请查看 {log}"),
     )
 
 
 def query(socket: Path, statements: str) -> str:
-    """Return the rows as lines of tab-separated values; the statements are never in a command line."""
+    """Run SQL and return tab-separated rows; the SQL goes through stdin so that it never shows in a command line."""
     return run("mariadb", "--no-defaults", "-u", "root", "-S", socket, "-N", "-B", stdin=statements)
 
 
 def clone(template: Path, site: LabSite) -> None:
-    """Give the site its databases, unless it has them; a copy cut short is thrown away."""
+    """Copy the template's databases to the site unless it has its own; an incomplete earlier copy is discarded."""
     if site.data.exists():
         return
     draft = site.data.with_suffix(".new")

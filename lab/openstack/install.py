@@ -24,12 +24,12 @@ PYTHON = Path("/usr/bin/python3")  # Debian's, for which Debian's MySQLdb is bui
 MYSQLDB = Path("/usr/lib/python3/dist-packages/MySQLdb")
 POLICY = Path("/usr/sbin/policy-rc.d")
 HASHED = " \\"
-"""What follows a version whose hashes stand on the next lines."""
+"""The line continuation after a pinned version whose hashes follow on the next lines."""
 APT_S, PIP_S = 600.0, 900.0
 
 
 class Need(NamedTuple):
-    """A file that a Debian package brings."""
+    """A required Debian package, and a file whose presence shows that it is installed."""
 
     path: Path
     package: str
@@ -57,7 +57,7 @@ def missing_packages() -> list[str]:
 
 @contextlib.contextmanager
 def _no_daemons() -> Iterator[None]:
-    """Keep packages from starting their daemons, as Debian's policy-rc.d allows."""
+    """Prevent packages from starting their daemons during installation, using Debian's policy-rc.d."""
     if POLICY.exists():
         yield
         return
@@ -86,14 +86,14 @@ def install_packages() -> list[str]:
 
 
 def venv_path(cache: Path) -> Path:
-    """Return where the pinned OpenStack lives; other pins live elsewhere."""
+    """Return the path of the OpenStack virtualenv, which is derived from the pinned versions."""
     lines = REQUIREMENTS.read_text(encoding="utf-8").splitlines()
     pins = "".join(f"{line.removesuffix(HASHED)}\n" for line in lines if not line.startswith(" "))
     return cache / f"openstack-{hashlib.sha256(pins.encode()).hexdigest()[:12]}"
 
 
 def install_openstack(cache: Path) -> Path:
-    """Return the folder of a complete OpenStack environment, made when it is missing."""
+    """Return the path of the OpenStack virtualenv, installing it first if it is missing or incomplete."""
     venv = venv_path(cache)
     done = venv / ".complete"
     if done.exists():
@@ -116,7 +116,7 @@ def _make_venv(venv: Path) -> None:
         environ=index,
     )
     packages = next((venv / "lib").glob("python3*/site-packages"))
-    # OpenStack's own tests are two fifths of all there is to compile, and nothing here imports them.
+    # OpenStack's tests are 40 % of the code to compile, and the lab never imports them.
     run(venv / "bin/python", "-m", "compileall", "-qq", "-j", "0", "-x", "/tests/", packages, seconds=PIP_S)
     (packages / "MySQLdb").symlink_to(MYSQLDB)
 
@@ -131,6 +131,7 @@ def find_uv() -> Path:
     if found is None:
         raise OutsideFailed(
             Text("uv is not installed", "没有安装 uv"),
+            code="uv-missing",
             fix=Text("install it with: pip install uv", "请执行：pip install uv"),
         )
     return Path(found)

@@ -1,4 +1,4 @@
-"""Starts the services that are not running and waits until every site answers."""
+"""Starts the OpenStack services that are not running and waits until every site responds."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ ZYGOTE = INSIDE / "govlab/zygote.py"
 
 
 def missing(sites: Sequence[LabSite]) -> dict[Service, list[LabSite]]:
-    """Return for every service the sites where no process serves it."""
+    """Return, for each service, the sites where it is not running."""
     absent = {service: [site for site in sites if holder(site.lock(service)) is None] for service in SERVICES}
     return {service: where for service, where in absent.items() if where}
 
 
 def start(absent: dict[Service, list[LabSite]], venv: Path, log: Path) -> None:
-    """Start one zygote per service; it imports once, forks into every site and ends."""
+    """Start one zygote per service: a process that imports the service once, forks it into each site, and exits."""
     zygotes = {service: _zygote(service, sites, venv, log) for service, sites in absent.items()}
     end = time.monotonic() + READY_S
     for service, zygote in zygotes.items():
@@ -37,7 +37,8 @@ def start(absent: dict[Service, list[LabSite]], venv: Path, log: Path) -> None:
             time.sleep(0.05)
         if zygote.returncode != 0:
             raise OutsideFailed(
-                Text(f"{service.name} cannot be started", f"{service.name} 无法启动"),
+                Text(f"{service.name} failed to start", f"{service.name} 启动失败"),
+                code="lab-service-start-failed",
                 where=service.name,
                 fix=Text(f"see {log}", f"请查看 {log}"),
             )
@@ -74,13 +75,14 @@ def _zygote(service: Service, sites: Sequence[LabSite], venv: Path, log: Path) -
 
 
 def wait(site: LabSite, service: Service) -> None:
-    """Return when the service answers inside its site; OutsideFailed when its process ends or time runs out."""
+    """Wait until the service responds inside its site; raise OutsideFailed if it exits or the wait times out."""
     end = time.monotonic() + READY_S
     while namespaces.within(site.namespace, lambda: ask(site, service)) is None:
         if holder(site.lock(service)) is None or time.monotonic() > end:
             log = site.log / f"{service.name}.log"
             raise OutsideFailed(
-                Text(f"{service.name} does not answer", f"{service.name} 没有应答"),
+                Text(f"{service.name} does not respond", f"{service.name} 无响应"),
+                code="lab-service-not-responding",
                 where=site.name,
                 fix=Text(f"see {log}, then run `govcloud lab up` again", f"请查看 {log}，然后重新执行 govcloud lab up"),
             )
@@ -88,12 +90,12 @@ def wait(site: LabSite, service: Service) -> None:
 
 
 def warm(site: LabSite, password: str) -> None:
-    """Send every service a first request of its own; parallel first requests to a fresh neutron answer 403."""
+    """Send one request to each service in turn, because a new Neutron answers concurrent first requests with 403."""
     namespaces.within(site.namespace, lambda: ask_all(site, password), seconds=READY_S)
 
 
 def await_site(site: LabSite, password: str) -> None:
-    """Return when every service of the site has answered a request with a token."""
+    """Wait until every service of the site has answered an authenticated request."""
     for service in SERVICES:
         wait(site, service)
     warm(site, password)

@@ -1,4 +1,4 @@
-"""Bare HTTP questions to a site's services, for readiness and answer times."""
+"""Plain HTTP requests to a lab site's services, to check readiness and measure response times."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ FIRST_REQUESTS = {
 
 
 def ask(site: LabSite, service: Service, seconds: float = ANSWER_S) -> float | None:
-    """Return in how many seconds the service answered, None when it did not."""
+    """Return the service's response time in seconds, or None if it did not respond."""
     began = time.monotonic()
     line = http.client.HTTPConnection(site.address, service.port, timeout=seconds)
     try:
@@ -42,14 +42,14 @@ def ask(site: LabSite, service: Service, seconds: float = ANSWER_S) -> float | N
 
 
 def ask_all(site: LabSite, password: str) -> None:
-    """Get a token and send one real request to each service; OutsideFailed with the first wrong answer."""
+    """Get a token and send one authenticated request to each service; raise OutsideFailed at the first failure."""
     token = _token(site, password)
     for service in SERVICES:
         _call(site, service, "GET", FIRST_REQUESTS[service.name], {"X-Auth-Token": token})
 
 
 def start_server(site: LabSite, password: str, server: str) -> bool:
-    """Ask Nova, from inside the site, to start a server that is off; False while Nova has not seen that it is."""
+    """Ask Nova, from inside the site, to start a server; return False if it refuses, as while it shows ACTIVE."""
 
     def ask_nova() -> bool:
         headers = {"X-Auth-Token": _token(site, password), "Content-Type": "application/json"}
@@ -95,7 +95,8 @@ def _call(
 def _wrong(site: LabSite, service: Service, said: str) -> OutsideFailed:
     log = site.log / f"{service.name}.log"
     return OutsideFailed(
-        Text(f"{service.name} answered its first request with: {said}", f"{service.name} 对首个请求的应答：{said}"),
+        Text(f"a request to {service.name} failed: {said}", f"对 {service.name} 的请求失败：{said}"),
+        code="lab-service-request-failed",
         where=site.name,
         fix=Text(f"see {log}", f"请查看 {log}"),
     )

@@ -1,4 +1,4 @@
-"""Pristine databases of all services, made once per recipe and cloned for every site."""
+"""Builds the database template: freshly migrated databases of all services, cached and cloned for every site."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ RECIPE = (
 
 
 def template_path(cache: Path) -> Path:
-    """Return where the template lives; a changed recipe or another MariaDB makes another one."""
+    """Return the template's cache directory; it changes with TEMPLATE_INPUTS and with the MariaDB version."""
     return cache / f"databases-{digest(RECIPE)}-{_mariadb_version()}"
 
 
@@ -52,7 +52,7 @@ def _mariadb_version() -> str:
 
 
 def make_template(place: Place, venv: Path) -> Path:
-    """Return the template's folder, made when it is missing."""
+    """Return the template's directory, building the template if it is missing."""
     template = template_path(place.cache)
     if template.exists():
         return template
@@ -63,7 +63,7 @@ def make_template(place: Place, venv: Path) -> Path:
 
 
 def _build(place: Place, venv: Path, template: Path) -> None:
-    """Make every schema in a draft that takes its name only when it is whole."""
+    """Create all schemas in a draft directory, which is renamed to `template` only when it is complete."""
     draft = template.with_suffix(".draft")
     left_over = holder(database.data_lock(draft / "db"))
     if left_over:
@@ -112,7 +112,7 @@ def _pristine(draft: Path, place: Place) -> LabSite:
 
 
 def _sync(pristine: LabSite, venv: Path) -> None:
-    """Make the schemas, the longest first, as many at once as there are processors."""
+    """Run the services' schema migrations in parallel, one per CPU, starting with the slowest."""
     etc, python, ours = pristine.etc, venv / "bin/python", INSIDE / "govlab/schema.py"
     jobs: Sequence[tuple[Path | str, ...]] = (
         (venv / "bin/neutron-db-manage", "--config-file", etc / "neutron.conf", "upgrade", "heads"),
@@ -134,7 +134,7 @@ def _sync(pristine: LabSite, venv: Path) -> None:
 
 
 def inside_environment(venv: Path) -> dict[str, str]:
-    """Return what every process of the OpenStack environment has in its environment."""
+    """Return the environment variables for every process that runs in the OpenStack virtualenv."""
     return {
         "PYTHONPATH": str(INSIDE),
         "PYTHONDONTWRITEBYTECODE": "1",
