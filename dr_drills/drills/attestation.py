@@ -1,4 +1,4 @@
-"""The signed word of a person who saw that a site is off, for when neither its hosts nor its cloud can say so."""
+"""Power-off attestations: a person's signed statement that a site is off, used when SSH and Nova cannot confirm it."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ from topology.load import load_cloud
 
 WHAT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"
 VALID = timedelta(hours=1)
-"""Power comes back by itself."""
+"""Attestations expire because power can return at any time."""
 
 
 @dataclass(frozen=True)
 class Word:
-    """`signed_at` is UTC, ISO 8601."""
+    """A person's statement that a site's databases are off. `signed_at` is in UTC, ISO 8601."""
 
     cloud: str
     site: str
@@ -41,24 +41,24 @@ class Word:
 
     @property
     def text(self) -> str:
-        """Return the only text that stands for it: what is signed."""
+        """The canonical JSON text, which is what gets signed."""
         return canonical(asdict(self)).decode()
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Return the word of a text. Raises ValueError for any other text."""
+        """Parse the canonical text of an attestation. Raises ValueError for any other text."""
         try:
             found = cls(**json.loads(text))
             moment = datetime.fromisoformat(found.signed_at)
         except (TypeError, AttributeError) as error:
-            raise ValueError("not the fields of such a word") from error
+            raise ValueError("missing or unexpected fields") from error
         if found.text != text or found.what != WHAT or moment.tzinfo is None:
-            raise ValueError("not as such a word is written")
+            raise ValueError("not in the canonical format")
         return found
 
 
 def vouch(path: Path, site: str, who: str, key: Path, to: Path | None) -> Path:
-    """Sign that a site's databases are off and return the file with that. Raises WrongUsage, InputInvalid."""
+    """Sign an attestation that a site's databases are off and return its file. Raises WrongUsage, InputInvalid."""
     cloud = load_cloud(path)
     refuse_unknown_site(cloud, site, cloud.name)
     word = Word(cloud.name, site, who, datetime.now(UTC).isoformat(timespec="seconds"), secrets.token_hex(16))
@@ -69,7 +69,7 @@ def vouch(path: Path, site: str, who: str, key: Path, to: Path | None) -> Path:
 
 
 def vouched(opened: OpenCloud, files: Sequence[Path]) -> dict[str, Proof]:
-    """Return by site who vouches for it. Raises GateRefused for a word that does not count, InputInvalid for none."""
+    """Verify attestation files and return the proofs by site. Raises GateRefused, InputInvalid."""
     return dict(_proof(opened, read_approval(file), str(file)) for file in files)
 
 
@@ -80,27 +80,37 @@ def _proof(opened: OpenCloud, signed: Approval, where: str) -> tuple[str, Proof]
         word = Word.parse(signed.statement)
     except ValueError as error:
         raise InputInvalid(
-            Text(f"nobody vouches for a site in it: {error}", f"其中没有对数据中心的作证：{error}"),
+            Text(f"not a power-off attestation: {error}", f"不是断电确认文件：{error}"),
+            code="attestation-malformed",
             where=where,
-            fix=Text("it is made by `govcloud drill vouch`", "应由 `govcloud drill vouch` 生成"),
+            fix=Text("create one with `govcloud drill vouch`", "请用 `govcloud drill vouch` 生成"),
         ) from error
     _, names, keys = signer(signed, word.who, approvers_of(opened.path, cloud, opened.home.folder, word.who))
     refuse_unknown_site(cloud, word.site, cloud.name)
     age = datetime.now(UTC) - datetime.fromisoformat(word.signed_at)
     rows = (
-        (word.cloud != cloud.name, Text(f"it is for the cloud {word.cloud}", f"针对的是 {word.cloud}")),
+        (word.cloud != cloud.name, Text(f"it is for another cloud, {word.cloud}", f"针对的是另一个云 {word.cloud}")),
         (
             not -SKEW <= age <= VALID,
             Text(
-                f"it is stale: signed at {word.signed_at}, good for 1 h", f"已过期：签于 {word.signed_at}，有效 1 小时"
+                f"it was signed at {word.signed_at} and is valid for only 1 hour from then",
+                f"签署于 {word.signed_at}，仅在此后 1 小时内有效",
             ),
         ),
         (
             bool(names & operators() or keys & own_keys()),
-            Text("who signed it is the operator: a second person is needed", "签名人就是操作员：需要第二人"),
+            Text("it was signed by the operator, but a second person must sign it", "签名人就是操作员：须由第二人签署"),
         ),
     )
     for refused, why in rows:
         if refused:
-            raise GateRefused(Text(f"this word does not count: {why.en}", f"该作证无效：{why.zh}"), where=where)
-    return word.site, Proof(ProofKind.PERSON, word.who, Text(f"{word.who} saw it off", f"{word.who} 确认其已关闭"))
+            raise GateRefused(
+                Text(f"power-off attestation rejected: {why.en}", f"断电确认无效：{why.zh}"),
+                code="attestation-rejected",
+                where=where,
+            )
+    return word.site, Proof(
+        ProofKind.PERSON,
+        word.who,
+        Text(f"{word.who} attested that the site is powered off", f"{word.who} 确认该中心已断电"),
+    )

@@ -1,4 +1,4 @@
-"""Opens a cloud for a drill: its hosts, the operator's keys, who observes it, and its lab where there is one."""
+"""Connects to a deployed cloud: loads its inventory and credentials, and sets up SSH, fencing and observation."""
 
 from __future__ import annotations
 
@@ -35,9 +35,10 @@ _FIRST = Text("deploy it first: govcloud deploy", "请先部署：govcloud deplo
 
 @dataclass
 class OpenCloud:
-    """A cloud as a drill sees it; `digest` is of its topology, `watch` has the outside clients while they work.
+    """A deployed cloud with the connections that drills and recoveries use.
 
-    `hosts` and `borders` are None where no host lets the operator in: what needs neither can be done all the same.
+    `digest` is the hash of the topology, and `watch` holds the probe clients while they run. `hosts` and `borders`
+    are None if no host accepts an SSH login; steps that need neither SSH nor fencing can still run.
     """
 
     path: Path
@@ -55,7 +56,7 @@ class OpenCloud:
     lab: Lab | None
     watch: Watch | None = field(default=None)
     vouched: Mapping[str, Proof] = field(default_factory=dict)
-    """The sites that a person saw off."""
+    """Verified power-off attestations, by site."""
 
     def database_hosts(self) -> dict[tuple[str, str], str]:
         """Return the first database server of each service and site."""
@@ -68,13 +69,18 @@ class OpenCloud:
 
 
 def open_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> OpenCloud:
-    """Return a cloud with the keys to ask it. Raises InputInvalid when it has no credentials yet."""
+    """Connect to the cloud of a topology file. Raises InputInvalid if it has no credentials yet."""
     reading = read(path)
     cloud = cloud_of(reading)
     home = home_of(cloud.name, os.environ)
     keys = operator_keys(home, os.environ, note)
     if keys is None:
-        raise InputInvalid(Text("this cloud was never configured", "该云尚未配置"), where=cloud.name, fix=_FIRST)
+        raise InputInvalid(
+            Text("this cloud has not been configured yet", "该云尚未配置"),
+            code="cloud-not-configured",
+            where=cloud.name,
+            fix=_FIRST,
+        )
     inventory = open_hosts(register(cloud, plan_for(cloud, path)), path, os.environ, note)
     use_doors(inventory)
     variables, networks = inventory.inventory.variables, networks_of(inventory.register)
@@ -83,7 +89,7 @@ def open_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> O
     entered = hosts.open(fences.hosts)
     if fences.hosts and not entered:
         host, why = next(iter(hosts.silent().items()))
-        note(Text(f"no host lets us in; {host}: {why.en}", f"所有主机均无法登录；{host}：{why.zh}"))
+        note(Text(f"SSH login failed on every host; {host}: {why.en}", f"所有主机均无法登录；{host}：{why.zh}"))
     borders = fences if entered else None
     return OpenCloud(
         path=path,
@@ -103,17 +109,17 @@ def open_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> O
 
 
 def hosts_of(inventory: Opened) -> SshHosts:
-    """Return the hosts of an inventory, entered by its keys and ways."""
+    """Return an SSH command runner for the hosts of an inventory."""
     return SshHosts({host.name: (host.address, inventory.doors[host.name]) for host in inventory.register.hosts})
 
 
 def power_of(inventory: Opened) -> OwnPower:
-    """Return the servers of an inventory's hosts, by the Nova of their sites, then by the sites' own commands."""
+    """Return power control for an inventory's hosts: through Nova first, then each site's `power_off` command."""
     sites = {host.name: inventory.cloud.sites[host.site] for host in inventory.register.hosts}
     nova = NovaPower({host: Server(sites[host].openstack, id_) for host, id_ in inventory.built.servers.items()})
     return OwnPower(nova, {host: site.power_off for host, site in sites.items() if site.power_off})
 
 
 def fleet_of(hosts: Register) -> Fleet:
-    """Return the hosts of a cloud with what they run."""
+    """Return the hosts of a cloud with their Ansible variables."""
     return Fleet.of(derive(hosts).variables)

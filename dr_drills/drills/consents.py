@@ -1,4 +1,4 @@
-"""Who agrees to a run: a second person who signed its plan, or two who signed that it goes on without a majority."""
+"""Approvals of a run: a second person's signature on its plan, or two signatures to resume without etcd quorum."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from topology.load import cloud_of, read
 
 @dataclass(frozen=True)
 class Signature:
-    """An approval that was checked, as two persons sign that a run goes on without a majority."""
+    """One of the two verified signatures needed to resume a run without etcd quorum (break-glass)."""
 
     who: str
     key: str
@@ -47,7 +47,7 @@ class Signature:
 def approve_plan(
     path: Path, plan: str, who: str, key: Path, to: Path | None, note: Callable[[Text], None]
 ) -> tuple[Path, Approval]:
-    """Sign a plan as a second person and return the file with the approval; needs nothing of the cloud."""
+    """Sign a plan as the second person and return the approval and its file. Works without access to the cloud."""
     reading = read(path)
     cloud = cloud_of(reading)
     made = approve(Statement.new(cloud.name, plan, reading.digest, who), key)
@@ -65,9 +65,9 @@ def approve_plan(
 
 
 def consents_of(planned: Planned, approval: Path | None, *, allow_data_loss: bool) -> Consents:
-    """Return who agrees to a run that begins. Raises GateRefused when somebody else must, and did not, or not to this.
+    """Return the approvals for a new run. Raises GateRefused if a required approval is missing or does not match.
 
-    An approval that is given is checked even where none is needed; of a folder, only that of this plan is looked at.
+    A supplied approval is verified even if none is required. In a directory, only the approval for this plan is read.
     """
     opened, losing = planned.opened, planned.needs_second_person
     if losing:
@@ -79,7 +79,8 @@ def consents_of(planned: Planned, approval: Path | None, *, allow_data_loss: boo
         sign = f"govcloud drill approve {opened.path} --plan {planned.digest}"
         missing = f"--approval FILE --allow-data-loss --plan {planned.digest}"
         raise GateRefused(
-            Text("rows may be lost: a second person must sign the plan", "可能丢失数据：需第二人对计划签名"),
+            Text("this plan can lose data, so a second person must sign it", "该计划可能丢失数据：需第二人签名"),
+            code="approval-required",
             where=planned.digest,
             fix=Text(
                 f"{sign} --as NAME --key FILE, then add {missing}",
@@ -90,7 +91,7 @@ def consents_of(planned: Planned, approval: Path | None, *, allow_data_loss: boo
 
 
 def consents_again(opened: OpenCloud, run: Run, approval: Path | None) -> Consents:
-    """Return who agrees to a run that goes on: by a new approval, or the one in its journal, checked again."""
+    """Return the approvals for a resumed run: a new approval, or else the one in its journal, verified again."""
     me = operator_name()
     due = _due(opened, str(run.events[0].data.get("plan_sha256", "")), ())
     given = _given(opened, approval, due)
@@ -104,14 +105,20 @@ def consents_again(opened: OpenCloud, run: Run, approval: Path | None) -> Consen
 
 
 def go_on_without_majority(opened: OpenCloud, folder: Path, name: str, files: Sequence[Path]) -> None:
-    """Let a run go on where its sites have no majority. Raises GateRefused unless two persons signed that."""
+    """Allow a run to resume without etcd quorum. Raises GateRefused unless two people have signed for it."""
     quorum = elsewhere_at(opened).quorum
     if quorum is None or not name or Path(name).name != name:
-        raise InputInvalid(Text("name the run, and a cloud that has a consensus store", "请指明演练及有仲裁服务的云"))
+        raise InputInvalid(
+            Text(
+                "--break-glass needs the name of a run and a cloud that has etcd",
+                "--break-glass 需要指定演练名称，且该云须部署有 etcd",
+            ),
+            code="break-glass-unusable",
+        )
     due = _due(opened, "", _statements(runs(drills_folder(opened.home))))
     found: list[Agreement] = []
     for approval in map(read_approval, files):
-        # Which event was signed for is compared where the last one is known.
+        # The signed digest is checked later by the journal, which knows the run's last event.
         one = _checked(opened, approval, replace(due, plan_sha256=approval.said.plan_sha256), datetime.now(UTC))
         if not any({*one.names} & {*other.names} for other in found):
             found.append(one)
@@ -121,7 +128,7 @@ def go_on_without_majority(opened: OpenCloud, folder: Path, name: str, files: Se
 
 
 def _given(opened: OpenCloud, approval: Path | None, due: Due) -> Agreement | None:
-    """Return the checked approval of what is due in a file or a folder, None where nobody gave one."""
+    """Return the verified approval for the expected plan from a file or directory, or None if there is none."""
     found = find_approval(approval, due.plan_sha256) if approval else None
     return _checked(opened, found, due, datetime.now(UTC)) if found else None
 
@@ -138,7 +145,7 @@ def _due(opened: OpenCloud, plan: str, used: Collection[str]) -> Due:
 
 
 def _statements(found: Iterable[Run]) -> frozenset[str]:
-    """Return every statement that a run had: signed for its plan, or for going on without a majority."""
+    """Return the signed statements that earlier runs have used, for a plan or for break-glass."""
     events = [event.data for run in found for event in run.events]
     told = [data for data in events if "statement" in data]
     return frozenset(

@@ -1,4 +1,4 @@
-"""Notices that a site is lost and decides, as the table of decisions says; how long that took is written down."""
+"""Runs the detect and decide phases of a drill, and records in the journal how long detection took."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ LOOK_S = 0.05
 
 
 class Decider:
-    """`operator` is who decides where a person does."""
+    """Decides whether a run's plans may start. `operator` is recorded when the decision is a person's."""
 
     def __init__(self, script: Script, log: Log, ops: Operations, operator: str) -> None:
         self._script, self._log, self._ops, self._operator = script, log, ops, operator
@@ -35,12 +35,12 @@ class Decider:
 
     @property
     def sites(self) -> tuple[str, ...]:
-        """Return the sites that observers have to miss before anything is done; none when that was decided before."""
+        """The sites that observers must confirm as unreachable; empty if not required or already confirmed."""
         observed = self._decision is not None and self._decision.observed and not is_decided(self._log.events)
         return given_up(self._script) if observed else ()
 
     def decide(self, waiter: Waiter, sighting: Sighting) -> None:
-        """Return once the plans may be carried out. Raises GateRefused when the observers do not agree."""
+        """Block until the plans may start. Raises GateRefused if the observers do not confirm the site loss."""
         if sites := self.sites:
             self._agree(sites, sighting)
             return

@@ -1,4 +1,4 @@
-"""Begins a drill, goes on with one whose controller died, and heals what one has left; who calls shows it."""
+"""Entry points that start a drill, resume an interrupted run, and heal leftover faults. The caller prints results."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ Tell = Callable[[Event], None]
 
 @dataclass(frozen=True)
 class Ended:
-    """How a run ended: its verdict with the reasons, its folder, and its report as a document and as a page."""
+    """The result of a finished run: its verdict and reasons, its directory, and its report as JSON and as a page."""
 
     verdict: str
     reasons: Sequence[Mapping[str, str]]
@@ -60,7 +60,7 @@ class Ended:
 
 @dataclass(frozen=True)
 class OpenRun:
-    """A run that may go on here: nobody else drills this cloud, and signals wait until it is over."""
+    """A run that is ready to execute: it holds the cloud's drill lock, and signals are deferred until it ends."""
 
     opened: OpenCloud
     script: Script
@@ -68,7 +68,7 @@ class OpenRun:
     consents: Consents
 
     def rehearse(self, tell: Tell, note: Note) -> Ended:
-        """Run what is left of the drill; its report is written also when something stops it."""
+        """Execute the rest of the drill. The report is written even if the run fails or is interrupted."""
         journal, page = self.journal, self.journal.folder / PAGE
         try:
             if self.script.scenario.recovery.by == "agent":
@@ -76,7 +76,7 @@ class OpenRun:
             operations = operations_of(self.opened, journal.folder.name, tell, note)
             verdict = Rehearsal(self.script, operations, journal, self.consents).run()
         except BaseException:
-            with suppress(GovcloudError, OSError):  # a full disk: `report show` makes it again
+            with suppress(GovcloudError, OSError):  # If the disk is full, `report show` can regenerate the report.
                 write_report(journal.folder, journal.settle())
                 note(Text(f"report: {page}", f"报告：{page}"))
             raise
@@ -84,16 +84,16 @@ class OpenRun:
         return Ended(verdict, reasons, journal.folder, write_report(journal.folder, journal.settle()), page)
 
     def publish(self, note: Note) -> None:
-        """Tell the cloud's monitoring how its drills ended."""
+        """Publish the results of the cloud's drills to its monitoring hosts."""
         if hosts := self.opened.hosts:
             publish(self.opened.home, hosts, (place.host for place in self.opened.fleet.of_kind("monitoring")), note)
 
 
 @contextmanager
 def _at_work(home: Home, command: str, note: Note) -> Iterator[Path]:
-    """Be the only run of a cloud, here and in the store that it is shared in; yield the folder of its runs.
+    """Hold the cloud's drill lock, locally and in the state backend, and yield the directory of its runs.
 
-    A store that is silent holds up nobody: it may lie in the site that is lost.
+    An unreachable state backend does not block the run, because it may be at the lost site.
     """
     folder = drills_folder(home)
     with alone(folder, command), shared(home, command, note, Flag(), needed=False):
@@ -102,7 +102,7 @@ def _at_work(home: Home, command: str, note: Note) -> Iterator[Path]:
 
 @contextmanager
 def begun(planned: Planned, asked: Asked, note: Note) -> Iterator[OpenRun]:
-    """Begin a drill for the length of the block. Raises GateRefused when it may not."""
+    """Check the gates, then start a run and yield it. Raises GateRefused if a gate refuses."""
     refuse_foreign(planned)
     refuse_plan(planned, asked.plan)
     consents = consents_of(planned, asked.approval, allow_data_loss=asked.allow_data_loss)
@@ -111,7 +111,7 @@ def begun(planned: Planned, asked: Asked, note: Note) -> Iterator[OpenRun]:
     opened.vouched = vouched(opened, asked.vouched)
     with _at_work(opened.home, f"govcloud drill run {name}", note) as folder:
         refuse_open(folder)
-        # A run that has begun comes to its end: what may be interrupted says so itself.
+        # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
         run, facts = new_name(name), planned.facts()
         with interruptions(0), Journal.begin(folder / run, run, facts, elsewhere=elsewhere_at(opened)) as journal:
             yield OpenRun(opened, planned.script, journal, consents)
@@ -119,7 +119,7 @@ def begun(planned: Planned, asked: Asked, note: Note) -> Iterator[OpenRun]:
 
 @contextmanager
 def resumed(path: Path, name: str, asked: Asked, find_lab: FindLab, note: Note) -> Iterator[OpenRun]:
-    """Go on with a run whose controller died, for the length of the block; what was in doubt is not done again."""
+    """Reopen a run whose controller died and yield it. Actions with an unknown outcome are not blindly repeated."""
     opened = open_cloud(path, find_lab, note)
     with _at_work(opened.home, "govcloud drill resume", note) as folder:
         elsewhere, unasked = elsewhere_at(opened), None
@@ -138,7 +138,10 @@ def resumed(path: Path, name: str, asked: Asked, find_lab: FindLab, note: Note) 
 
 @dataclass(frozen=True)
 class Healed:
-    """The runs that were healed and what is still in force, whoever did it; `unasked` when nobody knows all runs."""
+    """The result of `drill heal`: the healed runs, and all faults that are still active, whoever injected them.
+
+    `etcd_unavailable` is set if etcd could not be checked for runs that other controllers left open.
+    """
 
     runs: tuple[str, ...]
     left: tuple[InForce, ...]
@@ -146,7 +149,7 @@ class Healed:
 
 
 def heal(path: Path, name: str, find_lab: FindLab, tell: Tell, note: Note) -> Healed:
-    """Undo every fault of a run, or of all that are not over, and end it; needs nothing of the cloud but the lab."""
+    """Undo the faults of one run, or of all unfinished runs, and end them. Works even if only the lab is reachable."""
     cloud = load_cloud(path)
     hosts = register(cloud, plan_for(cloud, path))
     elsewhere, lab = elsewhere_of(path, hosts, note), find_lab(cloud)
@@ -176,7 +179,7 @@ def _healed(
 
 
 def _found(folder: Path, name: str, unasked: Unasked | None) -> Run:
-    """Return a run as `find` does; where the sites' store could not be asked, none here does not mean none."""
+    """Return a run as `find_run` does. If it is missing and etcd had no quorum, report that: it may exist elsewhere."""
     try:
         return find(folder, name)
     except WrongUsage as error:

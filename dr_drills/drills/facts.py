@@ -1,4 +1,4 @@
-"""What is written of a drill before it begins: what it is, what it promises, where, and how it should go."""
+"""Builds the data of a run's first journal event: scenario, objectives, site layout and expected steps."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from topology.model import Cloud
 
 
 def facts_of(cloud: Cloud, script: Script, steps: Sequence[Foreseen]) -> dict[str, Any]:
-    """Return the data of `run-began` that topology, script and plan give."""
+    """Return the fields of the `run-began` event that come from the topology, the scenario and the plan."""
     scenario = script.scenario
     return {
         "cloud": cloud.name,

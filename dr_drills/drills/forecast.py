@@ -1,4 +1,4 @@
-"""What a drill is expected to do, step by step, before anything is touched; pure."""
+"""Predicts the steps and timeline of a drill before it runs. Has no side effects."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ DETECT_PREDICTED_S = 1.0
 
 @dataclass(frozen=True)
 class Foreseen:
-    """One step as it is expected; `refused` when its guard would not hold in the world expected then."""
+    """One predicted plan step. `refused` is set if its guard would not be met in the state predicted for that point."""
 
     service: str
     phase: str
@@ -30,7 +30,7 @@ class Foreseen:
         return self.step.rule.consent is Consent.SECOND_PERSON
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values, as `run-began` has it."""
+        """Return the step as JSON values for the `run-began` event."""
         rule = self.step.rule
         return {
             "id": f"{self.service}/{self.step.id}",
@@ -49,7 +49,7 @@ class Foreseen:
 def foresee(
     script: Script, worlds: Mapping[str, World], learned: Mapping[str, float] | None = None
 ) -> tuple[Foreseen, ...]:
-    """Return the steps in their order; `learned` are seconds by rule from past runs, which go before the table's."""
+    """Return the predicted steps in order. `learned` holds measured seconds by rule, which override the defaults."""
     hit = {service: struck(worlds[service], script.faults) for service in script.services}
     during, left = _walk(script.courses, hit, "", learned or {})
     after, _ = _walk(script.afterwards, {name: mended(world) for name, world in left.items()}, "rejoin", learned or {})
@@ -57,7 +57,7 @@ def foresee(
 
 
 def struck(world: World, faults: Iterable[PlannedFault]) -> World:
-    """Return the world in which the faults at sites are in force and have been noticed."""
+    """Return the cluster state that is expected once the site faults are active and detected."""
     for fault in faults:
         if fault.kind == "site" and fault.lasts_s is None and fault.fault in {"cut", "power"}:
             world = replace(world.with_site(fault.name, reached=Seen.NO), writes=Seen.UNKNOWN)
@@ -70,7 +70,7 @@ def struck(world: World, faults: Iterable[PlannedFault]) -> World:
 
 
 def mended(world: World) -> World:
-    """Return the world in which every site is reached again."""
+    """Return the cluster state that is expected once every site is reachable again."""
     for name in world.sites:
         world = world.with_site(name, reached=Seen.YES)
     return replace(world, quorum=Seen.YES)
@@ -79,7 +79,7 @@ def mended(world: World) -> World:
 def _walk(
     moves: Iterable[Move], before: Mapping[str, World], phase: str, learned: Mapping[str, float]
 ) -> tuple[list[Foreseen], dict[str, World]]:
-    """Return the steps of all services, rule by rule as they are carried out, and the worlds that they leave."""
+    """Return the steps of all services in execution order, and the cluster states after them."""
     found, worlds, services = list[Foreseen](), dict(before), list(before)
     for move in moves:
         steps: list[Foreseen] = []
@@ -102,7 +102,7 @@ def _foreseen(service: str, step: Step, phase: str, learned: Mapping[str, float]
 
 
 def timeline(foreseen: Iterable[Foreseen], script: Script) -> Iterator[tuple[str, float, float, str]]:
-    """Yield (phase, begins, seconds, what) of the expected run, in seconds from the first fault."""
+    """Yield (phase, start, duration, label) for the predicted run, in seconds from the first fault."""
     at = max((fault.after_s for fault in script.faults), default=0.0)
     for fault in sorted(script.faults, key=lambda fault: fault.after_s):
         yield "inject", fault.after_s, 0.0, fault.id

@@ -1,4 +1,4 @@
-"""What keeps a drill from beginning: a stale plan, one that cannot be carried out, a cloud that is no lab."""
+"""Gates that stop a drill before it starts: a stale plan, a plan that cannot run, or faults outside a lab."""
 
 from __future__ import annotations
 
@@ -12,15 +12,23 @@ from topology.derived.timings import has_fast_failover
 
 
 def refuse_plan(planned: Planned, named: str) -> None:
-    """Refuse a plan that is not the one that was named, or that cannot be carried out."""
+    """Raise GateRefused if the plan does not have the requested digest or cannot be executed."""
     if named and named != planned.digest:
         raise GateRefused(
-            Text("the plan is stale: topology, world or tables have changed", "计划已过期：拓扑、现状或规则已变化"),
+            Text(
+                "the plan is stale: the topology, the cluster state or the planning rules have changed",
+                "计划已过期：拓扑、集群状态或规划规则已变化",
+            ),
+            code="plan-stale",
             where=planned.digest,
-            fix=Text("look at it again: govcloud drill plan", "请重新查看：govcloud drill plan"),
+            fix=Text("review the current plan: govcloud drill plan", "请查看当前计划：govcloud drill plan"),
         )
     if planned.script.scenario.mends and not planned.steps:
-        raise GateRefused(Text("there is nothing to put right", "没有需要恢复的内容"), where=planned.opened.cloud.name)
+        raise GateRefused(
+            Text("there is nothing to recover", "没有需要恢复的内容"),
+            code="nothing-to-recover",
+            where=planned.opened.cloud.name,
+        )
     _refuse_missing_agents(planned)
     refuse_lacking(planned.opened, planned.steps)
     for one in planned.steps:
@@ -28,10 +36,11 @@ def refuse_plan(planned: Planned, named: str) -> None:
             step, why, status = one.step.id, one.refused.unmet, f"govcloud status {planned.opened.path}"
             raise GateRefused(
                 Text(f"step {step} would be refused: {why.en}", f"步骤 {step} 将被拒绝：{why.zh}"),
+                code="step-guard-unmet",
                 where=one.service,
                 fix=Text(
-                    f"see `{status}`, and repeat when that holds; copies need a moment after a fault",
-                    f"请查看 `{status}`，待条件成立后重试；故障之后副本需要片刻才能恢复",
+                    f"check `{status}` and retry once the condition is met; standbys need a moment after a fault",
+                    f"请查看 `{status}`，待条件满足后重试；故障之后备库需要片刻才能恢复",
                 ),
             )
 
@@ -41,6 +50,7 @@ def _refuse_missing_agents(planned: Planned) -> None:
     if script.scenario.recovery.by == "agent" and not any(has_fast_failover(cloud, name) for name in script.services):
         raise GateRefused(
             Text("this drill needs a database with `failover: fast`", "该演练需要有使用 `failover: fast` 的数据库"),
+            code="fast-failover-required",
             where=script.scenario.scenario,
             fix=Text(
                 "set it in the database's tier and deploy, or run site-network-loss",
@@ -50,7 +60,7 @@ def _refuse_missing_agents(planned: Planned) -> None:
 
 
 def refuse_foreign(planned: Planned) -> None:
-    """Refuse to break anything with credentials that lead elsewhere than to the lab on this machine."""
+    """Raise GateRefused if the drill injects faults and clouds.yaml does not point to the lab on this machine."""
     if not planned.script.faults:
         return
     if planned.opened.lab is None:
@@ -60,16 +70,20 @@ def refuse_foreign(planned: Planned) -> None:
         if found and found.rstrip("/") != site.auth_url.rstrip("/"):
             raise GateRefused(
                 Text(
-                    f"clouds.yaml leads to {found}, which is not the lab: faults are for labs only",
+                    f"clouds.yaml points to {found}, which is not the lab; faults can only be injected into a lab",
                     f"clouds.yaml 指向 {found}，并非实验环境：只能对实验环境注入故障",
                 ),
+                code="cloud-not-lab",
                 where=f"{site.name}: {site.entry}",
-                fix=Text("use the lab's clouds.yaml: OS_CLIENT_CONFIG_FILE", "请使用实验环境的 clouds.yaml"),
+                fix=Text(
+                    "set OS_CLIENT_CONFIG_FILE to the lab's clouds.yaml",
+                    "请将 OS_CLIENT_CONFIG_FILE 设为实验环境的 clouds.yaml",
+                ),
             )
 
 
 def _leads_to(entry: str) -> str:
-    """Return the Keystone of an entry in clouds.yaml; empty where there is none, which leads nowhere."""
+    """Return the Keystone URL of a clouds.yaml entry, or an empty string if the entry cannot be read."""
     try:
         return read_access(entry).auth_url
     except InputInvalid:

@@ -1,4 +1,4 @@
-"""Undoes every fault of a run, always all of them, and says of each whether it is gone."""
+"""Undoes all faults of a run and records for each one whether it is gone."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from dr_drills.evidence.run_log import Log
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
 
-LET_IN = Text("the other borders let the site in again", "其他中心的边界重新放行该中心")
-MAY_WRITE = "another side may write by now: let it in by hand once its databases follow, or are off"
+LET_IN = Text("the other sites lift the fence around the site", "其他中心解除对该中心的隔离")
+MAY_WRITE = "another site may be primary now: lift the fence manually once this site's databases are standbys or off"
 TRIES = 3
 WAIT_S = 2.0
 
 
 def adopt(log: Log, injector: Injector, planned: Iterable[PlannedFault]) -> None:
-    """Take for the run's what is in force of its plan, where the last words of a dead controller are lost."""
+    """If the journal may lack its last events, record the planned faults that are active as belonging to this run."""
     if not words_lost(log.events):
         return
     known, there = open_faults(log.events), injector.in_force()
@@ -37,10 +37,10 @@ def heal_all(
     stopped: Sequence[str],
     sleep: Callable[[float], None],
 ) -> tuple[InForce, ...]:
-    """Heal what the journal says may be in force and return the faults that still are.
+    """Heal every fault that may be active according to the journal, and return those that remain.
 
-    The databases of the `stopped` sites, who do not know of somebody who took over, are stopped before anything of
-    theirs comes back; a fault stays rather than let two sides write.
+    The `stopped` sites do not know that another site took over, so their databases are stopped first. If that fails,
+    the faults stay active to prevent split-brain.
     """
     open_now = open_faults(log.events)
     if open_now:
@@ -49,7 +49,7 @@ def heal_all(
                 out_of_band.stop_databases(site)
         except GovcloudError as error:
             for fault in open_now:
-                _not_healed(log, fault, f"two sides could write: {error.say('en')}")
+                _not_healed(log, fault, f"healing would risk split-brain: {error.say('en')}")
             return open_now
     for fault in open_now:
         _heal(log, injector, fault, sleep)
@@ -57,9 +57,9 @@ def heal_all(
 
 
 def lift_fences(log: Log, out_of_band: OutOfBand) -> tuple[InForce, ...]:
-    """Let in again whom a plan shut out that came no further, and return the fences that stay.
+    """Lift the fences that an aborted plan left behind, and return those that remain.
 
-    Where somebody may have been promoted since, a fence is all that keeps two sides from writing: a person decides.
+    If a standby may have been promoted since, only the fence prevents split-brain, so it is left to the operator.
     """
     for site in fences_up(log.events):
         _lift(log, out_of_band, InForce(FENCE, "site", site))
@@ -90,10 +90,10 @@ def _heal(log: Log, injector: Injector, fault: InForce, sleep: Callable[[float],
             if fault not in injector.in_force():
                 log.write(EventKind.HEALED, fault.fault, **target(fault), ok=True)
                 return
-            trouble = "still in force"
+            trouble = "the fault is still active"
         except GovcloudError as error:
             trouble = error.say("en")
-        except Exception as error:  # noqa: BLE001 - one fault that resists must not keep the others in force
+        except Exception as error:  # noqa: BLE001 - a failure to heal one fault must not leave the others active
             trouble = f"{type(error).__name__}: {error}"
     _not_healed(log, fault, trouble)
 

@@ -1,4 +1,4 @@
-"""The health gate: a drill starts with nothing in force and, unless it mends, on a cloud that is well."""
+"""The health gate: a drill starts only on a healthy cloud with no active faults. Real recoveries are exempt."""
 
 from __future__ import annotations
 
@@ -12,15 +12,19 @@ SHOWN = 5
 
 
 def in_force(ops: Operations) -> tuple[str, ...]:
-    """Return what is broken on purpose, which speaks against any start."""
-    return tuple(f"in force: {f.fault} {f.kind} {f.name}" for f in sorted(ops.injector.in_force()))
+    """Return one line for each injected fault that is still active."""
+    return tuple(f"active fault: {f.fault} {f.kind} {f.name}" for f in sorted(ops.injector.in_force()))
 
 
 def refuse(found: Sequence[str]) -> None:
-    """Raise GateRefused when anything speaks against a start."""
+    """Raise GateRefused if there is any finding or active fault."""
     if found:
         told = "; ".join(found[:SHOWN]) + (f" (+{len(found) - SHOWN})" if len(found) > SHOWN else "")
         raise GateRefused(
-            Text(f"a drill starts on a healthy cloud only: {told}", f"仅在健康的云上开始演练：{told}"),
-            fix=Text("look: govcloud status; undo: govcloud drill heal", "查看：govcloud status；撤除：drill heal"),
+            Text(f"a drill can only start on a healthy cloud: {told}", f"只能在健康的云上开始演练：{told}"),
+            code="drill-cloud-unhealthy",
+            fix=Text(
+                "see `govcloud status`; undo leftover faults with `govcloud drill heal`",
+                "请查看 `govcloud status`；用 `govcloud drill heal` 撤除遗留故障",
+            ),
         )

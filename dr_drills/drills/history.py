@@ -1,4 +1,4 @@
-"""What the events of a run say has happened: faults that may be in force, phases that are over; pure."""
+"""Derives the state of a run from its journal events: active faults, fences and finished phases. No side effects."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from dr_drills.evidence.phases import PHASES
 from topology.planning.world import Role, World
 
 TAKING_OVER = frozenset({"promote-dr", "force-store", "take-lease"})
-"""Rules after which a lost site must not write again by itself."""
+"""IDs of the rules after which a lost site must not accept writes when it comes back."""
 FENCE, UNFENCE = "fence", "unfence"
-"""The rule that shuts a site out, and what those begin with that let it in again."""
+"""The ID of the rule that fences a site, and the ID prefix of the rules that lift a fence."""
 
 
 def target(fault: InForce) -> dict[str, Any]:
-    """Return what an event says of a fault's target."""
+    """Return the journal event fields that identify a fault and its target."""
     return {"fault": fault.fault, "target": {"kind": fault.kind, "name": fault.name}}
 
 
@@ -28,7 +28,7 @@ def fault_of(event: Event) -> InForce:
 
 
 def open_faults(events: Sequence[Event]) -> tuple[InForce, ...]:
-    """Return the faults that were meant and are not known to be healed, the last one first."""
+    """Return the faults that may have been injected and are not known to be healed, newest first."""
     found: dict[InForce, None] = {}
     for event in events:
         if event.kind == EventKind.FAULT_INTENT:
@@ -43,7 +43,7 @@ def phases_over(events: Sequence[Event]) -> frozenset[str]:
 
 
 def phase_open(events: Sequence[Event]) -> str:
-    """Return the phase that began last and has not ended; empty for none."""
+    """Return the phase that has started and not ended, or an empty string."""
     found = ""
     for event in events:
         if event.kind == EventKind.PHASE_BEGAN:
@@ -54,10 +54,10 @@ def phase_open(events: Sequence[Event]) -> str:
 
 
 def goes_on_with_healing(events: Sequence[Event], *, all_struck: bool) -> bool:
-    """Tell whether a run that goes on has nothing to recover: it died where it must not go on, or beyond recovery.
+    """Return whether a resumed run skips recovery: it died in a phase that cannot resume, or after recovery ended.
 
-    Where its last words are lost nobody knows where it died: with all its faults in force, which is `all_struck`, it is
-    gone on with for the sake of recovery.
+    If the journal may lack its last events, the phase is unknown. The run then continues with recovery if all its
+    faults are active (`all_faults_active`).
     """
     names = [phase.id for phase in PHASES]
     died_in = phase_open(events)
@@ -71,25 +71,25 @@ def is_over(events: Sequence[Event]) -> bool:
 
 
 def has_begun(events: Sequence[Event]) -> bool:
-    """Tell whether anything was meant to change, a fault or a step, or may have been."""
+    """Return whether the run may have changed anything, by a fault or a step."""
     meant = {EventKind.FAULT_INTENT, EventKind.STEP_INTENT, EventKind.BREAK_GLASS}
     return any(event.kind in meant for event in events)
 
 
 def fault_s(events: Sequence[Event]) -> float | None:
-    """Return the clock of what outages count from, None when nothing that may interrupt was meant."""
+    """Return the clock time from which outages are measured, or None if nothing disruptive was attempted."""
     found = struck(events)
     return found.clock_s if found else None
 
 
 def begun_s(events: Sequence[Event]) -> float | None:
-    """Return the clock when the first fault or step was meant."""
+    """Return the clock time of the first fault intent or step intent."""
     meant = {EventKind.FAULT_INTENT, EventKind.STEP_INTENT}
     return next((event.clock_s for event in events if event.kind in meant), None)
 
 
 def fences_up(events: Sequence[Event]) -> tuple[str, ...]:
-    """Return the sites that a plan meant to fence and that nobody let in again since, the first one first."""
+    """Return the sites that a plan may have fenced and that have not been unfenced since, oldest first."""
     found: dict[str, None] = {}
     for event in events:
         if event.kind == EventKind.STEP_INTENT and event.row == FENCE:
@@ -102,16 +102,16 @@ def fences_up(events: Sequence[Event]) -> tuple[str, ...]:
 
 
 def has_promoted(events: Sequence[Event]) -> bool:
-    """Tell whether a plan may have gone on from its fences to change who writes."""
+    """Return whether a plan got past fencing, so that the primary may have changed."""
     beyond = {"promote", "route", "restore", "rejoin"}
     return any(e.kind == EventKind.PHASE_BEGAN and e.data["phase"] in beyond for e in events)
 
 
 def words_lost(events: Sequence[Event]) -> bool:
-    """Tell whether the run goes on without what its dead controller wrote last.
+    """Return whether the journal may lack the last events that the previous controller wrote.
 
-    Glass was broken; or the store has the last words of a run in which a side takes over that no majority is left
-    beside: meanwhile it kept none, and then the survivor is a majority of its own that knows nothing of it.
+    This is so after a break-glass resume, and for a takeover run fetched from etcd: etcd recorded nothing while it had
+    no quorum, and the surviving member that formed a new cluster does not have those events.
     """
     fetched = any(e.kind == EventKind.RESUMED and e.data.get("from_store") for e in events)
     return any(e.kind == EventKind.BREAK_GLASS for e in events) or (fetched and _takes_over(events))
@@ -123,15 +123,15 @@ def _takes_over(events: Sequence[Event]) -> bool:
 
 
 def took_over(events: Sequence[Event], leads: Callable[[], bool] = lambda: True) -> bool:
-    """Tell whether somebody may have been promoted whom the lost sites do not know of.
+    """Return whether a standby may have been promoted without the lost sites knowing.
 
-    Where the last words are lost, `leads` is asked whether another site may lead; by itself it may.
+    If the journal may be incomplete, `may_be_primary` is called to check the surviving sites; the default assumes yes.
     """
     meant = any(e.kind == EventKind.STEP_INTENT and e.data.get("rule") in TAKING_OVER for e in events)
     return meant or (words_lost(events) and leads())
 
 
 def leads_elsewhere(worlds: Iterable[World], lost: Collection[str]) -> bool:
-    """Tell whether a site that is not lost may lead: whose database is not known to follow may."""
+    """Return whether a surviving site may be primary, that is, its database is not known to be a standby."""
     follows = {Role.STANDBY, Role.STANDBY_LEADER}
     return any(view.role not in follows for world in worlds for site, view in world.nodes.items() if site not in lost)

@@ -1,4 +1,4 @@
-"""What only a lab on this machine has: faults, power, and a way to its hosts that needs none of its lines."""
+"""Features that need a local lab: fault injection, power state, and host access that bypasses the lab's network."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from topology.model import Cloud
 
 
 class LabInjector(Protocol):
-    """What a lab does on purpose, and its way into its hosts."""
+    """Injects faults into a lab and runs commands on its hosts."""
 
     def inject(self, fault: str, kind: str, name: str) -> None: ...
     def heal(self, fault: str, kind: str, name: str) -> None: ...
@@ -30,7 +30,7 @@ class LabInjector(Protocol):
 
 
 class LabSite(Protocol):
-    """A site of a lab: its name, its entry in clouds.yaml, and where its own Keystone is."""
+    """A site of a lab: its name, its entry in clouds.yaml, and its Keystone URL."""
 
     @property
     def name(self) -> str: ...
@@ -42,7 +42,7 @@ class LabSite(Protocol):
 
 @dataclass(frozen=True)
 class Lab:
-    """The lab of a cloud on this machine."""
+    """Access to the lab that runs a cloud on this machine."""
 
     injector: LabInjector
     sites: Callable[[], Iterable[LabSite]]
@@ -53,16 +53,20 @@ FindLab = Callable[[Cloud], Lab | None]
 
 
 def no_lab(what: str) -> GateRefused:
-    """Return why nothing can be broken where no lab is."""
+    """Return the error for an attempt to inject a fault without a lab."""
     return GateRefused(
-        Text("faults can be injected into a lab on this machine only", "只能对本机的实验环境注入故障"),
+        Text("faults can only be injected into a lab on this machine", "只能对本机的实验环境注入故障"),
+        code="lab-required",
         where=what,
-        fix=Text("govcloud lab up TOPOLOGY, or rehearse a switchover", "govcloud lab up 拓扑文件，或演练切换"),
+        fix=Text(
+            "start one with `govcloud lab up TOPOLOGY`, or run a switchover drill",
+            "请用 `govcloud lab up 拓扑文件` 启动实验环境，或改为演练计划内切换",
+        ),
     )
 
 
 class LabFaults:
-    """Injects faults into a lab and heals them; without a lab none is in force, and none can be injected."""
+    """Injects and heals faults in a lab. Without a lab, no fault is active and injecting one is an error."""
 
     def __init__(self, lab: Lab | None) -> None:
         self._lab = lab
@@ -83,7 +87,7 @@ class LabFaults:
 
 
 class OutOfBandAccess:
-    """Undoes what a run has left; `enter` opens the way into the hosts, once it is needed."""
+    """Stops databases and lifts fences when a run is cleaned up. `connect` opens access to the hosts on first use."""
 
     def __init__(self, fleet: Fleet, networks: Networks, lab: Lab | None, enter: Callable[[], Hosts]) -> None:
         self._fleet, self._lab = fleet, lab
@@ -99,7 +103,14 @@ class OutOfBandAccess:
     def is_shut_out(self, site: str) -> bool:
         told = set(self._fences().fenced().get(site, {}).values())
         if True not in told and told != {False}:
-            raise OutsideFailed(Text("hosts do not say whether they refuse it", "主机未说明是否拒绝其访问"), where=site)
+            raise OutsideFailed(
+                Text(
+                    "cannot tell whether the site is fenced: not all hosts responded",
+                    "无法确定该中心是否已隔离：部分主机未应答",
+                ),
+                code="fence-state-unknown",
+                where=site,
+            )
         return True in told
 
     def let_in(self, site: str) -> None:
@@ -107,7 +118,7 @@ class OutOfBandAccess:
 
 
 class DrillPower:
-    """Power of a lab's hosts: a drill knows what it took the power from itself, their cloud says the rest."""
+    """Power control for a lab's hosts: a host is off if a drill cut its power or if its cloud reports it off."""
 
     def __init__(self, injector: LabInjector, cloud: Power) -> None:
         self._injector, self._cloud = injector, cloud
@@ -123,18 +134,18 @@ class DrillPower:
 
 
 class LabHosts:
-    """Enters a lab's hosts without SSH, for `drill heal` alone: it has to work without credentials."""
+    """Runs commands on a lab's hosts without SSH. Used only by `drill heal`, which has no credentials."""
 
     def __init__(self, injector: LabInjector) -> None:
         self._injector = injector
 
     def run(self, host: str, words: Sequence[str], seconds: float) -> str:
-        """Return what a command printed. Raises NoAnswer when it did not run or end, OutsideFailed when it failed."""
+        """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
         if self._injector.is_off(host):
-            raise NoAnswer(Text(f"{host} is not up", f"{host} 没有启动"))
+            raise NoAnswer(Text(f"{host} is powered off", f"{host} 已关机"), code="host-powered-off")
         try:
             return self._injector.enter(host, words, seconds)
         except OutsideFailed as error:
             if error.__cause__ is None:
                 raise
-            raise NoAnswer(error.what) from error
+            raise NoAnswer(error.what, code=error.code) from error

@@ -1,4 +1,4 @@
-"""Plans a drill on a cloud as it is now: what would be done, and how long it should take."""
+"""Plans a drill against the current state of a cloud: its steps and their expected durations."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from topology.planning.world import World
 
 @dataclass(frozen=True)
 class Asked:
-    """What an operator says of a drill: `named` are the fields of a Choice, `plan` the digest that was approved."""
+    """The command-line options of a drill. `targets` holds TargetSelection fields; `plan` is the approved digest."""
 
     level: Level = "full"
     named: Mapping[str, str] = field(default_factory=dict)
@@ -42,9 +42,9 @@ class Asked:
 
 @dataclass(frozen=True)
 class Planned:
-    """A drill that could begin now; `digest` is what a second person approves.
+    """A drill that is planned and ready to start. `digest` identifies the plan that a second person approves.
 
-    `approvers_sha256` is of the list that a supervising party signed, "" where there is none.
+    `approvers_sha256` is the hash of the approvers list signed by a supervising party, or "" if there is none.
     """
 
     opened: OpenCloud
@@ -62,7 +62,7 @@ class Planned:
         return any(one.needs_second_person for one in self.steps)
 
     def facts(self) -> dict[str, Any]:
-        """Return the data of `run-began`."""
+        """Return the data of the `run-began` event."""
         return {
             **facts_of(self.opened.cloud, self.script, self.steps),
             "topology_sha256": self.opened.digest,
@@ -73,7 +73,7 @@ class Planned:
 
 
 def declared(path: Path, name: str, level: Level | None, given: Mapping[str, str]) -> tuple[str, Level, dict[str, str]]:
-    """Return scenario, level and targets; a drill of the topology gives those that the operator leaves out."""
+    """Return the scenario, level and targets for a name. A drill declared in the topology supplies defaults."""
     drills = {} if is_scenario(name) else load_cloud(path).drills
     if name not in drills:
         find(name, drills)
@@ -84,7 +84,7 @@ def declared(path: Path, name: str, level: Level | None, given: Mapping[str, str
 
 
 def plan_drill(path: Path, name: str, asked: Asked, find_lab: FindLab, note: Callable[[Text], None]) -> Planned:
-    """Return what a drill would do; touches nothing. Raises WrongUsage, InputInvalid, GateRefused."""
+    """Plan a drill without changing anything. Raises WrongUsage, InputInvalid, GateRefused."""
     scenario = named(name)
     _refuse_level(scenario, asked.level)
     opened = open_cloud(path, find_lab, note)
@@ -95,7 +95,7 @@ def plan_drill(path: Path, name: str, asked: Asked, find_lab: FindLab, note: Cal
 
 
 def planned_on(opened: OpenCloud, worlds: Mapping[str, World], script: Script) -> Planned:
-    """Return what a script would do in the worlds that are seen now."""
+    """Plan a resolved scenario against the observed cluster states."""
     lately = {rule: found.seconds for rule, found in measured(kept_reports(opened.home)).items()}
     steps = foresee(script, worlds, lately)
     approvers = pinned(opened.path, opened.cloud, opened.home.folder)
@@ -104,7 +104,7 @@ def planned_on(opened: OpenCloud, worlds: Mapping[str, World], script: Script) -
 
 
 def operator() -> dict[str, str]:
-    """Return who runs this command, and where, as a journal says it."""
+    """Return the operator's name and this machine's hostname as journal fields."""
     return {"operator": operator_name(), "host": socket.gethostname()}
 
 
@@ -112,6 +112,7 @@ def _refuse_level(scenario: Scenario, level: str) -> None:
     if level not in scenario.levels:
         levels = ", ".join(scenario.levels)
         raise GateRefused(
-            Text(f"{scenario.scenario} has no level {level}", f"{scenario.scenario} 没有 {level} 级别"),
-            fix=Text(f"its levels: {levels}", f"可用级别：{levels}"),
+            Text(f"{scenario.scenario} does not support level {level}", f"{scenario.scenario} 不支持 {level} 级别"),
+            code="drill-level-unsupported",
+            fix=Text(f"choose one of: {levels}", f"可用级别：{levels}"),
         )

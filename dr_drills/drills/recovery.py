@@ -1,4 +1,4 @@
-"""Looks what is the matter with a cloud's databases and plans the way out, or a move in order; touches nothing."""
+"""Diagnoses a cloud's databases and plans a recovery or a switchover, without changing anything."""
 
 from __future__ import annotations
 
@@ -24,14 +24,15 @@ from topology.planning.steps import Kind
 from topology.planning.world import NOBODY, Role, Seen, World
 
 LOOKS, PAUSE_S = 6, 0.5
-"""Two looks one after the other have to agree; after so many the last one counts."""
+"""Polling ends when two consecutive observations agree; after MAX_POLLS, the last observation is used."""
 
 
 @dataclass(frozen=True)
 class Outlook:
-    """What is the matter with each service; `planned` leads out for all that need the same plan as the worst one.
+    """The diagnosis of each database service, and the next recovery plan.
 
-    `loss` is what a take-over by the DR site may cost, `approvers` are who may be the second person.
+    `planned` covers all services that need the same plan as the worst affected one. `loss` estimates the data lost in a
+    failover to the DR site, and `approvers` lists who may approve it as the second person.
     """
 
     advice: Mapping[str, Advice]
@@ -45,7 +46,7 @@ class Outlook:
 
 
 def unfinished(opened: OpenCloud) -> str:
-    """Return the run of a plan whose controller died, empty for none; GateRefused for one that broke something."""
+    """Return the name of an interrupted recovery run, or "". Raises GateRefused if it has faults or is corrupt."""
     folder = drills_folder(opened.home)
     left = [run for run in runs(folder) if run.is_open]
     if left and (left[-1].damage or script_of(left[-1]).faults):
@@ -58,7 +59,7 @@ def plan_recovery(
 ) -> Outlook:
     """Return each database's situation and the next plan; `to` becomes primary where a plan leaves the choice.
 
-    `is_needed` says whether a plan has work to do for a service, which the planner's own view cannot always tell.
+    `is_needed` says whether a plan has work to do for a service, which the planner cannot always tell by itself.
     """
     advice = {name: advise(world, to) for name, world in worlds.items()}
     for name, one in advice.items():
@@ -75,27 +76,36 @@ def plan_recovery(
 
 
 def switchover(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] = time.sleep) -> Planned:
-    """Return the plan by which the databases are led from another site; without a name, from another one of the city.
+    """Plan a switchover of the databases to site `to`, by default the other active site.
 
-    Raises GateRefused where nobody leads, WrongUsage where that site does already.
+    Raises GateRefused if a database has no primary, and WrongUsage if all primaries are already there.
     """
     if to:
         refuse_unknown_site(opened.cloud, to, f"--to {to}")
     worlds = observe_worlds(opened, sleep)
     if not worlds:
-        raise InputInvalid(Text("this cloud has no database service", "该云没有数据库服务"), where=opened.cloud.name)
+        raise InputInvalid(
+            Text("this cloud has no database service", "该云没有数据库服务"),
+            code="database-service-missing",
+            where=opened.cloud.name,
+        )
     leaders = {name: leader(world) for name, world in worlds.items()}
     lost = next((name for name, site in leaders.items() if site == NOBODY), "")
     if lost:
         raise GateRefused(
-            Text("nobody leads it: nothing can be moved in order", "没有主库，无法正常切换"), where=lost, fix=RECOVER
+            Text("the database has no primary, so a switchover is not possible", "该数据库没有主库，无法正常切换"),
+            code="primary-missing",
+            where=lost,
+            fix=RECOVER,
         )
     first = next(iter(worlds))
     to = to or next((site for site in worlds[first].city if site != leaders[first]), "")
     moved = tuple(name for name, site in leaders.items() if site != to)
     if not to or not moved:
         raise WrongUsage(
-            Text(f"every database is led from {to} already", f"所有数据库的主库均已在 {to}"), where=f"--to {to}"
+            Text(f"the primary of every database is already at {to}", f"所有数据库的主库均已在 {to}"),
+            code="already-primary",
+            where=f"--to {to}",
         )
     ways = {name: move_in_order(worlds[name], to) for name in moved}
     way = ways[moved[0]]
@@ -105,7 +115,7 @@ def switchover(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] =
 
 
 def observe_worlds(opened: OpenCloud, sleep: Callable[[float], None] = time.sleep) -> Mapping[str, World]:
-    """Return the worlds once two looks say the same of who leads and who answers: a cluster may be electing."""
+    """Poll until two consecutive observations give the same diagnosis, because an election may be in progress."""
     before: object = None
     for _ in range(LOOKS):
         worlds = _ignore_silent_hosts(opened, opened.observer.look())
@@ -118,13 +128,13 @@ def observe_worlds(opened: OpenCloud, sleep: Callable[[float], None] = time.slee
 
 
 def list_fenced_sites(opened: OpenCloud) -> frozenset[str]:
-    """Return the sites that at least one host refuses."""
+    """Return the sites that at least one host's firewall blocks."""
     fences = opened.borders.fenced() if opened.borders else {}
     return frozenset(site for site, hosts in fences.items() if any(hosts.values()))
 
 
 def _ignore_silent_hosts(opened: OpenCloud, worlds: Mapping[str, World]) -> dict[str, World]:
-    """Count a site as not fenced when every host that answers says so: a host that is down is no sign of a fence."""
+    """Treat a site as not fenced if every responding host says so: an unreachable host does not indicate a fence."""
     fences = opened.borders.fenced() if opened.borders else {}
     found = dict(worlds)
     for site in (site for site, hosts in fences.items() if set(hosts.values()) == {False, None}):
@@ -136,7 +146,7 @@ def _ignore_silent_hosts(opened: OpenCloud, worlds: Mapping[str, World]) -> dict
 
 
 def _holder_is_slow(world: World) -> bool:
-    """Tell whether the lease's site answers and its database has not yet: on a busy host that takes several looks."""
+    """Return whether the lease holder's site responds but its database does not yet, as happens on a busy host."""
     site = world.sites.get(world.holder)
     return site is not None and site.reached is Seen.YES and world.nodes[world.holder].role is Role.UNKNOWN
 

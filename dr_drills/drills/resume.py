@@ -1,4 +1,4 @@
-"""Heals what a run has left when nobody goes on with it, and ends it."""
+"""Heals the faults of an interrupted run that will not be resumed, and ends the run."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.run_log import Log
 from govcloud.interrupts import interruptions
 
-REASON = {"rule": "D04", "en": "healed, not gone on with", "zh": "已撤除故障，未继续演练"}
+REASON = {"rule": "D04", "en": "the faults were healed and the run was not resumed", "zh": "已撤除故障，未继续演练"}
 
 
 def heal_run(
@@ -26,9 +26,9 @@ def heal_run(
     tell: Callable[[Event], None],
     sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[InForce, ...]:
-    """Heal every fault of the run, lift its fences, end it as unknown unless it is over; return what is still there.
+    """Heal the run's faults, lift its fences, and return those that remain. An unfinished run ends as `unknown`.
 
-    A signal interrupts it once that is done.
+    Signals are deferred until healing is complete.
     """
     log = Log(journal, tell, time.monotonic)
     log.undo()

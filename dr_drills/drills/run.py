@@ -1,4 +1,4 @@
-"""Runs a drill: gate, baseline, inject, recover, hold, heal, rejoin, count; whatever happens, it heals."""
+"""Runs the phases of a drill: gate, baseline, inject, recover, hold, heal, rejoin, count. Always heals its faults."""
 
 from __future__ import annotations
 
@@ -43,12 +43,12 @@ HOLD_LIMIT_S = 180.0
 REJOIN_LIMIT_S = 300.0
 LOOK_S = 1.0
 BEYOND_PLANS = re.compile(r"S(?!0[1-5] )\d+ ")
-"""Matches the remarks of all status rules but those on the roles and replication of database servers."""
+"""Matches the findings of all status rules except those on the roles and replication of database servers."""
 
 
 @dataclass(frozen=True)
 class Consents:
-    """Who runs the drill, and the checked signature of who else agreed that rows may be lost; None for nobody."""
+    """The operator of a run and, if there is one, a second person's verified approval of data loss."""
 
     operator: str
     agreement: Agreement | None = None
@@ -61,7 +61,7 @@ class Consents:
 
 
 class Rehearsal:
-    """One run; `facts` of what is missing in the script are in the journal already."""
+    """Drives one run through its phases. The journal must already contain the `run-began` event."""
 
     def __init__(self, script: Script, ops: Operations, journal: Journal, consents: Consents) -> None:
         self._script, self._ops, self._folder = script, ops, journal.folder
@@ -73,13 +73,13 @@ class Rehearsal:
         self._before_s = 0.0
         self._troubles: list[Mapping[str, str]] = []
         self._rejoin_s: float | None = None
-        self._objects = None if script.scenario.mends else ops.objects  # a real recovery is not kept waiting for them
+        self._objects = None if script.scenario.mends else ops.objects  # A real recovery skips the test uploads.
 
     def run(self) -> str:
-        """Run what is left of the drill and return its verdict; heals and ends the run also when it fails.
+        """Execute the remaining phases and return the verdict. Heals the faults and ends the run even on failure.
 
-        Raises what stopped it, once the faults are healed: GateRefused, OutsideFailed, OutcomeUnknown,
-        KeyboardInterrupt. The first signal stops it, no other keeps it from healing.
+        After healing, re-raises what stopped the run: GateRefused, OutsideFailed, OutcomeUnknown or KeyboardInterrupt.
+        The first signal stops the run; later signals do not interrupt healing.
         """
         if is_over(self._log.events):
             return str(self._log.events[-1].data.get("verdict", "unknown"))
@@ -99,7 +99,7 @@ class Rehearsal:
         self._count()
 
     def _prepare(self) -> None:
-        """Make room for markers; where a run goes on, or mends, nobody may be there who could."""
+        """Prepare storage for test markers. A resumed run or real recovery may have no primary, so errors only warn."""
         try:
             self._ops.prepare()
         except GovcloudError as error:
@@ -131,7 +131,7 @@ class Rehearsal:
             health_gate.refuse(against)
 
     def _note_approval(self) -> None:
-        """Write down who agreed, once."""
+        """Record the second person's approval in the journal, once."""
         found = self._consents.agreement
         told = {e.data.get("statement") for e in self._log.events if e.kind == EventKind.APPROVAL}
         if found and self._consents.second_person and found.approval.statement not in told:
@@ -143,9 +143,13 @@ class Rehearsal:
             served = waiter.for_all_well(BASELINE_S, BASELINE_S if mends else BASELINE_LIMIT_S)
             if not served and not mends:
                 raise GateRefused(
-                    Text("outside clients are not served even before the drill", "演练前外部客户端就未获得服务"),
+                    Text(
+                        "the probe clients are already failing before the drill has started",
+                        "演练开始前探测客户端的请求就已失败",
+                    ),
+                    code="drill-baseline-failed",
                     where=str(self._folder / ATTEMPTS),
-                    fix=Text("look at it first: govcloud status", "请先查看：govcloud status"),
+                    fix=Text("check the cloud first: govcloud status", "请先查看：govcloud status"),
                 )
 
     def _inject(self) -> None:
@@ -172,7 +176,7 @@ class Rehearsal:
         self._log.write(EventKind.HEALED, fault.fault, **target(hit), ok=True)
 
     def _decide(self, waiter: Waiter, sighting: Sighting) -> bool:
-        """Return whether the plans may be carried out."""
+        """Return whether the plans may start."""
         try:
             self._decider.decide(waiter, sighting)
         except GovcloudError as error:
@@ -190,15 +194,17 @@ class Rehearsal:
             self._prepare()
         with self._log.phase("hold"):
             if stuck:
-                self._ops.note(Text("the plan was not carried out; healing", "计划未能执行；正在撤除故障"))
+                self._ops.note(
+                    Text("the plan could not be completed; healing the faults", "计划未能完成；正在撤除故障")
+                )
             elif self._script.scenario.expect.outage == "healed":
                 self._ops.sleep(self._script.hold_s)
             elif not waiter.for_all_well(self._script.hold_s, max(HOLD_LIMIT_S, self._script.rto_s)):
-                self._ops.note(Text("the service did not come back; healing", "服务没有恢复；正在撤除故障"))
+                self._ops.note(Text("the service did not recover; healing the faults", "服务没有恢复；正在撤除故障"))
             self._before_s, self._before = self._ops.seconds(), self._present()
 
     def _try(self, moves: Sequence[Move], only_phase: str = "") -> bool:
-        """Carry plans out; one that cannot be does not keep the drill from healing and counting, and is no pass."""
+        """Execute plans and return whether they completed. After a failure the drill continues but cannot pass."""
         try:
             self._courses.carry_out(moves, self._script.services, only_phase)
         except GovcloudError as error:
@@ -225,7 +231,7 @@ class Rehearsal:
         if self._script.leaves_sites_out:
             self._ops.note(way_back(self._log.events))
             return
-        if self._troubles and self._script.scenario.mends:  # the plan failed, so waiting would change nothing
+        if self._troubles and self._script.scenario.mends:  # The plan failed, so waiting would change nothing.
             return
         began = self._ops.seconds()
         with self._log.phase("rejoin"):
@@ -237,9 +243,10 @@ class Rehearsal:
                 if self._ops.seconds() - advanced_s > REJOIN_LIMIT_S:
                     raise OutsideFailed(
                         Text(
-                            f"not all is well after healing, and nothing advanced for {REJOIN_LIMIT_S:.0f} s",
+                            f"the cloud is still unhealthy after healing, with no progress for {REJOIN_LIMIT_S:.0f} s",
                             f"故障撤除后仍未全部恢复正常，且已 {REJOIN_LIMIT_S:.0f} 秒没有进展",
                         ),
+                        code="rejoin-stalled",
                         where="; ".join(remarks)[:300],
                         fix=way_back(self._log.events),
                     )
@@ -248,7 +255,7 @@ class Rehearsal:
             waiter.for_all_well(self._script.hold_s, REJOIN_LIMIT_S)
 
     def _list_awaited_remarks(self) -> list[str]:
-        """Return what `status` reports; a real recovery waits only for what its plan can change."""
+        """Return the findings of `status`; a real recovery waits only for those that its plan can fix."""
         remarks = self._ops.unwell()
         return [one for one in remarks if not (self._script.scenario.mends and BEYOND_PLANS.match(one))]
 
@@ -262,7 +269,11 @@ class Rehearsal:
         try:
             self._ops.forget()
         except GovcloudError as error:
-            self._ops.note(Text(f"markers are left: {error.say('en')}", f"标记未能清除：{error.say('zh')}"))
+            self._ops.note(
+                Text(
+                    f"the test markers could not be deleted: {error.say('en')}", f"测试标记未能清除：{error.say('zh')}"
+                )
+            )
         if self._objects and (left := self._objects.forget()):
             self._ops.note(Text(f"{left} test objects could not be deleted", f"{left} 个测试对象未能删除"))
 
@@ -284,11 +295,13 @@ class Rehearsal:
         try:
             return self._ops.present()
         except GovcloudError as error:
-            self._ops.note(Text(f"the markers cannot be read: {error.say('en')}", f"无法读取标记：{error.say('zh')}"))
+            self._ops.note(
+                Text(f"cannot read the test markers: {error.say('en')}", f"无法读取测试标记：{error.say('zh')}")
+            )
             return None
 
     def _give_up(self, error: BaseException) -> None:
-        """Heal, then end the run as unknown."""
+        """Heal the faults, then end the run with the verdict `unknown`."""
         self._log.undo()
         self._log.leave("unknown")
         try:
@@ -303,7 +316,7 @@ class Rehearsal:
             self._end()
 
     def _end(self) -> str:
-        if self._troubles or not self._script.leaves_sites_out:  # else who was given up stays shut out
+        if self._troubles or not self._script.leaves_sites_out:  # Otherwise the lost sites must stay fenced.
             lift_fences(self._log, self._ops.out_of_band)
         verdict, reasons = self._ops.judge(self._log.events)
         if self._troubles and verdict == "pass":
@@ -313,13 +326,13 @@ class Rehearsal:
 
 
 _UNDOING = Text(
-    "stopping: the faults are undone first; only kill -9 would leave them in force",
+    "stopping: healing the faults first; only kill -9 would leave them active",
     "正在停止：先撤除故障；只有 kill -9 才会留下故障",
 )
 
 
 def _acts(faults: tuple[PlannedFault, ...]) -> list[tuple[float, PlannedFault, bool]]:
-    """Return when which fault is injected (True) or healed again (False), in seconds from the first."""
+    """Return (seconds from the start, fault, is_injection) for each injection and each timed healing."""
     strikes = [(fault.after_s, fault, True) for fault in faults]
     return strikes + [(f.after_s + f.lasts_s, f, False) for f in faults if f.lasts_s is not None]
 
@@ -330,12 +343,13 @@ def _reason(error: BaseException) -> Mapping[str, str]:
     if isinstance(error, KeyboardInterrupt):
         return {"rule": "D02", "en": "interrupted by the operator", "zh": "被操作人员中断"}
     told = f"{type(error).__name__}: {error}"
-    return {"rule": "D03", "en": f"defect: {told}", "zh": f"程序缺陷：{told}"}
+    return {"rule": "D03", "en": f"internal error: {told}", "zh": f"程序缺陷：{told}"}
 
 
 def _not_healed(left: tuple[InForce, ...]) -> OutsideFailed:
     names = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in left)
     return OutsideFailed(
-        Text(f"not healed: {names}", f"尚未撤除：{names}"),
+        Text(f"these faults could not be healed: {names}", f"以下故障未能撤除：{names}"),
+        code="faults-not-healed",
         fix=Text("try again: govcloud drill heal", "请重试：govcloud drill heal"),
     )

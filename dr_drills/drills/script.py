@@ -1,4 +1,4 @@
-"""A drill with every name found: which faults at which targets, which plans for which sites; pure."""
+"""Resolves a scenario's symbolic targets to the actual sites, links and hosts of a cloud. Has no side effects."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from topology.planning.steps import Case, Kind
 from topology.planning.world import NOBODY, WHO_KNOWS, World
 
 TAKE_OVERS = frozenset({Kind.CITY_FAILOVER, Kind.TAKEOVER})
-"""Plans that keep the sites they give up stopped until another plan takes them back."""
+"""Plans that keep the lost sites' databases stopped until a later plan rejoins them."""
 LEAVE_OTHERS = TAKE_OVERS | {Kind.FAILOVER, Kind.CITY_SWITCHOVER}
-"""Plans after which a cloud serves without being whole, until another plan makes it so."""
+"""Plans after which the cloud serves clients with reduced redundancy until a later plan restores it."""
 
 
 @dataclass(frozen=True)
 class Choice:
-    """What the command named; empty for what it left open."""
+    """The targets given on the command line; empty for an option that was omitted."""
 
     site: str = ""
     link: str = ""
@@ -33,13 +33,13 @@ class Choice:
     service: str = ""
 
     def document(self) -> dict[str, str]:
-        """Return what was named, by kind."""
+        """Return the given targets, by kind."""
         return {kind: name for kind, name in vars(self).items() if name}
 
 
 @dataclass(frozen=True)
 class PlannedFault:
-    """One fault at one target; `lasts_s` None: until the drill heals it."""
+    """One fault to inject at one target. If `lasts_s` is None, it stays active until the heal phase."""
 
     fault: str
     kind: str
@@ -53,13 +53,13 @@ class PlannedFault:
 
     @property
     def hit(self) -> InForce:
-        """Return it as an injector knows it."""
+        """The (fault, kind, name) tuple by which an injector identifies this fault."""
         return InForce(self.fault, self.kind, self.name)
 
 
 @dataclass(frozen=True)
 class Move:
-    """One plan for one case."""
+    """A request to execute one kind of plan, with the lost sites and the target site."""
 
     kind: Kind
     case: Case
@@ -67,7 +67,10 @@ class Move:
 
 @dataclass(frozen=True)
 class Script:
-    """`services` are the databases of the drill; `rto_s` and `rpo_s` are the strictest promise of their tiers."""
+    """A scenario whose faults and plans refer to actual sites, links and hosts.
+
+    `services` are the drill's databases; `rto_s` and `rpo_s` are the strictest objectives of their tiers.
+    """
 
     scenario: Scenario
     level: Level
@@ -85,22 +88,22 @@ class Script:
 
     @property
     def limit_s(self) -> float:
-        """Return how long an outage may last from the first fault on."""
+        """The longest acceptable outage, measured from the first fault."""
         until_healed = max((fault.after_s for fault in self.faults), default=0.0) + self.hold_s
         return self.rto_s + (until_healed if self.scenario.expect.outage == "healed" else 0.0)
 
     @property
     def leaves_sites_out(self) -> bool:
-        """Tell whether the cloud is not whole yet when it has come to its end, so that nobody waits for that."""
+        """Whether the plans leave a site out of the cluster, so that the run must not wait for full health."""
         return not self.afterwards and any(move.kind in LEAVE_OTHERS for move in self.courses)
 
     @property
     def lost(self) -> tuple[str, ...]:
-        """Return the sites that its plans give up, while the faults are in force."""
+        """The sites that the recovery plans treat as lost."""
         return tuple(dict.fromkeys(site for move in self.courses for site in move.case.lost))
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values, from which `parse` makes it again."""
+        """Return the JSON representation, which `parse` reads."""
         return {
             "scenario": self.scenario.model_dump(mode="json"),
             "level": self.level,
@@ -115,7 +118,7 @@ class Script:
 
     @classmethod
     def parse(cls, document: Mapping[str, Any]) -> Self:
-        """Return the script that `document` is of. Raises KeyError, ValueError or TypeError for anything else."""
+        """Parse the output of `document`. Raises KeyError, ValueError or TypeError if it is malformed."""
         return cls(
             scenario=Scenario.model_validate(document["scenario"]),
             level=document["level"],
@@ -135,8 +138,9 @@ def _move(row: Mapping[str, Any]) -> Move:
 
 @dataclass(frozen=True)
 class Stage:
-    """What a script is written for: the worlds by service as they are now, who runs each database at each site, and
-    every host there is.
+    """The inputs for resolving a scenario's targets.
+
+    `states` is the observed state by service, `hosts` the database host by service and site, `machines` every host.
     """
 
     cloud: Cloud
@@ -147,10 +151,10 @@ class Stage:
 
 
 def write(scenario: Scenario, stage: Stage, level: Level) -> Script:
-    """Return the script.
+    """Resolve a scenario's targets and plans for one cloud.
 
-    Raises WrongUsage for a name that is missing, unknown or of no use to the scenario, GateRefused when nobody knows
-    who is primary, or the primary that would be hit is at another site than the one that was named.
+    Raises WrongUsage for a target option that is missing, unknown or not used by the scenario. Raises GateRefused if
+    the primary is unknown, or if the scenario targets the primary and that is not at the given site.
     """
     _refuse_missing(scenario, stage)
     _refuse_other_site(scenario, stage)
@@ -177,7 +181,7 @@ def write(scenario: Scenario, stage: Stage, level: Level) -> Script:
 
 
 def script_of_move(scenario: Scenario, cloud: Cloud, services: tuple[str, ...], move: Move) -> Script:
-    """Return the script that carries out one plan whose case is known, and breaks nothing."""
+    """Return a resolved scenario that executes a single plan and injects no faults."""
     return Script(scenario, "full", Choice(), services, (), (move,), (), *_promised(cloud, services))
 
 
@@ -188,7 +192,7 @@ def _promised(cloud: Cloud, services: Iterable[str]) -> tuple[float, float]:
 
 
 def aim(target: Aim, stage: Stage) -> tuple[str, ...]:
-    """Return the names that a target means on this stage, in the order of the topology."""
+    """Return the names that a symbolic target refers to, in topology order."""
     return _AIMS[target](stage)
 
 
@@ -213,14 +217,16 @@ def _refuse_missing(scenario: Scenario, stage: Stage) -> None:
         if kind not in taken:
             options = " ".join(f"--{name}" for name in taken)
             raise WrongUsage(
-                Text(f"{scenario.scenario} does not ask which {kind}", f"{scenario.scenario} 不需要指定 {kind}"),
+                Text(f"{scenario.scenario} does not use --{kind}", f"{scenario.scenario} 不使用 --{kind}"),
+                code="drill-target-unused",
                 where=f"--{kind} {named[kind]}",
-                fix=Text(f"it takes: {options}", f"可用选项：{options}"),
+                fix=Text(f"its options are: {options}", f"可用选项：{options}"),
             )
     for need in scenario.needs:
         if need not in named:
             raise WrongUsage(
-                Text(f"{scenario.scenario} needs to be told which {need}", f"{scenario.scenario} 需要指定 {need}"),
+                Text(f"{scenario.scenario} needs a target {need}", f"{scenario.scenario} 需要指定 {need}"),
+                code="drill-target-missing",
                 fix=Text(f"add --{need}", f"请加上 --{need}"),
             )
     there: dict[str, Iterable[str]] = {
@@ -235,9 +241,10 @@ def _refuse_missing(scenario: Scenario, stage: Stage) -> None:
         if name not in there[kind]:
             names = ", ".join(there[kind])
             raise WrongUsage(
-                Text(f"no {kind} is called {name}", f"没有名为 {name} 的 {kind}"),
+                Text(f"unknown {kind}: {name}", f"没有名为 {name} 的 {kind}"),
+                code="drill-target-unknown",
                 where=cloud.name,
-                fix=Text(f"there are: {names}", f"现有：{names}"),
+                fix=Text(f"choose one of: {names}", f"可选：{names}"),
             )
 
 
@@ -246,43 +253,46 @@ def refuse_unknown_site(cloud: Cloud, site: str, where: str) -> None:
     if site not in cloud.sites:
         names = ", ".join(cloud.sites)
         raise WrongUsage(
-            Text(f"no site is called {site}", f"没有名为 {site} 的数据中心"),
+            Text(f"unknown site: {site}", f"没有名为 {site} 的数据中心"),
+            code="site-unknown",
             where=where,
-            fix=Text(f"there are: {names}", f"现有：{names}"),
+            fix=Text(f"choose one of: {names}", f"可选：{names}"),
         )
 
 
 def _refuse_other_site(scenario: Scenario, stage: Stage) -> None:
-    """Refuse a named site to or from which no plan leads, and one that is not where the fault would hit."""
+    """Reject --site if the plans need an active site and it is not one, or if the targeted primary is elsewhere."""
     site, struck = stage.choice.site, {row.target for row in scenario.faults}
     if not site:
         return
     active = _active(stage)
     if site not in active and _BY_SITE & _planned_for(scenario):
         raise WrongUsage(
-            Text(f"{site} is no active site", f"{site} 不是在用中心"),
+            Text(f"{site} is not an active site", f"{site} 不是生产中心"),
+            code="site-not-active",
             where=f"--site {site}",
             fix=Text(f"{scenario.scenario} takes one of: {', '.join(active)}", f"可用：{'、'.join(active)}"),
         )
     if struck & _BY_PRIMARY and not struck & _BY_SITE and site != (primary := _primary_site(stage)):
         raise GateRefused(
             Text(
-                f"{scenario.scenario} hits the primary, which is at {primary} now",
+                f"{scenario.scenario} targets the primary, which is currently at {primary}",
                 f"{scenario.scenario} 针对主库，而主库目前在 {primary}",
             ),
+            code="primary-site-mismatch",
             where=f"--site {site}",
-            fix=Text(f"leave out --site, or name {primary}", f"请去掉 --site，或指定 {primary}"),
+            fix=Text(f"omit --site, or use --site {primary}", f"请去掉 --site，或指定 {primary}"),
         )
 
 
 def _planned_for(scenario: Scenario) -> frozenset[Aim]:
-    """Return which sites the plans of a scenario give up or lead to."""
+    """Return the symbolic sites that a scenario's plans treat as lost or move the primary to."""
     courses = (*scenario.recovery.courses, *scenario.recovery.afterwards)
     return frozenset(aim for course in courses for aim in (*course.lost, course.to))
 
 
 def _taken(scenario: Scenario) -> tuple[str, ...]:
-    """Return the kinds of names that make a difference to a scenario."""
+    """Return the target options that a scenario uses."""
     aims = {*(row.target for row in scenario.faults), *_planned_for(scenario)}
     kinds = [kind for aim, kind in _TOLD_BY.items() if aim in aims]
     return tuple(dict.fromkeys((*scenario.needs, *kinds, "service")))
@@ -304,9 +314,10 @@ def _primary_site(stage: Stage) -> str:
     world = stage.worlds.get(_service(stage))
     if world is None or world.holder in {NOBODY, WHO_KNOWS}:
         raise GateRefused(
-            Text("nobody knows which site is primary now", "目前无法得知哪个中心是主库"),
+            Text("cannot determine which site has the primary", "无法确定主库所在的中心"),
+            code="primary-missing",
             where=_service(stage),
-            fix=Text("look at it first: govcloud status", "请先查看：govcloud status"),
+            fix=Text("check the cloud first: govcloud status", "请先查看：govcloud status"),
         )
     return world.holder
 
@@ -320,7 +331,11 @@ def _other(stage: Stage) -> tuple[str, ...]:
     others = tuple(name for name in _active(stage) if name not in mine)
     if len(others) != 1:
         raise WrongUsage(
-            Text("this drill needs one of exactly two active sites", "该演练需要在恰好两个在用中心中指定一个"),
+            Text(
+                "this drill needs exactly two active sites and must target one of them",
+                "该演练要求恰有两个生产中心，并以其中之一为目标",
+            ),
+            code="active-pair-required",
             where=mine[0],
             fix=Text(f"add --site, one of: {', '.join(_active(stage))}", f"请加上 --site：{', '.join(_active(stage))}"),
         )

@@ -1,4 +1,4 @@
-"""Joins a drill's journal with the consensus stores of its cloud: kept at every site, resumed at any."""
+"""Connects run journals to the cloud's etcd clusters, so that a run can be resumed and verified from any site."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ Note = Callable[[Text], None]
 
 
 def elsewhere_at(opened: OpenCloud) -> Elsewhere:
-    """Return what the other sites of a cloud keep of its drills."""
+    """Return the remote locations to which a cloud's run journals are replicated."""
     return Elsewhere.of(quorums(opened.fleet, opened.keys), deposits(opened.cloud, opened.home))
 
 
 def elsewhere_of(path: Path, hosts: Register, note: Note) -> Elsewhere:
-    """Return the same where the cloud's credentials can be opened, else without its stores."""
+    """Return the remote journal locations, leaving out etcd if the cloud's credentials are unavailable."""
     home = home_of(hosts.cloud.name, os.environ)
     places = deposits(hosts.cloud, home)
     try:
@@ -70,7 +70,7 @@ def fetch_failovers(cloud: Cloud, path: Path, note: Note) -> list[dict[str, Any]
 
 @dataclass(frozen=True)
 class Unasked:
-    """The store that the sites share had no majority; `remembered` are open runs as a member of it remembers them."""
+    """Reports that the cross-site etcd cluster has no quorum. `remembered` lists the open runs one member knows."""
 
     store: str
     remembered: tuple[str, ...]
@@ -78,33 +78,34 @@ class Unasked:
     @property
     def fix(self) -> Text:
         if not self.remembered:
-            return Text("heal the lines and sites first, then again", "请先恢复线路和数据中心，然后重试")
+            return Text("restore the links and sites first, then retry", "请先恢复线路和数据中心，然后重试")
         run = self.remembered[-1]
         return Text(
-            f"a member remembers {run}; with the lost sites fenced: govcloud drill resume TOPOLOGY {run} --break-glass",
-            f"有成员记得 {run}；确认失联中心已隔离后：govcloud drill resume 拓扑文件 {run} --break-glass",
+            f"an etcd member has a record of run {run}; once the lost sites are fenced, run: "
+            f"govcloud drill resume TOPOLOGY {run} --break-glass",
+            f"有 etcd 成员记录了 {run}；确认失联中心已隔离后执行：govcloud drill resume 拓扑文件 {run} --break-glass",
         )
 
     def failure(self) -> OutsideFailed:
-        """Return why nobody can say that every run is over."""
+        """Return the error that says why unfinished runs on other controllers cannot be ruled out."""
         what = Text(
-            "no open run is known here, and the sites' store has no majority to say whether there is one elsewhere",
-            "本机没有未结束的演练，而各中心的仲裁服务没有多数派，无法确认其他控制机是否留有未结束的演练",
+            "this machine has no unfinished run, and other controllers cannot be checked because etcd has no quorum",
+            "本机没有未结束的演练，而 etcd 没有多数派，无法确认其他运维终端是否留有未结束的演练",
         )
-        return OutsideFailed(what, where=self.store, fix=self.fix)
+        return OutsideFailed(what, code="open-runs-unknown", where=self.store, fix=self.fix)
 
 
 def fetch_runs(elsewhere: Elsewhere, folder: Path, name: str, note: Note) -> Unasked | None:
-    """Bring runs here that another controller left open, if the store that the sites share has any.
+    """Download from etcd the runs that another controller left unfinished.
 
-    Returns why that is not known where the store cannot say.
+    Returns an EtcdUnavailable if etcd could not be read, otherwise None.
     """
     if elsewhere.quorum is None:
         return None
     try:
         found = fetch(elsewhere.quorum, folder, name)
     except GovcloudError as error:
-        note(Text(f"no runs could be fetched: {error.say('en')}", f"无法取回演练：{error.say('zh')}"))
+        note(Text(f"cannot fetch runs from etcd: {error.say('en')}", f"无法从 etcd 取回演练：{error.say('zh')}"))
         return Unasked(elsewhere.name, open_runs(elsewhere.quorum))
     for run in found:
         note(Text(f"fetched from {elsewhere.name}: {run}", f"已从 {elsewhere.name} 取回：{run}"))
@@ -112,32 +113,38 @@ def fetch_runs(elsewhere: Elsewhere, folder: Path, name: str, note: Note) -> Una
 
 
 def kept_heads(path: Path, place: str, note: Note) -> tuple[Head, ...]:
-    """Return what a place keeps of a run's journal: `etcd`, the stores of its sites, or where its heads are laid down.
+    """Return the journal heads (hash chain tips) of a run that are stored at `location`: `etcd`, or backend URLs.
 
-    Raises as `kept_head`, and WrongUsage for what is no place.
+    Raises the same errors as `fetch_etcd_head`, and WrongUsage for an invalid location.
     """
     if place == "etcd":
         return (kept_head(path, note),)
     if "://" not in place:
         raise WrongUsage(
-            Text("this is no place that keeps heads", "这不是保存链头的位置"),
+            Text("not a valid location for journal heads", "不是有效的日志链头保存位置"),
+            code="head-location-invalid",
             where=place,
-            fix=Text("etcd, or an address as GOVCLOUD_STORE has it", "etcd，或与 GOVCLOUD_STORE 同样写法的地址"),
+            fix=Text(
+                "use `etcd`, or a URL in the format of GOVCLOUD_STORE",
+                "请使用 `etcd`，或与 GOVCLOUD_STORE 格式相同的地址",
+            ),
         )
     first = _first_event(path, sites=False)
     found = tuple(head for one in place.split() for head in Deposit(one, first["cloud"]).heads(first["run"]))
     if not found:
         raise AnswerNo(
-            Text("no head of this run was ever laid down there", "该处从未保存过此演练的链头"), where=first["run"]
+            Text("that location has no journal head for this run", "该位置没有此演练的日志链头"),
+            code="journal-head-missing",
+            where=first["run"],
         )
     return found
 
 
 def kept_head(path: Path, note: Note) -> Head:
-    """Return the head of a run's journal as the first store that answers keeps it.
+    """Return the head of a run's journal from the first etcd cluster that has it.
 
-    Raises InputInvalid when the journal names no store or this machine has no keys of the cloud, AnswerNo when no
-    store knows the run, OutsideFailed when none answers.
+    Raises InputInvalid if the journal names no cluster or this machine lacks the cloud's credentials, AnswerNo if no
+    cluster knows the run, and OutsideFailed if none responds.
     """
     first = _first_event(path, sites=True)
     stores = _stores_of(first, note)
@@ -152,14 +159,20 @@ def kept_head(path: Path, note: Note) -> Head:
         if found:
             return found
     if answered:
-        raise AnswerNo(Text("no store has ever seen this run", "没有仲裁服务保存过该演练"), where=str(first["run"]))
+        raise AnswerNo(
+            Text("no etcd cluster has a record of this run", "没有 etcd 集群保存过该演练"),
+            code="journal-head-missing",
+            where=str(first["run"]),
+        )
     raise OutsideFailed(
-        Text("no store answers that could have its head", "没有可提供链头的仲裁服务应答"), where=str(path)
+        Text("cannot read the journal head: no etcd cluster responds", "无法读取日志链头：所有 etcd 集群均无应答"),
+        code="journal-head-unreachable",
+        where=str(path),
     )
 
 
 def _first_event(path: Path, *, sites: bool) -> Mapping[str, Any]:
-    """Return which run of which cloud a journal is of, and with `sites` the stores that it names."""
+    """Return the cloud and run name from a journal's first event and, with `sites`, its etcd clusters."""
     file = path / JOURNAL if path.is_dir() else path
     try:
         with file.open("rb") as lines:
@@ -167,9 +180,10 @@ def _first_event(path: Path, *, sites: bool) -> Mapping[str, Any]:
         return {"cloud": str(data["cloud"]), "run": str(data["run"]), "stores": list(data["stores"]) if sites else []}
     except (ValueError, KeyError, TypeError) as error:
         raise InputInvalid(
-            Text("the journal does not say where its head is kept", "日志未说明链头保存在何处"),
+            Text("the journal does not say where its head is stored", "日志未说明链头保存在何处"),
+            code="head-location-missing",
             where=f"{file}:1",
-            fix=Text("compare with a copy: --head FILE", "请与副本比对：--head FILE"),
+            fix=Text("compare it with a saved head instead: --head FILE", "请改为与已保存的链头比对：--head FILE"),
         ) from error
 
 
@@ -177,6 +191,10 @@ def _stores_of(first: Mapping[str, Any], note: Note) -> list[Any]:
     here = first["cloud"] in clouds_at(root_folder(os.environ))
     found = operator_keys(home_of(first["cloud"], os.environ), os.environ, note) if here else None
     if found is None:
-        raise InputInvalid(Text("this machine has no keys of the cloud", "本机没有该云的密钥"), where=first["cloud"])
+        raise InputInvalid(
+            Text("this machine has no credentials for the cloud", "本机没有该云的凭据"),
+            code="cloud-not-configured",
+            where=first["cloud"],
+        )
     keys = Keys.of(found)
     return [Quorum(str(row["name"]), tuple(map(str, row["addresses"])), keys) for row in first["stores"]]

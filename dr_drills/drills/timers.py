@@ -1,4 +1,4 @@
-"""The scheduled drills of a topology as systemd units: a service and a timer for each; pure."""
+"""Renders a systemd service and timer for each scheduled drill of a topology. Has no side effects."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ NOTE = "# Written by `govcloud drill schedule`; change the topology, not this fi
 
 @dataclass(frozen=True)
 class Caller:
-    """How a timer calls govcloud: by itself, systemd runs it as root in /, without the operator's variables."""
+    """The program, user, directory and environment of a unit. By default systemd would run it as root in /."""
 
     program: Path
     user: str
@@ -27,17 +27,17 @@ class Caller:
 
 
 def may_lose(drill: Drill, scenario: Scenario) -> bool:
-    """Tell whether a drill has plans with a step that a second person must agree to."""
+    """Return whether a drill has a step that can lose data and therefore needs a second person's approval."""
     courses = (*scenario.recovery.courses, *scenario.recovery.afterwards)
     rules = (rule for course in courses for rule in TABLE[course.plan])
     return drill.level != "tabletop" and any(rule.consent is Consent.SECOND_PERSON for rule in rules)
 
 
 def units(cloud: Cloud, topology: Path, caller: Caller, approvals: Mapping[str, Path]) -> dict[str, str]:
-    """Return the texts of the units by file name; `approvals` has a folder for each drill that `may_lose`.
+    """Return the unit files by name. `approvals` has a directory for each drill that needs an approval.
 
-    A run that was missed while the machine was off is caught up with (Persistent=), but only within its window: the
-    command refuses outside of it. Only one controller runs: the others find the lock taken.
+    A run missed while the machine was off starts late (Persistent=), but the command refuses to run outside its window.
+    If several controllers have the timer, the drill lock lets only one of them run.
     """
     found: dict[str, str] = {}
     for name, calendar in drill_calendars(cloud).items():
@@ -49,7 +49,7 @@ def units(cloud: Cloud, topology: Path, caller: Caller, approvals: Mapping[str, 
 
 
 def words(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
-    """Return the arguments of a scheduled drill; the flag for loss is worth nothing without somebody's signature."""
+    """Return the command arguments of a scheduled drill. --allow-data-loss has no effect without a signed approval."""
     line = ["drill", "run", str(topology), drill.scenario, "--level", drill.level]
     line += ["--site", drill.site] if drill.site else []
     line += ["--carrier", drill.carrier] if drill.carrier else []
@@ -60,7 +60,7 @@ def words(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
 
 def service_unit(title: str, arguments: list[str], caller: Caller, note: str = NOTE) -> str:
     variables = (shlex.quote(f"{name}={value}") for name, value in caller.environ.items())
-    # systemd expands $ in a command line, whatever quotes it has
+    # systemd expands $ in a command line, even inside quotes.
     command = shlex.join([str(caller.program), *arguments]).replace("$", "$$")
     return _plain(
         f"{note}[Unit]\nDescription=govcloud {title}\nAfter=network-online.target\nWants=network-online.target\n\n"
@@ -78,5 +78,5 @@ def timer_unit(title: str, calendar: str, note: str = NOTE) -> str:
 
 
 def _plain(text: str) -> str:
-    """Return text of a unit that systemd takes as it is: it expands % everywhere."""
+    """Escape %, which systemd expands as a specifier everywhere in a unit file."""
     return text.replace("%", "%%")

@@ -1,4 +1,4 @@
-"""Carries plans out against the world as it is seen: plan, do the first step, look again, until nothing is left."""
+"""Executes plans in a loop: observe the clusters, plan, run the first step, and repeat until no step is left."""
 
 from __future__ import annotations
 
@@ -19,33 +19,37 @@ from topology.planning.steps import Action, Consent, Plan, Refusal, Step
 from topology.planning.world import Seen
 
 REFUSED_S = 60.0
-"""How long a guard may say no or unknown while nothing makes progress: just after a fault nobody knows much."""
+"""How long a step's guard may stay unmet without progress. Right after a fault, much of the state is still unknown."""
 LOOK_S = 0.1
 TURNS = 3
-"""How often one step may be tried before the plan is given up."""
-RETRY = Text("remove the cause, then run the command again", "请排除原因后重新执行该命令")
+"""How many times one step is attempted before the plan is aborted."""
+RETRY = Text("fix the cause, then run the command again", "请排除原因后重新执行该命令")
 SHARED = frozenset({Action.UNFENCE, Action.FORCE_STORE, Action.WIPE_MEMBER, Action.ADD_MEMBER, Action.ROUTE})
 
 
 class Courses:
-    """`approved` is whether a second person agreed; `only_phase` keeps all steps in one phase."""
+    """Executes failover plans step by step and records each step in the journal.
+
+    `approved` says whether a second person approved the steps that can lose data.
+    """
 
     def __init__(self, log: Log, ops: Operations, *, approved: bool) -> None:
         self._log, self._ops, self._approved = log, ops, approved
 
     def carry_out(self, moves: Sequence[Move], services: Sequence[str], only_phase: str = "") -> None:
-        """Do what is left of each move for each service; repeating it does nothing twice.
+        """Run the remaining steps of each requested plan for each service. Completed steps are not repeated.
 
-        Raises GateRefused when a guard stays shut, OutcomeUnknown when a step does not show in the world.
+        `only_phase` records all steps under that one journal phase. Raises GateRefused when a step's guard stays
+        unmet, and OutcomeUnknown when a step has no observable effect.
         """
         for move in moves:
             self._carry_out(move, services, only_phase)
 
     def _carry_out(self, move: Move, services: Sequence[str], only_phase: str) -> None:
-        """Take each step for all services before the next one; one that is refused holds up the shared steps only.
+        """Run each step for all services before starting the next step.
 
-        They share fences, the consensus store and the route: lifting a fence for one would let in the databases of
-        another that are not stopped yet.
+        While one service is blocked by a guard, the others continue but skip SHARED_ACTIONS. Services share fences,
+        etcd and the proxy route, so lifting a fence for one would expose another's databases before they are stopped.
         """
         refused_since: float | None = None
         watches: dict[str, ProgressWatch] = {}
@@ -99,16 +103,19 @@ class Courses:
             why_not = result.detail
             what = Text(f"step {step.id} failed: {why_not.en}", f"步骤 {step.id} 失败：{why_not.zh}")
             failure = GateRefused if result.answer is Seen.NO else OutcomeUnknown
-            raise failure(what, where=service, fix=RETRY)
+            raise failure(
+                what, code="step-failed" if failure is GateRefused else "step-outcome-unknown", where=service, fix=RETRY
+            )
 
 
 def _shut(service: str, refusal: Refusal, stall: Text) -> GateRefused:
     step, why = refusal.step, join_texts([refusal.unmet, stall]) if stall.en else refusal.unmet
     return GateRefused(
         Text(
-            f"step {step.id} must not be done: after {REFUSED_S:.0f} s, {why.en}",
-            f"步骤 {step.id} 不得执行：等待 {REFUSED_S:.0f} 秒后，{why.zh}",
+            f"step {step.id} is blocked: its precondition is still not met after {REFUSED_S:.0f} s: {why.en}",
+            f"步骤 {step.id} 被阻止：等待 {REFUSED_S:.0f} 秒后前提条件仍不满足：{why.zh}",
         ),
+        code="step-guard-unmet",
         where=service,
         fix=LOOK,
     )
@@ -116,7 +123,8 @@ def _shut(service: str, refusal: Refusal, stall: Text) -> GateRefused:
 
 def _stuck(service: str, step: Step) -> OutcomeUnknown:
     return OutcomeUnknown(
-        Text(f"step {step.id} was done {TURNS} times and does not show", f"步骤 {step.id} 已执行 {TURNS} 次但未见生效"),
+        Text(f"step {step.id} ran {TURNS} times with no effect", f"步骤 {step.id} 已执行 {TURNS} 次但未见生效"),
+        code="step-no-effect",
         where=service,
         fix=LOOK,
     )
@@ -124,7 +132,11 @@ def _stuck(service: str, step: Step) -> OutcomeUnknown:
 
 def _unapproved(service: str, step: Step) -> GateRefused:
     return GateRefused(
-        Text(f"step {step.id} may lose rows: a second person must agree", f"步骤 {step.id} 可能丢失数据：需第二人批准"),
+        Text(
+            f"step {step.id} can lose data and needs a second person's approval",
+            f"步骤 {step.id} 可能丢失数据：需第二人批准",
+        ),
+        code="approval-required",
         where=service,
         fix=Text("add --approval FILE --allow-data-loss", "请加上 --approval 文件 --allow-data-loss"),
     )

@@ -1,4 +1,4 @@
-"""Lets the city's cluster follow the DR site, whether it runs or is stopped."""
+"""Turns the city cluster, running or stopped, into a standby cluster that replicates from the DR site."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ from topology.planning.world import World
 
 
 def attach_city(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Write whom the city follows before any of its databases runs, then start those that do not.
+    """Configure the city cluster to replicate from the DR site, then start its stopped databases.
 
-    A city that runs is told through Patroni, which stops its primary cleanly. Raises Refused, OutsideFailed, NoAnswer.
+    A running cluster is reconfigured through Patroni, which shuts its primary down cleanly; a stopped one directly in
+    etcd. Raises Refused, OutsideFailed, NoAnswer.
     """
     del world, step
     reserve_city_slot(tools)
@@ -38,17 +39,26 @@ def _write_settings(tools: Tools, case: Case) -> None:
     web = tools.web(CALL_SECONDS)
     address, keys = read_first(web, tools.database.city, case.to)
     if keys.follows is None:
-        raise Refused(Text("its cluster has no settings in the store", "仲裁服务中没有其集群配置"), where=keys.scope)
+        raise Refused(
+            Text("the cluster has no Patroni configuration in etcd", "etcd 中没有该集群的 Patroni 配置"),
+            code="patroni-config-missing",
+            where=keys.scope,
+        )
     if not transact(web, address, attached(keys, build_dr_source(tools))):
         raise Refused(
-            Text("the settings changed meanwhile; nothing was done", "配置已变化，未作任何更改"), where=keys.scope
+            Text(
+                "the Patroni configuration in etcd was modified concurrently; nothing was changed",
+                "etcd 中的 Patroni 配置被并发修改，未作任何更改",
+            ),
+            code="etcd-concurrent-change",
+            where=keys.scope,
         )
 
 
 def attached(keys: StoreKeys, source: dict[str, Any]) -> dict[str, Any]:
-    """Return the transaction that makes a stopped cluster follow a source, and nobody its leader."""
+    """Return the etcd transaction that makes a stopped cluster a standby of `source` and clears its leader key."""
     settings = {**keys.document("config"), "standby_cluster": source}
-    settings.pop("pause", None)  # it kept databases from starting before anybody knew whom to follow
+    settings.pop("pause", None)  # The pause kept databases from starting before their upstream was configured.
     config, leader, failover = (coded(path_of(keys.scope, name)) for name in ("config", "leader", "failover"))
     return {
         "compare": [same_revision(config, keys.held["config"].revision)],

@@ -19,15 +19,15 @@ from topology.planning.steps import Case, Step
 from topology.planning.world import World
 
 CALL_S = 20.0
-"""How long one call is waited for. The work continues on the host, and the step asks again."""
+"""Timeout for one SSH call. The work continues on the host, and the step polls again."""
 RUN = f'{PATHS}verb=$1 history=$2; shift 2; exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$history"'
 REPORTED = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
 Answers = Mapping[str, Mapping[str, Any]]
-"""What hosts/diverged.py printed, by host."""
+"""The JSON output of hosts/diverged.py, by host."""
 
 
 def save_diverged(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Count on every city server, and save a copy where commits lie beyond the fork.
+    """Count the commits after the timeline fork on every city server, and copy the data of servers that have any.
 
     Raises NoAnswer while a host is working or unreachable, NeedsOperator when one cannot save its data.
     """
@@ -35,7 +35,10 @@ def save_diverged(tools: Tools, world: World, case: Case, step: Step) -> None:
     assert tools.database.dr is not None
     history = max(read_histories(tools, tools.database.dr), key=lambda one: one.now)
     if not history.now:
-        raise NoAnswer(Text("the DR site's history cannot be read", "无法读取灾备中心的历史"))
+        raise NoAnswer(
+            Text("cannot read the timeline history of the DR site", "无法读取灾备中心的时间线历史"),
+            code="timeline-history-unreadable",
+        )
     counts = _request(tools, "count", history, (place.host for place in tools.database.city.places))
     saved = _request(tools, "save", history, choose_hosts(counts))
     rows = tuple({"host": host, **{key: copy[key] for key in REPORTED}} for host, copy in saved.items())
@@ -43,7 +46,7 @@ def save_diverged(tools: Tools, world: World, case: Case, step: Step) -> None:
 
 
 def choose_hosts(counts: Answers) -> list[str]:
-    """Return the hosts to copy: for each history with commits beyond the fork, the one that has the most of it.
+    """Return the hosts to copy: for each timeline history with commits after the fork, the host with the most WAL.
 
     A count that is not exact may have missed commits, so it is treated as if there were some.
     """
@@ -53,7 +56,7 @@ def choose_hosts(counts: Answers) -> list[str]:
 
 
 def describe_saved(copies: Iterable[Mapping[str, Any]]) -> Text:
-    """Return how much was saved, and the command that opens it."""
+    """Return a message that says how much was saved and which command queries it."""
     texts = []
     for copy in copies:
         count, size, host = copy["transactions"], format_bytes(copy["wal_bytes"]), copy["host"]
@@ -68,7 +71,10 @@ def describe_saved(copies: Iterable[Mapping[str, Any]]) -> Text:
         )
     if texts:
         return join_texts(texts)
-    return Text("the city committed nothing beyond the fork; nothing was copied", "城内在分叉点之后没有提交，无需保存")
+    return Text(
+        "the active sites committed nothing after the timeline fork; nothing was copied",
+        "生产中心在时间线分叉点之后没有提交，无需保存",
+    )
 
 
 def _request(tools: Tools, verb: str, history: History, names: Iterable[str]) -> Answers:
@@ -83,9 +89,11 @@ def _request(tools: Tools, verb: str, history: History, names: Iterable[str]) ->
             raise _explain_failure(host, answer)
     for host, output in outputs.items():
         if isinstance(output, Unknown):
-            raise NoAnswer(output.reason)
+            raise NoAnswer(output.reason, code="host-command-failed")
         if answers[host].get("busy"):
-            raise NoAnswer(Text(f"{host} is still saving its data", f"{host} 仍在保存数据"))
+            raise NoAnswer(
+                Text(f"{host} is still saving its data", f"{host} 仍在保存数据"), code="diverged-save-running"
+            )
     return answers
 
 
@@ -100,7 +108,8 @@ def _explain_failure(host: str, answer: Mapping[str, Any]) -> NeedsOperator:
         )
     return NeedsOperator(
         Text(
-            f"the writes beyond the fork on {host} cannot be saved, so nothing was rewound: {why.en}",
+            f"cannot save the writes after the timeline fork on {host}, so nothing was rewound: {why.en}",
             f"无法保存 {host} 上分叉点之后的写入，因此未作任何回退：{why.zh}",
-        )
+        ),
+        code="diverged-save-failed",
     )

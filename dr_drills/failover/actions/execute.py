@@ -1,4 +1,4 @@
-"""Does one step of a plan: looks, acts, and looks again until it is done or stops making progress."""
+"""Runs one plan step: checks its guard, performs its action, and polls until it completes or stops making progress."""
 
 from __future__ import annotations
 
@@ -24,21 +24,22 @@ from topology.planning.world import Seen, World
 
 PAUSE = 0.2
 PATIENCE = 15.0
-"""For a guard that does not hold yet: an election of the store takes up to 3 s, a primary that steps down some more."""
+"""How long to wait for a step's guard: an etcd election takes up to 3 s, and demoting a primary takes longer."""
 CONCLUSIVE_S = 60.0
 """A step that made no progress for this long is not repeated."""
 PAUSED_S = 20.0
 """The longest wait without progress while a watched standby's replay is paused."""
 WELL_DONE = Text("done", "已完成")
-DONE_BEFORE = Text("it was so already", "此前已完成")
+DONE_BEFORE = Text("already done", "此前已完成")
 
 
 @dataclass(frozen=True)
 class StepResult:
-    """`answer` is no when the step was refused or did harm, unknown when its time ended; `world` is the last one seen.
+    """The outcome of one plan step.
 
-    `acted` tells whether the world was touched. `is_final` means that repeating the failed step cannot help.
-    `facts` are recorded in the journal with the outcome.
+    `answer` is NO if the step was refused or violated an invariant, and UNKNOWN if it timed out. `world` is the last
+    observed cluster state. `acted` says whether the action was attempted. `is_final` means that retrying the failed
+    step cannot help. `facts` are recorded in the journal with the outcome.
     """
 
     answer: Seen
@@ -73,7 +74,7 @@ class _Run:
     @property
     def left(self) -> float:
         limit = self.step.rule.timeout_s
-        # Only while clients are served: during an outage, giving up early would not bring them back any sooner.
+        # Shorten the wait only while clients are served: during an outage, giving up early would not end it sooner.
         is_blocked = self.step.rule.serves and self.progress.is_paused
         return (min(limit, PAUSED_S) if is_blocked else limit) - self.idle_s
 
@@ -88,7 +89,7 @@ class _Run:
 
 
 def watch_progress(tools: Tools, step: Step) -> ProgressWatch:
-    """Return a watch on the servers whose work a step, or its guard, waits for."""
+    """Return a progress watch on the servers that a step or its guard waits for."""
     database = tools.database
     watched = {
         Watched.NONE: (),
@@ -102,10 +103,10 @@ def watch_progress(tools: Tools, step: Step) -> ProgressWatch:
 
 
 def run_step(step: Step, case: Case, tools: Tools, observe: Observe, world: World | None = None) -> StepResult:
-    """Do a step, waiting for as long as it makes progress; `world` is what was seen just now, if anything.
+    """Run a step and wait for as long as it makes progress. `state` is a fresh observation, if the caller has one.
 
-    A step that is done already is not done again. One whose guard does not hold within some seconds, or that would
-    break an invariant, touches nothing.
+    A completed step is not repeated. Nothing is changed if the guard stays unmet for GUARD_WAIT_S, or if the step would
+    violate a safety invariant.
     """
     run = _Run(step, case, tools, observe, time.monotonic(), watch_progress(tools, step))
     world = _admitted(run, world or observe())
@@ -113,7 +114,7 @@ def run_step(step: Step, case: Case, tools: Tools, observe: Observe, world: Worl
         return run.result(Seen.YES, DONE_BEFORE, world, acted=False)
     if run.guard(world) is not Seen.YES:
         why = unmet(step, world, case)
-        what = Text(f"its guard does not hold: {why.en}", f"前提不成立：{why.zh}")
+        what = Text(f"precondition not met: {why.en}", f"前提条件不满足：{why.zh}")
         return run.result(Seen.NO, what, world, acted=False)
     if broken := violations(world, case, step, before=True):
         return run.result(Seen.NO, _told(broken), world, acted=False)
@@ -121,7 +122,7 @@ def run_step(step: Step, case: Case, tools: Tools, observe: Observe, world: Worl
 
 
 def _admitted(run: _Run, world: World) -> World:
-    """Look until the step is done or may be done, for some seconds; return what was seen last."""
+    """Poll until the step is complete, its guard is met, or the wait times out; return the last observed state."""
     patience = min(PATIENCE, run.step.rule.timeout_s / 2)
     while not run.done(world) and run.guard(world) is not Seen.YES:
         if run.idle_s > patience:
@@ -162,7 +163,7 @@ def _report_done(run: _Run, world: World) -> StepResult:
 def _report_stall(run: _Run, world: World, detail: Text) -> StepResult:
     idle_s, is_preparation = run.idle_s, run.step.rule.action is Action.PREPARE_MOVE
     texts = [Text(f"no progress for {idle_s:.0f} s", f"{idle_s:.0f} 秒内没有进展")]
-    if is_preparation:  # its own error names the standby
+    if is_preparation:  # The action's error already names the standby.
         texts += [detail, Text("the primary was not stopped", "主库未被停止")]
     else:
         texts += [detail, run.progress.describe_stall()]
@@ -172,7 +173,7 @@ def _report_stall(run: _Run, world: World, detail: Text) -> StepResult:
 
 
 def _once(run: _Run, world: World) -> GovcloudError | None:
-    """Act once, waiting while the step makes progress; return what went wrong."""
+    """Perform the action once and wait while the step makes progress; return its error, if any."""
     row = ROWS[run.step.rule.action]
 
     def act() -> GovcloudError | None:
@@ -191,7 +192,7 @@ def _once(run: _Run, world: World) -> GovcloudError | None:
             if run.left <= 0:
                 return None
         else:
-            return OutcomeUnknown(error.reason) if isinstance(error, Unknown) else error
+            return OutcomeUnknown(error.reason, code="step-outcome-unknown") if isinstance(error, Unknown) else error
 
 
 def _told(broken: tuple[Violation, ...]) -> Text:

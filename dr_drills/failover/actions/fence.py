@@ -1,4 +1,4 @@
-"""Shuts a site out at the borders of all others, and lets it in again."""
+"""Fences a site by blocking its traffic at every other site, and lifts the fence again."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from topology.planning.steps import Case, Step
 from topology.planning.world import World
 
 IN_FLIGHT_SECONDS = 0.1
-"""A packet that passed a border before the fence has arrived by then: the longest lines take tens of milliseconds."""
+"""Time for packets sent before the fence to arrive: the slowest WAN links take tens of milliseconds."""
 
 
 def fence(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Fence the target; the rules read back are the proof, not that the borders were told. Raises OutsideFailed."""
+    """Fence the target site and verify the fence by reading the rules back. Raises OutsideFailed."""
     del world, case
     assert tools.borders is not None
     _insist(step.target, tools.borders.fence(step.target), wanted=True)
@@ -24,7 +24,7 @@ def fence(tools: Tools, world: World, case: Case, step: Step) -> None:
 
 
 def unfence(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Let the target in again. Raises OutsideFailed when a border still refuses it."""
+    """Lift the fence around the target site. Raises OutsideFailed if any other site still blocks it."""
     del world, case
     assert tools.borders is not None
     _insist(step.target, tools.borders.unfence(step.target), wanted=False)
@@ -34,6 +34,6 @@ def _insist(site: str, refusing: Mapping[str, bool | None], *, wanted: bool) -> 
     others = [other for other, refuses in refusing.items() if refuses is not wanted]
     if others or not refusing:
         names = ", ".join(others) or "-"
-        en = "lets it in" if wanted else "still refuses it"
-        zh = "仍允许其进入" if wanted else "仍拒绝其进入"
-        raise OutsideFailed(Text(f"a border {en}: {names}", f"边界{zh}：{names}"), where=site)
+        en = "the fence is not confirmed" if wanted else "removal of the fence is not confirmed"
+        zh = "未确认隔离已生效" if wanted else "未确认隔离已解除"
+        raise OutsideFailed(Text(f"{en} on: {names}", f"{zh}：{names}"), code="fence-not-confirmed", where=site)

@@ -1,4 +1,4 @@
-"""Compares where the histories of city and DR site part, from the files on their hosts."""
+"""Detects whether the city and the DR site have diverged, by comparing PostgreSQL timeline history files."""
 
 from __future__ import annotations
 
@@ -29,21 +29,21 @@ FILE = re.compile(r"^## ([0-9A-F]{8})\.history$")
 FORK = re.compile(r"^(\d+)\s+([0-9A-F]+/[0-9A-F]+)(?:\s|$)")
 NOW = re.compile(r"^Latest checkpoint's TimeLineID:\s+(\d+)$")
 Forks = tuple[tuple[int, str], ...]
-"""Of one timeline, each earlier one and the position in the log at which it was left."""
+"""The ancestors of one timeline: each earlier timeline ID with the LSN at which it ended."""
 
 
 @dataclass(frozen=True)
 class History:
-    """The timelines a server knows, by number; `now` is the one it is on, 0 for a server without data."""
+    """The timelines that a server knows, by ID. `current` is the timeline it is on, or 0 if it has no data."""
 
     now: int
     timelines: Mapping[int, Forks]
 
 
 def compare_forks(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Keep as evidence whether the histories parted. Raises NoAnswer when a server's files cannot be read.
+    """Record as evidence whether the timelines of the city and the DR site have diverged.
 
-    A server that is shut off is started for it.
+    Raises NoAnswer if a server's files cannot be read; powered-off city servers are then started for the next attempt.
     """
     del world, step
     assert tools.database.dr is not None
@@ -54,18 +54,21 @@ def compare_forks(tools: Tools, world: World, case: Case, step: Step) -> None:
         raise
     dr = read_histories(tools, tools.database.dr)
     if not all(history.now for history in dr):
-        raise NoAnswer(Text("the DR site's history cannot be read", "无法读取灾备中心的历史"))
-    # A city without any data needs the rebuild too: until that resets the cluster, its servers wait for each other.
+        raise NoAnswer(
+            Text("cannot read the timeline history of the DR site", "无法读取灾备中心的时间线历史"),
+            code="timeline-history-unreadable",
+        )
+        # A city without data also needs the rebuild: until that resets the cluster, its servers wait for each other.
     is_empty = not any(history.now for history in city)
     tools.note(tools.proven.compared(forked=is_empty or any(parted(one, other) for one in city for other in dr)))
 
 
 def parted(city: History, dr: History) -> bool:
-    """Tell whether a stopped city server's history is another one than that of the promoted DR server.
+    """Return whether a stopped city server's timeline history conflicts with that of the promoted DR server.
 
-    Both can have given the same number to a timeline. One that only went on a little on the common timeline is
-    rewound when it follows. The timeline the DR server is on began with its own promotion while the city was shut out:
-    a city server that has one of that number made another one, even where it parted at the same position.
+    Both sides may have used the same timeline ID. Extra WAL on the common timeline is not a conflict: pg_rewind removes
+    it. The DR server's current timeline began while the city was fenced, so a city timeline with the same ID is a
+    different timeline, even if it forked at the same LSN.
     """
     if dr.now in city.timelines or city.now >= dr.now:
         return city.now > 0
@@ -74,7 +77,7 @@ def parted(city: History, dr: History) -> bool:
 
 
 def parsed(text: str) -> History:
-    """Return the history in what READ prints."""
+    """Parse the output of READ_HISTORY_SCRIPT."""
     timelines: dict[int, list[tuple[int, str]]] = {}
     number, now = 0, 0
     for line in text.splitlines():
@@ -89,7 +92,7 @@ def parsed(text: str) -> History:
 
 
 def _wake(tools: Tools, case: Case) -> None:
-    """Start the city's servers that are shut off; Patroni starts no database on them while its cluster is paused."""
+    """Power on the city's servers, after pausing the Patroni cluster so that they do not start PostgreSQL."""
     power, city = tools.power, tools.database.city
     off = [place.host for place in city.places if power is not None and power.off(place.host)]
     if power is None or not off:
@@ -107,10 +110,10 @@ def _wake(tools: Tools, case: Case) -> None:
 
 
 def read_histories(tools: Tools, cluster: Cluster) -> list[History]:
-    """Return the history of each server of a cluster. Raises NoAnswer."""
+    """Return the timeline history of each server of a cluster. Raises NoAnswer."""
     assert tools.hosts is not None
     run = tools.hosts.run
     told = ask({p: partial(run, p.host, ("sh", "-c", READ), SECONDS) for p in cluster.places}, SECONDS + 1)
     if silent := next((said for said in told.values() if isinstance(said, Unknown)), None):
-        raise NoAnswer(silent.reason)
+        raise NoAnswer(silent.reason, code="timeline-history-unreadable")
     return [parsed(said) for said in told.values() if isinstance(said, str)]

@@ -1,4 +1,4 @@
-"""Takes the lease from a lost primary and offers it to a synchronous copy, in one transaction."""
+"""Moves the Patroni leader lease from a lost primary to a synchronous standby in one etcd transaction."""
 
 from __future__ import annotations
 
@@ -17,9 +17,10 @@ from topology.planning.world import NOBODY, World
 
 
 def release(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Hand the lease of a lost site to a copy at the new one; nothing changes unless all is as it was read.
+    """Delete the leader lease of a lost site and nominate a synchronous standby at the target site.
 
-    Raises Refused when the lease is not a lost site's, no copy is there, or something changed in between.
+    Raises Refused, and changes nothing, if the holder is not at a lost site, the target site has no synchronous
+    standby, or the keys changed after they were read.
     """
     del world, step
     web, city = tools.web(CALL_SECONDS), tools.database.city
@@ -32,15 +33,25 @@ def release(tools: Tools, world: World, case: Case, step: Step) -> None:
         return
     if holder is None or holder.site not in case.lost:
         raise Refused(
-            Text(f"the lease is held by {keys.leader}, which is not given up", f"租约由未被放弃的 {keys.leader} 持有"),
+            Text(
+                f"the leader lease is held by {keys.leader}, which is not at a site declared lost",
+                f"主库租约由 {keys.leader} 持有，而其所在中心未被判定为失联",
+            ),
+            code="lease-holder-not-lost",
             where=city.scope,
         )
     chosen = candidate(city, keys, case.to, promised=True)
     if not transact(web, address, transaction(keys, str(chosen.own["patroni_name"]))):
         raise Refused(
-            Text("the lease or the copies changed meanwhile; nothing was done", "租约或同步副本已变化，未作任何更改"),
+            Text(
+                "the leader lease or the synchronous standbys changed concurrently; nothing was changed",
+                "主库租约或同步备库已被并发修改，未作任何更改",
+            ),
+            code="etcd-concurrent-change",
             where=city.scope,
-            fix=Text("look again and plan anew", "请重新观察并规划"),
+            fix=Text(
+                "check `govcloud status`, then run the command again", "请查看 `govcloud status`，然后重新执行该命令"
+            ),
         )
 
 
@@ -52,7 +63,7 @@ def _name_successor(tools: Tools, case: Case, address: str, keys: StoreKeys) -> 
     """
     last = tools.database.named(keys.promised[0])
     if last is None or last.site not in case.lost:
-        return  # the last primary is not fenced, so the election is left to Patroni
+        return  # The last primary is not fenced, so the election is left to Patroni.
     member = str(candidate(tools.database.city, keys, case.to, promised=True).own["patroni_name"])
     if keys.text("failover") != _failover_order(keys, member):
         # A failed comparison usually means that the standby has just taken the lease: the step observes again.
@@ -64,9 +75,9 @@ def _failover_order(keys: StoreKeys, member: str) -> str:
 
 
 def transaction(keys: StoreKeys, member: str) -> dict[str, Any]:
-    """Return the transaction: while copies and lease are as read, delete the lease and name its next holder.
+    """Return the etcd transaction that deletes the lease and nominates `member`, if lease and sync keys are unchanged.
 
-    The old leader must be named too: without it Patroni does not check that the next one is a synchronous copy.
+    The failover key must also name the old leader: otherwise Patroni does not check that the candidate is synchronous.
     """
     leader, copies, failover = (coded(path_of(keys.scope, name)) for name in ("leader", "sync", "failover"))
     lease = [same_revision(leader, 0)]  # revision 0 matches only a key that does not exist
@@ -85,10 +96,10 @@ def transaction(keys: StoreKeys, member: str) -> dict[str, Any]:
 
 
 def transact(web: Web, address: str, document: dict[str, Any]) -> bool:
-    """Return whether everything compared equal, so that it was done. Raises NoAnswer when that is open."""
+    """Run an etcd transaction and return whether it was applied. Raises NoAnswer if the outcome is unknown."""
     return bool(call(web, address, "kv/txn", document).get("succeeded"))
 
 
 def same_revision(key: str, revision: int) -> dict[str, Any]:
-    """Return the comparison that holds while nobody wrote a key anew."""
+    """Return an etcd comparison that succeeds only if the key has not been modified since `revision`."""
     return {"target": "MOD", "result": "EQUAL", "key": key, "mod_revision": str(revision)}

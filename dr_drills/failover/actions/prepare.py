@@ -1,4 +1,4 @@
-"""Prepares a planned move while the primary still serves, so that the outage is short at any database size."""
+"""Prepares a planned switchover while the primary still serves, so that the outage is short at any database size."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from topology.planning.world import Role, World
 
 CHECKPOINT = ("runuser", "-u", "postgres", "--", "psql", "-XAtqc", "CHECKPOINT")
 CHECKPOINT_S = 86400.0
-"""Only a backstop: the step itself ends when the checkpoint stops writing."""
+"""An upper bound only: the step itself times out when the checkpoint stops making progress."""
 REPLAY_S, POLL_S = 3.0, 0.1
 
 
@@ -29,7 +29,7 @@ def prepare_move(tools: Tools, world: World, case: Case, step: Step) -> None:
     del step
     database = tools.database
     sites = [site for site, node in world.nodes.items() if node.role is Role.PRIMARY]
-    # A failback promotes the city only when all of its servers have the last record.
+    # A failback promotes the city only when all of its servers have received all WAL.
     successors = database.city.places if database.dr_site in sites else database.at(case.to)
     _require_caught_up(tools, successors)
     # Only once: the full-page writes that follow a checkpoint may be what puts a standby behind.
@@ -52,14 +52,16 @@ def _require_caught_up(tools: Tools, standbys: Sequence[Place]) -> None:
         for host in tuple(waiting):
             replay = replays.get(host)
             if replay is None:
-                raise NoAnswer(Text(f"{host} does not answer as a standby", f"{host} 未以备库身份应答"))
+                raise NoAnswer(
+                    Text(f"{host} does not respond as a standby", f"{host} 未以备库身份应答"), code="standby-not-ready"
+                )
             target = targets.setdefault(host, replay.position + replay.lag)
             if replay.paused:
-                raise NoAnswer(replay.describe(host))
+                raise NoAnswer(replay.describe(host), code="standby-not-ready")
             if replay.lag <= SMALL_LAG or replay.position >= target:
                 waiting.remove(host)
         if not waiting:
             return
         if time.monotonic() > until:
-            raise NoAnswer(replays[waiting[0]].describe(waiting[0]))
+            raise NoAnswer(replays[waiting[0]].describe(waiting[0]), code="standby-not-ready")
         time.sleep(POLL_S)

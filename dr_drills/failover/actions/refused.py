@@ -1,4 +1,4 @@
-"""What an action raises when the world will not change by it."""
+"""Errors that an action raises when it definitely had no effect."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from govcloud.errors import GateRefused
 
 
 class Refused(GateRefused):
-    """It was not done, and will not happen by itself; anything else an action raises leaves that open."""
+    """The action was not performed and will not take effect later. After any other error, its outcome is unknown."""
 
 
 class NeedsOperator(Refused):
-    """Repeating the step cannot help: the plan ends, and the message says what a person has to do."""
+    """Retrying the step cannot help: the plan is aborted, and the message says what the operator must do."""

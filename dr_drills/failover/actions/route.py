@@ -1,4 +1,4 @@
-"""Tells the proxies which cluster their clients are led to."""
+"""Switches the database proxies between the city cluster and the DR cluster."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from topology.planning.steps import Case, Step
 from topology.planning.world import Side, World
 
 SECONDS = 10.0
-# A reader sees the old route or the new one, never half of one, and a power cut does not bring the old one back.
+# The rename makes the update atomic for readers, and the syncs make it survive a power loss.
 WRITE = {
     side: f"cd /etc/govcloud && echo {side} > route.new && sync route.new && mv route.new route && sync ."
     for side in Side
@@ -19,9 +19,9 @@ WRITE = {
 
 
 def route(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Lead every proxy to the side of the new primary; those of sites that are given up are told, and not waited for.
+    """Route every proxy to the cluster of the new primary. Proxies at lost sites are updated without waiting for them.
 
-    The word counts for all databases a proxy leads to. Raises NoAnswer when another site's proxy was not told.
+    The route applies to all databases behind a proxy. Raises NoAnswer if a proxy at a surviving site was not updated.
     """
     del world, step
     assert tools.hosts is not None
@@ -34,11 +34,11 @@ def route(tools: Tools, world: World, case: Case, step: Step) -> None:
     ask(lost, 0.0)
     for said in ask(others, SECONDS + 1).values():
         if isinstance(said, Unknown):
-            raise NoAnswer(said.reason)
+            raise NoAnswer(said.reason, code="proxy-route-failed")
 
 
 def proxies(tools: Tools) -> tuple[Place, ...]:
-    """Return the hosts whose proxy leads to the service."""
+    """Return the hosts that run a proxy for the database service."""
     return tuple(
         place
         for place in tools.fleet.running("haproxy_clusters")

@@ -1,4 +1,4 @@
-"""What must be so around every step, whatever plan it belongs to."""
+"""Safety invariants that are checked before and after the steps of every plan, mainly to prevent split-brain."""
 
 from __future__ import annotations
 
@@ -10,14 +10,17 @@ from topology.planning.steps import Action, Case, Look, Step
 from topology.planning.world import Role, Seen, World, all_seen, negated, seen
 
 EVERY_OTHER = frozenset(Action) - {Action.PROVE_OFF}
-"""All actions but the one that ends it when two sides write: it stops a side that was given up."""
+"""All actions except PROVE_OFF, which ends a split-brain by stopping the lost side and so must run during one."""
 TAKING = frozenset({Action.SWITCH, Action.RELEASE_LEASE, Action.PROMOTE_DR, Action.FORCE_STORE})
-"""Actions after which another server takes writes, in a world in which sites may be given up."""
+"""Actions after which a different server accepts writes, possibly while some sites are declared lost."""
 
 
 @dataclass(frozen=True)
 class Invariant:
-    """`holds` around each of `actions`; where unknown is not enough, it must be yes before the world is touched."""
+    """A safety condition that `holds` evaluates before and after each of `actions`.
+
+    Unless `allows_unknown` is set, it must be known to be true before the action runs.
+    """
 
     id: str
     reason: Text
@@ -28,21 +31,21 @@ class Invariant:
 
 @dataclass(frozen=True)
 class Violation:
-    """An invariant that does not hold; `answer` is no, or unknown where that is not enough."""
+    """An invariant that does not hold. `answer` is NO, or UNKNOWN if the invariant must be known to be true."""
 
     invariant: Invariant
     answer: Seen
 
 
 def one_side_writes(world: World, _case: Case, _target: str) -> Seen:
-    """Tell whether at most one cluster's primary can acknowledge; two primaries of one cluster share one lease."""
+    """Return whether at most one cluster has a primary. Within one cluster, the leader lease prevents split-brain."""
     city = seen(any(world.nodes[site].role is Role.PRIMARY for site in world.city))
     dr = seen(bool(world.dr) and world.nodes[world.dr].role is Role.PRIMARY)
     return negated(all_seen((city, dr)))
 
 
 def nobody_given_up_leads(world: World, case: Case, _target: str) -> Seen:
-    """Tell whether the new primary is not one of the sites that are given up."""
+    """Return whether the site of the new primary is not declared lost."""
     del world
     return seen(case.to not in case.lost)
 
@@ -50,35 +53,38 @@ def nobody_given_up_leads(world: World, case: Case, _target: str) -> Seen:
 INVARIANTS = (
     Invariant(
         "X01",
-        Text("At most one side acknowledges writes.", "最多只有一侧确认写入。"),
+        Text("The active sites and the DR site never both acknowledge writes.", "生产中心与灾备中心不得同时确认写入。"),
         EVERY_OTHER,
         one_side_writes,
         unknown_is_enough=True,
     ),
     Invariant(
         "X02",
-        Text("Sites that are given up are shut out before another leads.", "新主库产生之前，被放弃的中心须已隔离。"),
+        Text("Lost sites must be fenced before a new primary is promoted.", "提升新主库之前，失联中心须已隔离。"),
         TAKING,
         looks.lost_are_fenced,
         unknown_is_enough=False,
     ),
     Invariant(
         "X03",
-        Text("The new primary is not at a site that is given up.", "新主库不得位于被放弃的中心。"),
+        Text("The new primary must not be at a site declared lost.", "新主库不得位于已判定失联的中心。"),
         TAKING,
         nobody_given_up_leads,
         unknown_is_enough=False,
     ),
     Invariant(
         "X04",
-        Text("Who holds the lease is known before it moves.", "移动租约之前须知道其持有者。"),
+        Text("The holder of the leader lease must be known before it is moved.", "转移主库租约之前须知道其持有者。"),
         frozenset({Action.SWITCH, Action.RELEASE_LEASE}),
         looks.lease_is_known,
         unknown_is_enough=False,
     ),
     Invariant(
         "X05",
-        Text("No store is restarted alone while a majority may live.", "多数派可能仍然存活时，不得单独重启仲裁服务。"),
+        Text(
+            "etcd must not be forced into a single-member cluster while a quorum may still be running.",
+            "多数派可能仍在运行时，不得将 etcd 强制重建为单成员集群。",
+        ),
         frozenset({Action.FORCE_STORE}),
         looks.lost_are_off,
         unknown_is_enough=False,
@@ -87,7 +93,7 @@ INVARIANTS = (
 
 
 def violations(world: World, case: Case, step: Step, *, before: bool) -> tuple[Violation, ...]:
-    """Return what does not hold around a step; afterwards, only what is known not to."""
+    """Return the invariants that a step violates. After the step, only those known to be false count."""
     rows = (row for row in INVARIANTS if step.rule.action in row.actions)
     found = (Violation(row, row.holds(world, case, step.target)) for row in rows)
     return tuple(

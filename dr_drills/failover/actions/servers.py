@@ -1,4 +1,4 @@
-"""Stops, starts and wipes databases on their own hosts."""
+"""Stops, starts and wipes database servers over SSH."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ STOP_SECONDS = 60.0
 START_SECONDS = 60.0
 WIPE_SECONDS = 600.0
 PROOF_SECONDS = 240.0
-"""For a host, its cloud and its site's own command, one after the other; each has a limit of its own."""
+"""Covers three attempts in turn, each with its own timeout: SSH, the Nova API, and the site's power-off command."""
 NOTHING_RUNS = "! systemctl is-active --quiet patroni && ! pgrep -u postgres -x postgres >/dev/null"
 KEPT_DOWN = "/etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
 DROP_INS = KEPT_DOWN.rpartition("/")[0]
-# A Patroni that was killed leaves its PostgreSQL running. It is disabled, so that a host that boots does not resume;
-# and while the file is there any start fails, so that a play that configures the host does not resume either.
+# A killed Patroni leaves PostgreSQL running, so both are stopped. The unit is disabled so that a reboot does not start
+# it, and the drop-in file makes every start fail, so that an Ansible run does not start it either.
 STOP = (
     f"mkdir -p {DROP_INS} && "
     "printf '# kept down by a plan, until the plan that takes it back starts it\\n[Unit]\\nAssertPathExists=!%s\\n' "
@@ -36,28 +36,32 @@ STOP = (
     "$bin/pg_ctl -D $data -m fast -w -t 30 stop; fi; "
     f"{NOTHING_RUNS}"
 )
-# The control file goes first, so that a wipe that is interrupted leaves nothing that passes for a database.
+# Remove pg_control first, so that an interrupted wipe leaves nothing that looks like a valid database.
 WIPE = f"{PATHS}{NOTHING_RUNS} && rm -f -- $data/global/pg_control && rm -rf -- $data"
-# The plan has seen who leads: the host need not ask for it again, as after a boot.
+# The plan has already observed the leader, so the marker file skips the leader check that a host runs after a boot.
 START = (
     f"rm -f {KEPT_DOWN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "
     "systemctl enable --now patroni && "
     f"for folder in {DROP_INS} {DROP_INS}/../multi-user.target.wants; do [ ! -d $folder ] || sync $folder; done"
 )
-BY_HOST = Text("its service is disabled and no PostgreSQL runs", "服务已停用，且没有 PostgreSQL 在运行")
-BY_POWER = Text("its server is shut off", "其云服务器已关机")
+BY_HOST = Text("Patroni is disabled and PostgreSQL is not running", "Patroni 已停用，且 PostgreSQL 未运行")
+BY_POWER = Text("the server is powered off", "云服务器已关机")
 
 
 def prove_off(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Stop the databases of a site on their hosts, else shut their servers off, else take a person's word for it.
+    """Make sure a site's databases are down: stop them over SSH, else power them off, else accept an attestation.
 
-    A server is shut off only where a second person agreed to the step. Raises OutcomeUnknown when nobody can say so,
-    OutsideFailed when a host that was entered says otherwise.
+    Servers are powered off only in steps approved by a second person. Raises OutcomeUnknown if none of the three
+    confirms it, and OutsideFailed if a reachable host fails to stop its database.
     """
     del world, case
     shuts = step.rule.consent is Consent.SECOND_PERSON
     if not tools.database.at(step.target):
-        raise OutcomeUnknown(Text("it has no database to prove off", "该中心没有可证明的数据库"), where=step.target)
+        raise OutcomeUnknown(
+            Text("the site has no database server to stop", "该中心没有可停止的数据库服务器"),
+            code="site-without-database",
+            where=step.target,
+        )
     told = ask({p: partial(_stopped, tools, p, shuts=shuts) for p in tools.database.at(step.target)}, PROOF_SECONDS)
     if runs := next((said for said in told.values() if isinstance(said, OutsideFailed)), None):
         raise runs
@@ -71,15 +75,17 @@ def prove_off(tools: Tools, world: World, case: Case, step: Step) -> None:
     reasons = [said.reason for said in told.values() if isinstance(said, Unknown)]
     raise OutcomeUnknown(
         reasons[0] if reasons else NOTHING,
+        code="power-off-unconfirmed",
         where=step.target,
         fix=Text(
-            "shut its servers off, or let a person who saw it vouch for it", "请关闭其云服务器，或由现场确认的人员作证"
+            "power the site's servers off, or have someone on site attest that they are off: govcloud drill vouch",
+            "请关闭该中心的云服务器，或由现场人员出具断电确认：govcloud drill vouch",
         ),
     )
 
 
 def _stopped(tools: Tools, place: Place, *, shuts: bool) -> Proof | OutsideFailed:
-    """Return the proof, or what a host said that did not stop its database: no other word counts against that."""
+    """Return proof that the database is down, or the host's error if stopping it failed, which overrides any proof."""
     try:
         return _stopped_by_host(tools, place)
     except NoAnswer:
@@ -93,19 +99,19 @@ def _stopped(tools: Tools, place: Place, *, shuts: bool) -> Proof | OutsideFaile
 
 def _stopped_by_host(tools: Tools, place: Place) -> Proof:
     if tools.hosts is None:
-        raise NoAnswer(Text("no way into the hosts", "无法登录主机"))
+        raise NoAnswer(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")
     tools.hosts.run(place.host, ("sh", "-c", STOP), STOP_SECONDS)
     return Proof(ProofKind.HOST, place.host, BY_HOST)
 
 
 def start(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Start the databases of a site. Raises OutsideFailed when one does not."""
+    """Start the databases of a site. Raises OutsideFailed if one fails to start."""
     del world, case
     start_all(tools, tools.database.at(step.target))
 
 
 def start_all(tools: Tools, places: Iterable[Place]) -> None:
-    """Start Patroni on these servers, also when they boot again; a server that is shut off is started.
+    """Start and enable Patroni on these servers, powering on any that are shut off.
 
     Raises OutsideFailed, NoAnswer.
     """
@@ -125,10 +131,10 @@ def _start(tools: Tools, place: Place) -> str:
 
 
 def rebuild_city(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Wipe the city's stopped databases, so that they are made anew from the DR primary.
+    """Wipe the city's stopped databases, so that Patroni re-creates them from the DR primary.
 
-    The cluster's mark that it was made must go too: with it and without data, every node waits for another one.
-    Raises OutsideFailed when a database runs.
+    The `initialize` key is deleted too: with that key and no data, every member waits for another one to bootstrap.
+    Raises OutsideFailed if a database is running.
     """
     del world, step
     hosts, city = tools.hosts, tools.database.city
@@ -148,5 +154,6 @@ def _insist(told: dict[Place, str | Unknown]) -> None:
             Text(
                 "; ".join(f"{host}: {reason.en}" for host, reason in failed.items()),
                 "；".join(f"{host}：{reason.zh}" for host, reason in failed.items()),
-            )
+            ),
+            code="database-command-failed",
         )

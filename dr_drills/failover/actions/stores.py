@@ -1,4 +1,4 @@
-"""Restarts a consensus store with one member, and takes the others in again, on the members' own hosts."""
+"""Restores etcd after a loss of quorum: forces a single-member cluster, then wipes and re-adds the other members."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ FORCE_SECONDS = 25.0
 WIPE_SECONDS = 50.0
 JOIN_SECONDS = 20.0
 PROVE = ("/usr/bin/python3", "/usr/local/lib/govcloud/etcd_member.py", "prove", "--wait=20")
-"""Waits until the member serves, and takes its token of a first start away."""
+"""Waits until the member serves requests, then deletes its first-start file."""
 PROVE_SECONDS = 25.0
 HERE = (
     "set -eu; data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/etcd); token=/var/lib/govcloud/etcd-first-start; "
     'case "$data" in /var/lib/etcd/?*) ;; *) echo "no data directory: $data" >&2; exit 3 ;; esac; '
 )
-# The unit reads the token at every start, so without it the next start is an ordinary one: nothing has to be reloaded.
+# The unit reads the first-start file at every start. Once it is deleted, the next start is normal without a reload.
 FORCE = HERE + (
     "trap 'rm -f \"$token\"; sync \"${token%/*}\"' EXIT; trap 'exit 1' HUP INT TERM; systemctl stop etcd; "
     'cp -a --reflink=auto "$data" "$data.before-force-$(date -u +%Y%m%dT%H%M%SZ)"; '
     'mkdir -p "${token%/*}"; echo ETCD_FORCE_NEW_CLUSTER=true > "$token"; systemctl start etcd'
 )
 HAS_DATA = HERE + 'ls "$data/member/wal"'
-# Without data and without a token the unit does not start, whoever boots the host.
+# With neither data nor a first-start file, the unit does not start, even after a reboot.
 WIPE = HERE + 'systemctl stop etcd; rm -rf -- "$data"; rm -f "$token"; sync "${data%/*}"'
-# Until it is admitted it ends at once and is started again each second: once it is, nobody has to start it.
+# Until the member is added, etcd exits and systemd restarts it every second, so it needs no start after being added.
 JOIN = HERE + (
     'if [ -e "$data/member/wal" ]; then echo "it has the data of another store" >&2; exit 4; fi; '
     'mkdir -p "${token%/*}"; '
@@ -46,10 +46,10 @@ START = ("systemctl", "start", "--no-block", "etcd")
 
 
 def force_store(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Restart the target's first member alone, once, and keep a copy of what it had; its others there are wiped.
+    """Back up the target site's first etcd member and restart it as a new cluster; wipe the site's other members.
 
-    Raises Refused when a member elsewhere is not given up, OutsideFailed when it does not start, NoAnswer when that is
-    open.
+    Raises Refused if a member is at another site that is not declared lost, OutsideFailed if etcd does not start, and
+    NoAnswer if the outcome is unknown.
     """
     del world
     members = tools.database.city.members
@@ -58,7 +58,11 @@ def force_store(tools: Tools, world: World, case: Case, step: Step) -> None:
     if not mine or alive:
         names = ", ".join(alive) or str(len(mine))
         raise Refused(
-            Text(f"a member must be left here, and none elsewhere: {names}", f"须此处尚有成员，且别处没有：{names}"),
+            Text(
+                f"forcing a new etcd cluster needs a member here and none at other surviving sites; found: {names}",
+                f"强制重建 etcd 集群要求本中心有成员，且其他存活中心没有成员；实际为：{names}",
+            ),
+            code="etcd-force-unsafe",
             where=step.target,
         )
     for other in mine[1:]:
@@ -69,7 +73,7 @@ def force_store(tools: Tools, world: World, case: Case, step: Step) -> None:
 
 
 def wipe_member(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Stop the members at a site and remove what they hold. Raises OutsideFailed, NoAnswer."""
+    """Stop the etcd members at a site and delete their data. Raises OutsideFailed, NoAnswer."""
     del world, case
     for place in _members(tools, step.target):
         _hosts(tools).run(place.host, ("sh", "-c", WIPE), WIPE_SECONDS)
@@ -77,10 +81,10 @@ def wipe_member(tools: Tools, world: World, case: Case, step: Step) -> None:
 
 
 def add_member(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Let the running store admit the survivor's wiped members and those at a site, and wait until they serve.
+    """Add the wiped etcd members of the surviving site and of the step's site, and wait until they serve requests.
 
-    Raises NoAnswer while the store refuses: it does for some seconds after another one joined. Raises OutsideFailed
-    for one that has data of another store, or does not serve.
+    Raises NoAnswer while etcd rejects new members, which it does for some seconds after each join. Raises OutsideFailed
+    for a member that has another cluster's data or does not serve requests.
     """
     del world
     for place in (*_members(tools, case.to)[1:], *_members(tools, step.target)):
@@ -97,13 +101,15 @@ def _admit(tools: Tools, case: Case, place: Place) -> None:
         _hosts(tools).run(place.host, START, JOIN_SECONDS)
         return
     if not all(row.get("name") for row in rows):
-        raise NoAnswer(Text("another member is joining still", "另一个成员仍在加入"))
+        raise NoAnswer(
+            Text("another etcd member is still joining", "另一个 etcd 成员仍在加入"), code="etcd-member-joining"
+        )
     _hosts(tools).run(place.host, ("sh", "-c", JOIN, "join", joining(rows, place)), JOIN_SECONDS)
     call(web, address, "cluster/member/add", {"peerURLs": [mine]})
 
 
 def joining(rows: list[dict[str, Any]], place: Place) -> str:
-    """Return the members as the new one must know them: those of the store now, and itself, no others."""
+    """Return ETCD_INITIAL_CLUSTER for a new member: exactly the current members and itself."""
     known = [f"{row['name']}={url}" for row in rows for url in row.get("peerURLs", ())]
     return ",".join([*known, f"{place.own['etcd_name']}={peer(place)}"])
 
@@ -118,5 +124,5 @@ def _members(tools: Tools, site: str) -> list[Place]:
 
 def _hosts(tools: Tools) -> Hosts:
     if tools.hosts is None:
-        raise OutsideFailed(Text("no way into the hosts", "无法登录主机"))
+        raise OutsideFailed(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")
     return tools.hosts

@@ -1,4 +1,4 @@
-"""What does each action, and what it needs; every action has a row."""
+"""Maps every plan action to the function that implements it and to its requirements."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ Act = Callable[[Tools, World, Case, Step], None]
 
 
 class Need(StrEnum):
-    """What an action cannot do without."""
+    """A kind of access or a component that an action requires."""
 
     BORDERS = "borders"
     HOSTS = "hosts"
@@ -50,7 +50,7 @@ class Watched(StrEnum):
 
 @dataclass(frozen=True)
 class ActionRow:
-    """`again`: it is tried again until its step is done; else once. Each is idempotent."""
+    """How to run one idempotent action. With `repeats` it is retried until its step completes, else it runs once."""
 
     act: Act
     needs: frozenset[Need] = frozenset()
@@ -84,37 +84,41 @@ ROWS: dict[Action, ActionRow] = {
     Action.PROMOTE_CITY: ActionRow(patroni.promote_city, REST_DR, again=True, watched=Watched.ALL),
 }
 
-NO_HOSTS = Text("no way into the hosts", "无法登录主机")
+NO_HOSTS = Text("no SSH access to the hosts", "无法登录主机")
 LACKING: dict[Need, tuple[Callable[[Tools], bool], Text]] = {
     Need.BORDERS: (
         lambda tools: tools.borders is not None,
-        Text("no way to shut a site out", "无法隔离数据中心"),
+        Text("no access to the host firewalls that fence a site", "无法访问用于隔离数据中心的主机防火墙"),
     ),
     Need.HOSTS: (lambda tools: tools.hosts is not None, NO_HOSTS),
     Need.REST: (
         lambda tools: bool(tools.keys.certificate and tools.keys.passwords.get(patroni.PASSWORD)),
-        Text("no operator's certificate or no password for Patroni", "缺少操作员证书或 Patroni 口令"),
+        Text("the operator's client certificate or the Patroni password is missing", "缺少操作员证书或 Patroni 口令"),
     ),
     Need.CLIENT: (
         lambda tools: bool(tools.apps) or tools.hosts is not None,
-        Text("no application uses the database, so nobody's write can be tried", "没有应用使用该数据库，无法验证写入"),
+        Text(
+            "a test write needs SSH access or an application that uses the database",
+            "验证写入需要能登录主机，或有应用使用该数据库",
+        ),
     ),
     Need.DR: (
         lambda tools: tools.database.dr is not None,
-        Text("it has no cluster at a DR site", "灾备中心没有其集群"),
+        Text("the database has no cluster at a DR site", "该数据库在灾备中心没有集群"),
     ),
 }
 
 
 def require(steps: Iterable[Step], tools: Tools) -> None:
-    """Refuse a plan of which a step cannot be done. Raises GateRefused naming each such action, before anything is."""
+    """Raise GateRefused, before anything runs, naming each action of the plan whose requirements are not met."""
     reasons = {step.rule.action: reason for step in steps if (reason := _lacking(step.rule.action, tools))}
     if reasons:
         raise GateRefused(
             Text(
-                "; ".join(f"{action} cannot be done: {reason.en}" for action, reason in reasons.items()),
+                "; ".join(f"cannot run {action}: {reason.en}" for action, reason in reasons.items()),
                 "；".join(f"无法执行 {action}：{reason.zh}" for action, reason in reasons.items()),
             ),
+            code="action-requirement-missing",
             where=tools.database.name,
         )
 

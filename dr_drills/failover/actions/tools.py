@@ -1,4 +1,4 @@
-"""What actions work with: the service, the ways to its hosts and borders, and what was proven so far."""
+"""What plan actions work with: the database service, access to its hosts and fences, and the evidence so far."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ CALL_SECONDS = 5.0
 
 
 class Hosts(Protocol):
-    """Runs commands on hosts as root; every call is limited in time."""
+    """Runs commands on hosts as root, each with a timeout."""
 
     def run(self, host: str, words: Sequence[str], seconds: float) -> str:
-        """Return what a command printed. Raises NoAnswer when the host is not entered, OutsideFailed when it fails."""
+        """Return a command's output. Raises NoAnswer if the login fails, OutsideFailed if the command fails."""
 
 
 class Power(Protocol):
-    """The servers of hosts, by the cloud that runs them; every call raises OutsideFailed when that does not answer."""
+    """Controls the power of hosts through their cloud's API. Every call raises OutsideFailed if the API is down."""
 
     def off(self, host: str) -> bool:
         """Return whether a host's server is shut off."""
@@ -35,13 +35,14 @@ class Power(Protocol):
         """Shut a host's server off, and return whether it is."""
 
     def start(self, host: str) -> None:
-        """Start a host's server unless it runs."""
+        """Start a host's server unless it is already running."""
 
 
 @dataclass
 class Tools:
-    """`vouched` are the sites that a person proved off, by site; `evidence` by service is shared with the observer.
+    """Everything that plan actions need to operate on one database service.
 
+    `attestations` holds the power-off attestations by site. `evidence`, by service, is shared with the observer.
     `show` prints the progress of a long step.
     """
 
@@ -57,12 +58,14 @@ class Tools:
 
     @classmethod
     def of(cls, fleet: Fleet, service: str, keys: Keys) -> Tools:
-        """Return tools for one database service. Raises InputInvalid when there is no such."""
+        """Return the tools for one database service. Raises InputInvalid if there is no such service."""
         found = databases(fleet)
         if service not in found:
             names = ", ".join(found) or "-"
             raise InputInvalid(
-                Text(f"no database service; there are: {names}", f"不是数据库服务；现有：{names}"), where=service
+                Text(f"not a database service; choose one of: {names}", f"不是数据库服务；可选：{names}"),
+                code="database-service-unknown",
+                where=service,
             )
         return cls(fleet, found[service], keys)
 
@@ -71,11 +74,11 @@ class Tools:
         return self.evidence.get(self.database.name, Evidence())
 
     def note(self, evidence: Evidence) -> None:
-        """Keep what is proven of the service now."""
+        """Replace the evidence recorded for the service."""
         self.evidence[self.database.name] = evidence
 
     def web(self, seconds: float) -> Web:
-        """Return a client whose calls take at most `seconds`."""
+        """Return an HTTPS client whose calls time out after `seconds`."""
         return Web(self.keys, seconds)
 
     def cluster_at(self, site: str) -> Cluster:
@@ -86,6 +89,6 @@ class Tools:
 
     @property
     def apps(self) -> tuple[Place, ...]:
-        """Return the applications that keep their data in the service."""
+        """The application hosts that use this database service."""
         names = {row["name"] for place in self.database.places for row in place.own["patroni_databases"]}
         return tuple(place for place in self.fleet.running("app_database") if place.own["app_database"] in names)

@@ -1,4 +1,4 @@
-"""Actions that only wait: what they wait for is seen, not done."""
+"""The no-op action of steps that only wait for a state to be observed."""
 
 from __future__ import annotations
 
@@ -8,4 +8,4 @@ from topology.planning.world import World
 
 
 def wait(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Do nothing: Patroni takes the lease, or a copy joins, by itself."""
+    """Do nothing: Patroni acquires the lease, or a standby joins, without intervention."""

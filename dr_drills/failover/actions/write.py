@@ -1,4 +1,4 @@
-"""Proves that a service takes writes: one that leaves nothing behind, through a proxy, acknowledged."""
+"""Verifies that a database acknowledges writes, with a test write through a proxy that leaves no row behind."""
 
 from __future__ import annotations
 
@@ -19,25 +19,25 @@ from topology.planning.steps import Case, Step
 from topology.planning.world import World
 
 SECONDS = 4.0
-"""For one write through one proxy: a synchronous copy that left holds it up for about as long."""
+"""Timeout for one write through one proxy. Losing a synchronous standby blocks commits for about this long."""
 MARKER = "govcloud"
 WRITE = (
     "SELECT host(inet_server_addr()), left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), "
     f"pg_logical_emit_message(true, '{MARKER}', 'verify')"
 )
-"""A message in the log makes the transaction a write, which is acknowledged as any other, and no row remains."""
+"""A logical WAL message makes the transaction a write that is acknowledged like any other, but stores no row."""
 
 
 @dataclass(frozen=True)
 class Written:
-    """`address` is the server that took the write, `timeline` its history's number."""
+    """An acknowledged test write: the address of the server that committed it, and that server's timeline ID."""
 
     address: str
     timeline: int
 
 
 def verify_write(tools: Tools, world: World, case: Case, step: Step) -> None:
-    """Write as an application does; on the new primary itself where none uses the database. Raises NoAnswer."""
+    """Make a test write through the proxies, or on the new primary if no application uses it. Raises NoAnswer."""
     del world, step
     tools.note(tools.proven.with_write(_through_proxies(tools, case) if tools.apps else _on_host(tools, case)))
 
@@ -49,29 +49,32 @@ def _on_host(tools: Tools, case: Case) -> Wrote:
     for said in told.values():
         if isinstance(said, str):
             return Wrote(case.to, int(said.split("|")[1], 16))
-    raise NoAnswer(next(said.reason for said in told.values() if isinstance(said, Unknown)))
+    raise NoAnswer(next(said.reason for said in told.values() if isinstance(said, Unknown)), code="test-write-failed")
 
 
 def _through_proxies(tools: Tools, case: Case) -> Wrote:
-    """Write through the proxies of the sites that are not given up; the new site's acknowledgement counts first."""
+    """Write through the proxies of the surviving sites; prefer the result from the target site's proxy."""
     app = tools.apps[0]
     every = sorted(app.own["app_entrances"], key=lambda way: way["site"] != case.to)
     ways = [way for way in every if way["site"] == case.to or way["site"] not in case.lost] or every
     told = ask({n: partial(write, _login(app, way), tools.keys, SECONDS) for n, way in enumerate(ways)}, SECONDS + 1)
     written = next((said for n in range(len(ways)) if isinstance(said := told[n], Written)), None)
     if written is None:
-        raise NoAnswer(next(said.reason for said in told.values() if isinstance(said, Unknown)))
+        raise NoAnswer(
+            next(said.reason for said in told.values() if isinstance(said, Unknown)), code="test-write-failed"
+        )
     place = next((p for p in tools.database.places if p.address == written.address), None)
     if place is None:
         what = Text(
-            f"{written.address} took the write, which is none of ours", f"写入到了不属于本服务的 {written.address}"
+            f"the test write went to {written.address}, which is not a server of this service",
+            f"测试写入到达了不属于本服务的 {written.address}",
         )
-        raise NoAnswer(what)
+        raise NoAnswer(what, code="test-write-misrouted")
     return Wrote(place.site, written.timeline)
 
 
 def write(login: Login, keys: Keys, seconds: float) -> Written:
-    """Write once and return who took it. Raises NoAnswer, also when no copy confirmed what was committed."""
+    """Make one test write. Raises NoAnswer if it fails, or if no synchronous standby confirms the commit."""
     warnings: list[str] = []
 
     def heard(said: Diagnostic) -> None:
@@ -83,11 +86,17 @@ def write(login: Login, keys: Keys, seconds: float) -> Written:
             row = connection.execute(WRITE).fetchone()
     except psycopg.Error as error:
         detail = " ".join(str(error).split())
-        raise NoAnswer(Text(f"not acknowledged: {detail}", f"未获确认：{detail}")) from error
+        raise NoAnswer(
+            Text(f"the test write was not acknowledged: {detail}", f"测试写入未获确认：{detail}"),
+            code="test-write-failed",
+        ) from error
     if warnings or row is None:
-        # the server says success when a wait for the copies was cancelled
+        # PostgreSQL reports success, with only a warning, when the wait for synchronous replication is cancelled.
         detail = "; ".join(warnings)
-        raise NoAnswer(Text(f"no copy confirmed it: {detail}", f"没有副本确认：{detail}"))
+        raise NoAnswer(
+            Text(f"no standby confirmed the test write: {detail}", f"没有备库确认测试写入：{detail}"),
+            code="test-write-unreplicated",
+        )
     return Written(str(row[0]), int(row[1], 16))
 
 
