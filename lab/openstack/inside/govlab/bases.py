@@ -1,4 +1,4 @@
-"""Finds the base system for an image of Glance's."""
+"""Finds or builds the base image (root filesystem) for a Glance image."""
 
 from __future__ import annotations
 
@@ -11,25 +11,25 @@ from keystoneauth1 import exceptions, loading
 from nova import conf
 
 LARGEST = 64 * 1024
-"""Bytes: a recipe is a page of text."""
+"""The maximum size of a recipe, in bytes."""
 ASK_S, BUILD_S = 30, 1500
 OUTSIDE = os.open("/proc/self/ns/net", os.O_RDONLY)
-"""The machine's own network, opened before a process enters its site: no way leads from there to Debian."""
+"""The lab machine's network namespace, opened before joining a site, because a site cannot reach Debian's mirrors."""
 
 
 class NoBase(Exception):
-    """There is no base for the image, and why."""
+    """No base image can be built for the Glance image; the message gives the reason."""
 
 
 class Bases:
-    """Base folder by image; an image never changes, so each is asked for once."""
+    """A cache of base image directories by Glance image ID; images are immutable, so each is downloaded once."""
 
     def __init__(self) -> None:
         self._known: dict[str, Path] = {}
         self._lock = threading.Lock()
 
     def find(self, image: str) -> Path:
-        """Return the base of the image, built when `lab up` has not done it; NoBase when the image is no recipe."""
+        """Return the base image, building it if `lab up` has not; raise NoBase if the image is not a recipe."""
         with self._lock:
             if image not in self._known:
                 self._known[image] = make(download(image))
@@ -37,7 +37,7 @@ class Bases:
 
 
 def download(image: str) -> bytes:
-    """Return the beginning of an image, at most one byte more than a recipe may have."""
+    """Download the start of an image: at most one byte more than the maximum size of a recipe."""
     if not image:
         raise NoBase("the server has no image; a lab boots no volumes")
     auth = loading.load_auth_from_conf_options(conf.CONF, "service_user")
@@ -51,7 +51,7 @@ def download(image: str) -> bytes:
 
 
 def make(recipe: bytes) -> Path:
-    """Return the base built from the recipe; the builder runs in govcloud's own Python."""
+    """Build the recipe's base image and return its directory; the builder runs in govcloud's own Python."""
     options = conf.CONF.govlab
     environ = {key: value for key, value in os.environ.items() if key != "PYTHONPATH"}
     done = subprocess.run(

@@ -1,4 +1,4 @@
-"""Nova compute hosts whose servers are booted hosts of the lab; the others are accepted and stay rows."""
+"""The Nova compute driver that boots servers as lab hosts; servers that need no boot exist only in the database."""
 
 # ruff: noqa: ARG002 - the signatures are nova's
 
@@ -32,13 +32,13 @@ BORDER = Border()
 
 
 class HostFailed(exception.NovaException):
-    """The host of a server could not be started."""
+    """The container of a server could not be started."""
 
     msg_fmt = "%(reason)s"
 
 
 class BootingHost(DeclaredHost):
-    """One compute host; what it boots outlives it, and is found again by the server's identity."""
+    """A compute driver that boots containers; they survive a Nova restart and are found again by server UUID."""
 
     def init_host(self, host: str) -> None:
         self._watch = Watch(self._ended)
@@ -53,7 +53,7 @@ class BootingHost(DeclaredHost):
         return Machine(conf.CONF.govlab.namespace, Path(conf.CONF.govlab.folder) / server.uuid)
 
     def _boots(self, server: objects.Instance) -> bool:
-        """Tell whether the server is a host, or should be one."""
+        """Return whether the server has a container or should get one."""
         return self._machine(server).known or conf.CONF.govlab.boot == "all" or MARK in server.metadata
 
     def _follow(self, uuid: str) -> None:
@@ -63,7 +63,7 @@ class BootingHost(DeclaredHost):
             self._ended(uuid)
 
     def _ended(self, uuid: str) -> None:
-        """Tell Nova of a host that has powered itself off or was killed."""
+        """Notify Nova that a host has powered itself off or was killed."""
         self.emit_event(event.LifecycleEvent(uuid, event.EVENT_LIFECYCLE_STOPPED))
 
     def default_root_device_name(self, *_: Any) -> str:
@@ -217,7 +217,7 @@ class BootingHost(DeclaredHost):
         machine = self._machine(instance)
         if not machine.known:
             return super().get_console_output(context, instance).encode()
-        # The journal first: who asks for the last lines only still finds the host keys.
+        # The journal comes first, so that a caller who requests only the last lines still gets the SSH host keys.
         return (machine.journal().encode() + machine.printed())[-CONSOLE_BYTES:]
 
     def migrate_disk_and_power_off(
@@ -248,7 +248,7 @@ class BootingHost(DeclaredHost):
 
     def confirm_migration(self, context: Any, migration: Any, instance: objects.Instance, network_info: Any) -> None:
         if migration.source_compute != migration.dest_compute:
-            self.instances.pop(instance.uuid, None)  # the host itself has moved on
+            self.instances.pop(instance.uuid, None)  # the container now belongs to the destination compute host
 
     def check_can_live_migrate_destination(self, context: Any, instance: objects.Instance, *args: Any) -> Any:
         if self._boots(instance):

@@ -1,4 +1,4 @@
-"""Has the site's border router take up what Neutron says, when hosts have come or changed."""
+"""Asks the site's edge router to resync with Neutron after hosts were added or changed."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ ANSWER_S = 120.0
 
 
 class Border:
-    """Asks in a thread of its own: hosts that boot together are asked for together, and none waits for the answer."""
+    """A client that requests resyncs in a background thread, so that requests are batched and no boot has to wait."""
 
     def __init__(self) -> None:
         self._wanted = threading.Event()
@@ -21,9 +21,9 @@ class Border:
         self._thread: threading.Thread | None = None
 
     def ask(self) -> None:
-        """Have the router look soon; a host without it runs and is not reached."""
+        """Request a resync without waiting; until it is done, a new host runs but is unreachable."""
         with self._lock:
-            if self._thread is None:  # not earlier: no thread survives the fork into the site
+            if self._thread is None:  # started lazily, because threads do not survive the fork into the site
                 self._thread = threading.Thread(target=self._work, daemon=True)
                 self._thread.start()
         self._wanted.set()
@@ -36,7 +36,7 @@ class Border:
 
 
 def sync(path: str) -> None:
-    """Return when what Neutron says now is in force, or when the router does not answer, which is only noted."""
+    """Wait until the edge router has applied Neutron's current state; a failure is only logged."""
     try:
         with socket.socket(socket.AF_UNIX) as line:
             line.settimeout(ANSWER_S)

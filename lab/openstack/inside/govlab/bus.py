@@ -1,4 +1,4 @@
-"""Makes oslo.messaging's in-process fake:// transport deliver at once, which spares `make demo` 40 s."""
+"""Makes oslo.messaging's in-process fake:// transport deliver immediately, which saves 40 s in `make demo`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ IDLE_S = 0.5
 
 
 class _Doorbell:
-    """Stands in for the `time` module of the fake transport, whose listeners sleep 50 ms between two looks."""
+    """A replacement for the fake transport's `time` module that wakes listeners, which otherwise poll every 50 ms."""
 
     def __init__(self) -> None:
         self._rung = threading.Condition()
@@ -28,7 +28,7 @@ class _Doorbell:
             self._rung.notify_all()
 
     def sleep(self, _seconds: float) -> None:
-        """Wait for the next message; return at once if one came since this thread's last look."""
+        """Wait for the next message; return immediately if one has arrived since this thread last polled."""
         with self._rung:
             if getattr(self._seen, "count", -1) == self._count:
                 self._rung.wait(IDLE_S)

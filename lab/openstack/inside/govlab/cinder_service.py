@@ -1,4 +1,4 @@
-"""Cinder of one site in one process: scheduler, volume service and API, on green threads."""
+"""Runs a site's Cinder in one process: scheduler, volume service and API, on green threads."""
 
 from __future__ import annotations
 

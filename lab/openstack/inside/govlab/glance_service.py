@@ -1,4 +1,4 @@
-"""Glance of one site."""
+"""Runs a site's Glance API."""
 
 from __future__ import annotations
 

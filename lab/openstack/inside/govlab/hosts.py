@@ -1,4 +1,4 @@
-"""Nova compute hosts that offer exactly the declared capacity and remember their servers across a restart."""
+"""A fake Nova compute driver that offers the declared capacity and remembers its servers across a restart."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ OPTIONS = [
 
 
 def register(configuration: cfg.ConfigOpts) -> None:
-    """Make [govlab] hosts known; call before the configuration file is read."""
+    """Register the [govlab] options; call this before the configuration file is read."""
     configuration.register_opts(OPTIONS, group="govlab")
 
 
@@ -33,7 +33,7 @@ def declared() -> dict[str, dict[str, int]]:
 
 
 class Unmetered(fake.Resources):
-    """Leaves metering to Placement and the resource tracker; the fake driver's own count forgets at a restart."""
+    """Resources that are not counted here but by Placement; the fake driver's counters would reset at a restart."""
 
     def claim(self, vcpus: int = 0, mem: int = 0, disk: int = 0) -> None:
         pass
@@ -43,10 +43,10 @@ class Unmetered(fake.Resources):
 
 
 class DeclaredHost(fake.FakeDriver):
-    """One compute host; servers are rows in nova's database and nothing else."""
+    """A compute driver with the declared capacity, whose servers exist only as rows in Nova's database."""
 
     def init_host(self, host: str) -> None:
-        """Take the declared capacity, then take up the servers that nova's database has on this host."""
+        """Set the declared capacity, then adopt the servers that Nova's database lists on this host."""
         super().init_host(host)
         capacity = declared()[host]
         self.vcpus, self.memory_mb, self.local_gb = capacity["vcpus"], capacity["memory_mb"], capacity["local_gb"]
@@ -70,12 +70,12 @@ class DeclaredHost(fake.FakeDriver):
 
 
 def node_uuid(name: str) -> str:
-    """Return the same identity at every start; nova refuses a host whose node changed."""
+    """Return a stable UUID for the compute node; Nova refuses to start a host whose node UUID changed."""
     return str(uuid.uuid5(uuid.NAMESPACE_DNS, name))
 
 
 class _AnyOfOurs(str):
-    """A host's name that equals the names of all compute hosts of this process."""
+    """A host name that compares equal to the name of every compute host in this process."""
 
     __slots__ = ()
 
@@ -86,7 +86,7 @@ class _AnyOfOurs(str):
 
 
 class _Settings:
-    """Nova's settings for a module that asks whether a server is on *the* host of the process."""
+    """A proxy for Nova's CONF, for code that assumes one compute host per process and compares with `CONF.host`."""
 
     def __getattr__(self, name: str) -> Any:
         value = getattr(conf.CONF, name)
@@ -94,5 +94,5 @@ class _Settings:
 
 
 def own_every_host() -> None:
-    """Let volumes be detached from servers on every host of this process, not only on the first."""
+    """Allow detaching volumes from servers on every compute host of this process, not only on the first."""
     block_device.CONF = _Settings()

@@ -1,6 +1,6 @@
-"""Replaces what Keystone forgets with every change, though the change concerns one project."""
+"""Patches Keystone so that a change to one project does not invalidate the cached roles of all projects."""
 
-# Spares `make demo` 9 s.
+# Saves 9 s in `make demo`.
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from keystone.resource.core import Manager as Projects
 
 
 class Roles:
-    """The roles of users at projects, each read once; whoever reads while something changes keeps nothing."""
+    """A cache of users' roles per project; a result that was read during a change is not cached."""
 
     def __init__(self, read: Callable[[Any, str, str], list[str]]) -> None:
         self._read = read
@@ -30,7 +30,7 @@ class Roles:
         return list(found)
 
     def forget(self, project: str | None = None) -> None:
-        """Forget who has which roles at `project`, or everywhere."""
+        """Invalidate the cached roles for `project`, or for all projects."""
         self._changes += 1
         for key in list(self._known):
             if project in {None, key[1]}:
@@ -38,7 +38,7 @@ class Roles:
 
 
 def remember_roles() -> None:
-    """Every call with a token asks for its roles: a new grant or project changes those at that project alone."""
+    """Cache the roles that every authenticated call looks up; a new grant or project invalidates only that project."""
     manager, region = assignments.Manager, assignments.COMPUTED_ASSIGNMENTS_REGION
     roles, here = Roles(manager.get_roles_for_user_and_project.original), local()
     forget, grant, create = region.invalidate, manager.create_grant, Projects.create_project

@@ -1,4 +1,4 @@
-"""Keystone's database: bootstrapped, with the service users and a catalogue that a site fills with its addresses."""
+"""Creates Keystone's database, with the service users and a catalog whose addresses each site fills in later."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from keystone.credential.providers import fernet as credential_fernet
 
 
 def make(etc: str) -> None:
-    """Make the database; the catalogue comes as JSON in GOVLAB_CATALOG: [{service, kind, url}]."""
+    """Create the database; GOVLAB_CATALOG holds the catalog as JSON: [{service, kind, url}]."""
     keystone.server.configure(config_files=[f"{etc}/keystone.conf"])
     upgrades.offline_sync_database_to_version()
     _make_keys()
@@ -29,7 +29,7 @@ def make(etc: str) -> None:
 
 
 def _make_keys() -> None:
-    """Make throw-away keys: bootstrap wants them, a site makes its own."""
+    """Create temporary keys, which bootstrap requires; each site generates its own later."""
     conf = keystone.conf.CONF
     for repository, count, name in (
         (conf.fernet_tokens.key_repository, 3, "fernet_tokens"),

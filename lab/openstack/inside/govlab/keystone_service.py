@@ -1,4 +1,4 @@
-"""Keystone of one site."""
+"""Runs a site's Keystone API."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Replaces what several services do again at every call; each function replaces one thing, once per process."""
+"""Patches that cache work which several services repeat on every call. Apply each patch once per process."""
 
-# What is remembered of functions spares `make demo` 8 s.
+# Caching function signatures saves 8 s in `make demo`.
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from typing import Any
 
 
 def remember_signatures() -> None:
-    """All: each check of a policy and each middleware asks again what arguments the same functions take."""
+    """Cache `inspect.getfullargspec`, which every policy check and middleware calls for the same functions."""
     inspect.getfullargspec = once_per_function(inspect.getfullargspec)
 
 
 def once_per_function(ask: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Return `ask` with a memory; it is bounded, as some functions live as long as a call."""
+    """Return `ask` with a per-function cache; it is bounded because some functions are created anew for each call."""
     known = lru_cache(512)(ask)
 
     def asked(function: Any) -> Any:
@@ -29,13 +29,13 @@ def once_per_function(ask: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 
 def keep_policies() -> None:
-    """All: spare looking for new policy files at each of the many checks of a call; a started site gets none."""
+    """Load the policy rules once instead of at every policy check; they never change while a site runs."""
     from oslo_policy import policy  # noqa: PLC0415 - only in a service's process
 
     load, lock = policy.Enforcer.load_rules, Lock()
 
     def load_rules(self: Any, *forced: bool) -> None:
-        with lock:  # who comes at the same moment would find the rules half loaded, and answer 403
+        with lock:  # a concurrent request would otherwise see half-loaded rules and get a 403
             if any(forced) or not hasattr(self, "govlab_loaded"):
                 load(self, *forced)
                 self.govlab_loaded = True

@@ -1,4 +1,4 @@
-"""ML2 mechanism driver without agents: every port on any host binds at once and is ACTIVE."""
+"""An ML2 mechanism driver without agents: every port binds immediately, on any host, and becomes ACTIVE."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ ROUTED = ("network:router", "network:floatingip")
 
 
 class InstantMechanismDriver(api.MechanismDriver):
-    """Does at once what an agent on the host would report a moment later."""
+    """A mechanism driver that immediately sets the status that an agent would report a moment later."""
 
     def initialize(self) -> None:
         self._nudges = Nudges()
@@ -26,7 +26,7 @@ class InstantMechanismDriver(api.MechanismDriver):
             registry.subscribe(self._floating_changed, resources.FLOATING_IP, event)
 
     def _floating_changed(self, _resource: str, _event: str, _trigger: Any, payload: Any) -> None:
-        """Give a floating address the status a router agent would report."""
+        """Set a floating IP's status, as an L3 agent would."""
         latest = payload.latest_state or {}
         bound = latest.get("port_id") or latest.get("fixed_port_id")
         status = constants.FLOATINGIP_STATUS_ACTIVE if bound else constants.FLOATINGIP_STATUS_DOWN
@@ -39,7 +39,7 @@ class InstantMechanismDriver(api.MechanismDriver):
         return portbindings.CONNECTIVITY_L2
 
     def create_port_precommit(self, context: Any) -> None:
-        """Say that a router's port is up as it is made; told later, the port is read and written once more."""
+        """Mark a router's port ACTIVE at creation; doing it later would cost another read and write."""
         port = context.current
         if port["device_owner"].startswith(ROUTED):
             rows = context.plugin_context.session.query(Port).filter_by(id=port["id"])

@@ -1,6 +1,6 @@
-"""Replaces what Neutron does for agents and extensions that a site does not have, and what it does again and again."""
+"""Patches Neutron to skip repeated work, and work for agents and extensions that a lab site does not have."""
 
-# Without what is done for agents, `make demo` takes 17 s less.
+# Skipping the work for agents saves 17 s in `make demo`.
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ Read = Callable[[Any, Any, str], Any]
 
 
 def remember_arguments() -> None:
-    """Each call asks what arguments its function takes, and a class is made for each answer."""
+    """Cache pecan's signature lookup, which runs on every call and creates a new class each time."""
     util._getargspec = once_per_function(util._getargspec)
 
 
 def skip_echoes() -> None:
-    """Spare telling Nova of a port that Nova has just taken for a server, and reads again for being told."""
+    """Skip notifying Nova of a port that Nova itself has just attached, which would only make it reread the port."""
     tell = Notifier.send_network_change
 
     def send_network_change(self: Any, action: str, before: Any, after: Any) -> None:
@@ -39,35 +39,35 @@ def skip_echoes() -> None:
 
 
 def skip_agent_pushes() -> None:
-    """Spare reading every changed object again to push it to agents that do not exist."""
+    """Skip rereading every changed object to push it to agents; there are no agents."""
     ovo_rpc.OVOServerRpcInterface = lambda: None
 
 
 def skip_router_agents() -> None:
-    """Spare looking for the agents that a changed router is on; there are none."""
+    """Skip looking up the agents that host a changed router; there are no agents."""
     L3AgentNotifyAPI._notification = lambda *_, **__: None
 
 
 def skip_segment_inventories() -> None:
-    """Spare reading the subnet of every changed port for the inventory of routed segments; there are none."""
+    """Skip reading the subnet of every changed port for the inventory of routed segments; there are none."""
     segments.NovaSegmentNotifier = lambda: None
 
 
 class _Call(local):
-    """What the API call of this thread has read since it last wrote."""
+    """The thread-local cache of what the current API call has read since its last write."""
 
     stamp: Any = None
     read: dict[Any, Any]
 
 
 def remember_reads() -> None:
-    """A call reads the same router and subnets again for each of its steps."""
+    """Cache the router and subnet lookups that each step of one API call repeats."""
     L3_NAT_dbonly_mixin._get_router = _once_per_call(L3_NAT_dbonly_mixin._get_router)
     DbBasePluginCommon._get_subnets_by_network = _once_per_call(DbBasePluginCommon._get_subnets_by_network)
 
 
-def _once_per_call(read: Read, call: _Call = _Call()) -> Read:  # noqa: B008 - one for all
-    """Return `read` with a memory that ends with the call or its next write; a transaction reads for itself."""
+def _once_per_call(read: Read, call: _Call = _Call()) -> Read:  # noqa: B008 - one cache shared by all wrappers
+    """Return `read` with a cache that lasts until the API call ends or writes; transactions bypass the cache."""
 
     def known(self: Any, context: Any, key: str) -> Any:
         if hasattr(context, "transaction_ctx"):

@@ -1,4 +1,4 @@
-"""Neutron of one site, without agents."""
+"""Runs a site's Neutron API, without agents."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ def serve(seat: Seat) -> None:
     """Answer network requests until killed."""
     os.environ["OS_NEUTRON_CONFIG_DIR"] = seat.etc
     os.environ["OS_NEUTRON_CONFIG_FILES"] = "neutron.conf"
-    for spare in LEAN:  # before the plug-ins are made: they keep what they find
+    for spare in LEAN:  # patch before the plugins are created, because they keep references to the originals
         spare()
     application = server.boot_server(api.api_server)
-    policy.init()  # first requests that come together would find the rules half loaded and answer 403
+    policy.init()  # concurrent first requests would otherwise see half-loaded rules and get a 403
     web.serve(application, seat)

@@ -1,4 +1,4 @@
-"""Nova's databases and cells; the cell rows are templates, so that the very same data serves every site."""
+"""Creates Nova's databases and cells; the cell mappings are URL templates, so the same data works at every site."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ CONNECTION = "{{scheme}}://{{username}}@{{hostname}}/{database}?{{query}}"
 
 
 def make(etc: str) -> None:
-    """Make nova_api, nova and nova_cell0, with both cells mapped."""
+    """Create the databases nova_api, nova and nova_cell0, and map both cells."""
     config.parse_args(sys.argv, default_config_files=[f"{etc}/nova.conf"])
     objects.register_all()
     migration.db_sync(database="api")

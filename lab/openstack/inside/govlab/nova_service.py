@@ -1,4 +1,4 @@
-"""Nova of one site in one process: conductor, scheduler, every compute host and the API."""
+"""Runs a site's Nova in one process: conductor, scheduler, all compute hosts and the API."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ from govlab import booting, bus, hosts, lean, web
 if TYPE_CHECKING:
     from govlab.zygote import Seat
 
-NEEDS = (5000, 8778)  # the scheduler gives up where keystone or placement does not answer yet
+NEEDS = (5000, 8778)  # the ports of Keystone and Placement; the scheduler fails if they are not up yet
 PATIENCE = 60.0
 
 sys.modules["nova.virt.govlab"] = booting  # compute_driver names a module below nova.virt
 
 
 def wait_for(address: str, port: int) -> None:
-    """Return once something listens there; TimeoutError after a minute."""
+    """Wait until the port accepts connections; after a minute, raise the last connection error."""
     end = time.monotonic() + PATIENCE
     while True:
         try:
@@ -90,7 +90,7 @@ def serve(seat: Seat) -> None:
     logging.setup(conf, "nova")
     objects.register_all()
     os_vif.initialize()
-    node.get_local_node_uuid()  # writes the identity without which nova refuses its second start
+    node.get_local_node_uuid()  # writes the node UUID file, without which Nova refuses to start a second time
     for port in NEEDS:
         wait_for(seat.address, port)
     lean.keep_policies()

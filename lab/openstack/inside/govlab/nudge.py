@@ -1,4 +1,4 @@
-"""Tells the site's border router what changed in Neutron, so that it looks again only when that concerns a host."""
+"""Notifies the site's edge router of changes in Neutron, so that it resyncs only when a host is affected."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ UUID = re.compile(r"^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 
 
 class Nudges:
-    """Sends one datagram of ids for each change; nobody waits for it, and a lost one costs three minutes."""
+    """A notifier that sends one datagram of IDs per change; a lost one delays the resync by up to three minutes."""
 
     def __init__(self) -> None:
         cfg.CONF.register_opts(OPTIONS, group="govlab")
@@ -42,7 +42,7 @@ class Nudges:
         self._send({payload.resource_id, *_ids(payload.states), *_ids(payload.metadata)})
 
     def _port_changed(self, _resource: str, event: str, _trigger: Any, payload: Any) -> None:
-        """Name a port by itself, by what it belongs to, and as a member of its groups; its network is no news."""
+        """Send the IDs of the port, its device and its security groups; its network is not affected."""
         states = [state for state in payload.states if isinstance(state, dict)]
         if event == events.AFTER_UPDATE and len(states) > 1 and not _differ(states[0], states[-1]):
             return
@@ -54,7 +54,7 @@ class Nudges:
         try:
             self._socket.sendto(" ".join(sorted(filter(None, words))).encode(), cfg.CONF.govlab.nudge)
         except OSError:
-            return  # the border router looks by itself every three minutes
+            return  # the edge router also resyncs every three minutes
 
 
 def _differ(before: dict[str, Any], after: dict[str, Any]) -> bool:
@@ -62,7 +62,7 @@ def _differ(before: dict[str, Any], after: dict[str, Any]) -> bool:
 
 
 def _ids(value: Any) -> Iterator[str]:
-    """Yield every id anywhere inside plain data."""
+    """Yield every UUID found in nested dicts, lists, tuples and sets."""
     if isinstance(value, str):
         if UUID.match(value):
             yield value

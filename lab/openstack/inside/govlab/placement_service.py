@@ -1,4 +1,4 @@
-"""Placement of one site."""
+"""Runs a site's Placement API."""
 
 from __future__ import annotations
 

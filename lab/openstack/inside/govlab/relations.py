@@ -1,6 +1,6 @@
-"""How Neutron reads what hangs on its networks, subnets, ports and routers; said once, before the first query."""
+"""Tunes how SQLAlchemy loads the relationships of Neutron's models; must be applied before the first query."""
 
-# Spares `make demo` 90 s.
+# Saves 90 s in `make demo`.
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ How = Literal["joined", "select", "noload"]
 
 
 class Relation(NamedTuple):
-    """A relation that is read in another way; `back` is its name at the other end, where that end is meant.
+    """A model relationship whose loading strategy is changed; with `back`, the change applies to its backref.
 
-    `of` is the extension of the API without which nobody writes it.
+    `of` is the API extension that writes the relationship; without that extension it is always empty.
     """
 
     module: str
@@ -41,16 +41,16 @@ SMALL = (
     Relation("db.models_v2", "Subnet", "routes"),
     Relation("db.models_v2", "Subnet", "dns_nameservers"),
     Relation("db.models_v2", "Subnet", "allocation_pools"),
-    # Whether a rule is of a default group is asked of each rule that is read.
+    # Neutron checks for every rule it reads whether the rule belongs to a default security group.
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group_rule", back=True),
 )
-"""A row or two for each object: read with it, not by a query of its own for every object."""
+"""Relationships with one or two rows per object: joined, instead of one extra query per object."""
 SELDOM = (
     Relation("db.models_v2", "Subnet", "network_standard_attr"),
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group"),
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group_rule"),
 )
-"""Read when somebody asks."""
+"""Rarely used relationships: loaded on access."""
 UNUSED = (
     Relation("db.qos.models", "QosNetworkPolicyBinding", "network", back=True, of="qos"),
     Relation("db.qos.models", "QosNetworkPolicyBinding", "port", back=True, of="qos"),
@@ -83,17 +83,17 @@ UNUSED = (
     Relation("services.trunk.models", "Trunk", "port", back=True, of="trunk"),
     Relation("services.trunk.models", "SubPort", "port", back=True, of="trunk"),
 )
-"""Written through extensions that a site does not load: there is nothing to read."""
+"""Relationships of extensions that a lab site does not load: always empty, so never loaded."""
 AGENTLESS = (
     Relation("db.models_v2", "Network", "dhcp_agents"),
     Relation("db.models.l3", "Router", "l3_agents"),
 )
-"""Which agents have an object; there are no agents."""
+"""Relationships to agents: never loaded, because there are no agents."""
 CHOICES: Mapping[tuple[Relation, ...], How] = {SMALL: "joined", SELDOM: "select", UNUSED: "noload", AGENTLESS: "noload"}
 
 
 def read_what_there_is() -> None:
-    """Join what is small, leave out what is empty; each table joined costs even where it has no row."""
+    """Set the loading strategies: join small relationships and skip empty ones, since even an empty join is slow."""
     for relations, how in CHOICES.items():
         for relation in relations:
             _read(relation, how)
@@ -108,19 +108,19 @@ def _read(relation: Relation, how: How) -> None:
 
 
 def find(relation: Relation) -> Any:
-    """Return the property that declares the relation, at whichever end."""
+    """Return the SQLAlchemy property that declares the relationship."""
     owner = getattr(importlib.import_module(f"neutron.{relation.module}"), relation.model)
     return getattr(owner, relation.name).comparator.prop
 
 
 MADE = "govlab_made"
-"""Of which kinds a session has made objects."""
+"""The key in `session.info` for the model classes of which the session has created objects."""
 
 
 def know_the_new() -> None:
-    """Spare asking what hangs on an object that a transaction has made, where it made nothing of the kind."""
+    """Skip loading a new object's child rows when its transaction created no rows of the child's class."""
     event.listen(Session, "after_flush", _note_kinds)
-    event.listen(Session, "before_commit", _settle_the_new, insert=True)  # before Neutron's own, which reads the rest
+    event.listen(Session, "before_commit", _settle_the_new, insert=True)  # before Neutron's hook loads the rest
 
 
 def _note_kinds(session: Any, _flushed: Any) -> None:
@@ -142,7 +142,7 @@ def _settle_the_new(session: Any) -> None:
 
 @cache
 def _owned(mapper: Any) -> tuple[tuple[str, type, bool], ...]:
-    """Return name, kind and whether it is a list, of each relation to rows that refer to this one by a foreign key."""
+    """Return (name, class, is_list) for each eagerly loaded relationship to rows with a foreign key to this model."""
     return tuple(
         (relation.key, relation.mapper.class_, bool(relation.uselist))
         for relation in mapper.relationships

@@ -1,4 +1,4 @@
-"""Lets a service use the lab's own modules without putting their neighbours on its path."""
+"""Makes the packages `govcloud` and `lab` importable in a service without adding the repository to sys.path."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[4]
 ROOMS = ("govcloud", "lab")
-"""Only what needs nothing but the standard library may be imported from the lab."""
+"""The packages to expose. A service may import only modules that depend on nothing but the standard library."""
 
 
 def admit() -> None:
-    """Make the rooms importable; repeating it changes nothing."""
+    """Make the packages in ROOMS importable. Idempotent."""
     for name in ROOMS:
         if name not in sys.modules:
             folder = ROOT / name

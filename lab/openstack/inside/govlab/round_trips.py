@@ -1,6 +1,6 @@
-"""Lets a service ask its site's own database once for each query, and for nothing else."""
+"""Removes needless database round trips (pings, repeated rollbacks) from the OpenStack services."""
 
-# Spares `make demo` 9 s, with what Neutron remembers of a call (`neutron_lean.remember_reads`).
+# Saves 9 s in `make demo`, together with `neutron_lean.remember_reads`.
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from oslo_db.sqlalchemy import engines
 from sqlalchemy.dialects.mysql.mysqldb import MySQLDialect_mysqldb
 
 TRUSTED_S = 1.0
-"""A connection that answered this short a time ago is not asked again whether it lives."""
+"""A connection that was pinged within this many seconds is not pinged again."""
 
 
 class _Written(local):
-    """How many statements of this thread may have changed something."""
+    """A thread-local count of the SQL statements that may have written data."""
 
     count = 0
 
@@ -28,11 +28,11 @@ WRITTEN = _Written()
 
 
 def spare() -> None:
-    """Replace what costs a round trip, or gives other threads the interpreter, without telling anything new."""
+    """Patch out the database calls and thread switches that cost time and have no effect."""
     _ping_seldom()
     _end_once()
     BaseCursor.nextset = _no_further_set
-    engines._thread_yield = lambda *_: None  # noqa: SLF001 - for green threads, of which there are none
+    engines._thread_yield = lambda *_: None  # noqa: SLF001 - only useful with green threads
 
 
 def _ping_seldom() -> None:
@@ -49,7 +49,7 @@ def _ping_seldom() -> None:
 
 
 def _end_once() -> None:
-    """Spare ending what has ended: each session that is closed, and each connection given back, rolls back again."""
+    """Skip commit and rollback outside a transaction; closing a session or releasing a connection issues one."""
     query = BaseCursor._query  # noqa: SLF001 - what every statement goes through
 
     def _query(self: Any, statement: Any) -> Any:
@@ -71,5 +71,5 @@ def _end_once() -> None:
 
 
 def _no_further_set(cursor: Any) -> None:
-    """Tell that there is no other result: no service sends more than one statement at once."""
+    """Report that there is no further result set; no service sends several statements at once."""
     del cursor.messages[:]

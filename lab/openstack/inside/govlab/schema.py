@@ -1,4 +1,4 @@
-"""Makes the databases of keystone or nova in this process; the other services have one command that does it."""
+"""Creates the databases of Keystone or Nova in one process; the other services each have a command for this."""
 
 from __future__ import annotations
 

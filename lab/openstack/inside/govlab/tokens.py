@@ -1,4 +1,4 @@
-"""What one service of a site knows of a token, its other services find."""
+"""A cache of validated Keystone tokens that the services of one site share."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ CACHE_ENTRIES = 4096
 
 
 class TokenCache:
-    """The memcache calls keystonemiddleware makes; its own in-process cache is one per thread and never shrinks.
+    """A memcache-compatible token cache for keystonemiddleware, whose built-in cache is per thread and unbounded.
 
-    What one service of the site asked Keystone of a token, the others find in `folder`, as in a memcached.
+    Entries are also written to `folder`, where the site's other services find them, as they would in memcached.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -23,7 +23,7 @@ class TokenCache:
         self._entries: dict[str, tuple[float, bytes]] = {}
 
     def get(self, key: str) -> bytes | None:
-        """Return the stored value, or None when unknown or too old."""
+        """Return the stored value, or None if it is missing or expired."""
         until, value = self._entries.get(key) or self._found(key)
         return value if until > now() else None
 
@@ -31,14 +31,14 @@ class TokenCache:
         """Store `value` for `time` seconds."""
         until = now() + time
         self._keep(key, until, value)
-        with suppress(OSError):  # what cannot be shared is asked for again
+        with suppress(OSError):  # the other services then validate the token with Keystone themselves
             self._folder.mkdir(mode=0o700, exist_ok=True)
             draft = self._folder / f"{get_native_id()}.new"
             draft.write_bytes(b"%d\n%b" % (until, value))
             draft.rename(self._path(key))
 
     def _found(self, key: str) -> tuple[float, bytes]:
-        """Return what another service stored, and keep it; a time long past when there is nothing."""
+        """Load and cache the entry that another service stored; return an expired entry if there is none."""
         try:
             until, value = self._path(key).read_bytes().split(b"\n", 1)
         except OSError:

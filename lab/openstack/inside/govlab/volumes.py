@@ -19,7 +19,7 @@ cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
 
 @interface.volumedriver
 class SparseFileDriver(driver.VolumeDriver):
-    """One sparse file per volume or snapshot; the pool counts what was promised, not what was written."""
+    """A Cinder driver with one sparse file per volume or snapshot; usage counts provisioned, not written, bytes."""
 
     VERSION = "1"
     CI_WIKI_NAME = "none"

@@ -1,4 +1,4 @@
-"""Tells when a host has ended by itself, also one that another process started."""
+"""Detects when a lab host stops by itself, including hosts that another process started."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ CHANGED = select.EPOLLPRI | select.EPOLLERR
 
 
 class Watch:
-    """Listens to the control groups of hosts; calls `ended` with the identity of one that has become empty."""
+    """A watcher of host cgroups that calls `ended` with the server UUID when a cgroup becomes empty."""
 
     def __init__(self, ended: Callable[[str], None]) -> None:
         self._ended = ended
@@ -22,7 +22,7 @@ class Watch:
         threading.Thread(target=self._listen, daemon=True).start()
 
     def add(self, identity: str, events: Path) -> None:
-        """Watch a host that runs; `events` is its control group's file of events."""
+        """Watch a running host; `events` is the `cgroup.events` file of its cgroup."""
         self.drop(identity)
         file = events.open("rb", buffering=0)
         with self._lock:
@@ -31,7 +31,7 @@ class Watch:
             self._epoll.register(file.fileno(), CHANGED)
 
     def drop(self, identity: str) -> None:
-        """Watch the host no longer."""
+        """Stop watching the host."""
         with self._lock:
             for number in [number for number, (_, who) in self._files.items() if who == identity]:
                 self._forget(number)
@@ -48,7 +48,7 @@ class Watch:
                     threading.Thread(target=self._ended, args=(identity,), daemon=True).start()
 
     def _emptied(self, number: int) -> str | None:
-        """Return whose group has become empty, None when it goes on or is watched no longer."""
+        """Return the server UUID if its cgroup has become empty; None if it still runs or is no longer watched."""
         with self._lock:
             if number not in self._files:
                 return None

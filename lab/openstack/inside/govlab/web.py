@@ -16,11 +16,11 @@ if TYPE_CHECKING:
 
 THREADS = 8
 COLLECT_AFTER = 50_000  # objects; the default of 700 walks the young heap many times in one ORM query
-SWITCH_S = 0.05  # by default every waiting thread wakes 200 times a second to ask for its turn
+SWITCH_S = 0.05  # by default every waiting thread wakes 200 times a second to request the GIL
 
 
 def settle() -> None:
-    """Take what has been loaded out of the garbage collector's sight, let it run seldom and threads change seldom."""
+    """Tune the interpreter for serving: freeze loaded objects, collect garbage rarely and switch threads rarely."""
     sys.setswitchinterval(SWITCH_S)
     gc.collect()
     gc.freeze()
@@ -29,7 +29,7 @@ def settle() -> None:
 
 
 def serve(application: Any, seat: Seat) -> None:
-    """Answer requests on the seat's address until killed."""
+    """Serve requests on the seat's address and port until killed."""
     cache = TokenCache(Path(seat.lock).parent / "tokens")
 
     def with_cache(environ: dict[str, Any], start_response: Any) -> Any:

@@ -20,7 +20,7 @@ CLONE_NEWNET = 0x40000000
 
 @dataclass(frozen=True)
 class Seat:
-    """Where one process of the service runs; `lock` is held as long as it lives."""
+    """The settings of one service process at one site; the process holds `lock` while it runs."""
 
     namespace: str
     title: str
@@ -32,7 +32,7 @@ class Seat:
 
 
 def hold(path: str) -> bool:
-    """Lock `path` for the life of this process; False when another process serves this seat already."""
+    """Lock `path` for the life of this process; return False if another process already holds it."""
     lock = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     for _ in range(20):
         try:
@@ -45,7 +45,7 @@ def hold(path: str) -> bool:
 
 
 def enter(seat: Seat) -> None:
-    """Move this process into the site's network namespace, its log and a session of its own."""
+    """Start a new session, redirect output to the log, and join the site's network namespace."""
     os.setsid()
     log = os.open(seat.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
     os.dup2(log, 1)
@@ -61,14 +61,14 @@ def enter(seat: Seat) -> None:
 
 
 def live(service: str, seat: Seat, ready: int) -> None:
-    """Serve one site until killed; a half-started process must not stay alive on its RPC threads."""
+    """Serve one site until killed; on failure exit hard, so that RPC threads keep no half-started process alive."""
     try:
         held = hold(seat.lock)
         os.close(ready)
         if held:
             enter(seat)
             importlib.import_module(f"govlab.{service}_service").serve(seat)
-    except BaseException:  # noqa: BLE001 - whatever it was belongs in the log before the process ends
+    except BaseException:  # noqa: BLE001 - log any error before the process exits
         traceback.print_exc()
     finally:
         sys.stderr.flush()
@@ -76,12 +76,12 @@ def live(service: str, seat: Seat, ready: int) -> None:
 
 
 def main() -> None:
-    """Read the seats as JSON from standard input, import, fork and leave the children alone."""
+    """Read the seats as JSON from stdin, import the service, fork one child per seat, and exit."""
     service = sys.argv[1]
     seats = [Seat(**seat) for seat in json.load(sys.stdin)]
     sys.argv = [f"govlab-{service}"]
-    gc.disable()  # until the service serves: nothing that is loaded becomes garbage
-    importlib.import_module("govlab.lean").remember_signatures()  # before others take the function by its name
+    gc.disable()  # re-enabled when serving starts; imports produce no garbage
+    importlib.import_module("govlab.lean").remember_signatures()  # before other modules import the original
     importlib.import_module(f"govlab.{service}_service")
     importlib.import_module("govlab.round_trips").spare()
     waiting, ready = os.pipe()
@@ -89,7 +89,7 @@ def main() -> None:
         if os.fork() == 0:
             live(service, seat, ready)
     os.close(ready)
-    os.read(waiting, 1)  # ends when every child holds its lock: who finds it free knows that the child has died
+    os.read(waiting, 1)  # returns once every child holds its lock, so a free lock then means that the child died
 
 
 if __name__ == "__main__":
