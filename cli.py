@@ -1,4 +1,4 @@
-"""The govcloud command line: parse, load, call, render, exit."""
+"""The govcloud command line. Each command imports its implementation lazily, which keeps startup fast."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ for _part in (state, secrets, drill, lab, report):
 
 def main() -> None:
     """Run the command line and exit with its code."""
-    # Thousands of offices are read once and kept: looking through them for garbage took an eighth of the time.
+    # A large topology allocates many long-lived objects; at the default threshold GC took an eighth of the run time.
     gc.set_threshold(100_000, 20, 20)
     main_of(app)
 
@@ -41,7 +41,7 @@ def init(voice: Voice, folder: o.Folder = Path()) -> None:
 
     written = write_template(folder)
     for path in written:
-        voice.say(Text(f"written: {path}", f"已生成：{path}"))
+        voice.say(Text(f"created {path}", f"已生成：{path}"))
     voice.document({"written": [str(path) for path in written]})
 
 

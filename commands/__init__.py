@@ -1,1 +1,1 @@
-"""The frame of the command line: the words of every command, shared options, failures turned into exit codes."""
+"""Implementation of the command line: help texts, shared options, output, and the mapping of errors to exit codes."""

@@ -1,4 +1,4 @@
-"""The answers of `validate` and `assess`: made once, given in any format."""
+"""`govcloud validate` and `govcloud assess`: build the result once, then output it in any format."""
 
 from __future__ import annotations
 
@@ -29,12 +29,18 @@ if TYPE_CHECKING:
     from topology.review.acceptance import Acceptance
     from topology.validate import Checked
 
-_FINDINGS = (Text("is", "级别"), Text("rule", "规则"), Text("where", "位置"), Text("what", "问题"), Text("do", "处理"))
+_FINDINGS = (
+    Text("severity", "级别"),
+    Text("rule", "规则"),
+    Text("location", "位置"),
+    Text("problem", "问题"),
+    Text("fix", "处理建议"),
+)
 _NO = frozenset({Severity.ERROR, Severity.WARNING})
 
 
 def validate(voice: Voice, paths: Sequence[Path], base: str | None, wanted: Wanted, *, strict: bool) -> int:
-    """Check topologies, or what a change brought since a revision, and return the exit code."""
+    """Validate topologies and return the exit code. With `base`, report only findings new since that revision."""
     from topology.formats.differences import validate_since
     from topology.validate import validate as check
 
@@ -44,7 +50,7 @@ def validate(voice: Voice, paths: Sequence[Path], base: str | None, wanted: Want
 
 
 def checked_answer(command: str, checked: Checked, subject: str = "") -> Answer:
-    """Return what was found in topologies."""
+    """Convert validation findings into a command result."""
     from topology.formats.catalogue import RULES
     from topology.formats.render import counted, document, lines, remarks, suites
 
@@ -71,7 +77,7 @@ def _accepted(one: Acceptance) -> Text:
 
 
 def assess(voice: Voice, path: Path, base: str | None, wanted: Wanted) -> int:
-    """Say which failures a topology survives, or what a change did to that, and return the exit code."""
+    """Report which failures a topology survives, or what changed since revision `base`; return the exit code."""
     from topology.load import cloud_of, read
 
     voice.as_json |= wanted.shape is Format.JSON
@@ -85,7 +91,7 @@ def assess(voice: Voice, path: Path, base: str | None, wanted: Wanted) -> int:
     since = None if base is None else _compared(voice, path, report, base)
     if since is None:
         answer = whole_answer(path, report, reading.places)
-        if base is not None and not report.unwell:  # nothing can have got worse
+        if base is not None and not report.unwell:  # without a baseline there can be no regression
             answer = replace(answer, exit_code=0, document=answer.document | {"ok": True, "exit_code": 0}, messages=())
     else:
         answer = changed_answer(path, report, reading.places, since)
@@ -97,7 +103,7 @@ def assess(voice: Voice, path: Path, base: str | None, wanted: Wanted) -> int:
 
 
 def assessed(cloud: Cloud, digest: str) -> Report:
-    """Return the report on a cloud, with what drills have shown of it on this machine."""
+    """Return the assessment report of a cloud, including the drill results stored on this machine."""
     from dr_drills.evidence.report.kept import drilled, kept_reports, measured
     from govcloud.home import home_of
     from topology.assess.assessment import assess as judge
@@ -108,7 +114,7 @@ def assessed(cloud: Cloud, digest: str) -> Report:
 
 
 def _tell_invalid(voice: Voice, path: Path, invalid: TopologyInvalid, wanted: Wanted) -> None:
-    """Give the errors of a topology to whoever reads the answer by machine; people are told on stderr."""
+    """Write a topology's errors in the requested machine-readable formats. The caller prints them on stderr."""
     from topology.language.source import printable
     from topology.validate import Checked
 
@@ -119,7 +125,7 @@ def _tell_invalid(voice: Voice, path: Path, invalid: TopologyInvalid, wanted: Wa
 
 
 def _compared(voice: Voice, path: Path, report: Report, revision: str) -> Since | None:
-    """Return what has changed since a revision; None, and a note, where that had no topology to compare with."""
+    """Return the changes since a revision. If it has no valid topology, print a note and return None."""
     from topology.addressing.ledger import plan_for
     from topology.assess.since import Side, Since
     from topology.language.revision import NotThere, at_revision
@@ -130,12 +136,12 @@ def _compared(voice: Voice, path: Path, report: Report, revision: str) -> Since 
     except NotThere as new:
         lacks = new.what
     except TopologyInvalid:
-        lacks = Text(f"at {revision} it had errors", f"在 {revision} 时存在错误")
+        lacks = Text(f"it was invalid at {revision}", f"在 {revision} 时存在错误")
     else:
         after = Side(report.assessment, plan_for(report.assessment.cloud, path))
         return Since(revision, before, after, report.drills)
-    en, zh = f"{path}: {lacks.en}: all of it is assessed", f"{path}：{lacks.zh}：评估全部内容"
-    voice.note(Text(f"{en}, and nothing got worse", f"{zh}，没有任何结论变差"))
+    en, zh = f"{path}: {lacks.en}; assessing the whole topology", f"{path}：{lacks.zh}；评估整个拓扑"
+    voice.note(Text(f"{en}, with no baseline for regressions", f"{zh}，没有可供比较的基线"))
     return None
 
 
@@ -150,7 +156,7 @@ def _side(old: Path, learned: Learned) -> Side:
 
 
 def whole_answer(path: Path, report: Report, places: Places) -> Answer:
-    """Return which failures are survived, and everything that supports it."""
+    """Return the full assessment: which failures the topology survives, with the supporting details."""
     from topology.assess.findings import ASSESS_RULES, struck
     from topology.assess.summary import summary
 
@@ -171,7 +177,7 @@ def whole_answer(path: Path, report: Report, places: Places) -> Answer:
 
 
 def changed_answer(path: Path, report: Report, places: Places, since: Since) -> Answer:
-    """Return what a change did; how the topology fares as a whole is folded in a comment."""
+    """Return the assessment of a change. In a pull request comment, the full assessment is collapsed."""
     from topology.assess.findings import ASSESS_RULES, struck
 
     document = since.document()
@@ -198,7 +204,7 @@ def _details(report: Report) -> tuple[Text | Table, ...]:
 
 
 def _suite(path: Path, failures: Iterable[Struck]) -> Suite:
-    """Return a question for each failure: is every promise kept?"""
+    """Return a test suite with one case per failure; a case passes if all objectives are met."""
     from topology.language.source import printable
 
     return Suite(printable(path), tuple(Case(name, one.findings) for one in failures for name in one.failures))

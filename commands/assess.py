@@ -1,4 +1,4 @@
-"""Which failures a cloud survives, as tables."""
+"""Renders a failure assessment as tables."""
 
 from __future__ import annotations
 
@@ -18,18 +18,22 @@ JSON = dict[str, Any]
 MOST_PAIRS = 15
 
 GRADES = {
-    "kept": Text("by itself", "自行恢复"),
-    "person": Text("people decide", "须由人决定"),
+    "kept": Text("automatic", "自动恢复"),
+    "person": Text("manual decision", "须人工决策"),
     "unknown": Text("unknown", "未知"),
-    "broken": Text("PROMISE BROKEN", "违背承诺"),
-    "down": Text("NO", "否"),
+    "broken": Text("OBJECTIVE MISSED", "未达目标"),
+    "down": Text("DOWN", "服务中断"),
 }
-_LOST = {"site": Text("one active site", "一个 active 中心"), "city": Text("every active site", "全部 active 中心")}
-_LOSSES = {"none": Text("none", "无"), "unsent": Text("what was not sent", "尚未送达者"), "unknown": Text("?", "?")}
+_LOST = {"site": Text("one active site", "一个生产中心"), "city": Text("all active sites", "全部生产中心")}
+_LOSSES = {
+    "none": Text("none", "无"),
+    "unsent": Text("unreplicated writes", "尚未复制的写入"),
+    "unknown": Text("?", "?"),
+}
 _STARTS = {
-    "untouched": Text("runs on", "照常"),
-    "itself": Text("by itself", "自行"),
-    "person": Text("when people decide", "须由人决定"),
+    "untouched": Text("unaffected", "不受影响"),
+    "itself": Text("automatically", "自动"),
+    "person": Text("after a manual decision", "须人工决策"),
     "unknown": Text("unknown", "未知"),
     "not": Text("NO", "否"),
 }
@@ -37,7 +41,7 @@ _MET = {"yes": Text("yes", "是"), "no": Text("NO", "否"), "unknown": Text("unk
 
 
 def assess_tables(report: Report) -> Iterator[Table]:
-    """Yield the single failures, the pairs that end something, what outlives the city, the levels."""
+    """Yield the tables of single failures, harmful failure pairs, loss of all active sites, and standards levels."""
     document = report.document()
     yield _failures(document)
     yield _pairs(document)
@@ -46,20 +50,20 @@ def assess_tables(report: Report) -> Iterator[Table]:
 
 
 def _failures(document: JSON) -> Table:
-    """Failures that look alike share a row; single hosts have one only if somebody notices."""
+    """Return the table of single failures. Equal results share a row; host failures without impact are omitted."""
     kinds = {one["name"]: one["kind"] for one in document["subjects"]}
     alike: dict[tuple[Cell, ...], list[list[JSON]]] = {}
     for row in document["failures"]:
         noticed = row["grade"] != "kept" or any(one["seconds"] for one in row["outcomes"])
         if noticed or row["parts"][0]["kind"] != "host":
             alike.setdefault(tuple(_cells(row, kinds)), []).append(row["parts"])
-    heads = ("what fails", "goes on", "database leads", "quorum", "outage", "writes lost", "room elsewhere")
-    zh = ("故障", "继续服务", "主库", "仲裁多数", "中断", "丢失写入", "其他中心余量")
+    heads = ("failure", "recovery", "primary at", "quorum", "outage", "writes lost", "enough capacity")
+    zh = ("故障", "恢复方式", "主库所在", "仲裁多数", "中断", "丢失写入", "剩余容量足够")
     return Table(heads_of(heads, zh), tuple((named(parts), *cells) for cells, parts in alike.items()))
 
 
 def named(failures: Sequence[Sequence[JSON]]) -> Text:
-    """Return all names of one failure, or the first ones of several."""
+    """Return the row label: the full name of a single failure, or the first part of each of several failures."""
     if len(failures) == 1:
         return failure_name(failures[0])
     first = [failure_name(parts[:1]) for parts in failures]
@@ -93,14 +97,16 @@ def _pairs(document: JSON) -> Table:
             one, other = map(failure_name, row["parts"])
             ended.setdefault((one, other), []).extend(members[row["subject"]])
     rows = [(one, other, several(names)) for (one, other), names in ended.items()]
-    heads = heads_of(("two failures", "and", "end or break the promise of"), ("两处故障", "与", "使之中断或违背承诺"))
+    heads = heads_of(
+        ("first failure", "second failure", "down or objective missed"), ("故障一", "故障二", "中断或未达目标的对象")
+    )
     left = len(rows) - MOST_PAIRS
     more = [(Text(f"... {left} more pairs: --json", f"……另有 {left} 种组合：--json"), "", "")] if left > 0 else []
     return Table(heads, (*rows[:MOST_PAIRS], *more))
 
 
 def _city_lost(document: JSON) -> Table:
-    """One row for each tier and end, in the order in which the strictest promise comes first."""
+    """Return the table for the loss of all active sites: one row per tier and outcome, strictest tier first."""
     known = {one["name"]: one for one in document["subjects"]}
     ends: dict[tuple[str, str], list[str]] = {}
     for row in document["city_lost"]:
@@ -108,7 +114,9 @@ def _city_lost(document: JSON) -> Table:
         ends.setdefault((subject["tier"] or "-", row["survival"]), []).extend(subject["members"])
     order = {tier: number for number, tier in enumerate(document["tiers"])}
     rows = sorted(ends.items(), key=lambda entry: (order.get(entry[0][0], len(order)), entry[0][1] != "not"))
-    heads = heads_of(("no active site left: tier", "starts", "what"), ("active 中心全失：等级", "能否启动", "对象"))
+    heads = heads_of(
+        ("all active sites lost: tier", "recovers", "services"), ("生产中心全部失效：等级", "能否恢复", "对象")
+    )
     return Table(heads, tuple((tier, _STARTS[survival], several(names)) for (tier, survival), names in rows))
 
 
@@ -116,8 +124,8 @@ def _standards(document: JSON) -> Iterator[Table]:
     (levels, grades), (items_of, items) = document["standards"].items()
     name, of = f"{levels}-{grades['edition']}", f"{items_of}-{items['edition']}"
     heads = heads_of(
-        (f"{name}: tier", "loses", "claims", "at most", "lacks for more", "last drilled"),
-        (f"{name}：等级", "失去", "声明", "至多", "更高一级所缺", "最近演练"),
+        (f"{name}: tier", "failure", "claimed level", "highest possible", "needed for the next level", "last drill"),
+        (f"{name}：等级", "失效范围", "声明级别", "最高可达", "达到更高一级所需", "最近演练"),
     )
     yield Table(heads, tuple(_level(row, document["topology_sha256"]) for row in grades["tiers"]))
     rows = tuple((Text(**row["text"]), str(row["level"]), _MET[row["met"]]) for row in items["items"])
@@ -134,14 +142,14 @@ def _level(row: JSON, topology: str) -> tuple[Cell, ...]:
 
 def _last(drilled: JSON | None, topology: str) -> Text:
     if drilled is None:
-        return Text("never here", "本机无记录")
+        return Text("none on this machine", "本机无记录")
     shown = f"{drilled['day']} {drilled['scenario']}"
     same = drilled["topology_sha256"] == topology
     return Text(shown, shown) if same else Text(f"{shown}, topology changed since", f"{shown}，此后拓扑已改动")
 
 
 def failure_name(parts: Sequence[JSON]) -> Text:
-    """Return the name of what fails; for hosts, whose."""
+    """Return the display name of a failure. A host failure names the host's service or owners."""
     if parts[0]["kind"] == "host":
         one, names = parts[0], several(parts[0]["any_of"])
         if one["service"]:
@@ -155,5 +163,5 @@ def _joined(texts: Sequence[Text]) -> Text:
 
 
 def heads_of(en: Sequence[str], zh: Sequence[str]) -> tuple[Text, ...]:
-    """Return the headings of a table, named in both languages."""
+    """Pair English and Chinese column headings."""
     return tuple(map(Text, en, zh))

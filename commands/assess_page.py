@@ -1,4 +1,4 @@
-"""An assessment as one self-contained page: no script, nothing loaded, Chinese and English, light and dark."""
+"""Renders an assessment as a self-contained HTML page: bilingual, light and dark, with no scripts or external files."""
 
 from __future__ import annotations
 
@@ -20,32 +20,37 @@ if TYPE_CHECKING:
     from topology.model import Cloud
 
 _STAMPS = {
-    0: ("pass", Text("ALL SURVIVED", "均可承受")),
-    1: ("fail", Text("NOT ALL SURVIVED", "不能全部承受")),
-    6: ("unknown", Text("NOT KNOWN", "未知")),
+    0: ("pass", Text("SURVIVES ALL", "均可承受")),
+    1: ("fail", Text("DOES NOT SURVIVE ALL", "不能全部承受")),
+    6: ("unknown", Text("UNKNOWN", "未知")),
 }
 WORDS = {
     "ROLES": {"active": Text("active", "双活"), "dr": Text("DR", "灾备")},
-    "STATES": {"lost": Text("ends service", "致中断"), "hit": Text("people decide", "须人决定")},
+    "STATES": {"lost": Text("causes outage", "导致中断"), "hit": Text("manual decision", "须人工决策")},
 }
 _MARKS = {"broken": "lost", "down": "lost", "unknown": "hit", "person": "hit"}
 
 
 def publish(voice: Voice, report: Report, changes: Sequence[Text | Table], wanted: Wanted) -> None:
-    """Write the page to its file, else to one below the home of govcloud, and open it where that is asked."""
+    """Write the page to the --html file, or else under the govcloud state directory; open it if requested."""
     from govcloud.home import root_folder
 
     file = wanted.page or root_folder(os.environ) / "pages" / f"{report.assessment.cloud.name}.html"
     if wanted.page is None:
         file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     file.write_text(page(report, voice.lang, changes), encoding="utf-8")
-    voice.note(Text(f"the page: {file}", f"页面：{file}"))
+    voice.note(Text(f"HTML report: {file}", f"报告页面：{file}"))
     if wanted.opened and not webbrowser.open(file.absolute().as_uri()):
-        voice.note(Text("no browser is here: take the file to one", "本机没有浏览器：请将该文件复制到有浏览器的机器"))
+        voice.note(
+            Text(
+                "no browser found; copy the file to a machine that has one",
+                "本机没有浏览器：请将该文件复制到有浏览器的机器",
+            )
+        )
 
 
 def page(report: Report, lang: str, changes: Sequence[Text | Table] = ()) -> str:
-    """Return the HTML; `lang` is shown first, and `changes` stand above everything else."""
+    """Return the page's HTML. `lang` is the initial language; `changes` are shown at the top."""
     from jinja2 import ChoiceLoader, PackageLoader
 
     from dr_drills.evidence.report.centres import BOX_H, BOX_W
@@ -79,7 +84,7 @@ def page(report: Report, lang: str, changes: Sequence[Text | Table] = ()) -> str
 
 
 def _map(cloud: Cloud, document: Mapping[str, Any]) -> Picture:
-    """Return the centres and lines, marked where the failure of one alone ends something or needs people."""
+    """Return the map of sites and links, marking each whose failure alone causes an outage or needs an operator."""
     from dr_drills.evidence.report.centres import layout_of, picture
 
     grades = {

@@ -1,4 +1,4 @@
-"""Gathers what hosts without internet install."""
+"""`govcloud bundle`: download the packages for hosts without internet access."""
 
 from __future__ import annotations
 
@@ -10,11 +10,16 @@ from commands.durations import span
 from govcloud.console import Table, Voice
 from govcloud.text import Text
 
-UPDATES = (Text("package", "软件包"), Text("was", "原版本"), Text("is", "新版本"), Text("advisories", "安全公告"))
+UPDATES = (
+    Text("package", "软件包"),
+    Text("old version", "原版本"),
+    Text("new version", "新版本"),
+    Text("advisories", "安全公告"),
+)
 
 
 def fill(voice: Voice, path: Path | None, *, refresh: bool) -> None:
-    """Fill the bundle of a topology, or only check it when it is there."""
+    """Build the package bundle for a topology, or verify it if it already exists."""
     import topology
     from govcloud.home import home_of
     from playbooks.controller.bundle.fill import bundle
@@ -34,7 +39,7 @@ def fill(voice: Voice, path: Path | None, *, refresh: bool) -> None:
         voice.table(Table(UPDATES, tuple(rows)))
         voice.say(Text(f"to patch the hosts: govcloud deploy {source}", f"更新主机：govcloud deploy {source}"))
     elif not made.fetched:
-        voice.say(Text("nothing to fetch: the bundle is whole", "没有需要下载的内容：软件包目录完整"))
+        voice.say(Text("nothing to download: the bundle is complete", "没有需要下载的内容：软件包目录完整"))
     size, took = made.size >> 20, span(time.monotonic() - began)
     voice.say(
         Text(

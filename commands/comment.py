@@ -1,4 +1,4 @@
-"""An answer as a Markdown comment for a merge request: the short answer, what changed, the rest folded."""
+"""Renders a result as a Markdown pull request comment: summary, changes, then collapsed details."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ if TYPE_CHECKING:
 
 MOST_ROWS = 50
 MOST_CHARACTERS = 32_000
-"""GitHub takes 65,536, and what `assess` and `validate` say may stand in one comment."""
+"""GitHub allows 65,536 characters, and the output of `assess` and `validate` may share one comment."""
 _SIGNS = {0: "✅", 6: "❔"}
 _DETAILS = Text("Details", "详情")
 _TOO_LONG = Text("The details are too long for a comment.", "详情过长，未列入评论。")
 _MARKS = re.compile(r"([\\`*_\[\]|~$#])")
 _FIRST = re.compile(r"^(\d*)([-+=.])")
-# what code hosts turn into mentions, references, emoji and links, though it is text
+# Positions in plain text where GitHub or GitLab would create a mention, reference, emoji or link.
 _ACTIVE = re.compile(
     r"(?<=[@%~])(?=\w)|(?<=[#!$&])(?=\d)|(?<=:)(?=//|(?:100|1234|[a-z+-][\w+-]*):)|(?<=www)(?=\.)", re.IGNORECASE
 )
 
 
 def comment(answer: Answer, lang: str) -> str:
-    """Return the comment; its first line is hidden and the same each time, so that a pipeline finds its own."""
+    """Return the comment. Its first line is a constant hidden marker by which a pipeline finds its earlier comment."""
     sign = _SIGNS.get(answer.exit_code, "❌")
     first, *others = [message.what for message in answer.messages[:1]] + list(answer.short)
     head = [marker(answer), f"{sign} **{escaped(first.say(lang))}**", *_said(others, lang)]
@@ -41,19 +41,19 @@ def comment(answer: Answer, lang: str) -> str:
 
 
 def marker(answer: Answer) -> str:
-    """Return the line that tells this comment from others: nothing of a name ends it early."""
+    """Return the HTML comment that identifies this comment, escaped so that a name cannot close it early."""
     name = " ".join(f"govcloud {answer.command} {answer.subject}".split())
     return f"<!-- {escape(name).replace('--', '-&#45;')} -->"
 
 
 def escaped(text: str) -> str:
-    """Return text that any Markdown shows as it is, on one line, and that calls nobody."""
+    """Return `text` on one line, escaped so that Markdown renders it literally and it mentions nobody."""
     quiet = _ACTIVE.sub("\N{ZERO WIDTH SPACE}", " ".join(text.split()))
     return _FIRST.sub(r"\1\\\2", _MARKS.sub(r"\\\1", escape(quiet, quote=False)))
 
 
 def drawn(table: Table, lang: str) -> str:
-    """Return a table with its first rows, and how many more there are."""
+    """Return a Markdown table of at most MAX_ROWS rows, followed by the number of omitted rows."""
     lines = [_row(table.columns, lang), "|---" * len(table.columns) + "|"]
     lines += [_row(row, lang) for row in table.rows[:MOST_ROWS]]
     if (left := len(table.rows) - MOST_ROWS) > 0:
@@ -67,7 +67,7 @@ def _row(cells: Iterable[Cell], lang: str) -> str:
 
 
 def _said(parts: Iterable[Text | Table], lang: str) -> Iterator[str]:
-    """Yield lines that follow each other as one list, those that are set in below the one before."""
+    """Yield Markdown blocks. Consecutive lines form one list, in which indented lines are nested."""
     for is_table, some in groupby(parts, lambda part: isinstance(part, Table)):
         if is_table:
             yield from (drawn(part, lang) for part in some if isinstance(part, Table) and part.rows)
@@ -80,6 +80,6 @@ def _item(line: str) -> str:
 
 
 def _cut(text: str, lang: str) -> str:
-    """Return the whole lines that fit."""
+    """Truncate at a line boundary and append a note that the details were omitted."""
     fits = text[:MOST_CHARACTERS].rpartition("\n")[0] if len(text) > MOST_CHARACTERS else text
     return f"{fits}\n\n{_TOO_LONG.say(lang)}"

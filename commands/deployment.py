@@ -1,4 +1,4 @@
-"""The whole way of `deploy`: build, configure, rebuild, patch, verify."""
+"""`govcloud deploy`: runs the phases build, configure, reimage, patch and verify."""
 
 from __future__ import annotations
 
@@ -21,22 +21,28 @@ if TYPE_CHECKING:
     from stacks.rollout.options import RunOptions
     from stacks.rollout.report import RunReport
 
-_PROOFS = (Text("service", "服务"), Text("proof", "验证"), Text("where", "位置"), Text("result", "结果"), Text("", ""))
+_PROOFS = (
+    Text("service", "服务"),
+    Text("smoke test", "验证项"),
+    Text("location", "位置"),
+    Text("result", "结果"),
+    Text("", ""),
+)
 _TIMER = Text(
-    "certificates end within 180 days; `govcloud secrets schedule PATH` writes a timer that renews them",
+    "certificates expire within 180 days; `govcloud secrets schedule PATH` writes a timer that renews them",
     "证书将在 180 天内到期；`govcloud secrets schedule PATH` 可生成自动续期的定时器",
 )
 
 
 @dataclass(frozen=True)
 class DeployReport:
-    """What the phases did; None for a phase that did not run."""
+    """The results of the deployment phases; None for a phase that did not run."""
 
     build: RunReport
     configure: ConfigureReport | None = None
     verify: VerifyReport | None = None
     halted: GovcloudError | None = None
-    """why a phase did not begin, where an earlier one has something to say as well"""
+    """The error that stopped a later phase; kept here so that the results of earlier phases are still reported."""
     reimage: Rollout | None = None
     patch: Rollout | None = None
     removed: Sequence[dict[str, str]] = ()
@@ -49,7 +55,7 @@ class DeployReport:
 
     @property
     def exit_code(self) -> int:
-        """The gravest of the phases."""
+        """The highest exit code of all phases."""
         return max(told.exit_code for told in (*self._phases, self.halted) if told)
 
     @property
@@ -58,7 +64,7 @@ class DeployReport:
         return (*told, self.halted) if self.halted else told
 
     def document(self) -> dict[str, Any]:
-        """Return the document of the build, with those of the other phases in it."""
+        """Return the JSON document of the build phase, with the other phases nested in it."""
         from stacks.rollout.report import error_document
 
         built = self.build.document()
@@ -77,7 +83,7 @@ class DeployReport:
 
 @dataclass(frozen=True)
 class HostOptions:
-    """What `deploy` was asked to do on hosts."""
+    """The options of `deploy` that apply to hosts."""
 
     limit: tuple[str, ...] = ()
     move_data: bool = False
@@ -86,10 +92,10 @@ class HostOptions:
 
 
 def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: PlayTerminal) -> DeployReport:
-    """Go the whole way, or as far as `build.until` says; what one phase could not do does not hold up the rest.
+    """Run the deployment phases up to `build.until`.
 
-    Hosts are configured also where a site is dead; they are rebuilt and patched, and services prove themselves, where
-    configuring left nothing open.
+    Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
+    configuration succeeded completely.
     """
     from health.preflight.preflight import refuse_unbuildable
     from playbooks.controller.configure import configure
@@ -129,7 +135,7 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: PlayTerm
 
 
 def prove(path: Path, terminal: PlayTerminal) -> VerifyReport | None:
-    """Let every service prove itself all of whose hosts are configured; None where there is none."""
+    """Smoke-test every service whose hosts are all configured. Return None if there is no such service."""
     from health.proofs.verify import verify
     from operations.maintenance.running import Running
     from playbooks.controller.configured import complete_services
@@ -151,6 +157,6 @@ def deploy_tables(report: DeployReport) -> Iterator[Table]:
 
 
 def verify_table(report: VerifyReport) -> Table:
-    """Return one row per proof."""
+    """Return a table with one row per smoke test."""
     rows = tuple((row.subject, row.rule, row.where, str(row.verdict), row.message) for row in report.rows)
     return Table(_PROOFS, rows)

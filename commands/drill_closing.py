@@ -1,4 +1,4 @@
-"""What a drill that is over promised and what was measured, as a table and as a document."""
+"""The summary of a finished drill: objectives next to measurements, as a table and as JSON."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ _COUNTS = ("acknowledged", "lost", "recovered", "unexpected", "indeterminate_pre
 
 
 def closing(report: Mapping[str, Any], verdict: str, page: str) -> dict[str, Any]:
-    """Return the facts of a run from its report's document; what was not measured is None.
+    """Return the summary of a run, extracted from its report document. Values that were not measured are None.
 
-    {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report}, and
-    `objects` where the run wrote any.
+    The keys are {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report},
+    plus `objects` if the run wrote to object storage.
     """
     ledger = report.get("ledger")
     return {
@@ -36,8 +36,8 @@ def closing(report: Mapping[str, Any], verdict: str, page: str) -> dict[str, Any
 
 
 def closing_table(facts: Mapping[str, Any]) -> Table:
-    """Return what `closing` returned for a reader."""
-    heads = (Text("what", "项目"), Text("promised", "承诺"), Text("measured", "实测"))
+    """Return the result of `summarize_run` as a table."""
+    heads = (Text("metric", "项目"), Text("objective", "目标"), Text("measured", "实测"))
     several = share_a_kind(row["kind"] for row in facts["clients"])
     rows: list[tuple[Cell, ...]] = []
     rows.append((Text("all clients (RTO)", "全部客户端（RTO）"), _promise(facts), seconds_of(facts["whole"])))
@@ -49,7 +49,7 @@ def closing_table(facts: Mapping[str, Any]) -> Table:
     rows += [
         (Text("acknowledged rows lost", "丢失的已确认记录"), _rows_promise(facts), lost_of(facts["rows"])),
         *(row for store in facts.get("objects", ()) for row in _objects(store)),
-        (Text("all well after healing", "撤除后全部恢复"), "", rejoined),
+        (Text("time to healthy after heal", "撤除故障后恢复健康用时"), "", rejoined),
         (Text("verdict", "结论"), "", VERDICTS[facts["verdict"]]),
         (Text("report", "报告"), "", facts["report"]),
     ]
@@ -58,7 +58,7 @@ def closing_table(facts: Mapping[str, Any]) -> Table:
 
 def _objects(store: Mapping[str, Any]) -> Iterable[tuple[Cell, ...]]:
     name, lost, told, found = (store[key] for key in ("service", "lost", "acknowledged", "found"))
-    counted = Text(f"{lost} of {told}, {found} found again", f"{lost}（共 {told} 个，找回 {found} 个）")
+    counted = Text(f"{lost} of {told}, {found} read back", f"{lost}（共 {told} 个，读回 {found} 个）")
     yield Text(f"objects lost ({name})", f"丢失的对象（{name}）"), Text("none", "不得丢失"), counted
     if (pause := store["longest_pause_s"]) is not None:
         yield Text("  longest pause", "  最长停顿"), "", Text(f"{pause:.1f} s", f"{pause:.1f} 秒")
@@ -76,7 +76,7 @@ def _outage(document: Mapping[str, Any] | None) -> dict[str, Any] | None:
 
 
 def _by_kind(outages: Iterable[Mapping[str, Any]]) -> Iterable[dict[str, Any]]:
-    """Yield one row per service and kind: the worst of its clients, and all their attempts."""
+    """Yield one row per service and client kind: the worst outage of its clients and their total attempts."""
     groups: dict[tuple[str, str], list[Mapping[str, Any]]] = {}
     for one in outages:
         groups.setdefault((one["service"], one["kind"]), []).append(one)
@@ -93,7 +93,7 @@ def _by_kind(outages: Iterable[Mapping[str, Any]]) -> Iterable[dict[str, Any]]:
 def _promise(facts: Mapping[str, Any]) -> Text:
     promised = facts["promised"] or {}
     if promised.get("outage") == "none":
-        return Text("nobody notices", "客户端无感")
+        return Text("no outage", "客户端无感")
     limit = promised.get("rto_s")
     return NOTHING if limit is None else Text(f"at most {limit:g} s", f"不超过 {limit:g} 秒")
 

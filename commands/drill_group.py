@@ -1,4 +1,4 @@
-"""The commands of `govcloud drill`: parse, call, exit."""
+"""Typer definitions of the `govcloud drill` commands."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What happens in a drill, each event on one line."""
+"""Formats each journal event of a drill as one line of text."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from topology.language.labels import TARGETS, VERDICTS
 if TYPE_CHECKING:
     from dr_drills.evidence.journal.event import Event
 
-NEVER = Text("did not come back", "没有恢复")
+NEVER = Text("did not recover", "没有恢复")
 NOT_MEASURED = Text("not measured", "未测得")
 
 
 def line_of(event: Event) -> Text:
-    """Return an event as people read it; one that has no words of its own here has those of the report."""
+    """Return an event as one line. Event kinds without a formatter here use their label from the report."""
     told = _LINES.get(event.kind)
     return told(event.data) if told else _other(event)
 
 
 def seconds_of(outage: Mapping[str, Any] | None) -> Text:
-    """Return an outage as `27.7 s (27.6 to 27.7)`, or that it did not end or was not noticed."""
+    """Format an outage as `27.7 s (27.6 to 27.7)`, or say that it never ended or that there was none."""
     if not outage or not outage.get("attempts"):
         return NOT_MEASURED
     seconds = outage.get("seconds")
@@ -34,11 +34,11 @@ def seconds_of(outage: Mapping[str, Any] | None) -> Text:
     told = Text(f"{seconds:.1f} s ({low:.1f} to {high:.1f})", f"{seconds:.1f} 秒（{low:.1f} 至 {high:.1f}）")
     if outage.get("held", True):
         return told
-    return Text(f"{told.en}, not seen to stay", f"{told.zh}，未能确认持续稳定")
+    return Text(f"{told.en}, not confirmed stable", f"{told.zh}，未能确认持续稳定")
 
 
 def lost_of(ledger: Mapping[str, Any] | None) -> Text:
-    """Return how many acknowledged rows are gone."""
+    """Format the number of acknowledged rows that were lost."""
     if not ledger:
         return NOT_MEASURED
     lost, told = ledger["lost"], ledger["acknowledged"]
@@ -54,17 +54,17 @@ def _other(event: Event) -> Text:
 
 
 def _began(data: Mapping[str, Any]) -> Text:
-    return Text(f"the run begins: {data['run']}", f"演练开始：{data['run']}")
+    return Text(f"run started: {data['run']}", f"演练开始：{data['run']}")
 
 
 def _gate(data: Mapping[str, Any]) -> Text:
     found, reason = "; ".join(data.get("remarks") or ()), data.get("reason")
     if found:
-        return Text(f"not well: {found}", f"状态异常：{found}")
+        return Text(f"unhealthy: {found}", f"状态异常：{found}")
     if reason:
-        en, zh = ("agreed", "通过") if data.get("passed") else ("NOT agreed", "未通过")
+        en, zh = ("gate passed", "门禁通过") if data.get("passed") else ("gate REFUSED", "门禁未通过")
         return Text(f"{en}: {reason['en']}", f"{zh}：{reason['zh']}")
-    return Text("all is well", "一切正常")
+    return Text("healthy", "一切正常")
 
 
 def _phase(data: Mapping[str, Any]) -> Text:
@@ -90,7 +90,7 @@ def _aimed(data: Mapping[str, Any]) -> Text:
 def _faulty(en: str, zh: str) -> Callable[[Mapping[str, Any]], Text]:
     def told(data: Mapping[str, Any]) -> Text:
         aimed, took = _aimed(data), data.get("seconds")
-        more = Text(f" ({took:.1f} s)", f"({took:.1f} 秒)") if isinstance(took, float) else NOTHING
+        more = Text(f" ({took:.1f} s)", f"（{took:.1f} 秒）") if isinstance(took, float) else NOTHING
         return Text(f"{en}: {aimed.en}{more.en}", f"{zh}：{aimed.zh}{more.zh}")
 
     return told
@@ -126,8 +126,8 @@ def _step_doubt(data: Mapping[str, Any]) -> Text:
     detail = data.get("detail") or {}
     took = data["seconds"]
     return Text(
-        f"step {data['step']}: NOT PROVEN, {took:.1f} s: {detail.get('en', '')}",
-        f"步骤 {data['step']}：未证实，{took:.1f} 秒：{detail.get('zh', '')}",
+        f"step {data['step']}: OUTCOME UNKNOWN, {took:.1f} s: {detail.get('en', '')}",
+        f"步骤 {data['step']}：结果未知，{took:.1f} 秒：{detail.get('zh', '')}",
     )
 
 
@@ -135,7 +135,7 @@ def _approval(data: Mapping[str, Any]) -> Text:
     who, party = data.get("who", "?"), (data.get("approvers") or {}).get("party")
     if party:
         return Text(f"approved by {who}, listed by {party}", f"批准人：{who}，由 {party} 列入名单")
-    return Text(f"approved by {who}; nobody vouches for who may approve", f"批准人：{who}；批准人名单无人担保")
+    return Text(f"approved by {who}; the approvers list is unsigned", f"批准人：{who}；批准人名单未经签署")
 
 
 def _measured(data: Mapping[str, Any]) -> Text:
@@ -145,7 +145,7 @@ def _measured(data: Mapping[str, Any]) -> Text:
 
 def _over(data: Mapping[str, Any]) -> Text:
     verdict = VERDICTS[data["verdict"]]
-    return Text(f"the run is over: {verdict.en}", f"演练结束：{verdict.zh}")
+    return Text(f"run finished: {verdict.en}", f"演练结束：{verdict.zh}")
 
 
 _LINES: dict[str, Callable[[Mapping[str, Any]], Text]] = {
@@ -154,7 +154,7 @@ _LINES: dict[str, Callable[[Mapping[str, Any]], Text]] = {
     "phase-began": _phase,
     "phase-ended": _phase_over,
     "fault-intent": _faulty("injecting", "正在注入故障"),
-    "fault-injected": _faulty("in force", "故障已注入"),
+    "fault-injected": _faulty("injected", "故障已注入"),
     "step-intent": _step,
     "step-done": _step_over,
     "step-doubt": _step_doubt,
@@ -163,6 +163,6 @@ _LINES: dict[str, Callable[[Mapping[str, Any]], Text]] = {
     "healed": _healed,
     "measured": _measured,
     "run-ended": _over,
-    "torn-tail": lambda _: Text("a torn line was cut off the journal", "日志残缺的末行已截去"),
-    "resumed": lambda _: Text("the run goes on", "继续演练"),
+    "torn-tail": lambda _: Text("removed an incomplete last line from the journal", "日志残缺的末行已截去"),
+    "resumed": lambda _: Text("run resumed", "继续演练"),
 }

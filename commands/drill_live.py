@@ -1,4 +1,4 @@
-"""A drill while it goes on: every event as it comes, and how the clients do."""
+"""Live output of a running drill: each event as it happens, and the status of the test clients."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 
 LOOK_S = 0.2
 PLAIN_S, LIVE_S = 10.0, 2.0
-"""How often the clients are told of when nothing changes: without a terminal, and on one."""
+"""Interval between client status lines while nothing changes: without a terminal, and on a terminal."""
 _TIME = "{:7.1f} s  "
 _ROOM = WIDTH - len(_TIME.format(0.0))
 
 
 class Watched(Protocol):
-    """The outside clients at work."""
+    """The running test clients and their request attempts."""
 
     @property
     def clients(self) -> Sequence[Client]: ...
@@ -34,7 +34,7 @@ class Watched(Protocol):
 
 
 class Pace:
-    """Says when to tell of the clients: at once when a kind begins or stops failing, else every so many seconds."""
+    """Decides when to print client status: when a client kind starts or stops failing, otherwise periodically."""
 
     def __init__(self, every_s: float, now_s: float) -> None:
         self._every_s, self._told_s = every_s, now_s
@@ -48,7 +48,7 @@ class Pace:
 
 
 class Timeline:
-    """Prints a run on stderr; `watch` returns the clients, None while there are none."""
+    """Prints a run's progress on stderr. `watch` returns the test clients, or None while none are running."""
 
     def __init__(
         self, voice: Voice, watch: Callable[[], Watched | None], seconds: Callable[[], float] = time.monotonic
@@ -74,7 +74,7 @@ class Timeline:
         self._note(line_of(event))
 
     def look(self) -> None:
-        """Print how the clients do if that is due."""
+        """Print the client status if it is due."""
         watch, now_s = self._watch(), self._seconds()
         if watch is None:
             return
@@ -93,7 +93,7 @@ class Timeline:
 
 
 def clipped(text: str, cells: int) -> str:
-    """Return a text on one line that takes at most so many columns of a terminal."""
+    """Return `text` on one line, truncated to `cells` terminal columns."""
     from rich.cells import cell_len, set_cell_size
 
     line = " ".join(text.splitlines())

@@ -1,4 +1,4 @@
-"""What is shown of drills: scenarios, plans, and the runs there were."""
+"""Tables of drill scenarios, drill plans and past runs."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ if TYPE_CHECKING:
 
 
 def scenario_table(scenarios: Iterable[Scenario]) -> Table:
-    """Return one row per scenario."""
+    """Return a table with one row per scenario."""
     heads = (
         Text("scenario", "场景"),
-        Text("what", "内容"),
-        Text("needs", "需要"),
+        Text("description", "内容"),
+        Text("required options", "所需选项"),
         Text("recovery", "恢复方式"),
-        Text("clients notice", "客户端感知"),
+        Text("client outage", "客户端中断"),
     )
     rows = tuple(
         (
@@ -32,7 +32,7 @@ def scenario_table(scenarios: Iterable[Scenario]) -> Table:
             Text(one.title.en, one.title.zh),
             " ".join(f"--{need}" for need in one.needs),
             one.recovery.by,
-            Text("no", "否") if one.expect.outage == "none" else Text("within the tier's RTO", "在等级 RTO 内"),
+            Text("none", "无") if one.expect.outage == "none" else Text("within the tier's RTO", "在等级 RTO 内"),
         )
         for one in scenarios
     )
@@ -40,14 +40,14 @@ def scenario_table(scenarios: Iterable[Scenario]) -> Table:
 
 
 def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Table:
-    """Return one row per drill of a topology."""
+    """Return a table of the drills that a topology declares."""
     heads = (
         Text("drill", "演练"),
         Text("scenario", "场景"),
-        Text("of", "对象"),
+        Text("target", "对象"),
         Text("level", "级别"),
-        Text("when", "时间"),
-        Text("for at most", "时长上限"),
+        Text("schedule", "时间"),
+        Text("window", "时间窗口"),
     )
     rows = tuple(
         (
@@ -55,33 +55,33 @@ def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Ta
             one.scenario,
             " ".join(part for part in (one.site, one.carrier, one.service) if part),
             one.level,
-            calendars.get(name) or Text("by hand", "手动"),
+            calendars.get(name) or Text("manual", "手动"),
             duration(one.window),
         )
         for name, one in drills.items()
     )
-    return Table(heads, rows, title=Text("\nThe drills of this topology", "\n本拓扑的演练"))
+    return Table(heads, rows, title=Text("\nDrills declared in this topology", "\n本拓扑的演练"))
 
 
 def timeline_table(steps: Sequence[Foreseen], script: Script) -> Table:
-    """Return when each phase is expected, in seconds from the first fault."""
+    """Return the predicted start and duration of each phase, in seconds from the first fault."""
     from dr_drills.drills.forecast import timeline
     from dr_drills.evidence.phases import TITLES
 
-    heads = (Text("from", "起"), Text("takes", "历时"), Text("phase", "阶段"), Text("what", "内容"))
+    heads = (Text("start", "开始"), Text("duration", "历时"), Text("phase", "阶段"), Text("description", "内容"))
     rows = tuple((f"{at:.1f} s", f"{s:.1f} s", TITLES[phase], what) for phase, at, s, what in timeline(steps, script))
     return Table(heads, rows)
 
 
 def foreseen_table(steps: Sequence[Foreseen]) -> Table:
-    """Return why each step is done, what it may take, and which would be refused."""
+    """Return the table of planned steps: predicted time, timeout, unmet precondition and purpose."""
     heads = (
         Text("step", "步骤"),
         Text("predicted", "预计"),
-        Text("budget", "限时"),
+        Text("timeout", "限时"),
         Text("second person", "第二人"),
-        Text("refused", "条件不成立"),
-        Text("why", "原因"),
+        Text("unmet precondition", "未满足的前提"),
+        Text("purpose", "目的"),
     )
     rows = tuple(
         (
@@ -98,7 +98,7 @@ def foreseen_table(steps: Sequence[Foreseen]) -> Table:
 
 
 def run_rows(runs: Iterable[Run]) -> list[dict[str, Any]]:
-    """Return the runs for a document."""
+    """Return the runs as JSON rows."""
     return [
         {
             "run": run.name,
@@ -112,8 +112,8 @@ def run_rows(runs: Iterable[Run]) -> list[dict[str, Any]]:
 
 
 def run_table(runs: Iterable[Run]) -> Table:
-    """Return the runs for a reader."""
-    heads = (Text("run", "演练"), Text("began", "开始"), Text("verdict", "结论"), Text("open", "未结束"))
+    """Return the runs as a table."""
+    heads = (Text("run", "演练"), Text("started", "开始"), Text("verdict", "结论"), Text("unfinished", "未结束"))
     rows = tuple(
         (row["run"], row["began"] or "?", row["verdict"] or "-", Text("yes", "是") if row["open"] else NOTHING)
         for row in run_rows(runs)
@@ -122,7 +122,7 @@ def run_table(runs: Iterable[Run]) -> Table:
 
 
 def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
-    """Return the automatic failovers for a reader."""
+    """Return the automatic failovers as a table."""
     heads = (
         Text("time", "时间"),
         Text("service", "服务"),

@@ -1,4 +1,4 @@
-"""How the outside clients of a drill do, by kind, on one line."""
+"""Summarises the status of a drill's test clients on one line, grouped by client kind."""
 
 from __future__ import annotations
 
@@ -16,20 +16,21 @@ if TYPE_CHECKING:
 
 WIDTH = 120
 WINDOW_S = 3.0
-"""Pace and latency are those of the last seconds."""
+"""Throughput and latency are computed over this many most recent seconds."""
 KINDS: dict[str, Text] = {
     "writer": Text("writes", "写入"),
     "reader": Text("reads", "查询"),
     "citizen": Text("receipts", "回执"),
-    "resolver": Text("names", "域名"),
+    "resolver": Text("DNS", "域名解析"),
 }
 
 
 @dataclass(frozen=True)
 class Doing:
-    """How the clients of one kind do: `failing` of `clients` have had no acknowledgement, the worst for `since_s`.
+    """The current status of the test clients of one service and kind.
 
-    `per_s` are acknowledgements per second, `latency_s` their median; None when there was none lately.
+    `failing` of the `clients` get no acknowledgements, the worst of them for `since_s` seconds. `per_s` is
+    acknowledgements per second; `latency_s` is their median latency, or None if there was no recent one.
     """
 
     service: str
@@ -42,7 +43,7 @@ class Doing:
 
 
 def doings(clients: Iterable[Client], attempts: Callable[[str], Sequence[Attempt]], now_s: float) -> tuple[Doing, ...]:
-    """Return one row per service and kind, in the order of KINDS; kinds that have no attempt yet are left out."""
+    """Return one status per service and kind, in CLIENT_KINDS order. Kinds without an attempt yet are omitted."""
     groups: dict[tuple[str, str], list[Sequence[Attempt]]] = {}
     for client in clients:
         tried = attempts(client.name)
@@ -74,18 +75,18 @@ def _doing(service: str, kind: str, lanes: Sequence[Sequence[Attempt]], now_s: f
 
 
 def failing(rows: Iterable[Doing]) -> frozenset[tuple[str, str]]:
-    """Return the services and kinds of which any client fails."""
+    """Return the (service, kind) pairs that have a failing client."""
     return frozenset((row.service, row.kind) for row in rows if row.failing)
 
 
 def share_a_kind(kinds: Iterable[str]) -> bool:
-    """Tell whether a kind is there twice, so that only the name of its service tells one from the other."""
+    """Return whether a client kind occurs twice, in which case output must also name the service."""
     counts = Counter(kinds)
     return any(number > 1 for number in counts.values())
 
 
 def lines(rows: Sequence[Doing], width: int = WIDTH) -> list[Text]:
-    """Return one line, or one per service, with its name, where services have clients of the same kind."""
+    """Return one status line, or one line per service if several services have clients of the same kind."""
     if not share_a_kind(row.kind for row in rows):
         return [_line("", rows, width)] if rows else []
     services = dict.fromkeys(row.service for row in rows)
@@ -111,9 +112,9 @@ def _told(row: Doing, *, short: bool) -> Text:
     of = Text("", "")
     if row.clients > 1:
         part = f"{row.failing}/{row.clients}" if short else f"{row.failing} of {row.clients}"
-        of = Text(f" ({part})", f"({row.failing}/{row.clients})")
-    word = "FAIL" if short else "FAIL since"
-    return Text(f"{name.en} {word} {since}{of.en}", f"{name.zh} 失败 已 {since}{of.zh}")
+        of = Text(f" ({part})", f"（{row.failing}/{row.clients}）")
+    word = "FAIL" if short else "FAIL for"
+    return Text(f"{name.en} {word} {since}{of.en}", f"{name.zh} 已失败 {since}{of.zh}")
 
 
 def _ms(seconds: float) -> str:

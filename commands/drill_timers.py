@@ -1,4 +1,4 @@
-"""The command that writes systemd timers for the drills of a topology."""
+"""`govcloud drill schedule`: write systemd timers for the drills of a topology."""
 
 from __future__ import annotations
 
@@ -38,8 +38,8 @@ def _await_approvals(voice: Voice, drills: list[str], home: Home, folder: Path) 
     names = ", ".join(drills)
     voice.note(
         Text(
-            f"{names}: rows may be lost, so a run is refused unless a second person has signed its plan in the 24 hours"
-            f" before it: govcloud drill plan, then govcloud drill approve ... --to {folder}",
+            f"{names}: may lose data, so each run needs a second person's approval of its plan, at most 24 hours old."
+            f" Run govcloud drill plan, then govcloud drill approve ... --to {folder}",
             f"{names}：可能丢失数据，每次须由第二人在此前 24 小时内对计划签名，否则拒绝执行："
             f"govcloud drill plan，再 govcloud drill approve ... --to {folder}",
         )

@@ -1,4 +1,4 @@
-"""The drill commands: what there is, what would happen, run, take up again, heal, schedule."""
+"""Implementation of the `govcloud drill` commands: list, show, plan, run, approve, vouch, resume, heal, history."""
 
 from __future__ import annotations
 
@@ -29,13 +29,16 @@ if TYPE_CHECKING:
 
 VERDICTS: dict[str, GovcloudError | None] = {
     "pass": None,
-    "fail": AnswerNo(Text("the drill failed", "演练未通过")),
-    "unknown": OutcomeUnknown(Text("the drill proved nothing: its verdict is unknown", "演练未能得出结论：结果未知")),
+    "fail": AnswerNo(Text("the drill failed", "演练未通过"), code="drill-failed"),
+    "unknown": OutcomeUnknown(
+        Text("the drill was inconclusive: its verdict is unknown", "演练未能得出结论：结果未知"),
+        code="drill-inconclusive",
+    ),
 }
 
 
 def listing(voice: Voice, path: Path | None = None) -> int:
-    """Show the scenarios there are, and the drills that a topology has of them."""
+    """List the available scenarios and, given a topology, the drills that it declares."""
     from dr_drills.drills.scenarios.catalogue import named, names
     from topology.language.time_zones import drill_calendars
     from topology.load import load_cloud
@@ -60,7 +63,7 @@ def show(voice: Voice, name: str) -> int:
 
 
 def plan(voice: Voice, path: Path, name: str, asked: Asked) -> int:
-    """Show what a drill would do and how long it should take; touches nothing."""
+    """Show a drill's steps and predicted times without changing anything."""
     from dr_drills.drills.planning import plan_drill
 
     planned = plan_drill(path, name, asked, lab_of, voice.note)
@@ -84,7 +87,7 @@ def plan(voice: Voice, path: Path, name: str, asked: Asked) -> int:
 
 
 def run(voice: Voice, path: Path, name: str, asked: Asked) -> int:
-    """Run a drill and write its report; the exit code says its verdict."""
+    """Run a drill and write its report. The exit code reflects the verdict."""
     from dr_drills.drills.drill import begun
     from dr_drills.drills.planning import plan_drill
 
@@ -105,17 +108,17 @@ def approve(voice: Voice, path: Path, plan: str, who: str, key: Path, to: Path |
 
 
 def vouch(voice: Voice, path: Path, site: str, who: str, key: Path, to: Path | None) -> int:
-    """Sign that the databases of a lost site are off, as who saw it."""
+    """Sign and write an attestation that the databases of a lost site are powered off."""
     from dr_drills.drills.attestation import vouch as sign
 
     file = sign(path, site, who, key, to)
     voice.document({"ok": True, "exit_code": 0, "vouched": str(file)})
-    voice.say(Text(f"signed: {file}", f"已签名：{file}"))
+    voice.say(Text(f"power-off attestation: {file}", f"断电确认文件：{file}"))
     return 0
 
 
 def resume(voice: Voice, path: Path, name: str, asked: Asked) -> int:
-    """Go on with a run whose controller died."""
+    """Resume a run whose controller died."""
     from dr_drills.drills.drill import resumed
 
     with resumed(path, name, asked, lab_of, voice.note) as there:
@@ -123,7 +126,7 @@ def resume(voice: Voice, path: Path, name: str, asked: Asked) -> int:
 
 
 def heal(voice: Voice, path: Path, name: str) -> int:
-    """Undo every fault of a run, or of all that are not over, and say what is left or unknown."""
+    """Undo the faults of one run, or of all unfinished runs, and report those that remain or cannot be checked."""
     from dr_drills.drills.drill import heal as undo
 
     healed = undo(path, name, lab_of, Timeline(voice, lambda: None).tell, voice.note)
@@ -132,17 +135,17 @@ def heal(voice: Voice, path: Path, name: str) -> int:
     voice.document({"ok": not code, "exit_code": code, "runs": list(healed.runs), "left": rows})
     for fault in healed.left:
         words = f"{fault.fault} {fault.kind} {fault.name}"
-        voice.note(Text(f"still in force: {words}", f"仍未撤除：{words}"))
+        voice.note(Text(f"fault still active: {words}", f"仍未撤除：{words}"))
     if healed.unasked:
         voice.note(healed.unasked.failure().say(voice.lang))
     if not code:
         number = len(healed.runs)
-        voice.say(Text(f"nothing is left in force ({number} run(s))", f"没有残留故障（{number} 次演练）"))
+        voice.say(Text(f"no faults remain ({number} run(s))", f"没有残留故障（{number} 次演练）"))
     return code
 
 
 def tell_faults(voice: Voice, path: Path) -> None:
-    """Say on one line what a drill has broken here and not undone; what is wrong with the topology others say."""
+    """Warn about injected faults that are still active. Topology errors are left for the calling command to report."""
     from dr_drills.drills.runs import drills_folder, in_force_since
     from govcloud.home import home_of
     from topology.load import load_cloud
@@ -177,7 +180,7 @@ def _rehearse(voice: Voice, there: OpenRun) -> int:
 
 
 def _close(voice: Voice, ended: Ended) -> int:
-    """Show how a run ended and return the exit code of its verdict."""
+    """Print the result of a run and return the exit code for its verdict."""
     failure = VERDICTS[ended.verdict]
     code = failure.exit_code if failure else 0
     voice.document({"ok": failure is None, "exit_code": code, **ended_run(voice, ended)})
@@ -187,7 +190,7 @@ def _close(voice: Voice, ended: Ended) -> int:
 
 
 def ended_run(voice: Voice, ended: Ended) -> dict[str, Any]:
-    """Show what was promised and what was measured, and return it as JSON values."""
+    """Print a run's objectives and measurements, and return them as JSON values."""
     facts = closing(ended.report, ended.verdict, str(ended.page))
     voice.table(closing_table(facts))
     for row in ended.reasons:

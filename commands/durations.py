@@ -1,4 +1,4 @@
-"""Lengths of time as people read them."""
+"""Formats durations for display."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ def span(seconds: float) -> str:
 
 
 def paused(what: Text, seconds: float | None, *, stop: bool) -> Text:
-    """Return what happens to servers, and how long their database takes no writes if it does `stop` taking them."""
+    """Append the expected write outage to `what`, a description of a server change, if `stop` is true."""
     if not stop:
         return what
-    en = "until each is back" if seconds is None else f"for up to {seconds:.0f} s"
+    en = "until each server is back" if seconds is None else f"for up to {seconds:.0f} s"
     zh = "在各服务器恢复之前" if seconds is None else f"最长 {seconds:.0f} 秒"
     return Text(f"{what.en}, one at a time; no writes {en}", f"{what.zh}，逐台进行；{zh}无法写入")

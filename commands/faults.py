@@ -1,4 +1,4 @@
-"""The commands that cut, slow and heal the lab, and what is shown of its lines."""
+"""`govcloud lab cut`, `lab slow` and `lab heal`, and the table of the lab's WAN links."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 _STATES = {
     "up": Text("up", "正常"),
-    "slow": Text("slow", "减速"),
+    "slow": Text("degraded", "劣化"),
     "cut": Text("cut", "已切断"),
     "down": Text("down", "停止"),
 }
@@ -63,20 +63,20 @@ def heal(voice: Voice, path: Path, targets: Targets) -> int:
 
 
 def _tell(voice: Voice, path: Path, faults: Sequence[Fault]) -> int:
-    """Show the faults that are in force now."""
+    """Print the faults that are currently active."""
     voice.document({"ok": True, "exit_code": 0, "faults": fault_rows(faults)})
     for fault in faults:
         place = f"{fault.site}/" if fault.site else ""
         name = f"{fault.kind} {place}{fault.name}"
         voice.say(
-            Text(f"cut off: {name}", f"已切断：{name}")
+            Text(f"disconnected: {name}", f"已切断：{name}")
             if fault.act == "cut"
-            else Text(f"slowed down: {name} ({_slowed(fault)})", f"已减速：{name}（{_slowed(fault)}）")
+            else Text(f"degraded: {name} ({_slowed(fault)})", f"已劣化：{name}（{_slowed(fault)}）")
         )
     if faults:
         voice.note(Text(f"to undo it: govcloud lab heal {path}", f"恢复：govcloud lab heal {path}"))
     else:
-        voice.say(Text("nothing is cut or slowed down", "没有切断或减速"))
+        voice.say(Text("no network faults are active", "当前没有网络故障"))
     return 0
 
 
@@ -88,22 +88,22 @@ def _slowed(fault: Fault) -> str:
 
 
 def fault_rows(faults: Sequence[Fault]) -> list[dict[str, Any]]:
-    """Return the faults for a document."""
+    """Return the faults as JSON rows."""
     return [{key: value for key, value in asdict(fault).items() if key != "taps"} for fault in faults]
 
 
 def line_rows(lines: Sequence[LineStatus]) -> list[dict[str, Any]]:
-    """Return the lines for a document."""
+    """Return the links as JSON rows."""
     return [asdict(line) for line in lines]
 
 
 def line_table(lines: Sequence[LineStatus]) -> Table:
-    """Return the lines for a reader; latency is one way."""
+    """Return the links as a table. Latency is one-way."""
     heads = (
-        Text("line", "线路"),
+        Text("link", "线路"),
         Text("state", "状态"),
-        Text("ms", "时延 ms"),
-        Text("lost", "丢包"),
+        Text("latency ms", "时延 ms"),
+        Text("loss", "丢包"),
         Text("Mbit/s", "Mbit/s"),
         Text("carrier", "运营商"),
         Text("transit", "可转接"),

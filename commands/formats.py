@@ -1,4 +1,4 @@
-"""What `validate` and `assess` answer, in every format that people and pipelines ask for."""
+"""The result of `validate` and `assess`, and its output as text, JSON, SARIF, JUnit or Markdown."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Answer:
-    """`said` is the whole answer for a terminal; for a comment it is `short`, `changed`, and the rest folded.
+    """The result of `validate` or `assess`, independent of the output format.
 
-    `suites` hold the findings of each topology, `no` are the severities that fail, `subject` is what was asked about.
+    A terminal shows `terminal_output`. A pull request comment shows `summary`, `changed`, and `details` collapsed.
+    `suites` hold the findings of each topology; `subject` is the path that was checked.
     """
 
     command: str
@@ -43,7 +44,7 @@ class Answer:
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """Every finding once, in the order of the questions."""
+        """All findings without duplicates, in the order of the test cases."""
         return tuple(dict.fromkeys(one for suite in self.suites for case in suite.cases for one in case.findings))
 
 
@@ -80,7 +81,7 @@ ENDINGS = {".json": Format.JSON, ".sarif": Format.SARIF, ".xml": Format.JUNIT, "
 
 @dataclass(frozen=True)
 class Wanted:
-    """The format on stdout, the files that hold the answer, too, and whether a page is to be written or opened."""
+    """The requested outputs: the format on stdout, additional files, and whether to write or open an HTML report."""
 
     shape: Format = Format.TEXT
     files: tuple[Path, ...] = ()
@@ -91,12 +92,14 @@ class Wanted:
         for file in self.files:
             if file.suffix not in ENDINGS:
                 known = ", ".join(ENDINGS)
-                what = Text(f"its ending names no format: {known}", f"文件后缀不对应任何格式：{known}")
-                raise WrongUsage(what, where=str(file))
+                what = Text(
+                    f"unknown output file extension; use one of {known}", f"未知的输出文件后缀；请使用 {known} 之一"
+                )
+                raise WrongUsage(what, code="output-format-unknown", where=str(file))
 
 
 def give(voice: Voice, answer: Answer, wanted: Wanted) -> int:
-    """Write and print an answer and return its exit code."""
+    """Write a result to the requested files, print it and return its exit code."""
     write(answer, wanted.files, voice.lang)
     shape = Format.JSON if voice.as_json else wanted.shape
     if shape in FORMATS:
@@ -109,7 +112,7 @@ def give(voice: Voice, answer: Answer, wanted: Wanted) -> int:
 
 
 def write(answer: Answer, files: Iterable[Path], lang: str) -> None:
-    """Write an answer to files, each in the format of its ending."""
+    """Write a result to files, each in the format that its extension selects."""
     for file in files:
         file.write_text(f"{FORMATS[ENDINGS[file.suffix]](answer, lang)}\n", encoding="utf-8")
 

@@ -1,4 +1,4 @@
-"""Registers commands so that every one speaks, fails and exits alike."""
+"""Command registration that gives every command the same global options, error output and exit codes."""
 
 from __future__ import annotations
 
@@ -28,11 +28,14 @@ class Lang(StrEnum):
 
 
 class Defect(GovcloudError):
-    """Something we did not foresee: ours to repair, not the user's."""
+    """An unexpected exception: a bug in govcloud, not a user error."""
+
+    code = "internal-error"
 
 
 AsJson = Annotated[
-    bool, typer.Option("--json", help=Text("one JSON document on stdout", "标准输出为一个 JSON 文档").say(LANG))
+    bool,
+    typer.Option("--json", help=Text("print one JSON document on stdout", "在标准输出打印一个 JSON 文档").say(LANG)),
 ]
 Spoken = Annotated[
     Lang | None,
@@ -60,7 +63,7 @@ Version = Annotated[
 
 
 def command(app: typer.Typer, name: str, group: str = "") -> Callable[[Callable[..., int | None]], Callable[..., None]]:
-    """Register a function `(voice, ...) -> exit code or None`; its help comes from the table of words."""
+    """Register a function `(console, ...) -> exit code or None` as a command, with its help from COMMAND_HELP."""
     words = WORDS[f"{group} {name}".strip()]
 
     def register(function: Callable[..., int | None]) -> Callable[..., None]:
@@ -72,7 +75,7 @@ def command(app: typer.Typer, name: str, group: str = "") -> Callable[[Callable[
 
 
 def application(about: Words) -> typer.Typer:
-    """Return the root of all commands."""
+    """Return the root Typer application."""
     return typer.Typer(
         name="govcloud",
         rich_markup_mode=None,
@@ -88,7 +91,7 @@ def _epilog(examples: tuple[str, ...]) -> str:
 
 
 def group(name: str) -> typer.Typer:
-    """Return a new group of commands, which its parent adds."""
+    """Return a new command group. The caller adds it to the root application."""
     words = GROUPS[name]
     return typer.Typer(name=name, help=words.text.say(LANG), rich_markup_mode=None, epilog=_epilog(words.examples))
 
@@ -121,14 +124,14 @@ def _framed(function: Callable[..., int | None]) -> Callable[..., None]:
 
 
 def _quiet_libraries(*, debug: bool) -> None:
-    """Keep what libraries log off the terminal, where it would stand between our messages."""
+    """Suppress library logging unless debugging, so that it does not mix with govcloud's own messages."""
     import logging
 
     logging.basicConfig(level=logging.INFO if debug else logging.CRITICAL + 1)
 
 
 def run(voice: Voice, work: Callable[[], int | None]) -> int:
-    """Do the work of a command and return its exit code; no exception gets past."""
+    """Run a command and return its exit code. Every exception is printed as an error message."""
     try:
         return work() or 0
     except typer.Exit as end:
@@ -136,18 +139,19 @@ def run(voice: Voice, work: Callable[[], int | None]) -> int:
     except GovcloudError as error:
         return voice.fail(error)
     except KeyboardInterrupt as error:
-        return voice.fail(_caused(Interrupted(Text("interrupted", "已中断")), error))
+        return voice.fail(_caused(Interrupted(Text("interrupted", "已中断"), code="keyboard-interrupt"), error))
     except OSError as error:
         return voice.fail(of_system(error))
-    except Exception as error:  # noqa: BLE001 - a user must never meet a traceback without --debug
+    except Exception as error:  # noqa: BLE001 - tracebacks are shown only with --debug
         return voice.fail(_caused(_defect(error), error))
 
 
 def _defect(error: Exception) -> Defect:
     detail = f"{type(error).__name__}: {error}"
-    what = Text(f"internal error, this is a defect: {detail}", f"内部错误，这是程序缺陷：{detail}")
+    what = Text(f"internal error (a bug in govcloud): {detail}", f"内部错误，这是程序缺陷：{detail}")
     return Defect(
-        what, fix=Text("run it again with --debug and report what it prints", "请加 --debug 重新执行并反馈输出内容")
+        what,
+        fix=Text("run the command again with --debug and report the output", "请加 --debug 重新执行并反馈输出内容"),
     )
 
 
@@ -157,7 +161,7 @@ def _caused(failure: GovcloudError, cause: BaseException) -> GovcloudError:
 
 
 def start(app: typer.Typer, arguments: list[str]) -> int:
-    """Run the command line over `arguments` and return the exit code; wrong usage is 2."""
+    """Run the command line with `arguments` and return the exit code (2 for a usage error)."""
     voice = Voice(_asked(arguments), as_json="--json" in arguments, debug="--debug" in arguments)
 
     def work() -> int:
@@ -173,7 +177,7 @@ def start(app: typer.Typer, arguments: list[str]) -> int:
 
 
 def _asked(arguments: list[str]) -> str:
-    """Return the language for words about arguments that could not be understood."""
+    """Return the language to use for usage errors, which occur before Typer has parsed --lang."""
     named = [*arguments, *[a.partition("=")[2] for a in arguments if a.startswith("--lang=")]]
     after = named[named.index("--lang") + 1 :][:1] if "--lang" in named else named[len(arguments) :][:1]
     return language(os.environ, after[0] if after and after[0] in set(Lang) else None, sys.stdout)
@@ -184,7 +188,7 @@ def _usage(wrong: TyperException) -> WrongUsage:
     command_path = context.command_path if context else "govcloud"
     fix = Text(f"{command_path} --help", f"{command_path} --help")
     message = wrong.format_message()
-    return WrongUsage(Text(message, f"命令用法错误：{message}"), fix=fix)
+    return WrongUsage(Text(message, f"命令用法错误：{message}"), code="command-line-invalid", fix=fix)
 
 
 def main_of(app: typer.Typer) -> None:

@@ -1,4 +1,4 @@
-"""Finds the lab of a cloud on this machine, which alone can be broken on purpose."""
+"""Finds a cloud's lab on this machine. Faults can be injected only into a lab."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def lab_of(cloud: Cloud) -> Lab | None:
-    """Return what can break and fence the cloud's lab, None where it is not up on this machine."""
+    """Return fault injection and fencing access to the cloud's lab, or None if it is not running on this machine."""
     from dr_drills.drills.lab_access import Lab
     from lab.injector import LabInjector
     from lab.place import find_place

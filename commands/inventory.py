@@ -1,4 +1,4 @@
-"""Answers Ansible's dynamic inventory protocol, and writes what lets into hosts without this tool."""
+"""`govcloud inventory`: the Ansible dynamic inventory, and an export for logging in to hosts without govcloud."""
 
 from __future__ import annotations
 
@@ -26,13 +26,17 @@ def answer(voice: Voice, path: Path, *, listing: bool, host: str | None, out: Pa
 
     if [listing, host is not None, out is not None].count(True) != 1:
         raise WrongUsage(
-            Text("say either --list, --host NAME or --out DIR", "请指定 --list、--host NAME 或 --out DIR 之一"),
+            Text(
+                "specify exactly one of --list, --host NAME and --out DIR",
+                "请指定 --list、--host NAME 或 --out DIR 之一",
+            ),
+            code="inventory-mode-required",
             fix=Text(f"govcloud inventory {path} --list", f"govcloud inventory {path} --list"),
         )
     if out is not None:
         _write(voice, open_inventory(path, os.environ, voice.note, find_bundle), out)
         return
-    # Ansible enters the hosts when this command is over.
+    # Ansible connects after this command exits, so the SSH access must belong to the calling process.
     opened = open_inventory(path, os.environ, voice.note, find_bundle, owner=asker())
     if host is None:
         _warn(voice, opened.doors.values())
@@ -40,7 +44,11 @@ def answer(voice: Voice, path: Path, *, listing: bool, host: str | None, out: Pa
     elif host in opened.inventory.variables:
         found = host_document(opened.inventory, opened.doors, host)
     else:
-        raise WrongUsage(Text(f"the cloud has no host {host}", f"该云没有主机 {host}"), where=str(path))
+        raise WrongUsage(
+            Text(f"the cloud has no host {host}", f"该云没有主机 {host}"),
+            code="inventory-host-unknown",
+            where=str(path),
+        )
     voice.raw(json.dumps(found, ensure_ascii=False, indent=1))
 
 
@@ -50,14 +58,14 @@ def _write(voice: Voice, opened: Opened, folder: Path) -> None:
     hosts = write_folder(opened, folder)
     voice.note(
         Text(
-            f"{folder}: {len(hosts)} hosts, with their private keys: keep it locked away, on a second machine too",
+            f"{folder}: wrote {len(hosts)} hosts with private keys; store it securely, with a copy on a second machine",
             f"{folder}：{len(hosts)} 台主机及其私钥，请妥善保管，并在另一台机器上留存一份",
         )
     )
 
 
 def _warn(voice: Voice, doors: Iterable[Door]) -> None:
-    """Tell of jump hosts that let nobody through: of their reasons ssh shows nothing to Ansible."""
+    """Warn about jump hosts that cannot be used, because ssh does not pass the reason on to Ansible."""
     from inventories.jumps import open_jump
 
     for jump in dict.fromkeys(door.way.jump for door in doors if door.way and door.way.jump):

@@ -1,4 +1,4 @@
-"""The lab commands: call the room, show what it says."""
+"""`govcloud lab check`, `up`, `down` and `status`: call the `lab` package and print the results."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ _ON, _OFF = Text("on", "开机"), Text("off", "关机")
 _YES, _NO, _BY_UP = Text("yes", "是"), Text("MISSING", "缺少"), Text("installed by `lab up`", "由 lab up 安装")
 _STAGES = {
     "installed": Text("OpenStack is installed", "OpenStack 已安装"),
-    "checked": Text("the machine offers what is needed", "本机满足要求"),
-    "base": Text("the base system of the hosts is built", "主机基础系统已生成"),
-    "template": Text("the template is made", "模板已生成"),
+    "checked": Text("this machine meets the requirements", "本机满足要求"),
+    "base": Text("host base system built", "主机基础系统已生成"),
+    "template": Text("template created", "模板已生成"),
     "prepared": Text("prepared", "已准备"),
     "ready": Text("ready", "就绪"),
-    "published": Text("clouds.yaml is written", "clouds.yaml 已写出"),
+    "published": Text("clouds.yaml written", "clouds.yaml 已写出"),
 }
 _STATES = {
     "up": Text("up", "运行"),
@@ -47,14 +47,14 @@ def check(voice: Voice, path: Path | None) -> int:
     missing = [row for row in rows if not row.ok and not row.by_up]
     document = [{"id": r.id, "ok": r.ok, "by_up": r.by_up, "what": r.what.en, "fix": r.fix.en} for r in rows]
     voice.document({"ok": not missing, "exit_code": int(bool(missing)), "rows": document})
-    heads = (Text("what", "检查项"), Text("there", "具备"), Text("what to do", "处理办法"))
+    heads = (Text("requirement", "检查项"), Text("met", "具备"), Text("fix", "处理办法"))
     shown = tuple((r.what, _YES if r.ok else _BY_UP if r.by_up else _NO, "" if r.ok else r.fix) for r in rows)
     voice.table(Table(heads, shown))
     return int(bool(missing))
 
 
 def listener(voice: Voice) -> Callable[[str, str, float], None]:
-    """Return what tells the user of every stage that has ended: site, stage, seconds."""
+    """Return a callback `(site, stage, seconds)` that prints each finished stage."""
 
     def listen(site: str, stage: str, seconds: float) -> None:
         what = _STAGES.get(stage, Text(stage, stage))
@@ -82,7 +82,7 @@ def up(voice: Voice, path: Path, boot: Literal["services", "all"] | None) -> int
         )
     )
     if not raised.changed:
-        voice.say(Text("the lab is up already", "实验环境已在运行"))
+        voice.say(Text("the lab is already running", "实验环境已在运行"))
     if raised.hint:
         voice.note(raised.hint)
     return 0
@@ -131,10 +131,10 @@ def status(voice: Voice, path: Path) -> int:
     heads = (
         _SITE,
         Text("state", "状态"),
-        Text("answers", "应答服务"),
+        Text("APIs up", "可用 API"),
         Text("hosts", "主机"),
         Text("MiB", "内存 MiB"),
-        Text("up for", "运行时长"),
+        Text("uptime", "运行时长"),
     )
     shown = tuple(
         (r.site, _STATES[r.state], _answers(r.answers), _running(r.hosts), _mib(r), span(r.uptime_s)) for r in rows

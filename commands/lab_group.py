@@ -1,4 +1,4 @@
-"""The commands of `govcloud lab`: parse, call, exit."""
+"""Typer definitions of the `govcloud lab` commands."""
 
 from __future__ import annotations
 

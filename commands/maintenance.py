@@ -1,4 +1,4 @@
-"""What `plan` and `deploy` do about a cloud that runs already; little is imported for one without hosts."""
+"""The steps of `plan` and `deploy` that maintain a running cloud. Imports are lazy: a new cloud needs none of them."""
 
 from __future__ import annotations
 
@@ -25,11 +25,13 @@ if TYPE_CHECKING:
     from stacks.rollout.options import RunOptions
     from stacks.rollout.plan import PlanReport
 
-_TOOK, _REBOOTED = Text("took", "用时"), Text("the whole host", "整台主机")
+_TOOK, _REBOOTED = Text("duration", "用时"), Text("host rebooted", "整台主机")
 
 
 @dataclass
 class Maintenance:
+    """Maintenance of running hosts during `plan` and `deploy`: rolling changes, reimaging, patching and pruning."""
+
     path: Path
     terminal: PlayTerminal
     yes: bool = False
@@ -38,7 +40,7 @@ class Maintenance:
         return self._turns(service, servers, stop)
 
     def prepare(self, cloud: str) -> None:
-        """Do what has to be done before servers are stopped or deleted."""
+        """Reclaim etcd space and move roles off removed servers, before servers are stopped or deleted."""
         if _has_hosts(cloud):
             from operations.maintenance.etcd_space import reclaim_all
             from operations.maintenance.turns import hand_over_removed
@@ -75,7 +77,7 @@ class Maintenance:
         return patch(cloud, chosen_hosts(cloud.opened, options), self.confirm)
 
     def prune(self, options: RunOptions, *, dry: bool = False) -> list[dict[str, str]]:
-        """Return the additions that a refresh removes."""
+        """With --refresh, remove undeclared resources (with `dry`, only list them) and return them."""
         if not options.refresh:
             return []
         from stacks.rollout.prune import prune
@@ -93,15 +95,17 @@ class Maintenance:
         try:
             return [effect.document() for effect in outlook(self._open(), sites)]
         except GovcloudError as error:
-            self.terminal.note(Text(f"hosts were not planned: {error.what.en}", f"未能规划主机：{error.what.zh}"))
+            self.terminal.note(
+                Text(f"could not plan host changes: {error.what.en}", f"未能规划主机变更：{error.what.zh}")
+            )
             return None
 
     def confirm(self, what: Text) -> None:
         """Raise GateRefused unless the user agrees."""
         if self.yes:
             self.terminal.note(what)
-        elif not self.terminal.confirm(Text(f"{what.en}. Type yes to go on:", f"{what.zh}。输入 yes 继续："), "yes"):
-            raise GateRefused(Text(f"not confirmed: {what.en}", f"未确认：{what.zh}"))
+        elif not self.terminal.confirm(Text(f"{what.en}. Type yes to continue:", f"{what.zh}。输入 yes 继续："), "yes"):
+            raise GateRefused(Text(f"not confirmed: {what.en}", f"未确认：{what.zh}"), code="not-confirmed")
 
     @cached_property
     def _turns(self) -> Turns:
@@ -110,7 +114,7 @@ class Maintenance:
         return Turns(self._open())
 
     def _open(self) -> Running:
-        """Open the cloud anew: each phase changes what is built and configured."""
+        """Load the cloud again each time, because every phase changes what is deployed and configured."""
         from operations.maintenance.running import Running
 
         return Running(self.path, self.terminal.note)
@@ -125,7 +129,7 @@ def _has_hosts(cloud: str) -> bool:
 
 @dataclass(frozen=True)
 class WholePlan:
-    """The plan of the stacks, and what would happen on hosts; None where that could not be found out."""
+    """The result of `govcloud plan`: stack changes and host changes. `hosts` is None if they could not be planned."""
 
     stacks: PlanReport
     hosts: list[dict[str, Any]] | None
@@ -160,7 +164,7 @@ def rollout_tables(rebuilt: Rollout | None, patched: Rollout | None) -> Iterator
             (Text("patched", "已更新"), Text("packages", "软件包"), Text("restarted", "已重启"), _TOOK), tuple(rows)
         )
     waiting = tuple((host,) for one in (rebuilt, patched) if one for host in one.waiting)
-    yield Table((Text("still waiting", "尚未变更"),), waiting)
+    yield Table((Text("still pending", "尚未变更"),), waiting)
 
 
 def _restarted(done: dict[str, Any]) -> str | Text:

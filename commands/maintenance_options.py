@@ -23,26 +23,34 @@ def _option(name: str, en: str, zh: str, metavar: str | None = None) -> Any:
     return typer.Option(name, metavar=metavar, help=Text(en, zh).say(LANG))
 
 
-_WHAT = Text(f"{', '.join(Secret)}; none: what is due or unfinished", f"{'、'.join(Secret)}；不填则处理到期或未完成的")
+_WHAT = Text(
+    f"{', '.join(Secret)}; default: whatever is due or unfinished", f"{'、'.join(Secret)}；不填则处理到期或未完成的"
+)
 Secrets = Annotated[list[Secret] | None, typer.Argument(metavar="[WHAT]...", help=_WHAT.say(LANG))]
-OneStage = Annotated[bool, _option("--step", "stop after one stage of the three", "三个阶段中只执行一个")]
+OneStage = Annotated[bool, _option("--step", "run only one of the three rotation stages", "三个轮换阶段中只执行一个")]
 OnlyDue = Annotated[
-    bool, _option("--due", "only what is near its end; begin no next stage", "仅续期即将到期的；不进入下一阶段")
+    bool,
+    _option(
+        "--due", "renew only what expires soon; do not advance a rotation", "仅续期即将到期的；不进入轮换的下一阶段"
+    ),
 ]
 Reimage = Annotated[
     bool,
     _option(
-        "--reimage", "rebuild service hosts that have another image, one by one", "逐台重建镜像与声明不符的服务主机"
+        "--reimage",
+        "rebuild service hosts whose image differs from the topology, one at a time",
+        "逐台重建镜像与声明不符的服务主机",
     ),
 ]
-NoPatch = Annotated[
-    bool, _option("--no-patch", "leave the packages of running hosts alone", "不更新运行中主机的软件包")
-]
+NoPatch = Annotated[bool, _option("--no-patch", "do not update packages on running hosts", "不更新运行中主机的软件包")]
 Application = Annotated[
     str, typer.Argument(metavar="APP", help=Text("a service of kind app", "app 类型的服务").say(LANG))
 ]
-ToDatabase = Annotated[
-    str, _option("--to", "the database service that gets its data", "接收其数据的数据库服务", "SERVICE")
+ToDatabase = Annotated[str, _option("--to", "the target database service", "目标数据库服务", "SERVICE")]
+CutOver = Annotated[
+    bool,
+    _option("--cut-over", "block access to the old database and make the final copy", "关闭原数据库的访问并正式复制"),
 ]
-CutOver = Annotated[bool, _option("--cut-over", "close the old database and copy for good", "关闭原数据库并正式复制")]
-Cancel = Annotated[bool, _option("--cancel", "open the old database again after a cut-over", "切换后重新开放原数据库")]
+Cancel = Annotated[
+    bool, _option("--cancel", "restore access to the old database after --cut-over", "切换后重新开放原数据库")
+]

@@ -1,4 +1,4 @@
-"""What each single failure does to each service: rows of failures, columns of services."""
+"""The impact matrix of the HTML assessment: one row per single failure, one column per service."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from topology.assess.labels import several
 
 JSON = Mapping[str, Any]
 LOOKS = {
-    "calm": Text("nobody notices", "无感"),
-    "kept": Text("back by itself after so long", "历时后自行恢复"),
-    "person": Text("people have to decide", "须由人决定"),
-    "unknown": Text("not known", "未知"),
-    "broken": Text("back, but the promise is broken", "可恢复，但违背承诺"),
-    "down": Text("not served until the repair", "修复前无法服务"),
+    "calm": Text("no impact", "无影响"),
+    "kept": Text("recovers automatically in this time", "在所示时间内自动恢复"),
+    "person": Text("needs a manual decision", "须人工决策"),
+    "unknown": Text("unknown", "未知"),
+    "broken": Text("recovers, but misses its objective", "可恢复，但未达目标"),
+    "down": Text("down until repaired", "修复前无法服务"),
 }
-"""What a cell may say, the best first."""
+"""The legend of impact levels, from best to worst."""
 SIGNS = {"calm": "·", "kept": "✓", "person": "!", "unknown": "?", "broken": "✗", "down": "✗"}
 _ALONE = frozenset({"site", "city"})
 """Failures that always have a row of their own."""
@@ -27,7 +27,7 @@ _LINES = frozenset({"line", "duct", "carrier"})
 
 
 class Column(NamedTuple):
-    """A service, or applications that are placed alike."""
+    """A matrix column: one service, or a group of applications with the same placement."""
 
     name: str
     tier: str
@@ -40,7 +40,7 @@ class Cell(NamedTuple):
 
 
 class Row(NamedTuple):
-    """Failures that do the same; `reasons` tell what, each with whom it hits."""
+    """A matrix row: failures with the same impact. `reasons` holds (affected services, explanation) pairs."""
 
     name: Text
     look: str
@@ -49,7 +49,7 @@ class Row(NamedTuple):
 
 
 class Matrix(NamedTuple):
-    """`tiers` are those of the columns with how many they are, the strictest first."""
+    """The impact matrix. `tiers` holds (tier, number of columns) pairs, strictest tier first."""
 
     tiers: tuple[tuple[str, int], ...]
     columns: tuple[Column, ...]
@@ -57,7 +57,7 @@ class Matrix(NamedTuple):
 
 
 def matrix(document: JSON) -> Matrix:
-    """Return the matrix of an assessment's document."""
+    """Build the impact matrix from an assessment's JSON document."""
     order = {tier: number for number, tier in enumerate(document["tiers"])}
     judged = [one for one in document["subjects"] if one["judged"]]
     judged.sort(key=lambda one: order.get(one["tier"], len(order)))
@@ -71,7 +71,7 @@ def matrix(document: JSON) -> Matrix:
 
 
 def _rows(failures: Sequence[JSON], columns: Sequence[Column]) -> Iterator[Row]:
-    """Yield the failures in their order; those that look alike share a row."""
+    """Yield the rows in the order of the failures, merging failures with the same impact."""
     alike: dict[tuple[Any, ...], list[JSON]] = {}
     for failure in failures:
         hit = {one["subject"]: one for one in failure["outcomes"]}

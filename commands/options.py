@@ -48,16 +48,18 @@ Topologies = Annotated[
 MaybeTopology = Annotated[
     Path | None, typer.Argument(metavar="PATH", help=_help("a topology file or folder", "拓扑文件或目录"))
 ]
-Folder = Annotated[Path, typer.Argument(metavar="DIR", help=_help("the folder to write to", "写入的目录"))]
+Folder = Annotated[Path, typer.Argument(metavar="DIR", help=_help("output directory", "写入的目录"))]
 StoreAddress = Annotated[
     str,
     typer.Argument(
         metavar="STORE",
-        help=_help("where the clouds are shared (default: GOVCLOUD_STORE)", "共享存储的地址（默认取 GOVCLOUD_STORE）"),
+        help=_help(
+            "URL of the shared state backend (default: GOVCLOUD_STORE)", "共享状态后端的地址（默认取 GOVCLOUD_STORE）"
+        ),
     ),
 ]
 TopologyFolder = Annotated[
-    Path, typer.Option("--to", metavar="DIR", help=_help("where topologies are written", "拓扑文件写入的目录"))
+    Path, typer.Option("--to", metavar="DIR", help=_help("directory to write the topologies to", "拓扑文件写入的目录"))
 ]
 StackName = Annotated[
     str,
@@ -67,7 +69,8 @@ StackName = Annotated[
     ),
 ]
 StateFile = Annotated[
-    Path, typer.Argument(metavar="FILE", help=_help("a deployment, or - for stdin", "部署文件，- 表示标准输入"))
+    Path,
+    typer.Argument(metavar="FILE", help=_help("a Pulumi deployment file, or - for stdin", "部署文件，- 表示标准输入")),
 ]
 Sites = Annotated[
     list[str], typer.Option("--site", metavar="S", help=_help("only this site (repeatable)", "仅此数据中心（可重复）"))
@@ -77,7 +80,7 @@ TryOut = Annotated[
     typer.Option(
         "--try",
         help=_help(
-            "also build one small server at each site, enter it and take it away",
+            "also create a small test server at each site, log in to it and delete it",
             "另在每个数据中心新建一台小型服务器，登录后清除",
         ),
     ),
@@ -90,13 +93,13 @@ HitLinks = Annotated[
     typer.Option(
         "--link",
         metavar="L",
-        help=_help("this line, as `lab status` calls it (repeatable)", "此线路，名称见 `lab status`（可重复）"),
+        help=_help("this link, as named by `lab status` (repeatable)", "此线路，名称见 `lab status`（可重复）"),
     ),
 ]
 HitCarriers = Annotated[
     list[str],
     typer.Option(
-        "--carrier", metavar="C", help=_help("all lines of this carrier (repeatable)", "该运营商的所有线路（可重复）")
+        "--carrier", metavar="C", help=_help("all links of this carrier (repeatable)", "该运营商的所有线路（可重复）")
     ),
 ]
 HitHosts = Annotated[
@@ -104,49 +107,57 @@ HitHosts = Annotated[
     typer.Option("--host", metavar="H", help=_help("this booted server (repeatable)", "此已启动的服务器（可重复）")),
 ]
 OffOrOn = Annotated[
-    Literal["off", "on"], typer.Argument(metavar="off|on", help=_help("take it, or give it back", "断电或供电"))
+    Literal["off", "on"], typer.Argument(metavar="off|on", help=_help("cut or restore the power", "断电或恢复供电"))
 ]
 HitFeeds = Annotated[
-    list[str], typer.Option("--feed", metavar="F", help=_help("all sites of this feed", "此供电的所有数据中心"))
+    list[str],
+    typer.Option("--feed", metavar="F", help=_help("all sites on this power feed", "使用此供电线路的所有数据中心")),
 ]
 Somewhere = Annotated[str, typer.Argument(metavar="NAME", help=_help("a host or a site", "主机或数据中心"))]
 Words = Annotated[
-    list[str], typer.Argument(metavar="[-- COMMAND...]", help=_help("instead of a shell", "代替交互式命令行"))
+    list[str],
+    typer.Argument(
+        metavar="[-- COMMAND...]", help=_help("command to run instead of a shell", "要执行的命令，代替交互式命令行")
+    ),
 ]
 AddedLatency = Annotated[
     float,
-    typer.Option("--latency", metavar="MS", min=0, max=10000, help=_help("ms added each way", "单程增加的毫秒数")),
+    typer.Option(
+        "--latency", metavar="MS", min=0, max=10000, help=_help("added one-way latency in ms", "单程增加的毫秒数")
+    ),
 ]
 Loss = Annotated[
-    float, typer.Option("--loss", metavar="PERCENT", min=0, max=100, help=_help("packets lost", "丢包率（百分比）"))
+    float, typer.Option("--loss", metavar="PERCENT", min=0, max=100, help=_help("packet loss", "丢包率（百分比）"))
 ]
 Ceiling = Annotated[
     float | None,
-    typer.Option("--bandwidth", metavar="MBPS", min=0.1, help=_help("no more than this", "带宽上限（Mbit/s）")),
+    typer.Option("--bandwidth", metavar="MBPS", min=0.1, help=_help("bandwidth limit in Mbit/s", "带宽上限（Mbit/s）")),
 ]
-Yes = Annotated[bool, typer.Option("--yes", "-y", help=_help("do not ask", "不再询问"))]
-Shape = Annotated[Format, typer.Option("--format", help=_help("how to print the answer", "结果的输出格式"))]
+Yes = Annotated[bool, typer.Option("--yes", "-y", help=_help("do not ask for confirmation", "不再询问确认"))]
+Shape = Annotated[Format, typer.Option("--format", help=_help("output format", "结果的输出格式"))]
 AnswerFiles = Annotated[
     list[Path],
     typer.Option(
         "--to",
         metavar="FILE",
         help=_help(
-            "write it there, too, in the format of its ending: .json, .sarif, .xml (JUnit), .md (repeatable)",
+            "also write to this file; its extension sets the format: .json, .sarif, .xml (JUnit), .md (repeatable)",
             "同时写入此文件，格式由后缀决定：.json、.sarif、.xml（JUnit）、.md（可重复）",
         ),
     ),
 ]
-Strict = Annotated[bool, typer.Option("--strict", help=_help("warnings fail, too", "警告也视为不通过"))]
+Strict = Annotated[bool, typer.Option("--strict", help=_help("treat warnings as errors", "警告也视为不通过"))]
 Base = Annotated[
     str | None,
     typer.Option(
         "--base",
         metavar="REV",
-        help=_help("only what changed since this git revision", "仅显示自该 git 版本以来的变化"),
+        help=_help("report only what changed since this git revision", "仅显示自该 git 版本以来的变化"),
     ),
 ]
-Open = Annotated[bool, typer.Option("--open", help=_help("show the page in the browser", "在浏览器中打开页面"))]
+Open = Annotated[
+    bool, typer.Option("--open", help=_help("open the HTML report in a browser", "在浏览器中打开 HTML 报告"))
+]
 UpTo = Annotated[Until, typer.Option("--until", help=_help("the last phase to run", "执行到哪个阶段"))]
 Limit = Annotated[
     list[str],
@@ -158,18 +169,24 @@ Limit = Annotated[
 ]
 EngineChoice = Annotated[
     Engine,
-    typer.Option("--engine", help=_help("auto: the one a stack was first built with", "auto：沿用该栈首次使用的引擎")),
+    typer.Option(
+        "--engine",
+        help=_help(
+            "deployment engine; auto keeps the one each stack was created with",
+            "部署引擎；auto 沿用各堆栈首次使用的引擎",
+        ),
+    ),
 ]
 Refresh = Annotated[
     bool,
-    typer.Option("--refresh", help=_help("look at the sites even where nothing changed", "未变更的部分也到现网核对")),
+    typer.Option("--refresh", help=_help("also check unchanged stacks against the sites", "未变更的堆栈也到现网核对")),
 ]
 RefreshAll = Annotated[
     bool,
     typer.Option(
         "--refresh",
         help=_help(
-            "look at sites and hosts even where nothing changed; remove additions",
+            "also check unchanged stacks and hosts, and remove undeclared additions",
             "未变更的部分也到现网和主机核对，并删除未声明的内容",
         ),
     ),
@@ -179,22 +196,28 @@ MoveData = Annotated[
     typer.Option(
         "--move-data",
         help=_help(
-            "take databases and backups that lie on root disks to their volumes, server by server",
+            "move databases and backups from root disks to their data volumes, one server at a time",
             "将仍在系统盘上的数据库与备份逐台迁移到数据卷",
         ),
     ),
 ]
 Replace = Annotated[
-    list[str], typer.Option("--replace", metavar="URN", help=_help("allow this replacement", "允许替换此资源"))
+    list[str], typer.Option("--replace", metavar="URN", help=_help("allow replacing this resource", "允许替换此资源"))
 ]
 Delete = Annotated[
     list[str],
-    typer.Option("--delete", metavar="URN|STACK", help=_help("allow this deletion", "允许删除此资源或整个栈")),
+    typer.Option(
+        "--delete", metavar="URN|STACK", help=_help("allow deleting this resource or stack", "允许删除此资源或整个堆栈")
+    ),
 ]
 Parallel = Annotated[
     int,
     typer.Option(
-        "--parallel", metavar="N", min=1, max=64, help=_help("calls at once per site", "每个数据中心的并发调用数")
+        "--parallel",
+        metavar="N",
+        min=1,
+        max=64,
+        help=_help("concurrent API calls per site", "每个数据中心的并发调用数"),
     ),
 ]
 OwnKeys = Annotated[
@@ -203,31 +226,40 @@ OwnKeys = Annotated[
         "--key",
         metavar="FILE",
         help=_help(
-            "a private key that servers let in, in the place of lost ones (repeatable)",
+            "an SSH private key that the servers accept, to use instead of lost keys (repeatable)",
             "服务器接受的私钥，用于代替丢失的私钥（可重复）",
         ),
     ),
 ]
 ScenarioName = Annotated[
-    str, typer.Argument(metavar="SCENARIO", help=_help("its name, or a file *.yaml", "场景名称，或 *.yaml 文件"))
+    str, typer.Argument(metavar="SCENARIO", help=_help("a scenario name or a *.yaml file", "场景名称，或 *.yaml 文件"))
 ]
 ScenarioOrDrill = Annotated[
     str,
     typer.Argument(
-        metavar="SCENARIO", help=_help("its name, a file, or a declared drill", "场景名、文件或已声明的演练")
+        metavar="SCENARIO",
+        help=_help(
+            "a scenario name or file, or a drill declared in the topology", "场景名、场景文件或拓扑中声明的演练"
+        ),
     ),
 ]
 DrillLevel = Annotated[
     Literal["tabletop", "functional", "full"] | None,
-    typer.Option("--level", help=_help("plan only, one service, or all (default)", "仅推演、单个服务或全部（默认）")),
+    typer.Option(
+        "--level",
+        help=_help(
+            "tabletop: plan only; functional: one service; full: all (default)",
+            "tabletop：仅推演；functional：单个服务；full：全部（默认）",
+        ),
+    ),
 ]
-OneSite = Annotated[str, typer.Option("--site", metavar="S", help=_help("the site that suffers", "受影响的数据中心"))]
-OneLink = Annotated[str, typer.Option("--link", metavar="L", help=_help("the line that suffers", "受影响的线路"))]
+OneSite = Annotated[str, typer.Option("--site", metavar="S", help=_help("the affected site", "受影响的数据中心"))]
+OneLink = Annotated[str, typer.Option("--link", metavar="L", help=_help("the affected link", "受影响的线路"))]
 OneCarrier = Annotated[
-    str, typer.Option("--carrier", metavar="C", help=_help("the carrier that suffers", "受影响的运营商"))
+    str, typer.Option("--carrier", metavar="C", help=_help("the affected carrier", "受影响的运营商"))
 ]
 OneFeed = Annotated[str, typer.Option("--feed", metavar="F", help=_help("the power feed that fails", "失效的供电"))]
-OneServer = Annotated[str, typer.Option("--host", metavar="H", help=_help("the host that suffers", "受影响的主机"))]
+OneServer = Annotated[str, typer.Option("--host", metavar="H", help=_help("the affected host", "受影响的主机"))]
 OneService = Annotated[str, typer.Option("--service", metavar="N", help=_help("the database service", "数据库服务"))]
 ApprovalFile = Annotated[
     Path | None,
@@ -235,23 +267,28 @@ ApprovalFile = Annotated[
         "--approval",
         metavar="PATH",
         help=_help(
-            "a second person's, see `drill approve`; of a folder, the one of this plan",
-            "第二人的批准，见 `drill approve`；若为目录，取其中针对本计划的一份",
+            "approval file from `drill approve`, or a directory that contains the approval of this plan",
+            "`drill approve` 生成的批准文件；若为目录，取其中针对本计划的一份",
         ),
     ),
 ]
 ApprovedPlan = Annotated[
-    str, typer.Option("--plan", metavar="SHA256", help=_help("what `drill plan` ends with", "`drill plan` 末行的摘要"))
+    str,
+    typer.Option(
+        "--plan",
+        metavar="SHA256",
+        help=_help("the plan digest on the last line of `drill plan`", "`drill plan` 末行的摘要"),
+    ),
 ]
 ApproverName = Annotated[
     str, typer.Option("--as", metavar="NAME", help=_help("your name in the approvers file", "您在批准人文件中的名称"))
 ]
 ApproverKey = Annotated[
-    Path, typer.Option("--key", metavar="FILE", help=_help("your private key of OpenSSH", "您的 OpenSSH 私钥"))
+    Path, typer.Option("--key", metavar="FILE", help=_help("your OpenSSH private key", "您的 OpenSSH 私钥"))
 ]
 ApprovalTo = Annotated[
     Path | None,
-    typer.Option("--to", metavar="PATH", help=_help("the file, or a folder for it", "写入的文件，或其目录")),
+    typer.Option("--to", metavar="PATH", help=_help("output file or directory", "写入的文件或目录")),
 ]
 SeenOff = Annotated[
     list[Path],
@@ -259,43 +296,67 @@ SeenOff = Annotated[
         "--vouched",
         metavar="PATH",
         help=_help(
-            "who saw a lost site off, see `drill vouch`; may be repeated",
-            "确认失效中心已关闭的作证，见 `drill vouch`；可重复",
+            "power-off attestation for a lost site, from `drill vouch` (repeatable)",
+            "失效中心的断电确认，见 `drill vouch`（可重复）",
         ),
     ),
 ]
 VouchedSite = Annotated[
-    str, typer.Option("--site", metavar="NAME", help=_help("which you saw off", "您确认已关闭的中心"))
+    str, typer.Option("--site", metavar="NAME", help=_help("the site you confirm is powered off", "您确认已断电的中心"))
 ]
-MayLose = Annotated[bool, typer.Option("--allow-data-loss", help=_help("rows may be lost", "允许丢失数据"))]
+MayLose = Annotated[
+    bool,
+    typer.Option("--allow-data-loss", help=_help("accept that committed writes may be lost", "允许丢失已提交的数据")),
+]
 PlanDigest = Annotated[
-    str, typer.Option("--plan", metavar="SHA256", help=_help("only this plan, see `drill plan`", "仅执行此计划"))
+    str,
+    typer.Option(
+        "--plan",
+        metavar="SHA256",
+        help=_help(
+            "run only if the plan has this digest, see `drill plan`", "仅当计划摘要与此相同时执行，见 `drill plan`"
+        ),
+    ),
 ]
 ToLead = Annotated[
-    str, typer.Option("--to", metavar="S", help=_help("the site that shall lead", "将成为主库所在的数据中心"))
+    str, typer.Option("--to", metavar="S", help=_help("the site for the new primary", "新主库所在的数据中心"))
 ]
 PlanOnly = Annotated[
     bool,
-    typer.Option("--plan-only", help=_help("show what would be done, and touch nothing", "仅显示方案，不做任何操作")),
+    typer.Option("--plan-only", help=_help("show the plan without changing anything", "仅显示方案，不做任何操作")),
 ]
 WaitForWay = Annotated[
     bool,
-    typer.Option("--watch", help=_help("wait until there is something to put right", "持续观察，直至需要恢复")),
+    typer.Option("--watch", help=_help("keep polling until a repair or recovery is needed", "持续观察，直至需要恢复")),
 ]
 Window = Annotated[
     str,
-    typer.Option("--window", metavar="SECONDS/CALENDAR", help=_help("refuse to begin outside", "窗口之外拒绝开始")),
+    typer.Option(
+        "--window",
+        metavar="SECONDS/CALENDAR",
+        help=_help("refuse to start outside this time window", "在此时间窗口之外拒绝开始"),
+    ),
 ]
-DrillRun = Annotated[str, typer.Argument(metavar="RUN", help=_help("see `drill history`", "见 `drill history`"))]
-TimerFolder = Annotated[Path, typer.Option("--to", metavar="DIR", help=_help("where to write", "写入的目录"))]
+DrillRun = Annotated[
+    str, typer.Argument(metavar="RUN", help=_help("run ID, see `drill history`", "演练编号，见 `drill history`"))
+]
+TimerFolder = Annotated[Path, typer.Option("--to", metavar="DIR", help=_help("output directory", "写入的目录"))]
 MaybeBoot = Annotated[
     Literal["services", "all"] | None,
-    typer.Option("--boot", help=_help("which servers become hosts; kept", "哪些服务器真正启动；会被记住")),
+    typer.Option(
+        "--boot",
+        help=_help(
+            "which servers to actually boot; remembered for later runs", "实际启动哪些服务器；后续运行沿用此设置"
+        ),
+    ),
 ]
 FetchAgain = Annotated[
     bool,
     typer.Option(
-        "--refresh", help=_help("make it again: newer packages, or it is damaged", "重新收集：更新软件包，或目录已损坏")
+        "--refresh",
+        help=_help(
+            "rebuild the bundle, to update its packages or repair it", "重新收集，用于更新软件包或修复损坏的目录"
+        ),
     ),
 ]
 Keep = Annotated[
@@ -305,9 +366,10 @@ ImportEngine = Annotated[
     ImportedBy,
     typer.Option("--engine", help=_help("the engine that keeps the state", "由哪个引擎保存状态")),
 ]
-Listing = Annotated[bool, typer.Option("--list", help=_help("every group and host", "所有主机组与主机"))]
+Listing = Annotated[bool, typer.Option("--list", help=_help("print all groups and hosts", "输出所有主机组与主机"))]
 MaybeHost = Annotated[
-    str | None, typer.Option("--host", metavar="NAME", help=_help("the variables of one host", "一台主机的变量"))
+    str | None,
+    typer.Option("--host", metavar="NAME", help=_help("print the variables of one host", "输出一台主机的变量")),
 ]
 ByHandFolder = Annotated[
     Path | None,
@@ -315,34 +377,47 @@ ByHandFolder = Annotated[
         "--out",
         metavar="DIR",
         help=_help(
-            "write a new folder with addresses, private keys and ssh settings, to enter hosts without this tool",
+            "write addresses, private keys and SSH config to a new directory, to log in without govcloud",
             "写入新目录：地址、私钥与 ssh 配置，用于在没有本工具时登录主机",
         ),
     ),
 ]
-RunName = Annotated[str, typer.Argument(metavar="RUN", help=_help("a run's id, or its folder", "演练编号或其目录"))]
+RunName = Annotated[str, typer.Argument(metavar="RUN", help=_help("run ID or run directory", "演练编号或其目录"))]
 PageFile = Annotated[
-    Path | None, typer.Option("--html", metavar="FILE", help=_help("write the page there too", "同时把页面写入此文件"))
+    Path | None,
+    typer.Option(
+        "--html", metavar="FILE", help=_help("also write the HTML report to this file", "同时把 HTML 报告写入此文件")
+    ),
 ]
 Evidence = Annotated[
-    Path, typer.Argument(metavar="PATH", help=_help("a run's folder, or a journal", "演练目录或日志文件"))
+    Path, typer.Argument(metavar="PATH", help=_help("run directory or journal file", "演练目录或日志文件"))
 ]
 BreakGlass = Annotated[
     bool,
     typer.Option(
         "--break-glass",
-        help=_help("go on where the sites have no majority; two must sign", "仲裁失去多数时接管；需两人签名"),
+        help=_help(
+            "proceed although etcd has lost quorum; needs two signatures", "etcd 失去多数时强制接管；需两人签名"
+        ),
     ),
 ]
 SignedBy = Annotated[
-    list[Path], typer.Option("--signed", metavar="FILE", help=_help("see `drill approve`", "见 `drill approve`"))
+    list[Path],
+    typer.Option(
+        "--signed",
+        metavar="FILE",
+        help=_help("signature file from `drill approve` (repeatable)", "`drill approve` 生成的签名文件（可重复）"),
+    ),
 ]
 HeadFrom = Annotated[
     str | None,
     typer.Option(
         "--head-from",
         metavar="PLACE",
-        help=_help("who keeps heads of it: etcd, or an address", "保存其链头之处：etcd 或地址"),
+        help=_help(
+            "where to fetch the journal's hash-chain heads from: etcd or an address",
+            "从何处获取日志哈希链的链头：etcd 或地址",
+        ),
     ),
 ]
 SupervisorKey = Annotated[
@@ -350,20 +425,28 @@ SupervisorKey = Annotated[
     typer.Option(
         "--supervisor",
         metavar="FILE",
-        help=_help("the public key of who must have listed the approvers", "应签署批准人名单者的公钥"),
+        help=_help(
+            "public key of the supervisor who must have signed the approvers list", "应签署批准人名单的监督人的公钥"
+        ),
     ),
 ]
 HeadFile = Annotated[
     Path | None,
-    typer.Option("--head", metavar="FILE", help=_help("a head that another site kept of it", "异地保存的该日志的链头")),
+    typer.Option(
+        "--head",
+        metavar="FILE",
+        help=_help("the journal's hash-chain head as saved at another site", "异地保存的日志哈希链链头"),
+    ),
 ]
 Watch = Annotated[
-    bool, typer.Option("--watch", help=_help("look again every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C"))
+    bool, typer.Option("--watch", help=_help("refresh every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C"))
 ]
 RestoreAt = Annotated[
     str | None,
     typer.Option(
-        "--at", metavar="TIME", help=_help("a time with its zone, or '10m ago'", "带时区的时刻，或 '10m ago'")
+        "--at",
+        metavar="TIME",
+        help=_help("restore point: a timestamp with time zone, or '10m ago'", "恢复时间点：带时区的时刻，或 '10m ago'"),
     ),
 ]
 OneDatabase = Annotated[
@@ -376,21 +459,35 @@ Repository = Annotated[
     str, typer.Option("--from", metavar="HOST|SITE", help=_help("only this backup repository", "仅使用此备份库"))
 ]
 PutBack = Annotated[
-    bool, typer.Option("--put-back", help=_help("make it live; what it replaces is kept", "放回现网；保留被替换的数据"))
+    bool,
+    typer.Option(
+        "--put-back",
+        help=_help(
+            "replace the live data with the restored data; the old data is kept",
+            "用恢复的数据替换现网数据；保留被替换的数据",
+        ),
+    ),
 ]
 KeepCopy = Annotated[
-    bool, typer.Option("--keep", help=_help("keep the scratch copy for 4 hours", "临时副本保留 4 小时"))
+    bool, typer.Option("--keep", help=_help("keep the temporary instance for 4 hours", "临时实例保留 4 小时"))
 ]
 Rebuild = Annotated[
     bool,
-    typer.Option("--rebuild", help=_help("no copy is left: make all anew from backups", "副本全部丢失：从备份重建")),
+    typer.Option(
+        "--rebuild",
+        help=_help("rebuild the cluster from backups when all replicas are lost", "副本全部丢失时从备份重建集群"),
+    ),
 ]
 Rehearse = Annotated[
     bool, typer.Option("--rehearse", help=_help("test a restore from every repository", "演练从每个备份库恢复"))
 ]
 Calendar = Annotated[
     str | None,
-    typer.Option("--schedule", metavar="CALENDAR", help=_help("write a timer for the rehearsal", "生成演练的定时器")),
+    typer.Option(
+        "--schedule",
+        metavar="CALENDAR",
+        help=_help("write a systemd timer for the restore test", "生成恢复测试的定时器"),
+    ),
 ]
 MaybeTimerFolder = Annotated[
     Path | None, typer.Option("--to", metavar="DIR", help=_help("where to write the timer", "定时器写入的目录"))

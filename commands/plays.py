@@ -1,4 +1,4 @@
-"""Shows plays and hosts while they are configured, and what became of them."""
+"""Displays the progress and results of the Ansible plays that configure hosts."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _PLAYS = (
     Text("tasks ok", "正常任务"),
     Text("changed", "变更"),
     Text("failed hosts", "失败主机"),
-    Text("now", "当前"),
+    Text("current task", "当前任务"),
 )
 _HOSTS = (Text("host", "主机"), Text("site", "数据中心"), Text("result", "结果"), Text("changed", "变更"))
 _STATES = {
@@ -35,16 +35,16 @@ _VERDICTS = {
     "configured": Text("configured", "已配置"),
     "unchanged": Text("unchanged", "未变更"),
     "failed": Text("failed", "失败"),
-    "not tried": Text("not tried", "未执行"),
+    "not tried": Text("skipped", "已跳过"),
 }
 LONGEST_TASK = 48
 
 
 class PlayTerminal(ConsoleTerminal):
-    """Implements playbooks.configure.Terminal over a Voice."""
+    """Implements playbooks.controller.configure.Terminal on top of a Console."""
 
     def watch_plays(self, board: PlayBoard) -> AbstractContextManager[None]:
-        """Show the board until the block ends, a line only when there is news."""
+        """Display play progress until the block ends. Without a terminal, print a line only when it changes."""
         began, told = time.monotonic(), ""
 
         def news() -> Iterator[Text]:
@@ -59,17 +59,17 @@ class PlayTerminal(ConsoleTerminal):
 
 
 def play_terminal(voice: Voice) -> PlayTerminal:
-    """Return the terminal of a command that configures."""
+    """Return the terminal for a command that runs Ansible plays."""
     return PlayTerminal(voice)
 
 
 def plays_table(plays: tuple[PlayTally, ...]) -> Table:
-    """Return one row per play."""
+    """Return a table with one row per play."""
     return Table(_PLAYS, tuple(_play_row(play) for play in plays))
 
 
 def configure_tables(report: ConfigureReport) -> Iterator[Table]:
-    """Yield the plays, then every host that was not left alone, then how long it took."""
+    """Yield the tables of plays, of hosts whose result is not "unchanged", and of totals with the duration."""
     yield plays_table(report.plays)
     told = tuple(
         (end.host, end.site, _VERDICTS[end.verdict], str(end.changed or "-"))
@@ -86,8 +86,8 @@ def _headline(report: ConfigureReport) -> Text:
     took = span(report.seconds)
     if all(end.verdict == "unchanged" for end in report.hosts):
         return Text(f"hosts: nothing to configure ({took})", f"主机：无需配置（{took}）")
-    word = Text("configured", "已配置") if report.exit_code == 0 else Text("not complete", "未全部完成")
-    return Text(f"hosts: {word.en} ({took})", f"主机：{word.zh}({took})")
+    word = Text("configured", "已配置") if report.exit_code == 0 else Text("incomplete", "未全部完成")
+    return Text(f"hosts: {word.en} ({took})", f"主机：{word.zh}（{took}）")
 
 
 def _play_row(play: PlayTally) -> tuple[Cell, ...]:

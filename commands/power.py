@@ -1,4 +1,4 @@
-"""The commands that take power from the lab, give it back, and lead into it."""
+"""`govcloud lab power` and `govcloud lab shell`."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ def off(voice: Voice, path: Path, targets: Targets) -> int:
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    with interruptions(0):  # half of it would be neither off nor on, and its way back has to be told
+    with interruptions(0):  # an interruption would leave targets half off, and the undo hint unprinted
         names = run(cloud, find_place(cloud.name), targets)
         voice.document({"ok": True, "exit_code": 0, "off": list(names)})
-        _tell(voice, names, Text("has no power", "已断电"))
+        _tell(voice, names, Text("is powered off", "已断电"))
         voice.note(Text(f"to undo it: govcloud lab power on {path} ...", f"恢复：govcloud lab power on {path} ..."))
     return 0
 
@@ -43,7 +43,7 @@ def on(voice: Voice, path: Path, targets: Targets) -> int:
     cloud = load_cloud(path)
     names = run(cloud, find_place(cloud.name), targets, listener(voice))
     voice.document({"ok": True, "exit_code": 0, "on": list(names)})
-    _tell(voice, names, Text("has power", "已供电"))
+    _tell(voice, names, Text("is powered on", "已供电"))
     return 0
 
 
@@ -53,7 +53,7 @@ def _tell(voice: Voice, names: Sequence[str], what: Text) -> None:
 
 
 def shell(voice: Voice, path: Path, name: str, command: Sequence[str]) -> int:
-    """Become the command, or a shell, in the host or site; the exit code is its own."""
+    """Replace this process with `command`, or a shell, on the host or site. Its exit code becomes ours."""
     import os
 
     from lab.place import find_place
@@ -63,5 +63,5 @@ def shell(voice: Voice, path: Path, name: str, command: Sequence[str]) -> int:
     cloud = load_cloud(path)
     words = way_in(cloud, find_place(cloud.name), name, command)
     if not command:
-        voice.note(Text(f"you are root in {name}; Ctrl-D leads out", f"您现在是 {name} 中的 root；Ctrl-D 退出"))
-    os.execvp(words[0], words)  # noqa: S606 - the words are ours and the user's own, no shell reads them
+        voice.note(Text(f"root shell on {name}; press Ctrl-D to exit", f"已以 root 身份进入 {name}；按 Ctrl-D 退出"))
+    os.execvp(words[0], words)  # noqa: S606 - argv comes from govcloud and the user; no shell parses it

@@ -1,4 +1,4 @@
-"""Whether a city can be built at its sites: a column per site, then what does not pass."""
+"""`govcloud preflight`: prints the checks with one column per site, then the details of those that do not pass."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     from health.preflight.report import PreflightReport
 
 LONGEST = 24
-"""Of what stands beside a pass."""
+"""Maximum length of the observed value that is shown next to a passed check."""
 
 
 def look(voice: Voice, path: Path, sites: tuple[str, ...], *, trial: bool) -> int:
-    """Print what preflight finds and return its exit code."""
+    """Run the preflight checks, print the results and return the exit code."""
     from health.preflight.preflight import preflight
 
     report = preflight(path, sites, terminal(voice), trial=trial)
@@ -31,7 +31,7 @@ def look(voice: Voice, path: Path, sites: tuple[str, ...], *, trial: bool) -> in
 
 
 def preflight_tables(report: PreflightReport) -> Iterator[Table]:
-    """Yield one row per check with a column per site."""
+    """Yield a table with one row per check and one column per site."""
     heads = (Text("check", "检查项"), *(Text(site, site) for site in report.sites))
     rows = (
         (check.title, *(_cell(results[number]) for results in report.sites.values()))

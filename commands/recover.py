@@ -1,4 +1,4 @@
-"""`govcloud recover` and `govcloud switchover`: diagnose, ask, act, and observe again."""
+"""`govcloud recover` and `govcloud switchover`: diagnose, confirm, act and observe again."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
 WATCH_S, POLL_S = 5.0, 2.0
 MOST = 5
-"""Plans that are carried out one after the other; more are never needed, so something else is the matter."""
+"""Limit on consecutive recovery plans. No recovery needs more, so reaching it points to a different problem."""
 
 
 @dataclass(frozen=True)
 class Wanted:
-    """What the command line says: `to` shall lead, `asked` has the consents."""
+    """The options of `recover` and `switchover`: `to` is the site for the new primary; `asked` holds approvals."""
 
     asked: Asked
     to: str = ""
@@ -47,7 +47,7 @@ class Wanted:
 
 @dataclass
 class Told:
-    """The document of one command."""
+    """The JSON result of one `recover` or `switchover` command."""
 
     services: Mapping[str, Any] = field(default_factory=dict)
     way_out: Mapping[str, Any] | None = None
@@ -76,13 +76,15 @@ class Diagnosis:
 
 
 def recover(voice: Voice, path: Path, wanted: Wanted) -> int:
-    """Repair a cloud and run the plans it needs. Return 0 only if it is healthy in the end."""
+    """Repair a cloud and run the recovery plans it needs. Return 0 only if it ends up healthy."""
     from dr_drills.drills.cloud import open_cloud
     from dr_drills.drills.script import refuse_unknown_site
     from dr_drills.failover.repair.observe import CloudInspector
 
     if wanted.watch and voice.as_json:
-        raise WrongUsage(Text("--watch and --json do not go together", "--watch 与 --json 不能同时使用"))
+        raise WrongUsage(
+            Text("--watch cannot be combined with --json", "--watch 与 --json 不能同时使用"), code="options-conflict"
+        )
     inspector = CloudInspector(partial(open_cloud, path, lab_of, voice.note), voice.note)
     if wanted.to:
         refuse_unknown_site(inspector.opened.cloud, wanted.to, f"--to {wanted.to}")
@@ -93,7 +95,7 @@ def recover(voice: Voice, path: Path, wanted: Wanted) -> int:
 
 
 class RecoverCommand:
-    """One invocation. Repairs come before plans, because a repair loses nothing and may make the plan needless."""
+    """One invocation of `govcloud recover`. Repairs run first: they lose no data and may make a plan unnecessary."""
 
     def __init__(self, voice: Voice, path: Path, wanted: Wanted, inspector: CloudInspector) -> None:
         from dr_drills.failover.repair.progress import RecoveryProgress
@@ -107,7 +109,7 @@ class RecoverCommand:
         self.told = Told()
 
     def resume_interrupted(self) -> None:
-        """Continue the plan, and close the journals of the repairs, whose controller died."""
+        """Resume a recovery plan whose controller died, and close the journals of interrupted repairs."""
         from dr_drills.drills.drill import resumed
         from dr_drills.drills.recovery import unfinished
         from dr_drills.failover.repair.execute import close_interrupted, list_interrupted, lock_for_repairs
@@ -142,7 +144,10 @@ class RecoverCommand:
             for name in (name for name, advice in found.outlook.advice.items() if not advice.leader):
                 line = f"govcloud restore {self._path} --service {name} --rebuild"
                 self._voice.note(
-                    Text(f"if no replica of {name} has sound data: {line}", f"若 {name} 的所有副本均已损坏：{line}")
+                    Text(
+                        f"if no replica of {name} has intact data, run: {line}",
+                        f"若 {name} 的所有副本均已损坏，请执行：{line}",
+                    )
                 )
         return (self._plan_code if found.outlook.planned else 0) or AnswerNo.exit_code
 
@@ -174,11 +179,11 @@ class RecoverCommand:
         repairs = {one.repair for one in due if one.repair}
         output.show_repairs(voice, due)
         if not self._wanted.yes and not repairs <= self._confirmed:
-            _ask(voice, Text("Carry out these repairs? (yes/no)", "执行这些修复？(yes/no)"))
+            _ask(voice, Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)"))
         self._confirmed |= repairs
         results = []
         with lock_for_repairs(inspector.opened.home, voice.note):
-            # A takeover may have happened before the lock was taken, or while the question was open.
+            # An automatic failover may have happened before the lock was taken or during the confirmation prompt.
             if still_due := [one for one in self._diagnose().findings if one.repair in repairs]:
                 results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened.home)
         self._progress.record_attempts(repairs, time.monotonic())
@@ -194,10 +199,10 @@ class RecoverCommand:
         output.show_plan(voice, found.outlook)
         _confirm(voice, planned, wanted)
         self._plans.append(planned)
-        # A missed objective is reported; what counts here is whether something is left to do.
+        # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
         self._plan_code = _rehearsed(voice, begun(planned, wanted.asked, voice.note), self.told)
         self._progress.record_plan(time.monotonic())
-        # An approval is of one plan.
+        # The --plan digest applies to one plan only.
         self._wanted = replace(wanted, asked=replace(wanted.asked, plan=""))
 
     def _diagnose(self) -> Diagnosis:
@@ -235,7 +240,7 @@ class RecoverCommand:
 
 
 def switchover(voice: Voice, path: Path, wanted: Wanted) -> int:
-    """Let another site lead, in order."""
+    """Move the primary to another site in a planned switchover; return the exit code."""
     from dr_drills.drills.cloud import open_cloud
     from dr_drills.drills.drill import begun
     from dr_drills.drills.recovery import Outlook, observe_worlds
@@ -259,18 +264,18 @@ def switchover(voice: Voice, path: Path, wanted: Wanted) -> int:
 
 
 def _confirm(voice: Voice, planned: Planned, wanted: Wanted) -> None:
-    """Ask whether to go on; where a second person has to agree and nobody has, the run itself says how."""
+    """Ask for confirmation, unless a required second approval is missing: then the run explains how to get it."""
     if not wanted.yes and not (planned.needs_second_person and not wanted.asked.approval):
-        _ask(voice, Text("Carry this out? (yes/no)", "执行该方案？(yes/no)"))
+        _ask(voice, Text("Run this plan? (yes/no)", "执行该方案？(yes/no)"))
 
 
 def _ask(voice: Voice, question: Text) -> None:
     if not terminal(voice).confirm(question, "yes"):
-        raise GateRefused(Text("not confirmed; nothing was touched", "未确认；未做任何修改"))
+        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
 
 
 def _rehearsed(voice: Voice, run: AbstractContextManager[OpenRun], told: Told) -> int:
-    """Carry a run out, with its own journal and report, and return the exit code of its verdict."""
+    """Execute a run, which writes its own journal and report, and return the exit code for its verdict."""
     with run as there, Timeline(voice, lambda: there.opened.watch) as timeline:
         ended = there.rehearse(timeline.tell, voice.note)
     told.runs.append(ended_run(voice, ended))

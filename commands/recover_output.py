@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from topology.planning.recovery import Advice
 
 PROVE_OFF = "prove-off"
-"""The step that waits for a person where nobody else can prove it."""
+"""The step that verifies a lost site is off. It waits for an attestation if that cannot be checked remotely."""
 COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
 SERVED = {
     Seen.YES: Text("served", "业务正常"),
@@ -86,7 +86,7 @@ def describe_wait(findings: Sequence[Finding]) -> Text:
 
 
 def _list_findings(findings: Sequence[Finding]) -> Iterator[Text]:
-    """Yield each cause once with all the places that have it. Symptoms are only counted where a cause is known."""
+    """Yield each cause once, with all its locations. If a cause is known, symptoms are counted rather than listed."""
     causes = [one for one in findings if not one.is_symptom]
     checks = [one for one in findings if one.is_symptom and one.rule]
     links = [one for one in checks if one.component == "link"]
@@ -107,54 +107,56 @@ def _list_findings(findings: Sequence[Finding]) -> Iterator[Text]:
 
 
 def _explain_no_plan(advice: Advice, *, has_cause: bool) -> Iterator[Text]:
-    """Yield what an operator can do instead. Refused steps would only distract from a cause that is known."""
+    """Yield what the operator can do when there is no plan. Omit refused steps if they distract from a known cause."""
     if advice.fix:
         yield Text(f"  {advice.fix.en}", f"  {advice.fix.zh}")
     for one in advice.refused if not has_cause or advice.situation in {"primary-lost", "majority-lost"} else ():
         step, why = one.step.id, one.unmet
-        yield Text(f"  {step} must not be done: {why.en}", f"  不得执行 {step}：{why.zh}")
+        yield Text(f"  {step} is not allowed: {why.en}", f"  不得执行 {step}：{why.zh}")
 
 
 def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:
-    """Yield what leads out, how long it should take, what may be lost, and who has to agree."""
+    """Yield the summary of a recovery plan: its predicted duration, possible data loss and required approvals."""
     title, seconds = planned.script.scenario.title, planned.predicted_s
     names = ", ".join(planned.script.services)
     yield Text(
-        f"way out: {title.en} ({names}), about {seconds:.0f} s", f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒"
+        f"recovery plan: {title.en} ({names}), about {seconds:.0f} s",
+        f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒",
     )
     yield from _loss(planned, outlook.loss)
     if planned.needs_second_person:
         who = ", ".join(outlook.approvers)
         yield Text(
-            f"  a second person has to agree: {who or 'nobody is listed (docs/report.md#who-may-approve)'}",
+            f"  needs approval by a second person: {who or 'no approvers are listed (docs/report.md#who-may-approve)'}",
             f"  须第二人批准：{who or '尚无批准人（见 docs/report.md#who-may-approve）'}",
         )
     if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id == PROVE_OFF)):
         yield Text(
-            f"  has to be off: {off}; who saw it signs where neither hosts nor cloud answer: govcloud drill vouch",
-            f"  须已关闭：{off}；如其主机与云平台均无应答，由现场确认的人员签名：govcloud drill vouch",
+            f"  must be powered off: {off}; if its hosts and OpenStack API are unreachable, "
+            "someone on site must attest to this: govcloud drill vouch",
+            f"  须已断电：{off}；如其主机与云平台均不可达，须由现场人员签署断电确认：govcloud drill vouch",
         )
 
 
 def _loss(planned: Planned, loss: Loss | None) -> Iterator[Text]:
     if planned.script.scenario.expect.rows == "none":
-        yield Text("  no acknowledged row is lost", "  不丢失已确认的数据")
+        yield Text("  no acknowledged write will be lost", "  不丢失已确认的数据")
         return
     if loss is None:
         yield Text(
-            "  may be lost: what the DR site had not received; how much is not known",
+            "  possible data loss: writes that had not reached the DR site; the amount is unknown",
             "  可能丢失：灾备中心尚未收到的数据；数量未知",
         )
         return
     now, newest = datetime.now(UTC), f"{loss.newest.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
     yield Text(
-        f"  may be lost: what was written after {newest}, at most {loss.seconds(now):.0f} s of writes",
+        f"  possible data loss: writes after {newest}, at most {loss.seconds(now):.0f} s of writes",
         f"  可能丢失：{newest} 之后写入的数据，最多 {loss.seconds(now):.0f} 秒",
     )
     if (rows := loss.rows(now)) is not None:
         yield Text(
-            f"    about {rows:,} rows, if the city went on writing {loss.rows_per_s:.1f} a second until now",
-            f"    若城内以每秒 {loss.rows_per_s:.1f} 行持续写入至今，约 {rows:,} 行",
+            f"    about {rows:,} rows, if the active sites kept writing {loss.rows_per_s:.1f} rows/s until now",
+            f"    若生产中心以每秒 {loss.rows_per_s:.1f} 行持续写入至今，约 {rows:,} 行",
         )
 
 

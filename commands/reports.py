@@ -1,4 +1,4 @@
-"""Shows the reports of drills, and checks that nobody changed the evidence."""
+"""`govcloud report`: show drill reports, export them as metrics and verify that their evidence is unmodified."""
 
 from __future__ import annotations
 
@@ -17,28 +17,28 @@ if TYPE_CHECKING:
     from dr_drills.evidence.journal.verify import Finding
 
 _EXITS = {"pass": 0, "fail": 1, "unknown": 5}
-_RULES = (Text("rule", "规则"), Text("is", "判定"), Text("what must hold", "要求"), Text("finding", "依据"))
+_RULES = (Text("rule", "规则"), Text("verdict", "判定"), Text("requirement", "要求"), Text("finding", "依据"))
 _STEPS = (
     Text("step", "步骤"),
     Text("target", "对象"),
     Text("predicted s", "预测（秒）"),
     Text("measured s", "实测（秒）"),
     Text("budget s", "预算（秒）"),
-    Text("done", "完成"),
+    Text("result", "结果"),
 )
-_SAVED = (Text("service", "服务"), Text("writes beyond the fork", "分叉点之后的写入"))
+_SAVED = (Text("service", "服务"), Text("writes after the timelines diverged", "时间线分叉之后的写入"))
 _OUTAGES = (
     Text("client", "客户端"),
     Text("service", "服务"),
     Text("outage s", "中断（秒）"),
     Text("bounds s", "上下界（秒）"),
 )
-_FINDINGS = (Text("rule", "规则"), Text("is", "判定"), Text("line", "行"), Text("what", "问题"))
+_FINDINGS = (Text("rule", "规则"), Text("verdict", "判定"), Text("line", "行"), Text("problem", "问题"))
 
 
 @dataclass(frozen=True)
 class Shown:
-    """The report of a run."""
+    """The result of `report show`: the report document of one run."""
 
     report: Mapping[str, Any]
 
@@ -57,29 +57,29 @@ class Shown:
 
 @dataclass(frozen=True)
 class Checked:
-    """What speaks against the evidence at `path`."""
+    """The result of `report verify`: the integrity findings for the evidence at `path`."""
 
     path: Path
     findings: tuple[Finding, ...]
 
     @property
     def exit_code(self) -> int:
-        """0 when nothing does, 1 when it was changed, 5 when that cannot be known."""
+        """0 without findings, 1 if the evidence was modified, 5 if that cannot be determined."""
         verdicts = {str(finding.verdict) for finding in self.findings}
         return 1 if "fail" in verdicts else 5 if verdicts else 0
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         if self.exit_code == 1:
-            what = Text("this is not the evidence that was written", "这不是当初写下的证据")
-            return (AnswerNo(what, where=str(self.path)),)
+            what = Text("the evidence was modified after it was written", "证据在写入后被改动过")
+            return (AnswerNo(what, code="evidence-modified", where=str(self.path)),)
         if self.exit_code:
-            what = Text("whether this is all that was written cannot be known", "无法得知这是否为当初写下的全部内容")
+            what = Text("cannot verify that the evidence is complete", "无法确认证据是否完整")
             fix = Text(
-                "compare with heads that others kept: --head FILE, --head-from etcd, or --head-from ADDRESS",
+                "compare with a hash-chain head kept elsewhere: --head FILE, --head-from etcd or --head-from ADDRESS",
                 "请与他处留存的链头比对：--head FILE、--head-from etcd 或 --head-from 地址",
             )
-            return (OutsideFailed(what, where=str(self.path), fix=fix),)
+            return (OutsideFailed(what, code="evidence-unverifiable", where=str(self.path), fix=fix),)
         return ()
 
     def document(self) -> dict[str, Any]:
@@ -91,7 +91,7 @@ class Checked:
 
 
 def show(voice: Voice, run: str, html: Path | None) -> int:
-    """Print a run's report as its journal gives it now; with `html`, write its page there too."""
+    """Regenerate a run's report from its journal and print it. With `html`, also write the HTML report there."""
     from dr_drills.evidence.journal.heads import put_whole
     from dr_drills.evidence.report.files import PAGE, document_of
     from dr_drills.evidence.report.page import render
@@ -103,21 +103,21 @@ def show(voice: Voice, run: str, html: Path | None) -> int:
     code = voice.report(shown, report_tables)
     page = html or folder / PAGE
     if page.is_file():
-        voice.note(Text(f"the page: {page}", f"报告页面：{page}"))
+        voice.note(Text(f"HTML report: {page}", f"报告页面：{page}"))
     return code
 
 
 def verify(
     voice: Voice, path: Path, head: Path | None, head_from: str | None = None, supervisor: Path | None = None
 ) -> int:
-    """Check a run's folder or a journal with heads that others kept: a file, or what a place has of it."""
+    """Verify a run directory or journal, optionally against hash-chain heads from a file, etcd or an address."""
     from dr_drills.drills.stores import kept_heads
     from dr_drills.evidence.report.files import audit
 
     kept = kept_heads(path, head_from, voice.note) if head_from else ()
     checked = Checked(path, audit(path, head, kept, _key_in(supervisor) if supervisor else ""))
     if not checked.findings:
-        voice.say(Text(f"{path}: whole and unchanged", f"{path}：完整且未被改动"))
+        voice.say(Text(f"{path}: complete and unmodified", f"{path}：完整且未被改动"))
     return voice.report(checked, finding_tables)
 
 
@@ -126,12 +126,16 @@ def _key_in(path: Path) -> str:
 
     found = fingerprint(path.read_text(encoding="utf-8", errors="replace"))
     if found is None:
-        raise InputInvalid(Text("this is no public key of OpenSSH", "这不是 OpenSSH 公钥"), where=str(path))
+        raise InputInvalid(
+            Text("the file is not an OpenSSH public key", "该文件不是 OpenSSH 公钥"),
+            code="supervisor-key-invalid",
+            where=str(path),
+        )
     return found
 
 
 def folder_of(run: str) -> Path:
-    """Return the folder of a run that is named by its path or its id. Raises InputInvalid."""
+    """Return the directory of a run given by path or ID. Raise InputInvalid unless exactly one run matches."""
     from dr_drills.evidence.report.kept import FOLDER, RESTORES
     from govcloud.home import clouds_at, home_of, root_folder
 
@@ -143,17 +147,18 @@ def folder_of(run: str) -> Path:
     found = [folder for folder in folders if named.name == run and folder.is_dir()]
     if len(found) != 1:
         raise InputInvalid(
-            Text("there is no such run", "没有这次演练")
+            Text("run not found", "找不到这次演练")
             if not found
-            else Text("several clouds have it", "多个云有同名演练"),
+            else Text("several clouds have a run with this ID", "多个云有同名演练"),
+            code="run-not-identified",
             where=run,
-            fix=Text("name its folder", "请给出其目录"),
+            fix=Text("pass the path of the run's directory", "请给出该演练的目录"),
         )
     return found[0]
 
 
 def report_tables(shown: Shown) -> Iterator[Table]:
-    """Yield the verdict's rules, and of a drill the steps and the outages."""
+    """Yield the table of verdict rules and, for a drill, the tables of steps and outages."""
     report = shown.report
     title = Text(f"{report['run']}: {report['verdict']}", f"{report['run']}：{VERDICTS[report['verdict']].zh}")
     rows = report["reasons"]
@@ -182,7 +187,7 @@ def report_tables(shown: Shown) -> Iterator[Table]:
 
 
 def finding_tables(checked: Checked) -> Iterator[Table]:
-    """Yield what was found, line by line."""
+    """Yield the table of integrity findings, with the journal line of each."""
     yield Table(
         _FINDINGS,
         tuple((f.rule, VERDICTS[str(f.verdict)], str(f.line or "-"), f.message) for f in checked.findings),

@@ -1,4 +1,4 @@
-"""`govcloud restore`: lists backups, restores and compares, rebuilds, rehearses, writes the rehearsal's timer."""
+"""`govcloud restore`: list backups, restore and compare, rebuild a cluster, test restores, or schedule that test."""
 
 from __future__ import annotations
 
@@ -30,19 +30,21 @@ APART = (("--at", "--rehearse"), *(("--rebuild", other) for other in (*OF_A_COPY
 BACKUPS = (
     Text("repository", "备份库"),
     Text("backups", "备份数"),
-    Text("earliest time to restore", "最早可恢复时刻"),
+    Text("earliest restore point", "最早可恢复时刻"),
     Text("newest backup", "最新备份"),
 )
 COMPARED = (
     Text("database", "数据库"),
     Text("table", "表"),
-    Text("rows then", "当时行数"),
-    Text("rows live", "现网行数"),
+    Text("restored rows", "恢复出的行数"),
+    Text("live rows", "现网行数"),
     Text("live table", "现网表"),
 )
 LOADED = {
-    "database": Text("its dump loads on the primary", "其转储可在主库载入"),
-    "sample": Text("its schema and a sample of its rows load on the primary", "其结构与抽样数据可在主库载入"),
+    "database": Text("the dump of the restored data loads on the primary", "恢复数据的转储可在主库载入"),
+    "sample": Text(
+        "the restored schema and a sample of rows load on the primary", "恢复出的结构与抽样数据可在主库载入"
+    ),
 }
 
 
@@ -50,14 +52,18 @@ def check_usage(given: Mapping[str, object]) -> None:
     """Raise WrongUsage for an option that would be ignored, or is empty and would widen the restore."""
     for option, value in given.items():
         if value == "":
-            raise WrongUsage(Text(f"{option} is empty", f"{option} 不能为空"))
+            raise WrongUsage(Text(f"{option} must not be empty", f"{option} 不能为空"), code="option-value-empty")
     for one, other in APART:
         if given[one] and given[other]:
-            raise WrongUsage(Text(f"{one} and {other} do not go together", f"{one} 与 {other} 不能同时使用"))
+            raise WrongUsage(
+                Text(f"{one} cannot be combined with {other}", f"{one} 与 {other} 不能同时使用"),
+                code="options-conflict",
+            )
     for option, needed in NEEDS.items():
         if given[option] and not any(given[one] for one in needed):
             raise WrongUsage(
-                Text(f"{option} needs {' or '.join(needed)}", f"{option} 须与 {' 或 '.join(needed)} 一起使用")
+                Text(f"{option} requires {' or '.join(needed)}", f"{option} 须与 {' 或 '.join(needed)} 一起使用"),
+                code="option-dependency-missing",
             )
 
 
@@ -83,30 +89,39 @@ def listing(voice: Voice, service: Service) -> int:
 def restore(voice: Voice, service: Service, request: Request, *, yes: bool) -> int:
     from operations.restore import run
 
-    confirm = partial(_confirm, voice, Text("Put it back? (yes/no)", "放回现网？（yes/no）"), yes=yes)
+    confirm = partial(_confirm, voice, Text("Replace the live data? (yes/no)", "替换现网数据？（yes/no）"), yes=yes)
     report = run.restore(service, request, partial(_show, voice), confirm)
     _show_done(voice, report)
     if report.changes and not request.put_back:
         again = f"--at {request.at.isoformat()} --put-back"
-        voice.say(Text(f"nothing was changed; to do it, repeat with {again}", f"未做修改；如需执行，请使用 {again}"))
+        voice.say(
+            Text(
+                f"nothing was changed; to apply the restore, repeat with {again}", f"未做修改；如需执行，请使用 {again}"
+            )
+        )
     elif not report.changes and not report.errors:
         voice.say(Text("nothing was changed", "未做任何修改"))
     if report.scratch:
-        voice.say(Text(f"the copy stays for 4 hours: {report.scratch}", f"临时副本保留 4 小时：{report.scratch}"))
+        voice.say(
+            Text(
+                f"the temporary instance is kept for 4 hours: {report.scratch}",
+                f"临时实例保留 4 小时：{report.scratch}",
+            )
+        )
     return _ended(voice, report)
 
 
 def rebuild(voice: Voice, service: Service, at: datetime | None, approval: Path | None, *, yes: bool) -> int:
     from operations.restore.rebuild import rebuild as run
 
-    confirm = partial(_confirm, voice, Text("Rebuild it? (yes/no)", "确认重建？（yes/no）"), yes=yes)
+    confirm = partial(_confirm, voice, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes)
     report = run(service, at, approval, partial(_show, voice), confirm)
     _show_done(voice, report)
     for copy in report.copies:
-        voice.say(Text(f"the last transaction restored is of {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))
+        voice.say(Text(f"last restored transaction: {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))
     if not report.exit_code:
         finish = f"govcloud deploy {service.path}"
-        voice.say(Text(f"to configure new hosts and prove the services: {finish}", f"配置新主机并验证服务：{finish}"))
+        voice.say(Text(f"to configure new hosts and verify the services: {finish}", f"配置新主机并验证服务：{finish}"))
     return _ended(voice, report)
 
 
@@ -133,7 +148,7 @@ def schedule(voice: Voice, service: Service, calendar: str, repository: str, fol
 
 def _confirm(voice: Voice, question: Text, *, yes: bool) -> None:
     if not yes and not terminal(voice).confirm(question, "yes"):
-        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"))
+        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
 
 
 def _show_done(voice: Voice, report: Report) -> None:
@@ -143,7 +158,7 @@ def _show_done(voice: Voice, report: Report) -> None:
         if one["state"] == "done":
             voice.say(Text(f"done and verified: {change(one).en}", f"已完成并校验：{change(one).zh}"))
         for name in one["kept"]:
-            voice.say(Text(f"what it replaced is kept as {name}", f"被替换的数据保留为 {name}"))
+            voice.say(Text(f"the replaced data is kept as {name}", f"被替换的数据保留为 {name}"))
 
 
 def _show(voice: Voice, report: Report) -> None:
@@ -162,7 +177,7 @@ def _show(voice: Voice, report: Report) -> None:
         if copy.loaded:
             voice.say(LOADED[copy.loaded])
     for todo in map(change, report.changes):
-        voice.say(Text(f"to put it back: {todo.en}", f"放回操作：{todo.zh}"))
+        voice.say(Text(f"planned change to the live data: {todo.en}", f"将对现网数据执行：{todo.zh}"))
     if any(one["second_person"] for one in report.changes):
         plan = report.plan_sha256
         voice.say(Text(f"a second person must sign plan {plan}", f"需第二人对计划 {plan} 签名"))

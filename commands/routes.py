@@ -1,4 +1,4 @@
-"""Shows which routes lead to the departments of a cloud."""
+"""`govcloud routes`: the table of department subnets and their next hops."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ _HEADS = (
     Text("subnet", "子网"),
     Text("next hop", "下一跳"),
 )
-_PLANNED = Text("planned, not known before it is built", "已规划，创建后可知")
+_PLANNED = Text("not known until deployed", "部署后可知")
 _UNKNOWN = Text("unknown", "未知")
 
 
 def routes_tables(report: RoutesReport) -> Iterator[Table]:
-    """Yield one row for each subnet."""
+    """Yield a table with one row per subnet."""
     yield Table(_HEADS, tuple(_row(route) for route in report.routes))
 
 

@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from inventories.credentials import Credentials
 
 secrets = group("secrets")
-_HEADS = (Text("certificate", "证书"), Text("ends", "到期日"), Text("days left", "剩余天数"))
+_HEADS = (Text("certificate", "证书"), Text("expires", "到期日"), Text("days left", "剩余天数"))
 _AFTERWARDS = {
     "authority": Text(
-        "clients outside the cloud need the new authority: `govcloud secrets authority PATH`",
+        "clients outside the cloud need the new CA certificate: `govcloud secrets authority PATH`",
         "云外客户端需要新的 CA 证书：`govcloud secrets authority PATH`",
     ),
     "ssh-key": Text(
-        "folders written by `govcloud inventory --out` must be written anew",
+        "directories written by `govcloud inventory --out` must be regenerated",
         "由 `govcloud inventory --out` 生成的目录须重新生成",
     ),
 }
@@ -72,7 +72,10 @@ def renew(
     from playbooks.controller.selection import Options
 
     if due and (what or step):
-        raise WrongUsage(Text("--due takes neither WHAT nor --step", "--due 不能与 WHAT 或 --step 同时使用"))
+        raise WrongUsage(
+            Text("--due cannot be combined with WHAT or --step", "--due 不能与 WHAT 或 --step 同时使用"),
+            code="options-conflict",
+        )
     _kept(voice, path)
     terminal, asked = play_terminal(voice), set(what or ())
     names = tuple(name for name in SECRETS if asked & {name, m.Secret.ALL})
@@ -117,8 +120,13 @@ def _kept(voice: Voice, path: Path) -> Credentials:
     name = load_cloud(path).name
     kept = read_credentials(home_of(name, os.environ), os.environ, voice.note)
     if kept is None:
-        fix = Text(f"`govcloud deploy {path}` makes them", f"由 `govcloud deploy {path}` 生成")
-        raise GateRefused(Text("this machine has no secrets of this cloud", "本机没有该云的密钥"), where=name, fix=fix)
+        fix = Text(f"`govcloud deploy {path}` generates them", f"由 `govcloud deploy {path}` 生成")
+        raise GateRefused(
+            Text("this machine has no secrets for this cloud", "本机没有该云的密钥"),
+            code="secrets-not-generated",
+            where=name,
+            fix=fix,
+        )
     return kept
 
 
@@ -127,7 +135,7 @@ def _tell_stage(voice: Voice, kept: Credentials, path: Path) -> None:
         stage, go_on = kept.renewal.stage, f"govcloud secrets renew {path}"
         voice.note(
             Text(
-                f"a renewal is at stage {stage}, and old secrets may still work. To finish it: {go_on}",
+                f"a rotation is unfinished (stage {stage}), so old secrets may still work. To finish it: {go_on}",
                 f"轮换处于 {stage} 阶段，旧密钥可能仍然有效。完成轮换：{go_on}",
             )
         )

@@ -1,4 +1,4 @@
-"""What a change of the topology changes, held against an earlier revision."""
+"""Output of `assess --base`: the effects of a topology change relative to an earlier revision."""
 
 from __future__ import annotations
 
@@ -27,30 +27,30 @@ _GAINS = {
 
 
 def since_answer(document: JSON) -> Text:
-    """Return in one sentence what is survived now, and what was."""
+    """Return one sentence with the number of single failures survived now and at the base revision."""
     now, then = (document["singles"][side] for side in ("after", "before"))
     cloud, revision = document["cloud"], document["revision"]
     return Text(
-        f"{cloud} survives {now['kept']} of {now['total']} single failures by itself; "
+        f"{cloud} survives {now['kept']} of {now['total']} single failures automatically; "
         f"at {revision} it was {then['kept']} of {then['total']}",
-        f"{cloud} 可自行承受 {now['total']} 种单一故障中的 {now['kept']} 种；"
+        f"{cloud} 可自动承受 {now['total']} 种单一故障中的 {now['kept']} 种；"
         f"在 {revision} 时为 {then['total']} 种中的 {then['kept']} 种",
     )
 
 
 def since_tables(since: Since) -> Iterator[Table]:
-    """Yield the verdicts that changed, the servers that are touched, what is used more or less."""
+    """Yield the tables of changed verdicts, affected servers and changes in resource usage."""
     document, gains = since.document(), tuple(_GAINS.values())
-    heads = heads_of(("failure", "tier", "was", "is", "for"), ("故障", "等级", "原为", "现为", "对象"))
+    heads = heads_of(("failure", "tier", "before", "after", "services"), ("故障", "等级", "原为", "现为", "对象"))
     yield Table(heads, tuple(_verdicts(document["verdicts"])))
-    heads = heads_of(("servers", "at", "number", "are"), ("服务器", "中心", "台数", "将"))
+    heads = heads_of(("servers", "site", "count", "impact"), ("服务器", "中心", "台数", "影响"))
     yield Table(heads, tuple(_servers(document["servers"])))
     rows = ((site, *(f"{row[name]:+,}" for name in _GAINS)) for site, row in document["gains"].items())
-    yield Table((Text("more or less at", "增减"), *gains), tuple(rows))
+    yield Table((Text("resource change at", "资源增减"), *gains), tuple(rows))
 
 
 def _verdicts(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
-    """Yield a row for each change; failures with the same one share it."""
+    """Yield one row per verdict change, merging failures that change in the same way."""
     alike: dict[tuple[Any, ...], list[Text]] = {}
     for row in rows:
         key = row["tier"], row["before"], row["after"], tuple(row["names"])
@@ -61,7 +61,7 @@ def _verdicts(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
 
 
 def _servers(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
-    """Yield a row for each site, act and pause of a database, with the names of the servers."""
+    """Yield one row per action, site and write outage, with the names of the servers."""
     alike: dict[tuple[str, str, bool, float | None], list[JSON]] = {}
     for row in rows:
         alike.setdefault((row["act"], row["site"], row["writes_stop"], row["writes_stop_s"]), []).append(row)
@@ -71,14 +71,14 @@ def _servers(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
 
 
 def closing(document: JSON) -> Iterator[Text]:
-    """Yield what is said below the tables."""
+    """Yield the notes that follow the tables."""
     if unwell := document["unwell"]:
         names = several(unwell)
-        yield Text(f"not working even while nothing has failed: {names.en}", f"没有任何故障时也无法工作：{names.zh}")
+        yield Text(f"not working even without any failure: {names.en}", f"没有任何故障时也无法工作：{names.zh}")
     if moved := document["moved"]:
         names = several([f"{row['department']} ({row['site']})" for row in moved])
         yield Text(
             f"addresses change in {len(moved)} subnets: {names.en}", f"{len(moved)} 个子网的地址将改变：{names.zh}"
         )
     if owed := document["drills_owed"]:
-        yield Text(f"to be drilled again: {', '.join(owed)}", f"需重新演练：{'、'.join(owed)}")
+        yield Text(f"drills to repeat: {', '.join(owed)}", f"需重新演练：{'、'.join(owed)}")

@@ -1,4 +1,4 @@
-"""Rebuilding a lost state, and what that means for configuring."""
+"""`govcloud state recover`: rebuild lost state and protect the configured hosts from getting new secrets."""
 
 from __future__ import annotations
 
@@ -18,12 +18,16 @@ if TYPE_CHECKING:
     from stacks.rollout.recovered import RecoverReport
     from stacks.rollout.terminal import Terminal
 
-_PROBLEMS = (Text("stack", "栈"), Text("problem", "问题"))
-_LEFT = (Text("site", "数据中心"), Text("in no stack, left as it is", "不属于任何栈，保持原样"), Text("detail", "详情"))
+_PROBLEMS = (Text("stack", "堆栈"), Text("problem", "问题"))
+_LEFT = (
+    Text("site", "数据中心"),
+    Text("not in any stack (left unchanged)", "不属于任何堆栈，保持原样"),
+    Text("detail", "详情"),
+)
 
 
 def recover(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Terminal) -> RecoverReport:
-    """Rebuild what can be, and say what has to come from a copy."""
+    """Rebuild the state from the sites, and say what must be restored from a backup instead."""
     from govcloud.home import home_of
     from inventories.vault import SECRETS
     from stacks.rollout.private_keys import read_key
@@ -36,20 +40,20 @@ def recover(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Ter
         path, options, terminal, RecoverInputs(lambda servers: _remember(home, servers), [*map(read_key, keys)])
     )
     if not found.rows and not found.troubles:
-        terminal.note(Text("nothing stands there whose state is not here", "没有缺少状态的现网资源"))
+        terminal.note(Text("nothing to recover: no deployed resource lacks state", "没有缺少状态的现网资源"))
     elif not (home.folder / SECRETS).exists():
         terminal.note(
             Text(
-                f"hosts are not configured before {home.folder / SECRETS} is put back from its copy: their certificates"
-                " and passwords are in it",
-                f"须先用副本恢复 {home.folder / SECRETS} 才能配置主机：其中有主机的证书与口令",
+                f"hosts cannot be configured until {home.folder / SECRETS} is restored from a backup: it holds their"
+                " certificates and passwords",
+                f"须先从备份恢复 {home.folder / SECRETS} 才能配置主机：其中有主机的证书与口令",
             )
         )
     return found
 
 
 def _remember(home: Home, servers: Mapping[str, str]) -> None:
-    """Count hosts, name -> server, as configured with secrets that are not here: new ones would lock them out."""
+    """Record hosts (name -> server ID) as already configured, so that no new secrets are made that lock them out."""
     from playbooks.controller.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
 
     hosts = ConfiguredHosts(home.folder / CONFIGURED)
@@ -58,7 +62,7 @@ def _remember(home: Home, servers: Mapping[str, str]) -> None:
 
 
 def recover_tables(report: RecoverReport) -> Iterator[Table]:
-    """Yield the stacks, what could not be read back of them, and what is marked and in no stack."""
+    """Yield the tables of stacks, of recovery problems, and of resources marked as ours that are in no stack."""
     yield from stack_tables(report)
     yield Table(_PROBLEMS, tuple((row.stack, problem) for row in report.rows for problem in row.problems))
     yield Table(_LEFT, tuple((row.site, row.what, row.detail) for row in report.left))

@@ -1,4 +1,4 @@
-"""How the whole cloud is: its sites, its services, its lines."""
+"""`govcloud status`: the health of a cloud's sites, services and WAN links."""
 
 from __future__ import annotations
 
@@ -21,25 +21,32 @@ if TYPE_CHECKING:
     from stacks.rollout.status import StatusReport
     from stacks.rollout.workspace import Workspace
 
-_VERDICTS = {"pass": Text("well", "正常"), "fail": Text("NOT WELL", "异常"), "unknown": Text("unknown", "未知")}
+_VERDICTS = {"pass": Text("healthy", "健康"), "fail": Text("UNHEALTHY", "异常"), "unknown": Text("unknown", "未知")}
 _THINGS = (
-    Text("what", "对象"),
+    Text("name", "名称"),
     Text("kind", "类型"),
-    Text("is", "状态"),
-    Text("may lose", "可失去"),
+    Text("status", "状态"),
+    Text("failures tolerated", "可容忍故障数"),
     Text("summary", "概况"),
     Text("version", "版本"),
 )
-_REMARKS = (Text("rule", "规则"), Text("is", "状态"), Text("what", "对象"), Text("where", "位置"), Text("why", "原因"))
-_UNWELL = Text("some services are not well", "部分服务异常")
-_UNSEEN = Text(
-    "some services could not be looked at; what is not known is not called well", "部分服务无法查看；未知不等于正常"
+_REMARKS = (
+    Text("rule", "规则"),
+    Text("status", "状态"),
+    Text("subject", "对象"),
+    Text("location", "位置"),
+    Text("reason", "原因"),
 )
+_UNWELL = Text("some services are unhealthy", "部分服务异常")
+_UNSEEN = Text("some services could not be probed, so their health is unknown", "部分服务无法探测，其健康状态未知")
 
 
 @dataclass(frozen=True)
 class CloudStatus:
-    """`services` is None until the cloud was configured; `trouble` is why keys for looking are missing."""
+    """The result of `govcloud status`.
+
+    `services` is None until the hosts are configured. `trouble` is the error, if any, from loading probe credentials.
+    """
 
     sites: StatusReport
     services: HealthReport | None
@@ -47,18 +54,20 @@ class CloudStatus:
 
     @property
     def exit_code(self) -> int:
-        """0 when all is well, 1 when a service is not, 5 when a site or a service is unknown."""
+        """0 if everything is healthy, 1 if a service is unhealthy, 5 if a site or service is unknown."""
         return max(self.sites.exit_code, self.services.exit_code if self.services else 0)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         found = [*self.sites.messages, *([self.trouble] if self.trouble else [])]
-        if self.services and self.services.exit_code:
-            found.append(OutsideFailed(_UNWELL if self.services.exit_code == 1 else _UNSEEN))
+        if self.services and self.services.exit_code == 1:
+            found.append(OutsideFailed(_UNWELL, code="services-unhealthy"))
+        elif self.services and self.services.exit_code:
+            found.append(OutsideFailed(_UNSEEN, code="service-health-unknown"))
         return tuple(found)
 
     def document(self) -> dict[str, Any]:
-        """Return the document of the sites, with `services` in it: null until the cloud was configured."""
+        """Return the JSON document of sites and services. `things` is null until the hosts are configured."""
         services = self.services.document() if self.services else None
         return {
             **self.sites.document(),
@@ -70,7 +79,7 @@ class CloudStatus:
 
 
 def look(path: Path) -> CloudStatus:
-    """Look at everything at once: soon where sites are dark, and with patience where they are slow."""
+    """Probe sites and services concurrently. Unreachable sites fail fast; slow sites get more time."""
     from stacks.rollout.status import status_of
     from stacks.rollout.workspace import open_workspace
 
@@ -99,7 +108,7 @@ def _services(workspace: Workspace) -> tuple[HealthReport | None, GovcloudError 
             return None, None
         keys = Keys.of(found)
         use_ways(hosts, workspace.source, os.environ, lambda _: None)
-        with suppress(OSError):  # a machine that joined may lack the images
+        with suppress(OSError):  # a machine set up with `govcloud join` may not have the images
             bundle = find_bundle(workspace.cloud, workspace.folder)
     except GovcloudError as error:
         trouble = error
@@ -107,7 +116,7 @@ def _services(workspace: Workspace) -> tuple[HealthReport | None, GovcloudError 
 
 
 def cloud_tables(report: CloudStatus) -> Iterator[Table]:
-    """Yield the sites, one row for each service and line, and what does not pass."""
+    """Yield the tables of sites, of services and links, and of the checks that do not pass."""
     yield from status_tables(report.sites)
     if report.services:
         yield Table(_THINGS, tuple(_thing(one) for one in report.services.seen))
@@ -121,7 +130,7 @@ def _thing(one: Seen) -> tuple[Cell, ...]:
 
 
 def _remarks(rows: tuple[Row, ...]) -> Iterator[tuple[Cell, ...]]:
-    """Yield a row for each remark; hosts of which the same is to be said share one."""
+    """Yield one row per finding, merging hosts that have the same finding."""
     alike: dict[tuple[str, str, str, Text], list[str]] = {}
     for row in rows:
         alike.setdefault((row.rule, str(row.verdict), row.subject, row.message), []).append(row.where)

@@ -1,4 +1,4 @@
-"""Reports as tables."""
+"""Renders the reports of plan, deploy, status, drift and the state commands as tables."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from stacks.store.joining import JoinReport
 
 _SITE = Text("site", "数据中心")
-_STACK = Text("stack", "栈")
+_STACK = Text("stack", "堆栈")
 _OPS = ("create", "update", "replace", "delete")
 _OP_HEADS = (Text("create", "新建"), Text("change", "修改"), Text("replace", "替换"), Text("destroy", "销毁"))
 _STANDINGS = {
@@ -35,19 +35,19 @@ NOTHING_TO_CHANGE = Text("nothing to change", "没有需要变更的内容")
 
 
 def plan_tables(report: PlanReport) -> Iterator[Table]:
-    """Yield the numbers per site, the stacks that change, everything that would be destroyed.
+    """Yield the totals per site, the stacks that change, the affected servers and everything to be destroyed.
 
-    Nothing where no stack could be looked at: the messages say why.
+    Yield nothing if no stack could be planned; the report's messages give the reason.
     """
     if report.stacks and len(report.troubles) == len(report.stacks):
         return
     yield Table(
-        (_SITE, *_OP_HEADS, Text("stacks to change", "待变更栈"), Text("unchanged", "未变更")),
+        (_SITE, *_OP_HEADS, Text("stacks to change", "待变更堆栈"), Text("unchanged", "未变更")),
         tuple(_plan_sites(report)),
     )
     changing = [stack for stack in report.stacks if stack.acts or stack.moves]
     yield Table(
-        (_STACK, Text("standing", "状态"), *_OP_HEADS),
+        (_STACK, Text("status", "状态"), *_OP_HEADS),
         tuple((stack.stack, _STANDINGS[stack.standing], *_numbers(stack.counts)) for stack in changing),
     )
     yield touched_table(report.document()["servers"])
@@ -55,8 +55,8 @@ def plan_tables(report: PlanReport) -> Iterator[Table]:
 
 
 def touched_table(touched: Iterable[dict[str, Any]]) -> Table:
-    """Return what happens to servers that stand."""
-    heads = (Text("servers of", "所属"), Text("servers", "服务器"), Text("are", "将"))
+    """Return the table of existing servers that the plan affects."""
+    heads = (Text("owner", "所属"), Text("servers", "服务器"), Text("impact", "影响"))
     rows = (
         (
             one["owner"],
@@ -69,11 +69,11 @@ def touched_table(touched: Iterable[dict[str, Any]]) -> Table:
 
 
 def losses_table(report: PlanReport) -> Table:
-    """Return everything that would be destroyed or replaced, with the option that each needs.
+    """Return the table of resources to be destroyed or replaced, with the option that allows each.
 
-    A stack that goes as a whole is one row, which names what holds data in it.
+    A stack that is deleted entirely gets one row, which names its resources that hold data.
     """
-    heads = (_STACK, Text("destroys", "将销毁"), Text("how", "方式"), Text("needs", "需要"))
+    heads = (_STACK, Text("destroys", "将销毁"), Text("operation", "操作"), Text("required option", "所需选项"))
     return Table(heads, tuple(_loss_rows(report)))
 
 
@@ -87,7 +87,7 @@ def _loss_rows(report: PlanReport) -> Iterator[tuple[Cell, ...]]:
             yield (
                 stack.stack,
                 _all_of(lost),
-                Text("all of it", "整个栈"),
+                Text("whole stack", "整个堆栈"),
                 next((loss.ask for loss in lost if loss.ask), ""),
             )
 
@@ -105,7 +105,7 @@ def _all_of(lost: list[Loss]) -> Text:
 
 
 def confirm_tables(report: PlanReport) -> Iterator[Table]:
-    """Yield what a person must see before saying yes."""
+    """Yield the tables that the user must see before confirming."""
     yield from islice(plan_tables(report), 1)
     yield touched_table(report.document()["servers"])
     yield losses_table(report)
@@ -124,7 +124,7 @@ def _numbers(counts: Counter[Any]) -> tuple[str, ...]:
 
 
 def run_tables(report: RunReport) -> Iterator[Table]:
-    """Yield one row per site: what was done, and how long all of it took."""
+    """Yield a table with one row per site: the stacks and operations that ran. The title has the duration."""
     rows = []
     for name in report.all_sites:
         total = report.site(name)
@@ -132,10 +132,10 @@ def run_tables(report: RunReport) -> Iterator[Table]:
         rows.append((name, *stacks, *_numbers(total.ops), str(total.requests)))
     heads = (
         _SITE,
-        Text("stacks done", "完成栈"),
+        Text("stacks done", "完成堆栈"),
         Text("unchanged", "未变更"),
         Text("failed", "失败"),
-        Text("not tried", "未执行"),
+        Text("skipped", "已跳过"),
         *_OP_HEADS,
         Text("API calls", "API 调用"),
     )
@@ -146,22 +146,22 @@ def _headline(report: RunReport) -> Text:
     took = span(report.seconds)
     if not report.ended:
         return Text(f"{report.cloud}: nothing to change ({took})", f"{report.cloud}：没有需要变更的内容（{took}）")
-    word = Text("done", "完成") if report.exit_code == 0 else Text("not complete", "未全部完成")
-    return Text(f"{report.cloud}: {word.en} ({took})", f"{report.cloud}：{word.zh}({took})")
+    word = Text("done", "完成") if report.exit_code == 0 else Text("incomplete", "未全部完成")
+    return Text(f"{report.cloud}: {word.en} ({took})", f"{report.cloud}：{word.zh}（{took}）")
 
 
 def status_tables(report: StatusReport) -> Iterator[Table]:
-    """Yield one row per site; `?` is what could not be learned."""
+    """Yield a table with one row per site; `?` marks a value that could not be determined."""
     heads = (
         _SITE,
         Text("role", "角色"),
         Text("API", "API"),
         Text("services", "服务"),
-        Text("stacks deployed", "已部署栈"),
+        Text("stacks deployed", "已部署堆栈"),
         Text("changed", "已变更"),
-        Text("never", "未部署"),
+        Text("not deployed", "未部署"),
         Text("failed", "未完成"),
-        Text("removed", "待移除"),
+        Text("to remove", "待移除"),
         Text("departments", "部门"),
         Text("servers active/all", "服务器 运行/总数"),
         Text("last deploy", "最近部署"),
@@ -189,7 +189,7 @@ def _answers(site: SiteStatus) -> Text:
     if site.trouble:
         return Text("unknown", "未知")
     seconds = site.seen.seconds
-    return Text(f"slow, {seconds:.1f} s", f"缓慢，{seconds:.1f} 秒") if site.slow else Text("answers", "应答")
+    return Text(f"slow, {seconds:.1f} s", f"缓慢，{seconds:.1f} 秒") if site.slow else Text("reachable", "可达")
 
 
 _STATUS_ORDER = ("unchanged", "changed", "new", "unfinished", "gone")
@@ -200,21 +200,27 @@ def _known(number: int | None) -> str:
 
 
 _DRIFTS = {
-    "changed": Text("changed by hand", "被手工修改"),
+    "changed": Text("changed manually", "被手工修改"),
     "missing": Text("missing", "缺失"),
-    "extra": Text("made by hand", "手工新增"),
+    "extra": Text("created manually", "手工新增"),
     "undeployed": Text("not deployed", "尚未部署"),
 }
 _WORDS = {
     "unknown": Text("unknown", "未知"),
-    "drift": Text("differs", "有差异"),
+    "drift": Text("drifted", "有差异"),
     "as declared": Text("as declared", "与拓扑一致"),
 }
 
 
 def drift_tables(report: DriftReport) -> Iterator[Table]:
-    """Yield every difference, then one word per site."""
-    heads = (_SITE, Text("how", "差异"), Text("what", "对象"), Text("detail", "详情"), Text("made", "创建"))
+    """Yield a table of all differences and a table with the result for each site."""
+    heads = (
+        _SITE,
+        Text("drift", "差异"),
+        Text("resource", "资源"),
+        Text("detail", "详情"),
+        Text("created", "创建时间"),
+    )
     rows = (
         (
             row.site,
@@ -227,31 +233,31 @@ def drift_tables(report: DriftReport) -> Iterator[Table]:
     )
     yield Table(heads, tuple(rows))
     words = report.document()["sites"]
-    yield Table((_SITE, Text("world", "现网")), tuple((site, _WORDS[word]) for site, word in words.items()))
+    yield Table((_SITE, Text("result", "结果")), tuple((site, _WORDS[word]) for site, word in words.items()))
 
 
 def stack_tables(report: StatesReport | RecoverReport) -> Iterator[Table]:
-    """Yield one row per stack."""
+    """Yield a table with one row per stack."""
     heads = (
         _STACK,
         Text("engine", "引擎"),
         Text("last result", "最近结果"),
         Text("resources", "资源"),
-        Text("when", "时间"),
+        Text("time", "时间"),
     )
     rows = tuple((r.stack, r.engine, r.result, _known(r.resources), r.at or "-") for r in report.rows)
     yield Table(heads, rows)
 
 
 def join_tables(report: JoinReport) -> Iterator[Table]:
-    """Yield one row per cloud that is here now."""
-    heads = (Text("cloud", "云"), Text("stacks", "栈"), Text("topology", "拓扑文件"))
+    """Yield a table of the clouds that are now set up on this machine."""
+    heads = (Text("cloud", "云"), Text("stacks", "堆栈"), Text("topology", "拓扑文件"))
     yield Table(heads, tuple((one.cloud, str(one.stacks), str(one.topology or "-")) for one in report.clouds))
 
 
 def verify_tables(report: StatesReport) -> Iterator[Table]:
-    """Yield every problem, then how many stacks are well."""
+    """Yield a table of all problems and a table with the number of valid stacks."""
     problems = tuple((row.stack, problem) for row in report.rows for problem in row.problems)
     yield Table((_STACK, Text("problem", "问题")), problems)
     well = sum(1 for row in report.rows if not row.problems)
-    yield Table((Text("stacks", "栈"), Text("well", "完好")), ((str(len(report.rows)), str(well)),))
+    yield Table((Text("stacks", "堆栈"), Text("valid", "完好")), ((str(len(report.rows)), str(well)),))

@@ -1,4 +1,4 @@
-"""The person at the terminal: sees the plan, answers the question, watches the run."""
+"""Terminal interaction during a deployment: show the plan, ask for confirmation and display progress."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ _COLUMNS = (
     Text("failed", "失败"),
     Text("per second", "每秒"),
     Text("time left", "剩余时间"),
-    Text("stacks", "栈"),
+    Text("stacks", "堆栈"),
 )
 
 
 class ConsoleTerminal:
-    """Implements stacks.rollout.terminal.Terminal over a Voice."""
+    """Implements stacks.rollout.terminal.Terminal on top of a Console."""
 
     def __init__(self, voice: Voice) -> None:
         self._voice = voice
@@ -46,20 +46,22 @@ class ConsoleTerminal:
         self.tell(confirm_tables(plan))
 
     def tell(self, tables: Iterable[Table]) -> None:
-        """Show tables with the progress; what was asked for is told at the end."""
+        """Print tables on stderr with the progress output; stdout is reserved for the final result."""
         for table in tables:
             self._voice.table(table, self._voice.err)
 
     def confirm(self, question: Text, expect: str) -> bool:
         if not sys.stdin.isatty():
-            what = Text(
-                "this needs a confirmation and there is no terminal to ask at", "需要确认，但没有可供询问的终端"
+            what = Text("confirmation is required, but stdin is not a terminal", "需要确认，但标准输入不是终端")
+            raise GateRefused(
+                what,
+                code="confirmation-needs-terminal",
+                fix=Text("review the plan, then add --yes", "请核对计划后加上 --yes"),
             )
-            raise GateRefused(what, fix=Text("look at the plan, then add --yes", "请核对计划后加上 --yes"))
         return self._voice.ask(question, expect=expect)
 
     def watch(self, board: Board) -> AbstractContextManager[None]:
-        """Show the board until the block ends, its lines by site."""
+        """Display the progress of each site until the block ends."""
         started = time.monotonic()
 
         def lines() -> Iterator[Text]:
@@ -70,7 +72,7 @@ class ConsoleTerminal:
 
     @contextmanager
     def _showing(self, table: Callable[[], Table], lines: Callable[[], Iterable[Text]]) -> Iterator[None]:
-        """Show until the block ends: a live table on a terminal, else plain lines now and then."""
+        """Display progress until the block ends: a live table on a terminal, otherwise periodic plain lines."""
         ended = Event()
         live = self._voice.err.isatty()
         show = partial(self._live, table, ended) if live else partial(self._plain, lines, ended)
@@ -96,17 +98,17 @@ class ConsoleTerminal:
 
 
 def terminal(voice: Voice) -> ConsoleTerminal:
-    """Return the terminal that govcloud was started at."""
+    """Return the interactive terminal for a console."""
     return ConsoleTerminal(voice)
 
 
 def board_table(tallies: dict[str, Tally], seconds: float) -> Table:
-    """Return the board as a table after so many seconds."""
+    """Return the progress table, given the elapsed seconds."""
     return Table(_COLUMNS, tuple(_row(site, tally, seconds) for site, tally in tallies.items()))
 
 
 def _row(site: str, tally: Tally, seconds: float) -> tuple[str, ...]:
-    # What a replacement takes along is not known before: the total may grow.
+    # The resources that a replacement cascades to are not known in advance, so the total may grow.
     total = f"/{max(tally.total, tally.done + tally.failed)}" if tally.total else ""
     left = tally.time_left(seconds)
     return (
@@ -124,5 +126,5 @@ def _line(site: str, tally: Tally, seconds: float) -> Text:
     _, done, running, failed, rate, left, stacks = _row(site, tally, seconds)
     return Text(
         f"{site}: {done} done, {running} running, {failed} failed, {rate}/s, {left} left, stacks {stacks}",
-        f"{site}：完成 {done}，进行中 {running}，失败 {failed}，每秒 {rate}，剩余 {left}，栈 {stacks}",
+        f"{site}：完成 {done}，进行中 {running}，失败 {failed}，每秒 {rate}，剩余 {left}，堆栈 {stacks}",
     )

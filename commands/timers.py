@@ -1,4 +1,4 @@
-"""What the commands that write systemd timers share."""
+"""Shared code of the commands that write systemd timers."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PLACES = (
     *("HOME", "GOVCLOUD_HOME", "GOVCLOUD_CACHE", "GOVCLOUD_LAB_ROOT", "OS_CLIENT_CONFIG_FILE"),
     *("GOVCLOUD_PASSPHRASE_FILE", "PULUMI_CONFIG_PASSPHRASE_FILE", "AWS_SHARED_CREDENTIALS_FILE", "PGPASSFILE"),
 )
-"""Variables that say where things are: those that are set are set for a timer, too."""
+"""Environment variables that hold paths. Those that are set are copied into the systemd unit."""
 SETTINGS = ("AWS_PROFILE", "AWS_REGION", "AWS_ENDPOINT_URL", "PGUSER")
 SECRET_FILES = {
     "PULUMI_CONFIG_PASSPHRASE": "GOVCLOUD_PASSPHRASE_FILE",
@@ -31,7 +31,7 @@ SECRET_FILES = {
 
 
 def caller() -> Caller:
-    """Return how this command was called, for a timer to do the same."""
+    """Return the executable, user, directory and environment of this invocation, for a timer to reuse."""
     from dr_drills.drills.timers import Caller
     from dr_drills.evidence.approvals.people import operator_name
 
@@ -47,22 +47,22 @@ def caller() -> Caller:
 
 
 def write_units(voice: Voice, texts: Mapping[str, str], folder: Path, **answer: object) -> None:
-    """Write services and their timers, and say what they lack and how to enable them; `answer` is added to --json."""
+    """Write the units, warn about secrets they lack and print how to enable them. `answer` is added to the JSON."""
     folder.mkdir(parents=True, exist_ok=True)
     for name, text in texts.items():
         (folder / name).write_text(text, encoding="utf-8")
-        voice.say(Text(f"written: {folder / name}", f"已生成：{folder / name}"))
+        voice.say(Text(f"created {folder / name}", f"已生成：{folder / name}"))
     voice.document({"ok": True, "exit_code": 0, "written": [str(folder / name) for name in texts], **answer})
     for secret, file in SECRET_FILES.items():
         if os.environ.get(secret):
             voice.note(
                 Text(
-                    f"a timer does not know {secret}: keep it in a file, set {file}, and repeat this command",
-                    f"定时器不知道 {secret}：请存入文件、设置 {file} 后重新执行本命令",
+                    f"{secret} is not passed to the timer: store it in a file, set {file} and repeat this command",
+                    f"{secret} 不会传给定时器：请存入文件、设置 {file} 后重新执行本命令",
                 )
             )
-    # Copied, not linked: who can edit a unit can become root, and a home folder may not be mounted when systemd starts.
+    # Copy rather than link: whoever can edit a unit can become root, and /home may not be mounted when systemd starts.
     copy = f"install -m 644 {shlex.quote(str(folder.absolute()))}/govcloud-*.{{service,timer}} /etc/systemd/system"
     if timers := " ".join(name for name in texts if name.endswith(".timer")):
         enable = f"{copy} && systemctl enable --now {timers}"
-        voice.note(Text(f"to use them, as root: {enable}", f"以 root 启用：{enable}"))
+        voice.note(Text(f"to enable the timers, run as root: {enable}", f"以 root 启用：{enable}"))

@@ -1,4 +1,4 @@
-"""The words of every command: what it does, and an example that works as it stands."""
+"""The help text of every command, with examples that can be run as shown."""
 
 from __future__ import annotations
 
@@ -10,14 +10,16 @@ CITY = "topology/quanzhou.yaml"
 
 
 class Words(NamedTuple):
+    """The help text of a command and its example invocations."""
+
     text: Text
     examples: tuple[str, ...]
 
 
 ABOUT = Words(
     Text(
-        "Build, watch and rehearse a government cloud of two same-city active data centres and one remote DR centre.",
-        "建设、观察和演练“同城双活、异地灾备”的政务云。",
+        "Deploy, monitor and test a government cloud: two same-city active sites and one remote DR site.",
+        "部署、监控和演练“同城双活、异地灾备”的政务云。",
     ),
     ("govcloud init mycity", f"govcloud deploy {CITY}", f"govcloud status {CITY} --json"),
 )
@@ -25,8 +27,8 @@ ABOUT = Words(
 GROUPS: dict[str, Words] = {
     "state": Words(
         Text(
-            "List, move and verify what was built (Pulumi deployment format).",
-            "列出、迁移和校验部署状态（Pulumi 格式）。",
+            "List, export, import and verify the deployment state (Pulumi format).",
+            "列出、导出、导入和校验部署状态（Pulumi 格式）。",
         ),
         (f"govcloud state list {CITY}",),
     ),
@@ -36,21 +38,21 @@ GROUPS: dict[str, Words] = {
     ),
     "drill": Words(
         Text(
-            "Rehearse failures: measured from outside, healed whatever happens, proven by a report.",
+            "Run failure drills: inject faults, measure from the clients, always undo the faults, and write a report.",
             "演练各类故障：从外部测量，无论如何都会撤除故障，并出具报告。",
         ),
         (f"govcloud drill run {CITY} site-network-loss --site donghai",),
     ),
     "lab": Words(
         Text(
-            "The data centres of a topology as real OpenStack clouds on this machine.",
-            "在本机上把拓扑中的数据中心建成真实的 OpenStack。",
+            "Run the sites of a topology as real OpenStack clouds on this machine.",
+            "在本机上将拓扑中的数据中心运行为真实的 OpenStack 云。",
         ),
         (f"govcloud lab up {CITY}",),
     ),
     "report": Words(
         Text(
-            "What drills proved, and whether that is still what was written.", "演练证明了什么，以及证据是否仍为原样。"
+            "Show drill reports and verify that their evidence is unmodified.", "查看演练报告，并校验其证据未被篡改。"
         ),
         ("govcloud report show site-network-loss-20261122T020000Z",),
     ),
@@ -58,55 +60,55 @@ GROUPS: dict[str, Words] = {
 
 WORDS: dict[str, Words] = {
     "init": Words(
-        Text("Write a new topology, commented, to start from.", "生成带注释的新拓扑文件。"),
+        Text("Create a commented starter topology.", "生成带注释的新拓扑文件。"),
         ("govcloud init mycity",),
     ),
     "schema": Words(
         Text(
-            "Print the JSON Schema of the topology file, for completion in an editor.",
+            "Print the JSON Schema of the topology file, for editor completion.",
             "输出拓扑文件的 JSON Schema，供编辑器补全。",
         ),
         ("govcloud schema > topology.schema.json",),
     ),
     "validate": Words(
         Text(
-            "Check topologies: every error at once, then what a careful colleague would ask.",
-            "检查拓扑文件：先一次列出全部错误，再提出细心的同事会问的问题。",
+            "Validate topologies: report all errors at once, then warn about risky design choices.",
+            "校验拓扑文件：一次列出全部错误，再对有风险的设计给出警告。",
         ),
         (f"govcloud validate {CITY} --strict", f"govcloud validate {CITY} --to findings.sarif --to tests.xml"),
     ),
     "assess": Words(
         Text(
-            "Say which failures the sites survive, which not and why, before anything is built.",
+            "Report which failures the design survives, which it does not and why, without deploying anything.",
             "在建设之前说明各中心能承受哪些故障、不能承受哪些及其原因。",
         ),
         (f"govcloud assess {CITY} --open", f"govcloud assess {CITY} --base origin/main --to comment.md"),
     ),
     "plan": Words(
         Text(
-            "Show what deploy would change, stack by stack; changes nothing.",
-            "逐个栈显示部署将做的变更；不做任何修改。",
+            "Show what deploy would change in each stack, without changing anything.",
+            "逐个堆栈显示部署将做的变更；不做任何修改。",
         ),
         (f"govcloud plan {CITY}",),
     ),
     "preflight": Words(
         Text(
-            "Ask the sites, before the first change, whether the cloud can be built there.",
+            "Check that the sites meet the requirements for deploying the cloud.",
             "在首次变更之前，检查各数据中心是否具备建设条件。",
         ),
         (f"govcloud preflight {CITY}", f"govcloud preflight {CITY} --site donghai --json"),
     ),
     "bundle": Words(
         Text(
-            "Gather, on a connected machine, every package that hosts without internet install.",
+            "Download all packages that hosts without internet access need. Run it on a machine that is online.",
             "在联网机器上收集无法访问互联网的主机所需的全部软件包。",
         ),
         (f"govcloud bundle {CITY}", f"govcloud bundle {CITY} --refresh"),
     ),
     "deploy": Words(
         Text(
-            "Build the cloud, configure its hosts, let every service prove itself.",
-            "建设整个云：校验、计划、确认、建设，配置主机，并验证每项服务。",
+            "Create the cloud's resources, configure its hosts and smoke-test every service.",
+            "部署整个云：创建资源、配置主机，并验证每项服务。",
         ),
         (
             f"govcloud deploy {CITY}",
@@ -116,29 +118,30 @@ WORDS: dict[str, Words] = {
     ),
     "status": Words(
         Text(
-            "How sites, services and lines are; what does not answer is unknown.",
-            "数据中心、服务与线路一览；不应答者显示为未知。",
+            "Show the health of sites, services and WAN links. Anything unreachable is reported as unknown.",
+            "显示数据中心、服务与线路的健康状态；不可达的对象显示为未知。",
         ),
         (f"govcloud status {CITY}", f"govcloud status {CITY} --watch"),
     ),
     "recover": Words(
         Text(
-            "Name what has failed and what clients get; after a yes, repair it or run the recovery plan.",
+            "Diagnose failures and their client impact; after confirmation, repair them or run the recovery plan.",
             "指出故障组件及其对客户端的影响；确认后执行修复或恢复方案。",
         ),
         (f"govcloud recover {CITY} --plan-only", f"govcloud recover {CITY}"),
     ),
     "switchover": Words(
         Text(
-            "Let another site lead, in order: for planned work, with nothing lost.",
+            "Move the database primary to another site without data loss, for planned maintenance.",
             "计划内切换：由另一数据中心接替主库，不丢失数据。",
         ),
         (f"govcloud switchover {CITY} --to anxi",),
     ),
     "restore": Words(
         Text(
-            "Restore a cluster, database or table as of a time into a scratch copy, compare it, and put it back.",
-            "将集群、数据库或单个表按时间点恢复到临时副本，与现网比对，并可放回。",
+            "Point-in-time restore (PITR) of a cluster, database or table into a temporary instance. "
+            "Compares it with the live data and can put it back.",
+            "将集群、数据库或单个表按时间点恢复到临时实例，与现网比对，并可回写到现网。",
         ),
         (
             f"govcloud restore {CITY}",
@@ -156,18 +159,18 @@ WORDS: dict[str, Words] = {
     ),
     "drift": Words(
         Text(
-            "Compare the world with the topology, and the departments of the sites with each other.",
+            "Compare the deployed resources with the topology, and the departments across sites.",
             "比对现网与拓扑，以及各数据中心之间部门的一致性。",
         ),
         (f"govcloud drift {CITY}",),
     ),
     "destroy": Words(
-        Text("Delete everything that was built for this cloud.", "删除为该云建设的全部资源。"),
+        Text("Delete all resources that were deployed for this cloud.", "删除为该云部署的全部资源。"),
         (f"govcloud destroy {CITY}", f"govcloud destroy {CITY} --site changle --yes"),
     ),
     "inventory": Words(
         Text(
-            "Answer Ansible's dynamic inventory protocol: groups, hosts and their variables as JSON.",
+            "Print the Ansible dynamic inventory: groups, hosts and their variables as JSON.",
             "按 Ansible 动态清单协议输出主机组、主机及其变量（JSON）。",
         ),
         (
@@ -178,81 +181,83 @@ WORDS: dict[str, Words] = {
     ),
     "routes": Words(
         Text(
-            "List the subnets of departments with their next hops, for those who run the network.",
+            "List the department subnets and their next hops, for the network team to configure routes.",
             "列出各部门子网及其下一跳，供网络管理方配置路由。",
         ),
         (f"govcloud routes {CITY}", f"govcloud routes {CITY} --site donghai --json"),
     ),
     "secrets list": Words(
-        Text("List when the certificates end.", "列出各证书的到期日。"), (f"govcloud secrets list {CITY}",)
+        Text("List the certificates and their expiry dates.", "列出各证书的到期日。"),
+        (f"govcloud secrets list {CITY}",),
     ),
     "secrets authority": Words(
         Text("Print the CA certificates that clients must trust.", "输出客户端须信任的 CA 证书。"),
         (f"govcloud secrets authority {CITY} > ca.crt",),
     ),
     "secrets renew": Words(
-        Text("Replace secrets while the services run.", "在服务运行期间轮换密钥。"),
+        Text("Rotate secrets while the services keep running.", "在服务运行期间轮换密钥。"),
         (f"govcloud secrets renew {CITY}", f"govcloud secrets renew {CITY} all"),
     ),
     "secrets schedule": Words(
-        Text("Write a daily timer that renews what is due.", "生成每日续期到期证书的定时器。"),
+        Text("Write a daily systemd timer that renews expiring certificates.", "生成每日续期到期证书的定时器。"),
         (f"govcloud secrets schedule {CITY} --to timers",),
     ),
     "state list": Words(
-        Text("List the stacks of a cloud, or of every cloud.", "列出某个云或所有云的栈。"),
+        Text("List the stacks of one cloud or of all clouds.", "列出某个云或所有云的堆栈。"),
         ("govcloud state list", f"govcloud state list {CITY}"),
     ),
     "state export": Words(
         Text(
-            "Print one stack as a Pulumi deployment, version 3; secrets stay encrypted.",
-            "以 Pulumi 部署格式（第 3 版）输出一个栈；密文保持加密。",
+            "Print the state of one stack as a Pulumi deployment (version 3). Secrets stay encrypted.",
+            "以 Pulumi 部署格式（第 3 版）输出一个堆栈的状态；密文保持加密。",
         ),
         ("govcloud state export quanzhou.donghai.foundation > foundation.json",),
     ),
     "state import": Words(
-        Text("Replace the state of one stack by a Pulumi deployment.", "用 Pulumi 部署文件替换一个栈的状态。"),
+        Text("Replace the state of one stack with a Pulumi deployment file.", "用 Pulumi 部署文件替换一个堆栈的状态。"),
         ("govcloud state import quanzhou.donghai.foundation foundation.json",),
     ),
     "state recover": Words(
         Text(
-            "Rebuild the state of what stands, on a machine that has none.",
+            "Rebuild lost state from the resources that exist at the sites.",
             "在没有状态的机器上，依据现网重建状态。",
         ),
         (f"govcloud state recover {CITY}", f"govcloud state recover {CITY} --site donghai --key ~/.ssh/id_ed25519"),
     ),
     "state verify": Words(
         Text(
-            "Check that every state is readable, complete and without open intents.",
+            "Check that every stack's state is readable, complete and has no pending operations.",
             "校验所有状态可读、完整且没有未完成的操作。",
         ),
         ("govcloud state verify", f"govcloud state verify {CITY}"),
     ),
     "join": Words(
         Text(
-            "Make this machine ready for the clouds that others share: their state, and the topologies last deployed.",
-            "让本机加入他人共享的云：取得状态和最近部署的拓扑文件。",
+            "Set up this machine from a shared state backend: fetch the state and the last deployed topologies.",
+            "让本机接入共享的状态后端：取得状态和最近部署的拓扑文件。",
         ),
         ("govcloud join s3://govcloud/state", "govcloud join file:///mnt/shared --to cities"),
     ),
     "drill list": Words(
-        Text("List the scenarios there are.", "列出全部演练场景。"),
+        Text("List the available drill scenarios.", "列出全部演练场景。"),
         ("govcloud drill list", f"govcloud drill list {CITY}"),
     ),
     "drill show": Words(
-        Text("Show a scenario as it is written.", "显示一个场景的原文。"),
+        Text("Print the YAML source of a scenario.", "显示一个场景的 YAML 原文。"),
         ("govcloud drill show site-network-loss",),
     ),
     "drill plan": Words(
         Text(
-            "Show what a drill would do and when; touches nothing (table-top).",
+            "Show the steps and predicted times of a drill without running it (tabletop exercise).",
             "显示演练将执行的步骤与预计时间；不做任何操作（桌面推演）。",
         ),
         (f"govcloud drill plan {CITY} site-network-loss --site donghai",),
     ),
     "drill run": Words(
         Text(
-            "Run a drill: gate, baseline, inject, recover, hold, heal, rejoin, count, report.",
-            "执行演练：门禁、基线、注入、恢复、稳定、撤除、归队、清点、报告。",
+            "Run a drill: check gates, measure a baseline, inject faults, recover, hold, undo the faults, rejoin, "
+            "count lost writes and write the report.",
+            "执行演练：门禁检查、测量基线、注入故障、恢复、稳定观察、撤除故障、重新加入、核对数据、生成报告。",
         ),
         (
             f"govcloud drill run {CITY} site-network-loss --site donghai",
@@ -262,87 +267,91 @@ WORDS: dict[str, Words] = {
     ),
     "drill approve": Words(
         Text(
-            "Sign a plan as the second person, where rows may be lost; the run checks it against the approvers file.",
+            "Sign, as the second approver, a plan that may lose data. The run checks it against the approvers file.",
             "作为第二人对可能丢失数据的计划签名；执行时依据批准人文件核验。",
         ),
         (f"govcloud drill approve {CITY} --plan SHA256 --as li.na --key ~/.ssh/id_ed25519 --to li.na.approval",),
     ),
     "drill vouch": Words(
         Text(
-            "Sign that you saw the databases of a lost site off, where neither its hosts nor its cloud answer.",
-            "在失效中心的主机与云平台均无应答时，签名确认您已看到其数据库关闭。",
+            "Sign an attestation that the databases of a lost site are powered off. "
+            "Needed when both its hosts and its OpenStack API are unreachable.",
+            "签署断电确认，证明失效中心的数据库已关闭；在其主机与云平台均不可达时使用。",
         ),
         (f"govcloud drill vouch {CITY} --site donghai --as li.na --key ~/.ssh/id_ed25519 --to donghai.off",),
     ),
     "drill resume": Words(
         Text(
-            "Go on with a run whose controller died; what is in doubt is looked at, never assumed.",
-            "继续控制程序中途终止的演练；存疑的步骤一律核实，绝不假定。",
+            "Resume a run whose controller died. Steps with an unknown outcome are checked against the cloud first.",
+            "继续执行因控制程序终止而中断的演练；结果未知的步骤会先到现网核实。",
         ),
         (f"govcloud drill resume {CITY}",),
     ),
     "drill heal": Words(
         Text(
-            "Undo every fault of a run, or of all that are not over; may be repeated.",
+            "Undo the faults of one run, or of all unfinished runs. Safe to repeat.",
             "撤除一次或所有未结束演练的全部故障；可重复执行。",
         ),
         (f"govcloud drill heal {CITY}",),
     ),
     "drill history": Words(
-        Text("List the runs of a cloud and its automatic failovers.", "列出某个云的历次演练与自动切换记录。"),
+        Text("List the drill runs and automatic failovers of a cloud.", "列出某个云的历次演练与自动切换记录。"),
         (f"govcloud drill history {CITY}",),
     ),
     "drill schedule": Words(
         Text(
-            "Write systemd timers for the drills of a topology; a missed run is made up for within its window.",
+            "Write systemd timers for the topology's drills. A missed drill runs late only within its time window.",
             "为拓扑中的演练生成 systemd 定时器；错过的演练仅在时间窗口内补做。",
         ),
         (f"govcloud drill schedule {CITY} --to timers",),
     ),
     "lab check": Words(
         Text(
-            "Say whether this machine can carry the lab, and what is missing.",
+            "Check whether this machine can run the lab, and list what is missing.",
             "检查本机能否运行实验环境，并指出缺少什么。",
         ),
         (f"govcloud lab check {CITY}",),
     ),
     "lab up": Words(
         Text(
-            "Raise the sites of a topology as real OpenStack clouds; writes clouds.yaml.",
+            "Start the sites of a topology as real OpenStack clouds and write clouds.yaml.",
             "把拓扑中的数据中心建成真实的 OpenStack，并写出 clouds.yaml。",
         ),
         (f"govcloud lab up {CITY}",),
     ),
     "lab down": Words(
-        Text("Take the lab down; nothing is left.", "拆除实验环境，不留任何残余。"),
+        Text("Stop the lab and remove everything it created.", "拆除实验环境，并清除其创建的全部内容。"),
         (f"govcloud lab down {CITY}",),
     ),
     "lab status": Words(
-        Text("Show what of the lab runs.", "显示实验环境的运行情况。"),
+        Text("Show which parts of the lab are running.", "显示实验环境的运行情况。"),
         (f"govcloud lab status {CITY}",),
     ),
     "lab cut": Words(
         Text(
-            "Cut sites, lines, carriers or hosts off; what goes on inside a site goes on.",
+            "Disconnect sites, links, carriers or hosts. Traffic within a disconnected site is not affected.",
             "切断数据中心、线路、运营商或主机；数据中心内部不受影响。",
         ),
         (f"govcloud lab cut {CITY} --site donghai", f"govcloud lab cut {CITY} --link donghai-anxi-unicom"),
     ),
     "lab slow": Words(
         Text(
-            "Slow lines down: more latency, losses, less bandwidth.",
-            "使线路变慢：增加时延、丢包，或限制带宽。",
+            "Degrade WAN links: add latency or packet loss, or limit bandwidth.",
+            "劣化线路：增加时延、丢包，或限制带宽。",
         ),
         (f"govcloud lab slow {CITY} --carrier telecom --latency 20 --loss 1",),
     ),
     "lab heal": Words(
-        Text("Undo every cut and slowing, or those named.", "撤销所有切断和减速，或其中指定的部分。"),
+        Text(
+            "Undo `lab cut` and `lab slow`, everywhere or for the given targets.",
+            "撤销全部或指定对象的断网与线路劣化。",
+        ),
         (f"govcloud lab heal {CITY}", f"govcloud lab heal {CITY} --site donghai"),
     ),
     "lab power": Words(
         Text(
-            "Take the power from sites, feeds or hosts, at once, or give it back: what ran before runs again.",
-            "切断数据中心、供电或主机的电源（立即生效），或恢复供电：断电前运行的一切重新运行。",
+            "Cut the power of sites, feeds or hosts abruptly, or restore it and restart what was running.",
+            "立即切断数据中心、供电线路或主机的电源，或恢复供电并重启断电前运行的服务。",
         ),
         (
             f"govcloud lab power off {CITY} --feed grid-west",
@@ -351,8 +360,8 @@ WORDS: dict[str, Words] = {
     ),
     "lab shell": Words(
         Text(
-            "Open a shell in a host, or at the operator's seat inside a site.",
-            "在主机内，或在数据中心内部的运维席位上打开命令行。",
+            "Open a shell on a host, or on the operator workstation of a site.",
+            "在主机或数据中心的运维终端上打开命令行。",
         ),
         (
             f"govcloud lab shell {CITY} citizen-db-donghai-1",
@@ -361,7 +370,7 @@ WORDS: dict[str, Words] = {
     ),
     "report show": Words(
         Text(
-            "Show the report of a drill, made anew from its journal; exits with its verdict.",
+            "Regenerate a drill's report from its journal and show it. The exit code reflects the verdict.",
             "依据日志重新生成并显示演练报告；退出码为其判定。",
         ),
         (
@@ -370,13 +379,16 @@ WORDS: dict[str, Words] = {
         ),
     ),
     "report metrics": Words(
-        Text("Print the last drills and rehearsed restores for Prometheus.", "以 Prometheus 格式输出最近的演练结果。"),
+        Text(
+            "Print the latest drill and restore test results as Prometheus metrics.",
+            "以 Prometheus 格式输出最近的演练与恢复测试结果。",
+        ),
         (f"govcloud report metrics {CITY} > drills.prom",),
     ),
     "report verify": Words(
         Text(
-            "Check offline that journal, attempts and report of a drill are those that were written.",
-            "离线校验演练的日志、尝试记录与报告是否为当初所写。",
+            "Verify offline that a drill's journal, client attempt log and report are unmodified.",
+            "离线校验演练的日志、客户端请求记录与报告未被篡改。",
         ),
         ("govcloud report verify drills/site-network-loss-20261122T020000Z --head changle/head.json",),
     ),
