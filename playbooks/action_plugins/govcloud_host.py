@@ -1,4 +1,4 @@
-"""Ansible's action `govcloud_host`: sends the tool of that name to a host, with what is wanted there."""
+"""The Ansible action `govcloud_host`: runs the script of the same name on a host to apply a desired state."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from ansible import constants
 from ansible.plugins.action import ActionBase
 
 TOOL = Path(__file__).parent.parent / "files" / "govcloud_host.py"
-HELD = "{} did not come back, so this host was not changed. Repair that one, then deploy again"
+HELD = "{} failed to recover from its update, so this host was not changed. Repair that host, then deploy again"
 
 
 class ActionModule(ActionBase):
-    """No module, as one costs each host seven times the processor time before it begins.
+    """The `govcloud_host` action. It is not a module, because a module's startup takes seven times the CPU on a host.
 
-    `changes` names what was changed. What is wanted may hold secrets: it goes by standard input, no answer has it, and
-    no task needs `no_log`, which hides why it failed.
+    The result's `changes` lists what was changed. The desired state may contain secrets: it is sent through stdin and
+    never appears in a result, so tasks do not need `no_log`, which would hide why they failed.
 
-    With `throttle: 1` the hosts of a service take turns: after one has failed, the rest are not changed.
+    With `throttle: 1` the hosts of a service are updated one at a time; after one fails, the rest are left unchanged.
     """
 
     def run(self, tmp: Any = None, task_vars: Any = None) -> dict[str, Any]:
@@ -38,7 +38,7 @@ class ActionModule(ActionBase):
         )
         if self._task.throttle != 1:
             return answer | self._bring(wanted, dry=self._task.check_mode)
-        # Each host's turn is a process of its own; Ansible removes this folder when the run ends.
+        # Each host runs in its own process, so a file records the failed host. Ansible removes it after the run.
         turn = Path(constants.DEFAULT_LOCAL_TMP, quote(f"{self._task.name} {task_vars['govcloud_service']}", safe=""))
         if turn.exists():
             found = self._bring(wanted, dry=True)

@@ -1,4 +1,4 @@
-"""Ansible's action `govcloud_run`: runs a command on a host, and sends nothing there but the command."""
+"""The Ansible action `govcloud_run`: runs a command on a host without transferring an Ansible module."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ JOB_TOOL = Path(__file__).parent.parent / "files" / "govcloud_job.py"
 JOBS = "/run/govcloud-jobs"
 STALL_SECONDS = 600
 REMINDER_SECONDS = 60
-"""How often a job without news is reported, which tells the runner that Ansible is alive."""
+"""How often a job is reported even without progress, so that the runner knows that Ansible is alive."""
 ARGUMENTS = {
     "argv": {"type": "list", "elements": "str", "required": True},
     "job": {"type": "str"},
@@ -25,7 +25,7 @@ ARGUMENTS = {
 
 
 class ActionModule(ActionBase):
-    """As `ansible.builtin.command` with `argv`, which takes a host seven times the processor time before it begins.
+    """Like `ansible.builtin.command` with `argv`, but without that module's startup, which takes seven times the CPU.
 
     With `job`, the command runs detached under that name until it ends or prints no new `progress: TEXT` line for
     `stall` seconds. If the job is already running the same command, the task takes its result; if it is running
@@ -36,9 +36,9 @@ class ActionModule(ActionBase):
         answer: dict[str, Any] = super().run(tmp, task_vars)
         _, wanted = self.validate_argument_spec(ARGUMENTS)
         if self._task.check_mode:
-            return answer | {"skipped": True, "msg": "a trial run carries out no commands"}
+            return answer | {"skipped": True, "msg": "commands are not run in check mode"}
         if wanted["job"] is None:
-            # With input of its own it gets no terminal, which would mix what it says with its errors.
+            # With stdin data Ansible allocates no terminal, which would merge stdout and stderr.
             ended = self._low_level_execute_command(shlex.join(wanted["argv"]), in_data=b"\n")
         else:
             ended = self._follow_job(wanted, task_vars)

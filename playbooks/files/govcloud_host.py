@@ -1,4 +1,4 @@
-"""Brings packages, folders, files and units of a host to what they should be, and acts on what changed, in one go."""
+"""Brings a host's packages, directories, files and systemd units to the desired state, and runs change handlers."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ import sys
 from pathlib import Path
 from typing import Any
 
-# An emulated or overloaded host needs minutes for what others do in a second.
+# An emulated or overloaded host can need minutes for a command that normally takes a second.
 SECONDS = 600
 INSTALL_SECONDS = 900
 LOCK_SECONDS = 120
-# Kept until done: who is killed between writing a file and acting on it acts the next time.
+# Handlers are recorded here until they have run, so the next run completes them if this one is killed.
 PENDING = Path("/var/lib/govcloud/pending.json")
 RUNS_WITH = Path("/var/lib/govcloud/runs-with")
 UNITS = Path("/etc/systemd/system")
@@ -26,9 +26,9 @@ KEEP_SETTINGS = ["-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::
 
 
 def install(packages: list[str], *, dry: bool) -> list[str]:
-    """Return the packages that were missing.
+    """Install the missing packages and return their names.
 
-    Where they cannot be installed at once, it is tried again with fresh lists, and after what a kill left half done.
+    If the installation fails, finish any interrupted dpkg run, update the package lists and try once more.
     """
     if not packages:
         return []
@@ -44,9 +44,9 @@ def install(packages: list[str], *, dry: bool) -> list[str]:
 
 
 def make(folders: list[dict[str, Any]], *, dry: bool) -> list[str]:
-    """Return the folders that were missing or not as wanted; each is {path, owner?, group?, mode?, whole?}.
+    """Create or correct directories and return those that changed; each is {path, owner?, group?, mode?, whole?}.
 
-    With `whole` its content gets the owner too: on a new image an account may have another number than on the volume.
+    `whole` applies the owner recursively, because a user's UID on a new image may differ from that on the data volume.
     """
     changed = []
     for folder in ({"mode": "0755"} | folder for folder in folders):
@@ -65,24 +65,24 @@ def make(folders: list[dict[str, Any]], *, dry: bool) -> list[str]:
 
 
 def put(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
-    """Return the paths that changed; each is {path, content, owner?, group?, mode?, once?, check?, run?, restart?}.
+    """Write files and return the changed paths; each is {path, content, owner?, group?, mode?, once?, check?, ...}.
 
-    `once` leaves alone what is there already; `check` is a command that must accept the new file, named %s in it; `run`
-    is a command and `restart` a unit for when the file is new or has changed.
+    `once` leaves an existing file alone. `check` is a command that validates the new file, whose path replaces %s. The
+    optional handlers `run` (a command) and `restart` (a unit) are triggered when the file is created or changed.
     """
     pending = json.loads(PENDING.read_text()) if PENDING.exists() else []
     if not dry:
         pending = act_on(pending, "run")
     changed = []
     for file in files:
-        file["content"] = file["content"] or ""  # Ansible makes None of an empty template
+        file["content"] = file["content"] or ""  # Ansible renders an empty template as None
         if not differs(file):
             continue
         changed.append(file["path"])
         if dry:
             continue
         todo = acts(file)
-        # What the files before asked for may make what this one needs; what this one asks for as well is done once.
+        # Run earlier files' commands first, as this file may depend on them, unless it triggers the same ones.
         if any(kind == "run" and [kind, what] not in todo for kind, what in pending):
             pending = act_on(pending, "run")
         pending += [act for act in todo if act not in pending]
@@ -94,7 +94,7 @@ def put(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
 
 
 def acts(file: dict[str, Any]) -> list[Any]:
-    """Return what a new or changed file asks for."""
+    """Return the handlers that a new or changed file triggers."""
     runs = [file["run"]] if "run" in file else []
     if UNITS in Path(file["path"]).parents:
         runs.append(RELOAD)
@@ -109,7 +109,7 @@ def differs(file: dict[str, Any]) -> bool:
 
 
 def standing(path: Path) -> tuple[str | None, str | None, int]:
-    """Return who owns it and what its mode is; None for an account that is gone."""
+    """Return the path's owner, group and mode; a name is None if the account no longer exists."""
     names: list[str | None] = []
     for ask in (path.owner, path.group):
         try:
@@ -144,7 +144,7 @@ def write(file: dict[str, Any]) -> None:
 
 
 def clear(exact: list[str], files: list[dict[str, Any]], *, dry: bool) -> list[str]:
-    """Return what lay in folders that should hold the wanted files and nothing else."""
+    """Delete all files in the `exact` directories that are not among `files`, and return their paths."""
     kept = {file["path"] for file in files}
     over = [path for folder in exact for path in Path(folder).rglob("*") if path.is_file() and str(path) not in kept]
     if not dry:
@@ -154,7 +154,7 @@ def clear(exact: list[str], files: list[dict[str, Any]], *, dry: bool) -> list[s
 
 
 def act_on(pending: list[Any], kind: str) -> list[Any]:
-    """Do what is pending of a kind and return the rest."""
+    """Run the pending handlers of one kind and return the remaining ones."""
     mine, rest = [act for act in pending if act[0] == kind], [act for act in pending if act[0] != kind]
     if not mine:
         return pending
@@ -165,9 +165,9 @@ def act_on(pending: list[Any], kind: str) -> list[Any]:
 
 
 def serve(units: dict[str, list[str]], *, dry: bool) -> list[str]:
-    """Return what was to be done so that each unit runs from boot on, with the files and folders it reads as they are.
+    """Enable and start each unit, restart it if its input files changed, and return the actions taken.
 
-    What it runs with is written down once it does: who is killed in between does it the next time.
+    The digest of the inputs is recorded only afterwards, so an interrupted restart is repeated by the next run.
     """
     done = []
     for unit, reads in units.items():
@@ -184,7 +184,7 @@ def serve(units: dict[str, list[str]], *, dry: bool) -> list[str]:
         if todo and says("show", "--property=NeedDaemonReload", unit).endswith("=yes"):
             do(RELOAD)
         for verb in todo:
-            # To enable one would else read every unit again.
+            # Without --no-reload, `enable` would reload all units.
             do(["systemctl", *(["--no-reload"] if verb == "enable" else []), verb, unit])
         if renewed:
             record.parent.mkdir(parents=True, exist_ok=True)
@@ -193,7 +193,7 @@ def serve(units: dict[str, list[str]], *, dry: bool) -> list[str]:
 
 
 def retire(units: list[str], *, dry: bool) -> list[str]:
-    """Return what was to be done so that units which an earlier run served run no more."""
+    """Stop and disable those of the units that an earlier run has started, and return the actions taken."""
     served = [unit for unit in units if (RUNS_WITH / unit).exists()]
     for unit in () if dry else served:
         do(["systemctl", "disable", "--now", unit])
@@ -202,7 +202,7 @@ def retire(units: list[str], *, dry: bool) -> list[str]:
 
 
 def digest(reads: list[str]) -> str:
-    """Return a digest over files and all files in folders; one that is not there counts as empty."""
+    """Return a digest of the given files and of all files in the given directories; missing paths are skipped."""
     files = [file for read in map(Path, reads) for file in (sorted(read.rglob("*")) if read.is_dir() else [read])]
     held = hashlib.sha256()
     for file in files:
@@ -230,20 +230,20 @@ def do(words: list[str], path: Path | None = None) -> None:
 def carry_out(words: list[str]) -> subprocess.CompletedProcess[str]:
     environ, seconds = {**os.environ, "LC_ALL": "C.UTF-8"}, SECONDS
     if words[0] in {"apt-get", "dpkg"}:
-        # Else each package has systemd read every unit again, which `serve` does where it is needed.
+        # SYSTEMD_OFFLINE avoids a daemon-reload per package; `ensure_units` reloads when needed.
         environ |= {"DEBIAN_FRONTEND": "noninteractive", "SYSTEMD_OFFLINE": "1"}
         seconds = INSTALL_SECONDS
     return subprocess.run(words, capture_output=True, text=True, timeout=seconds, check=False, env=environ)
 
 
 def refuse_other_release(declared: str) -> None:
-    """Packages of another release would upgrade the host halfway."""
+    """Exit if the host runs a different Debian release, because installing packages would partly upgrade it."""
     if declared and (found := platform.freedesktop_os_release().get("VERSION_CODENAME")) != declared:
-        sys.exit(f"this host runs {found}, its image is declared as {declared}: see `deploy --reimage`")
+        sys.exit(f"this host runs {found}, but its image is declared as {declared}: see `deploy --reimage`")
 
 
 def main(asked: dict[str, Any]) -> None:
-    """Do what is asked and print what was changed; `dry` only tells."""
+    """Apply the requested state and print the changes as JSON; with `dry`, only report them."""
     files, dry = asked["files"], asked["dry"]
     refuse_other_release(asked.get("release", ""))
     try:
@@ -253,4 +253,4 @@ def main(asked: dict[str, Any]) -> None:
     except OSError as error:
         sys.exit(f"{error.filename or 'the disk'}: {error.strerror}")
     except subprocess.TimeoutExpired as late:
-        sys.exit(f"{' '.join(late.cmd)}: had not ended after {late.timeout:.0f} s")
+        sys.exit(f"{' '.join(late.cmd)}: timed out after {late.timeout:.0f} s")

@@ -71,7 +71,7 @@ def try_lock(file: IO[str]) -> bool:
 def is_running(folder: Path) -> bool:
     """Return whether the supervisor or its command is alive."""
     with (folder / "start.lock").open("a") as starting, (folder / "run.lock").open("a") as running:
-        fcntl.flock(starting, fcntl.LOCK_EX)  # so that a caller who wants to start never takes this probe for a job
+        fcntl.flock(starting, fcntl.LOCK_EX)  # so a starting caller never mistakes this probe's lock for a running job
         return not try_lock(running)
 
 
@@ -138,7 +138,7 @@ class JobSupervisor:
                 signal_group(child.pid, signal.SIGTERM)
             elif kill_at is not None and now > kill_at:
                 signal_group(child.pid, signal.SIGKILL)
-        self._read(streams)  # one read empties a pipe; waiting for its end would wait for daemons
+        self._read(streams)  # one read drains a pipe; waiting for EOF would block on daemons that inherited it
         return kill_at is not None
 
     def _read(self, streams: selectors.BaseSelector) -> None:
