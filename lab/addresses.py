@@ -78,7 +78,7 @@ def choose_slot(
 ) -> int | None:
     """Return `wanted` if that slot is free, else another free slot, or None if all are in use.
 
-    The search starts at a hash of the cloud's name, so a cloud normally gets the same slot. A route that covers the whole
+    The search starts at a hash of the cloud's name, so a cloud normally keeps its slot. A route that covers the whole
     management range, such as one to a corporate network, does not count as using a slot.
     """
     start = int.from_bytes(hashlib.sha256(cloud.encode()).digest()[:4])
@@ -103,8 +103,8 @@ def number_sites(names: Collection[str], known: dict[str, int]) -> dict[str, int
 def collisions(cloud: Cloud, routes: Collection[MachineRoute]) -> tuple[str, ...]:
     """Return the conflicts between the machine's routes and the cloud's address ranges, as language-neutral strings.
 
-    A zone conflicts with a directly connected network that overlaps it, and with any route to a part of it. A wider route,
-    such as one to a whole corporate network, is no conflict because the lab's routes are more specific.
+    A zone conflicts with a directly connected network that overlaps it, and with any route to a part of it. A wider
+    route, such as one to a whole corporate network, is no conflict because the lab's routes are more specific.
     """
     zones = [(name, net) for name in cloud.zones for net in cloud.ranges_of(name)]
     found = [

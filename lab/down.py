@@ -27,8 +27,8 @@ ROUNDS = 5
 def down(cloud_name: str, place: Place, *, wipe: bool = True) -> None:
     """Remove the lab's processes, namespaces, interfaces, mounts and, with `wipe`, its files. Caches are kept.
 
-    Without `wipe` the databases are shut down cleanly and a later `lab up` reuses them. Raises GateRefused while `lab up`
-    is running for the same lab.
+    Without `wipe` the databases are shut down cleanly and a later `lab up` reuses them. Raises GateRefused while
+    `lab up` is running for the same lab.
     """
     assert cloud_name == place.cloud
     with locked(place.run / "up.lock"):

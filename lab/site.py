@@ -19,7 +19,7 @@ INSIDE = "api0"
 class LabSite:
     """One site of a lab: its namespaces, interfaces, addresses and directories.
 
-    `api_interface` and `operator_interface` are the lab machine's interfaces to the site's control plane and edge router.
+    `api_interface` and `operator_interface` connect the lab machine to the site's control plane and edge router.
     `entry` is the site's name in clouds.yaml. `folder` holds data; `run` holds sockets and locks.
     """
 

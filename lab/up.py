@@ -62,7 +62,7 @@ def up(
     boot: config.Boot | None = None,
     despite: Collection[str] = (),
 ) -> Raised:
-    """Start the cloud's lab, building the base images for `recipes` in parallel. Running it again resumes after a failure.
+    """Start the cloud's lab, building the base images for `recipes` in parallel. A rerun resumes after a failure.
 
     The listener receives the stages installed, checked, template, base and published for the machine (site ""), and
     prepared and ready for each site. `boot` selects which servers really boot; None keeps the stored mode. Powered-off

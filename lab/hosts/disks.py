@@ -40,7 +40,7 @@ def grow(file: str) -> None:
 def mount_own(file: Path, point: Path, gigabytes: int) -> None:
     """Mount the ext4 filesystem in a sparse file, creating it if needed.
 
-    It needs no journal: a lab does not survive a reboot of its machine, and a host's crash leaves the filesystem mounted.
+    It needs no journal: a lab does not survive a reboot of its machine, and it stays mounted when a host crashes.
     """
     if point.is_mount():
         return
