@@ -139,7 +139,7 @@ def run(voice: Voice, work: Callable[[], int | None]) -> int:
     except GovcloudError as error:
         return voice.fail(error)
     except KeyboardInterrupt as error:
-        return voice.fail(_caused(Interrupted(Text("interrupted", "已中断"), code="keyboard-interrupt"), error))
+        return voice.fail(_caused(Interrupted(Text("interrupted", "已中断"), code="interrupted"), error))
     except OSError as error:
         return voice.fail(of_system(error))
     except Exception as error:  # noqa: BLE001 - tracebacks are shown only with --debug

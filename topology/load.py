@@ -1,4 +1,4 @@
-"""From a file or folder to a Cloud, or to every finding about it."""
+"""Loads a topology file or folder into a Cloud and collects all findings about it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class Reading:
-    """What reading a topology gave; `cloud` is None when a finding is an error, `digest` is SHA-256 in hexadecimal."""
+    """The result of reading a topology. `cloud` is None if any finding is an error; `digest` is a hex SHA-256."""
 
     cloud: Cloud | None
     findings: tuple[Finding, ...]
@@ -40,7 +40,7 @@ def load_cloud(path: Path) -> Cloud:
 
 
 def cloud_of(reading: Reading) -> Cloud:
-    """Return the cloud that was read; TopologyInvalid carries every error when there is none."""
+    """Return the cloud that was read, or raise TopologyInvalid with all its errors."""
     if reading.cloud is None:
         raise TopologyInvalid([f for f in reading.findings if f.severity is Severity.ERROR])
     return reading.cloud
@@ -54,7 +54,7 @@ def read(path: Path) -> Reading:
     """
     found = sources(path)
     documents = [compose(source) for source in found]
-    # In a folder, a file with nothing but comments is one that says nothing yet.
+    # In a folder, a file that holds only comments is a placeholder, not an error.
     documents = [document for document in documents if not document.blank] or documents[:1]
     several = list(second_clouds(documents))
     if several:
@@ -65,7 +65,7 @@ def read(path: Path) -> Reading:
     if all(document.whole for document in documents):
         parsed = parse(data, places)
         cloud = parsed.cloud
-        # What the text already explains is not said a second time by the schema.
+        # Skip schema findings at paths that already have a YAML-level finding.
         findings += _unexplained(parsed.findings, findings)
         if is_part(data):
             findings = [part(path, data), *(finding for finding in findings if finding.path not in NEEDED)]

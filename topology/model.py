@@ -55,9 +55,9 @@ else:
 
 
 class Zone(Strict):
-    """A network plane inside every site; an `edge` zone holds the floating addresses.
+    """A network zone that exists at every site. An `edge` zone holds the floating IP addresses.
 
-    An edge zone needs no `cidr` where every site names the range that its provider gives (`sites.*.external`).
+    An edge zone needs no `cidr` if every site declares its provider's range (`sites.*.external`).
     """
 
     cidr: Network | None = None
@@ -67,14 +67,14 @@ class Zone(Strict):
 
     @property
     def addresses(self) -> IPv4Network:
-        """The zone's own range; ValueError for an edge zone that has none."""
+        """The zone's own CIDR. Raises ValueError for an edge zone that has none."""
         if self.cidr is None:
             raise ValueError("this zone has no range of its own")
         return self.cidr
 
 
 class Tier(Strict):
-    """Recovery objectives (RTO and RPO in seconds), the GB/T 20988 level claimed, and how they are kept."""
+    """A service tier: RTO and RPO in seconds, the claimed GB/T 20988 level, and failover and backup settings."""
 
     rto: Duration
     rpo: Duration
@@ -93,7 +93,7 @@ class FlavorSize(Strict):
 
 
 class Opening(Strict):
-    """A port that a server must accept; `source` is `any`, a zone's name, or `department`."""
+    """An ingress rule of a server. `source` is `any`, a zone name, or `department`."""
 
     port: Port
     protocol: Literal["tcp", "udp"] = "tcp"
@@ -101,7 +101,7 @@ class Opening(Strict):
 
 
 class Template(Strict):
-    """The shape an application is made from; `count` is servers per active site, `dr_count` at each DR site."""
+    """A server template for applications. `count` is servers per active site, `dr_count` per DR site."""
 
     flavor: FlavorSize
     count: Count = 1
@@ -115,7 +115,7 @@ class Template(Strict):
 
 
 class Application(Strict):
-    """What a department runs; `count` and `dr_count` override its template."""
+    """A department's application. `count` and `dr_count` override those of its template."""
 
     template: Name
     tier: Name
@@ -125,9 +125,9 @@ class Application(Strict):
 
 
 class Service(Strict):
-    """A replicated thing; `placement` is servers per site, `sync` says where an acknowledged write must already be.
+    """A replicated shared service. `placement` is servers per site; `sync` selects synchronous replication.
 
-    `uses` are the services it stands on: of a kind it needs, the one it lists, else the only one of the cloud.
+    `uses` lists the services it depends on. For a required kind that is not listed, the cloud's only one is used.
     """
 
     kind: ServiceKind
@@ -150,7 +150,7 @@ class Service(Strict):
 
 
 class Quota(Strict):
-    """What one department may use at each site; block storage counts in GiB."""
+    """A department's resource quota at each site. Block storage is in GiB."""
 
     vcpus: Positive
     ram_gb: Positive
@@ -163,7 +163,7 @@ class Quota(Strict):
 
 
 class Department(Strict):
-    """A tenant: one OpenStack project at each site it lives in (all sites when `sites` is empty)."""
+    """A tenant, with one OpenStack project at each of its `sites` (all sites if empty)."""
 
     title: Titles = Titles()
     quota: Quota
@@ -172,9 +172,9 @@ class Department(Strict):
 
 
 class Image(Strict):
-    """A boot image, uploaded from `file`, a path relative to the topology; `user` is who may log in.
+    """A boot image, uploaded from `file` (relative to the topology). `user` is its SSH login user.
 
-    Without `file` every site must have it already (`sites.*.images`).
+    Without `file`, the image must already exist at every site (`sites.*.images`).
     """
 
     file: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9._/-]{1,200}$")] | None = None
@@ -185,25 +185,28 @@ class Image(Strict):
     release: Suite = DEFAULT
 
     def path_in(self, folder: Path) -> Path | None:
-        """Return the path of its file below the topology's folder, None for an image that sites have already."""
+        """Return the image file's path in the topology's folder, or None if the image already exists at the sites."""
         return None if self.file is None else folder / self.file
 
 
 class Party(Strict):
-    """An organisation that holds a duty."""
+    """An organisation that has one of the three duties: supervise, operate or use."""
 
     title: Titles = Titles()
 
 
 class Supervisor(Party):
-    """Who supervises: a list of approvers counts when one of `keys` signed it; `evidence` gets drills' heads."""
+    """A supervising organisation.
+
+    An approvers list is valid if one of `keys` signed it. `evidence` receives the hash-chain heads of drill journals.
+    """
 
     keys: Annotated[tuple[PublicKey, ...], Field(max_length=8)] = ()
     evidence: EvidencePlace | None = None
 
 
 class Duties(Strict):
-    """管 supervise, 运 operate, 用 use: who may look, who may run, who may consume."""
+    """The separation of duties (管运用): the organisations that supervise, operate and use the cloud."""
 
     supervise: Mapping[Name, Supervisor] = {}
     operate: Mapping[Name, Party] = {}
@@ -218,7 +221,7 @@ class Rules(Strict):
 
 
 class Drill(Strict):
-    """A scheduled rehearsal; `schedule` is a systemd calendar expression."""
+    """A declared failure drill. `schedule` is a systemd calendar expression."""
 
     scenario: Name
     site: Name | None = None
@@ -230,7 +233,7 @@ class Drill(Strict):
 
 
 class Accepted(Strict):
-    """A warning of `govcloud validate` that somebody answers for until a day; `at` is the path that it names."""
+    """A `govcloud validate` warning that is suppressed until a date. `at` is the warning's topology path."""
 
     finding: Annotated[str, StringConstraints(pattern=r"^T[0-9]{3}$")]
     at: Annotated[str, StringConstraints(pattern=r"^[a-z0-9_.-]{1,200}$")]
@@ -239,7 +242,7 @@ class Accepted(Strict):
 
 
 class AcceptedDrift(Strict):
-    """An addition that `govcloud drift` names, and that may stay until a day."""
+    """An undeclared resource reported by `govcloud drift` that is tolerated until a date."""
 
     id: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9/:._-]{1,250}$")]
     reason: Titles
@@ -247,7 +250,7 @@ class AcceptedDrift(Strict):
 
 
 class Cloud(Strict):
-    """The whole cloud, as one topology describes it; operators reach its servers from `management`."""
+    """The root of a topology: one whole cloud. `management` is the network from which operators reach servers."""
 
     cloud: Name
     title: Titles = Titles()
@@ -282,7 +285,7 @@ class Cloud(Strict):
         return image.release if image else DEFAULT
 
     def sites_of(self, department: str) -> tuple[str, ...]:
-        """Return the sites a department lives in, in the order of the file."""
+        """Return the sites of a department, in the order of the file."""
         chosen = self.departments[department].sites
         return tuple(s for s in self.sites if not chosen or s in chosen)
 
@@ -291,12 +294,12 @@ class Cloud(Strict):
         return {name: service for name, service in self.services.items() if service.kind == kind}
 
     def management_at(self, site: str) -> tuple[IPv4Network, ...]:
-        """Return where a site's servers let operators in from: the cloud's network, and the site's own beside it."""
+        """Return the networks from which a site's servers accept operators: the cloud's and the site's own."""
         own = self.sites[site].access.management
         return tuple(collapse_addresses((self.management, own or self.management)))
 
     def ranges_of(self, zone: str) -> tuple[IPv4Network, ...]:
-        """Return all addresses of a zone: its own range, and those that the sites' providers give it."""
+        """Return all CIDRs of a zone: its own, and the provider ranges that the sites declare for it."""
         own = self.zones[zone].cidr
         given = (site.external[zone].cidr for site in self.sites.values() if zone in site.external)
         return tuple(dict.fromkeys(net for net in (own, *given) if net is not None))

@@ -1,4 +1,4 @@
-"""Validation of several topologies at once: their errors, and once there are none, a review."""
+"""Validates topologies: first their errors and, if there are none, a design review."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from topology.load import read
 from topology.review import Reviewed, Unseen, review
 from topology.review.acceptance import Acceptance, accept
 
-_FIRST = Unseen(Text("anything but errors: they come first", "错误以外的内容：请先更正错误"), frozenset())
+_FIRST = Unseen(Text("the design, until the errors are fixed", "设计评审：请先更正错误"), frozenset())
 
 
 @dataclass(frozen=True)
 class Checked:
-    """The findings of each topology, in the order they were named; the key is its path as messages show it.
+    """The result of validation. `topologies` holds (display path, findings) pairs in the order given.
 
-    `accepted` are findings that the topologies themselves accept, `unseen` what was not looked at. With `strict` a
-    warning fails too.
+    `accepted` are the findings that the topologies suppress; `unseen` describes what was not checked. With `strict`,
+    warnings also fail validation.
     """
 
     topologies: tuple[tuple[str, tuple[Finding, ...]], ...]
@@ -40,7 +40,7 @@ class Checked:
 
     @property
     def no(self) -> frozenset[Severity]:
-        """What fails: errors, and warnings where these count."""
+        """The severities that fail validation: errors, and with `strict` also warnings."""
         return frozenset({Severity.ERROR, Severity.WARNING} if self.strict else {Severity.ERROR})
 
     @property
@@ -49,14 +49,14 @@ class Checked:
 
 
 def validate(paths: Iterable[Path], *, strict: bool = False, today: date | None = None) -> Checked:
-    """Return the findings of the topologies at `paths`; each path is a file or folder and counts once.
+    """Validate the topology files or folders at `paths`. A path that is given twice is checked once.
 
     Raises:
         InputInvalid: a path cannot be read at all.
     """
     topologies, accepted, unseen, remarks = [], list[Acceptance](), dict[Text, None](), list[Text]()
     for path in dict.fromkeys(paths):
-        reviewed, taken = _check(path, today or date.today())  # noqa: DTZ011 - the day where its reader is
+        reviewed, taken = _check(path, today or date.today())  # noqa: DTZ011 - the user's local date is intended
         topologies.append((printable(path), (*_linked(path), *reviewed.findings)))
         accepted += taken
         unseen |= dict.fromkeys(one.what for one in reviewed.unseen)
@@ -65,7 +65,7 @@ def validate(paths: Iterable[Path], *, strict: bool = False, today: date | None 
 
 
 def _check(path: Path, today: date) -> tuple[Reviewed, tuple[Acceptance, ...]]:
-    """Return what is wrong with a topology and the ledger of its addresses, and once both are sound, its review."""
+    """Return the errors of a topology or its address ledger; if both are valid, return its design review."""
     reading = read(path)
     if reading.cloud is None:
         return Reviewed(reading.findings, (_FIRST,)), ()
@@ -83,6 +83,9 @@ def _check(path: Path, today: date) -> tuple[Reviewed, tuple[Acceptance, ...]]:
 
 def _linked(path: Path) -> Iterator[Finding]:
     for folder in linked_folders(path):
-        message = Text("this is a link to a folder, and is not read", "这是指向文件夹的链接，不会被读取")
-        fix = Text("put the folder itself here, or name it instead", "请将文件夹本身放在此处，或直接指定该文件夹")
+        message = Text("symbolic links to folders are not followed", "指向文件夹的符号链接不会被读取")
+        fix = Text(
+            "replace the link with the folder, or validate the folder directly",
+            "请将文件夹本身放在此处，或直接指定该文件夹",
+        )
         yield LINKED.found(Place(printable(folder)), (), message, fix)

@@ -1,4 +1,4 @@
-"""Planned addresses: zone x site x department gives a subnet, from the topology and its address ledger."""
+"""The address plan: derives a subnet per zone, site and department from the topology and its address ledger."""
 
 from __future__ import annotations
 
@@ -26,27 +26,27 @@ class AddressRange:
 
 
 def gateway(subnet: IPv4Network) -> IPv4Address:
-    """Return the router's address: the first host."""
+    """Return the gateway address of a subnet: its first host address."""
     return subnet.network_address + 1
 
 
 def fixed_range(subnet: IPv4Network) -> AddressRange:
-    """Return the hosts after the gateway that are kept for services with a fixed address: .2 to .9."""
+    """Return the addresses after the gateway that are reserved for service servers: .2 to .9."""
     return AddressRange(subnet.network_address + 2, subnet.network_address + _reserved(subnet))
 
 
 def pool(subnet: IPv4Network) -> AddressRange:
-    """Return the hosts that OpenStack may allocate: those after the first nine (after the first half if under 18)."""
+    """Return the allocation pool: all host addresses after the first nine (the first half, if there are under 18)."""
     return AddressRange(subnet.network_address + _reserved(subnet) + 1, subnet.broadcast_address - 1)
 
 
 def edge_gateway(subnet: IPv4Network, external: External) -> IPv4Address:
-    """Return the provider's router in an external subnet: the one that it names, else the first host."""
+    """Return the gateway of an external subnet: the declared one, or else the first host address."""
     return external.gateway or gateway(subnet)
 
 
 def edge_pool(subnet: IPv4Network, external: External) -> AddressRange:
-    """Return what may be given out of an external subnet: what the provider names, else `pool` beside its router."""
+    """Return the allocation pool of an external subnet: the declared one, or else the default without the gateway."""
     if external.pool:
         return AddressRange(external.pool[0], external.pool[-1])
     free, router = pool(subnet), edge_gateway(subnet, external)
@@ -62,10 +62,10 @@ def _reserved(subnet: IPv4Network) -> int:
 
 @dataclass(frozen=True)
 class AddressPlan:
-    """Every subnet of a cloud; `ledger` is to be written before anything is built from the plan.
+    """The subnets of a cloud. Write `ledger` to disk before deploying anything from this plan.
 
-    `given` are the ranges that providers give edge zones, by zone and site; None is one that the topology does not say.
-    A name that the cloud does not have is a KeyError, an edge zone without a known range at the site a ValueError.
+    `provider_ranges` holds the providers' CIDRs by (edge zone, site); None if the topology does not state the CIDR.
+    Methods raise KeyError for an unknown name, and ValueError for an edge zone whose range at the site is unknown.
     """
 
     ledger: Ledger
@@ -73,10 +73,10 @@ class AddressPlan:
     given: Mapping[tuple[str, str], IPv4Network | None] = field(default_factory=dict, repr=False)
 
     def site_block(self, zone: str, site: str) -> IPv4Network:
-        """Return all of a zone's addresses at a site: what other sites route towards it."""
+        """Return a zone's address block at a site, which is the prefix that other sites route to it."""
         if (zone, site) in self.given:
             if (range_ := self.given[zone, site]) is None:
-                raise ValueError(f"the topology does not say which addresses zone {zone} has at {site}")
+                raise ValueError(f"the topology does not state the address range of zone {zone} at {site}")
             return range_
         cidr = self.zones[zone].addresses
         prefix = cidr.prefixlen + SITE_BITS
@@ -93,7 +93,7 @@ class AddressPlan:
         return self._slot(zone, site, ZONE_SLOT)
 
     def edge_subnet(self, site: str, zone: str | None = None) -> IPv4Network:
-        """Return the external subnet at a site, of the first edge zone unless one is named; KeyError without any."""
+        """Return a site's external subnet in `zone` (default: the first edge zone); KeyError if there is none."""
         edges = self.edge_zones if zone is None else (zone,)
         if not edges or edges[0] not in self.edge_zones:
             raise KeyError(f"no such edge zone: {zone or 'the cloud has none'}")
@@ -106,14 +106,14 @@ class AddressPlan:
 
     def _slot(self, zone: str, site: str, slot: int) -> IPv4Network:
         if self.zones[zone].kind == "edge":
-            raise ValueError(f"zone {zone} is an edge: it has no department subnets")
+            raise ValueError(f"zone {zone} is an edge zone and has no department subnets")
         prefix = self.zones[zone].subnet_prefix
         block = self.site_block(zone, site)
         return IPv4Network((int(block.network_address) + (slot << (32 - prefix)), prefix))
 
 
 def plan(cloud: Cloud, ledger: Ledger | None = None) -> AddressPlan:
-    """Return the address plan; TopologyInvalid carries all findings when the names or the ledger do not fit."""
+    """Return the address plan. Raises TopologyInvalid if the zones are too small or the ledger conflicts."""
     held = ledger or Ledger()
     findings = faults(cloud, held)
     if findings:

@@ -1,4 +1,4 @@
-"""The address ledger's file: read with positions, written atomically beside its topology."""
+"""Reads and atomically writes the address ledger, the file next to a topology that keeps its addresses stable."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def path_for(topology: Path) -> Path:
 
 
 def plan_for(cloud: Cloud, topology: Path) -> addresses.AddressPlan:
-    """Return the plan of the cloud read from `topology`, under its ledger; findings about the ledger name its lines."""
+    """Return a cloud's address plan, using its topology's ledger. Ledger findings point to lines of that file."""
     ledger, places = _load(path_for(topology))
     try:
         return addresses.plan(cloud, ledger)
@@ -34,20 +34,20 @@ def plan_for(cloud: Cloud, topology: Path) -> addresses.AddressPlan:
 
 
 def read(path: Path) -> Ledger:
-    """Return the ledger; an absent file is an empty ledger, a damaged one TopologyInvalid with every finding."""
+    """Read a ledger. A missing file is an empty ledger; a damaged one raises TopologyInvalid with all findings."""
     return _load(path)[0]
 
 
 def write(path: Path, ledger: Ledger) -> bool:
-    """Make the file hold the ledger and return whether it had to change; a reader sees the old or the new, whole."""
+    """Write the ledger atomically if it differs from the file, and return whether the file changed."""
     if path.exists() and read(path) == ledger:
         return False
     try:
         _replace(path.resolve(), ledger_text.render(ledger).encode())
     except OSError as error:
         what = Text(f"the address ledger cannot be written: {error.strerror}", f"无法写入地址台账：{error.strerror}")
-        fix = Text("make room or allow writing there, then run again", "请检查磁盘空间和写权限后重试")
-        raise OutsideFailed(what, where=str(path), fix=fix) from error
+        fix = Text("check the free space and write permissions, then retry", "请检查磁盘空间和写权限后重试")
+        raise OutsideFailed(what, code="ledger-write-failed", where=str(path), fix=fix) from error
     return True
 
 
@@ -70,7 +70,7 @@ def _text(path: Path) -> str | None:
 
 
 def _unreadable(path: Path, what: Text) -> InputInvalid:
-    return InputInvalid(what, where=str(path), fix=ledger_text.RESTORE)
+    return InputInvalid(what, code="ledger-unreadable", where=str(path), fix=ledger_text.RESTORE)
 
 
 def _replace(target: Path, content: bytes) -> None:

@@ -1,4 +1,4 @@
-"""The address ledger as text: parsed strictly with the line of every entry, rendered one name a line."""
+"""Parses the address ledger strictly, recording each entry's line, and renders it with one name per line."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ DEPTH_LIMIT = 4
 _ROOT = ("ledger",)
 RESTORE = Text("restore the file from version control", "请从版本库恢复该文件")
 _MERGE = Text(
-    "if a merge left <<<<<<< marks, keep the lines of both sides and delete the marks (docs/addresses.md)",
+    "if a merge left <<<<<<< markers, keep the lines of both sides and delete the markers (docs/addresses.md)",
     "若合并留下 <<<<<<< 标记，请保留双方的行并删除标记（docs/addresses.md）",
 )
 _HEAD = "# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/addresses.md\n"
@@ -35,7 +35,7 @@ Places = dict[str, Place]
 
 
 def render(ledger: Ledger) -> str:
-    """Return the file's content; sorted, so that two branches that add different names merge by line."""
+    """Return the file's content. It is sorted, so branches that add different names merge without conflicts."""
     content = {
         "version": VERSION,
         "sites": dict(sorted(ledger.sites.items())),
@@ -50,7 +50,7 @@ def render(ledger: Ledger) -> str:
 
 
 def parse(text: str, file: str) -> tuple[Ledger, Places]:
-    """Return the ledger and the place of each entry by path; TopologyInvalid carries every finding."""
+    """Return the ledger and each entry's position by path. Raises TopologyInvalid with all findings."""
     reader = _Reader(file)
     ledger = reader.ledger(_compose(text, file))
     if not reader.findings:
@@ -61,26 +61,26 @@ def parse(text: str, file: str) -> tuple[Ledger, Places]:
 
 
 def _compose(text: str, file: str) -> yaml.Node | None:
-    """Return the root node; a flat pass over the events first keeps deep nesting away from the recursive composer."""
+    """Return the YAML root node. Depth is checked first on the event stream, because PyYAML's composer recurses."""
     depth = 0
     try:
         for event in yaml.parse(text, Loader=yaml.CSafeLoader):
             depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
             if depth > DEPTH_LIMIT or isinstance(event, yaml.AliasEvent):
-                what = Text("a ledger has no aliases and no deep nesting", "台账中不允许别名和过深嵌套")
+                what = Text("aliases and deep nesting are not allowed in a ledger", "台账中不允许别名和过深嵌套")
                 raise TopologyInvalid([rules.SHAPE.found(_place(file, event.start_mark), _ROOT, what, RESTORE)])
         return yaml.compose(text, Loader=yaml.CSafeLoader)
     except yaml.MarkedYAMLError as error:
-        what = Text(f"not YAML: {error.problem}", f"不是有效的 YAML: {error.problem}")
+        what = Text(f"invalid YAML: {error.problem}", f"不是有效的 YAML：{error.problem}")
         raise TopologyInvalid([rules.SYNTAX.found(_place(file, error.problem_mark), _ROOT, what, _MERGE)]) from error
     except yaml.YAMLError as error:
         why = str(error).partition("\n")[0]
-        what = Text(f"not YAML: {why}", f"不是有效的 YAML: {why}")
+        what = Text(f"invalid YAML: {why}", f"不是有效的 YAML：{why}")
         raise TopologyInvalid([rules.SYNTAX.found(Place(file), _ROOT, what, RESTORE)]) from error
 
 
 class _Reader:
-    """Walks the nodes of one ledger, gathering findings instead of stopping at the first."""
+    """Converts the YAML nodes of a ledger, collecting all findings instead of stopping at the first."""
 
     def __init__(self, file: str) -> None:
         self.file = file
@@ -103,9 +103,12 @@ class _Reader:
     def version(self, node: yaml.Node | None, root: yaml.Node | None) -> None:
         said = self.scalar(node)[:40]
         if said != str(VERSION):
-            what = Text(f"version {said!r} is not known, only {VERSION}", f"未知版本 {said!r}, 仅支持 {VERSION}")
+            what = Text(
+                f"unsupported ledger version {said!r}; expected {VERSION}", f"未知版本 {said!r}，仅支持 {VERSION}"
+            )
             fix = Text(
-                "use the govcloud that wrote it, or restore it", "请使用写入该文件的 govcloud 版本，或恢复该文件"
+                "use the govcloud version that wrote the file, or restore it",
+                "请使用写入该文件的 govcloud 版本，或恢复该文件",
             )
             self.report(rules.VERSION, what, "ledger.version", node or root, fix)
 
@@ -114,18 +117,18 @@ class _Reader:
         for name, value in self.mapping(node, path).items():
             number = self.scalar(value) if value.tag.endswith(":int") else ""
             if not re.fullmatch(names, name):
-                what = Text(f"{name[:40]!r} is not a name", f"{name[:40]!r} 不是有效名称")
+                what = Text(f"{name[:40]!r} is not a valid name", f"{name[:40]!r} 不是有效名称")
                 self.report(rules.NAME, what, path, value, RESTORE)
             elif not _NUMBER.fullmatch(number) or (number == "0" and path.endswith("departments")):
                 said = self.scalar(value)[:40]
-                what = Text(f"{said!r} is not a number that a name can hold", f"{said!r} 不是可用的编号")
+                what = Text(f"{said!r} is not a valid ledger number", f"{said!r} 不是可用的编号")
                 self.report(rules.NUMBER, what, f"{path}.{name}", value, RESTORE)
             else:
                 found[name] = int(number)
         return found
 
     def mapping(self, node: yaml.Node | None, path: str) -> dict[str, yaml.Node]:
-        """Return the values by key, after reporting wrong types, doubled keys and unknown keys."""
+        """Return the values by key, reporting wrong types, duplicate keys and unknown keys."""
         if node is None or (isinstance(node, yaml.ScalarNode) and node.tag.endswith(":null")):
             return {}
         if not isinstance(node, yaml.MappingNode):
@@ -135,7 +138,7 @@ class _Reader:
         for key, value in node.value:
             name = self.scalar(key)
             if name in found or (path in _SECTIONS and name not in _SECTIONS[path]):
-                what = Text(f"{name[:40]!r} is unknown or doubled here", f"{name[:40]!r} 未知或重复")
+                what = Text(f"unknown or duplicate key {name[:40]!r}", f"{name[:40]!r} 未知或重复")
                 self.report(rules.KEY, what, path, key, _MERGE)
             found[name] = value
             self.places[f"{path}.{name}"] = _place(self.file, key.start_mark)

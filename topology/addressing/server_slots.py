@@ -1,4 +1,4 @@
-"""Which of its subnet's fixed addresses each service server has; the ledger keeps it while the server exists."""
+"""Assigns each service server a fixed address slot in its subnet. The ledger keeps it while the server exists."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from topology.model import Cloud
 
 
 class Server(NamedTuple):
-    """A service server; the first three fields name its subnet."""
+    """The identity of a service server. The first three fields identify its subnet."""
 
     department: str
     zone: str
@@ -20,7 +20,7 @@ class Server(NamedTuple):
 
     @property
     def key(self) -> str:
-        """Its name in the ledger."""
+        """The server's key in the ledger."""
         return "/".join(map(str, self))
 
 
@@ -29,7 +29,7 @@ def subnet_of(key: str) -> str:
 
 
 def seat(name: str, seats: int, taken: Container[int]) -> int:
-    """Return the free number below `seats` at or after the hash of the name; there must be one."""
+    """Return the first free slot from the name's hash onwards, wrapping around. A free slot must exist."""
     start = int.from_bytes(sha256(name.encode()).digest()[:8]) % seats
     return next(number for number in ((start + step) % seats for step in range(seats)) if number not in taken)
 
@@ -46,10 +46,10 @@ def servers_by_subnet(cloud: Cloud) -> dict[tuple[str, str, str], list[Server]]:
 
 
 def assign(servers: Sequence[Server], room: int, held: Mapping[str, int]) -> dict[str, int]:
-    """Return a number below `room` for the servers of one subnet, by key; servers that do not fit get none.
+    """Return a slot below `capacity` for each server of one subnet, by key. Servers that do not fit get none.
 
-    Servers in `held` keep theirs. A new one takes the first free number from the hash of its name on. It avoids that
-    of a server which is being removed, whose port still exists when new ones are created.
+    Servers in `held` keep their slot. A new server takes the first free slot from its name's hash onwards. If possible
+    it avoids the slots of servers being removed, because their ports still exist when new ports are created.
     """
     given = {one.key: held[one.key] for one in servers if held.get(one.key, room) < room}
     for one in [one for one in servers if one.key not in given][: room - len(given)]:

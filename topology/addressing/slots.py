@@ -1,4 +1,4 @@
-"""Numbers for names: each site a block and each department a slot, kept for ever by the address ledger."""
+"""Assigns each site an address block number and each department a slot number, kept stable by the address ledger."""
 
 from __future__ import annotations
 
@@ -21,21 +21,21 @@ LONGEST_EDGE_PREFIX = 26
 _BOTH = Text("this name is retired and in use at once", "该名称同时处于停用和在用状态")
 _UNDO_MERGE = Text("delete the line under `retired`", "请删除 retired 下的这一行")
 _RENEW = Text(
-    "after a merge: delete the line of the one that is not built yet, it then gets a new number (docs/addresses.md)",
+    "after a merge, delete the line of the entry that is not deployed yet; it gets a new number (docs/addresses.md)",
     "合并后出现时：删除尚未建设者的那一行，它将得到新编号（docs/addresses.md）",
 )
 _NARROWED = Text(
-    "take back the change that made the zones smaller, or delete the line: its subnets then move",
+    "revert the change that made the zones smaller, or delete this line, which changes its subnets",
     "撤销缩小网络区的修改，或删除该行（其子网将改变）",
 )
 
 
 @dataclass(frozen=True)
 class Ledger:
-    """Who holds which number: a site its block (0..7), a department its slot (1 and up).
+    """The address ledger: the block number (0..7) of each site and the slot number (from 1) of each department.
 
-    Retired names keep their number in case they come back; a number has one holder, retired or not.
-    `servers` says which fixed address of its subnet each service server has, counted from 0.
+    Retired names keep their number in case they return. Each number belongs to one name, retired or not.
+    `servers` holds the 0-based index of each service server's fixed address within its subnet.
     """
 
     sites: Mapping[str, int] = field(default_factory=dict)
@@ -46,15 +46,15 @@ class Ledger:
 
 
 def slots_of(cloud: Cloud) -> int:
-    """Return how many subnets each tenant zone has room for in a site block, the zone's own included."""
+    """Return how many subnets fit into a site block of the smallest tenant zone, including the zone's own."""
     return min((_slots(zone) for zone in cloud.zones.values() if zone.kind == "tenant"), default=0)
 
 
 def seat_all(cloud: Cloud, ledger: Ledger) -> Ledger:
-    """Return the ledger with a number for every name of the cloud; `faults` must have found nothing.
+    """Return the ledger with a number for every site and department. `find_allocation_errors` must have found none.
 
-    Holders keep their number, returning names get theirs back, new names take a free one chosen by their hash, and
-    a retired number is given away only when no other is free.
+    Existing names keep their number, returning names get theirs back, and new names get a free one chosen by their
+    hash. A retired number is reused only when no other is free.
     """
     slots = range(ZONE_SLOT + 1, slots_of(cloud))
     sites, away = _seat(cloud.sites, ledger.sites, ledger.retired_sites, SITE_BLOCKS)
@@ -81,22 +81,22 @@ def _seat(
 
 
 def _take(name: str, numbers: range, free: list[int]) -> int:
-    """Remove and return the first free number at or after the name's own, going round at the end."""
+    """Remove and return the first free number from the name's hash onwards, wrapping around."""
     own = numbers[int.from_bytes(sha256(name.encode()).digest()) % len(numbers)]
     return free.pop(bisect_left(free, own) % len(free))
 
 
 def faults(cloud: Cloud, ledger: Ledger) -> tuple[Finding, ...]:
-    """Return everything that keeps the names from having numbers: ids `zone-*`, or those of the ledger's rules.
+    """Return all findings that prevent address allocation: `zone-*` findings and violations of the ledger rules.
 
-    Paths into the ledger start with `ledger.`; the place is the cloud's name, for callers who know a better one.
+    Ledger paths start with `ledger.`. The position is just the cloud's name; callers may substitute a precise one.
     """
     conflicting = conflicts(ledger, {}, Place(cloud.name))
     return (*_zone_overlaps(cloud), *_small_zones(cloud), *_misplaced(cloud, ledger), *conflicting)
 
 
 def conflicts(ledger: Ledger, places: Mapping[str, Place], default: Place) -> Iterator[Finding]:
-    """Yield a finding for each number with two holders and each name that holds two numbers."""
+    """Yield a finding for each number assigned twice and each name that is both in use and retired."""
     for section in ("sites", "departments"):
         first: dict[int, str] = {}
         for prefix, held in ((section, section), (f"retired.{section}", f"retired_{section}")):
@@ -116,7 +116,7 @@ def conflicts(ledger: Ledger, places: Mapping[str, Place], default: Place) -> It
 
 
 def _held(number: int, path: str) -> Text:
-    return Text(f"number {number} is already held by {path}", f"编号 {number} 已被 {path} 占用")
+    return Text(f"number {number} is already assigned to {path}", f"编号 {number} 已被 {path} 占用")
 
 
 def _misplaced(cloud: Cloud, ledger: Ledger) -> Iterator[Finding]:
@@ -168,7 +168,7 @@ def _small_zones(cloud: Cloud) -> Iterator[Finding]:
 
 
 def _blocks_of(cloud: Cloud, zone: str) -> tuple[str, ...]:
-    """Return the sites that take a block of an edge zone's own range, as their providers give them none."""
+    """Return the sites that use a block of an edge zone's own range because they declare no provider range."""
     given = {
         name for name, site in cloud.sites.items() if (had := site.external.get(zone)) and (had.cidr or had.network)
     }
@@ -184,7 +184,7 @@ def _without_range(cloud: Cloud, name: str, zone: Zone) -> Iterator[Finding]:
             f"zone {name} has no addresses at {', '.join(sites)}", f"网络区 {name} 在 {'、'.join(sites)} 没有地址"
         )
         fix = Text(
-            f"add `cidr: ...` here, or say what each site has: sites.{sites[0]}.external.{name}",
+            f"add `cidr: ...` here, or declare each site's external network: sites.{sites[0]}.external.{name}",
             f"请在此添加 `cidr: ...`，或说明各中心的外部网络：sites.{sites[0]}.external.{name}",
         )
     else:
@@ -199,15 +199,15 @@ def _too_small(name: str, zone: Zone, prefix: int, cloud: Cloud) -> Finding:
         what = Text(f"{zone.cidr} is too small for 8 site blocks", f"{zone.cidr} 不足以划分 8 个中心地址块")
     else:
         what = Text(
-            f"{zone.cidr} has room for {room} departments ({per}, 8 site blocks), not for {len(cloud.departments)}",
-            f"{zone.cidr} 每个中心只能容纳 {room} 个部门 (每个 {per}), 现有 {len(cloud.departments)} 个",
+            f"{zone.cidr} fits {room} departments ({per} each, 8 site blocks), but there are {len(cloud.departments)}",
+            f"{zone.cidr} 每个中心只能容纳 {room} 个部门（每个 {per}），现有 {len(cloud.departments)} 个",
         )
-    fix = Text(f"widen cidr to /{prefix} or more", f"请将 cidr 扩大到 /{prefix} 或更大")
+    fix = Text(f"widen cidr to /{prefix} or larger", f"请将 cidr 扩大到 /{prefix} 或更大")
     if zone.kind == "edge":
         key = f"sites.{_blocks_of(cloud, name)[0]}.external.{name}.cidr"
-        fix = Text(f"{fix.en}, or give a provider's range whole: {key}", f"{fix.zh}, 或整段填入 {key}")
+        fix = Text(f"{fix.en}, or set the provider's whole range in {key}", f"{fix.zh}，或整段填入 {key}")
     else:
-        fix = Text(f"{fix.en}, or use smaller subnets (subnet_prefix)", f"{fix.zh}, 或缩小子网 (subnet_prefix)")
+        fix = Text(f"{fix.en}, or use smaller subnets (subnet_prefix)", f"{fix.zh}，或缩小子网（subnet_prefix）")
     return _error("zone-too-small", f"zones.{name}.cidr", what, fix, Place(cloud.name))
 
 
@@ -215,9 +215,9 @@ def _zone_overlaps(cloud: Cloud) -> Iterator[Finding]:
     for (one, first), (other, second) in combinations(cloud.zones.items(), 2):
         if first.cidr and second.cidr and first.cidr.overlaps(second.cidr):
             what = Text(
-                f"{second.cidr} overlaps zone {one} ({first.cidr})", f"{second.cidr} 与网络区 {one} ({first.cidr}) 重叠"
+                f"{second.cidr} overlaps zone {one} ({first.cidr})", f"{second.cidr} 与网络区 {one}（{first.cidr}）重叠"
             )
-            fix = Text("give each zone addresses of its own", "请为每个网络区分配互不重叠的地址")
+            fix = Text("give the zones address ranges that do not overlap", "请为每个网络区分配互不重叠的地址")
             yield _error("zone-overlap", f"zones.{other}.cidr", what, fix, Place(cloud.name))
 
 

@@ -1,4 +1,4 @@
-"""Which sites are far enough from a database for its backups: in another city, and beyond its tier's `backup_km`."""
+"""Finds the sites that may hold a database's backups: in another city, and at least its tier's `backup_km` away."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ EARTH_RADIUS_KM = 6371.0
 
 
 def kilometres(one: Location, other: Location) -> float:
-    """Return the great-circle distance."""
+    """Return the great-circle distance in kilometres."""
     north, east = radians(other.latitude - one.latitude), radians(other.longitude - one.longitude)
     haversine = sin(north / 2) ** 2 + cos(radians(one.latitude)) * cos(radians(other.latitude)) * sin(east / 2) ** 2
     return 2 * EARTH_RADIUS_KM * asin(sqrt(min(haversine, 1.0)))
 
 
 def backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]:
-    """Return the sites that are far enough from a database's servers at one site; an unknown distance is not."""
+    """Return the sites that may hold backups of a database's servers at `site`. An unknown distance is too near."""
     least, here = _least_km(cloud, database), cloud.sites[site]
     return tuple(
         name
@@ -29,13 +29,13 @@ def backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]:
 
 
 def no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[Text, Text]:
-    """Return why no server of a store is far enough, and the remedy."""
+    """Return the message and the fix for an object store that has no server far enough away."""
     least, here = _least_km(cloud, database), cloud.sites[site]
     placed = [name for name, count in cloud.services[store].placement.items() if count]
     away = {name: cloud.sites[name].location for name in placed if cloud.sites[name].city != here.city}
     if not away:
         return Text(
-            f"its backups have nowhere to go: {store} has no server outside {here.city}",
+            f"there is no place for its backups: {store} has no server outside {here.city}",
             f"备份无处存放：{store} 在 {here.city} 以外没有服务器",
         ), Text(f"place {store} in another city as well", f"请把 {store} 也部署到另一座城市")
     if here.location is None or None in away.values():
@@ -49,7 +49,7 @@ def no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[
         )
     farthest = int(max(kilometres(here.location, there) for there in away.values() if there))
     return Text(
-        f"its backups must be {least} km from {site}, and {store} is {farthest} km away at most",
+        f"its backups must be {least} km from {site}, but the farthest server of {store} is {farthest} km away",
         f"备份须距 {site} {least} 公里，而 {store} 最远只有 {farthest} 公里",
     ), Text(
         f"place {store} at a site farther away, or lower backup_km", f"请把 {store} 部署到更远的中心，或调低 backup_km"

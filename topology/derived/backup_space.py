@@ -8,11 +8,11 @@ from math import ceil
 from topology.model import Tier
 
 BUDGET_PERCENT = 75
-"""The share of the object store's volume that its hosts allow the backups."""
+"""The share of the object store's volume that backups may use."""
 USABLE_PERCENT = 94
-"""The share that the backups and a scratch copy may take together."""
+"""The share that backups and a temporary restore instance may use together."""
 DATA_SHARE = 0.6
-"""Of a database's volume; the rest is for WAL, the archive queue and growth."""
+"""The share of a database's volume that holds data; the rest is for WAL, the archive queue and growth."""
 COMPRESSION = 3
 DIFFERENTIAL_SHARE, DIFFERENTIALS = 0.3, 3
 """The size of a differential backup relative to a full one, and how many exist while a new one is made."""
@@ -23,7 +23,7 @@ DEFAULT_DAYS = 7
 
 @dataclass(frozen=True)
 class BackupSpace:
-    """Peak space in GiB."""
+    """The peak space that a database's backups need in one repository, in GiB."""
 
     fulls: float
     changes: float

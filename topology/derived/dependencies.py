@@ -1,4 +1,4 @@
-"""What a service stands on: which services of the cloud fill the needs of its kind."""
+"""Resolves service dependencies: which services of the cloud satisfy what a service's kind requires."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ FEW = 12
 
 
 def candidates(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
-    """Return the services of a kind that a service may mean: those it lists, else all of the cloud, in its order."""
+    """Return the services of `kind` that `service` may depend on: those in its `uses`, or else all, in file order."""
     of_kind = tuple(name for name in cloud.of_kind(kind) if name != service)
     listed = tuple(name for name in of_kind if name in cloud.services[service].uses)
     return listed or of_kind
 
 
 def needed(cloud: Cloud) -> Iterator[tuple[str, Need, tuple[str, ...]]]:
-    """Yield each need of each service with what may fill it, as `candidates` has it; of many only the first few."""
+    """Yield (service, dependency, candidates) for each dependency of each service, up to MAX_CANDIDATES candidates."""
     services, of_kind = cloud.services, dict[str, list[str]]()
     for name, service in services.items():
         of_kind.setdefault(service.kind, []).append(name)

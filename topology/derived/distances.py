@@ -1,4 +1,4 @@
-"""How far sites are from each other: declared round trips over the lines that may carry their traffic."""
+"""Computes the round-trip times between sites from the declared link latencies."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ Pair = frozenset[str]
 
 
 def round_trips(cloud: Cloud) -> dict[Pair, float]:
-    """Return milliseconds there and back for each pair of sites that reach each other."""
+    """Return the round-trip time in milliseconds for each pair of sites that can reach each other."""
     return round_trips_over(cloud.sites, cloud.links)
 
 
 def round_trips_over(sites: Collection[str], links: Collection[Link]) -> dict[Pair, float]:
-    """Return the round trips between some sites over some lines that join them.
+    """Return the round-trip times between `sites`, using only `links`.
 
-    The best direct line counts, or a way through other sites over lines that all have `transit`, where it is shorter.
+    The fastest route counts: a direct link, or a path through other sites whose links all have `transit`.
     """
     found = _direct(links, transit_only=False)
     through = _direct(links, transit_only=True)
@@ -35,7 +35,7 @@ def round_trips_over(sites: Collection[str], links: Collection[Link]) -> dict[Pa
 
 
 def longest_round_trip(cloud: Cloud, sites: Iterable[str], where: str) -> float:
-    """Return the milliseconds between the two of these sites that are farthest apart, 0 for one site.
+    """Return the longest round-trip time in milliseconds between any two of `sites`; 0 for a single site.
 
     Raises InputInvalid when two of them cannot reach each other.
     """
@@ -60,10 +60,11 @@ def _direct(links: Iterable[Link], *, transit_only: bool) -> dict[Pair, float]:
 
 def _no_line(one: str, other: str, where: str) -> InputInvalid:
     return InputInvalid(
-        Text(f"its members at {one} and {other} have no line between them", f"{one} 与 {other} 的成员之间没有线路"),
+        Text(f"no link connects its members at {one} and {other}", f"{one} 与 {other} 的成员之间没有线路"),
+        code="sites-not-linked",
         where=where,
         fix=Text(
-            f"declare a link between {one} and {other}, or lines with transit that join them",
+            f"declare a link between {one} and {other}, or connect them through links with `transit`",
             f"请声明 {one} 与 {other} 之间的线路，或带 transit 的中转线路",
         ),
     )

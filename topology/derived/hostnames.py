@@ -1,4 +1,4 @@
-"""The names of servers: derived, unique, within the limits of host names."""
+"""Derives unique server names that fit the length limit of a host name."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _HASH_DIGITS = 8
 
 
 def server_name(base: str, number: int) -> str:
-    """Return `<base>-<number>`, shortened by a hash where a host name could not hold it."""
+    """Return `<base>-<number>`. If that is too long for a host name, shorten `base` and append its hash."""
     tail = f"-{number}"
     room = HOST_NAME_LIMIT - len(tail)
     if len(base) <= room:

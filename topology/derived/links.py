@@ -1,4 +1,4 @@
-"""Names of the lines between the sites, as commands and reports call them."""
+"""Derives the names by which commands and reports refer to WAN links."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from topology.model import Cloud, Link
 def link_names(cloud: Cloud) -> dict[str, Link]:
     """Return every link by its name, in the order of the file.
 
-    The name is `<a>-<b>-<carrier>`; links that would share it have their duct added, and those that still do a number.
+    The name is `<a>-<b>-<carrier>`. If links would share a name, the duct is appended, and then a number if needed.
     """
     names = ["-".join((*link.between, link.carrier)) for link in cloud.links]
     names = [

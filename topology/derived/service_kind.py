@@ -1,4 +1,4 @@
-"""What a kind of service is: what it needs and accepts, what it keeps, and what it is checked for."""
+"""The specification of a service kind: its dependencies, ingress rules, failure model and validation checks."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ SERVICE = "service:"
 
 @dataclass(frozen=True)
 class Need:
-    """A service needs one of this kind, at least one when `many`, or can do without when `optional`."""
+    """A dependency on another service kind: exactly one service, one or more with `many`, or none if `optional`."""
 
     kind: str
     reason: Text
@@ -40,9 +40,10 @@ class Need:
 
 @dataclass(frozen=True)
 class Ingress:
-    """`source` is `any`, `zone` (the server's own), `department`, `tenants` (every zone of theirs) or `management`.
+    """An ingress rule that a service kind requires.
 
-    `service:NAME` stands for the subnets in which that service has servers.
+    `source` is `any`, `zone` (the server's own), `department`, `tenants` (all tenant zones), `management`, or
+    `service:NAME` for the subnets in which that service has servers.
     """
 
     protocol: Literal["tcp", "udp", "icmp"]
@@ -53,12 +54,13 @@ class Ingress:
 
 @dataclass(frozen=True)
 class Kind:
-    """`ingress` is what its servers accept, `ingress_of` what one service accepts beside it.
+    """The specification of one service kind, defined as KIND in its module under topology/kinds.
 
-    `ingress_at` is what a service of any kind accepts because the cloud has services of this one.
-    `shape` decides what a failure does to a service; without one it goes on while a server is left, and `down` says why
-    it ended. `drilled` kinds are part of what drills show. `checks` find what cannot be built, `reviews` what else a
-    careful colleague would ask about.
+    `ingress` holds the ingress rules of all its servers; `ingress_of` returns additional rules for one service.
+    `ingress_at` returns the rules that a service of any kind needs because the cloud has services of this kind.
+    `shape` returns the failure model. Without one, a service survives while any server is left, and `down` is the
+    reason given for its outage. Drills measure the kinds with `drilled`. `checks` find errors that prevent deployment;
+    `reviews` find risky design choices.
     """
 
     needs: tuple[Need, ...] = ()
@@ -68,25 +70,25 @@ class Kind:
     keeps_data: bool = False
     drilled: bool = False
     shape: Callable[[Cloud, str], tuple[Shape, Mapping[Post, Hosts]]] | None = None
-    down: Text = Text("no server of it is left", "没有剩余的服务器")  # noqa: RUF009 - a named tuple, frozen as well
+    down: Text = Text("none of its servers is left", "没有剩余的服务器")  # noqa: RUF009 - Text is immutable
     checks: tuple[Check, ...] = ()
     reviews: tuple[Review, ...] = ()
 
 
 def accepted(cloud: Cloud, service: str) -> tuple[Ingress, ...]:
-    """Return what the servers of a service accept for its kind, and for the services that call on them."""
+    """Return a service's ingress rules: those of its own kind, and those needed by services that connect to it."""
     kind = kind_of(cloud.services[service].kind)
     others = (row for name in NAMES for row in kind_of(name).ingress_at(cloud, service))
     return (*kind.ingress, *kind.ingress_of(cloud, service), *others)
 
 
 def module_of(package: str, kind: str) -> Any:
-    """Return the module of a package that is named as a kind."""
+    """Import the module of `package` that is named after a service kind."""
     return import_module(f"{package}.{kind.replace('-', '_')}")
 
 
 @cache
 def kind_of(name: str) -> Kind:
-    """Return what the module of its name says of a kind."""
+    """Return the specification of a service kind, from its module in topology.kinds."""
     found: Kind = module_of("topology.kinds", name).KIND
     return found

@@ -1,4 +1,4 @@
-"""How long leases and checks last: what hosts are set to, and what an assessment counts on."""
+"""Lease, election and health check timings, shared by host configuration and the failure assessment."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from govcloud.text import Text
 from topology.model import Cloud, Tier
 
 LEAST_TTL = 20
-"""Patroni 4 accepts no less."""
+"""The lowest ttl that Patroni 4 accepts."""
 USUAL_TTL = 30
 LEAST_RTO = 25
-"""A lower RTO is an error: even an ordinary failover by the shortest lease takes about that long."""
+"""A lower RTO is an error: even a normal failover with the shortest lease takes about this long."""
 SAFE_RTO = 35
 """A lower RTO is a warning. If etcd's leader is lost too, its successor renews every lease (docs/benchmarks.md)."""
 LEAST_HEARTBEAT_MS = 100
 LEAST_ELECTION_MS = 1000
 MOST_ELECTION_MS = 50_000
-"""What etcd accepts."""
+"""The highest election timeout that etcd accepts."""
 DNS_CHECK_SECONDS = 1
-"""How often an entrance looks at each copy of an application."""
+"""Interval at which the DNS service health-checks each instance of an application."""
 MOST_LAG_SECONDS = 30
-"""A copy whose newest transaction is older than this, while others are younger, is not well."""
+"""A replica is unhealthy if its newest transaction is older than this while other members have newer ones."""
 PING_INTERVAL_SECONDS = 0.15
 """How often the failover agent pings each database host and etcd member."""
 AGENT_TIMEOUT_SHARE = 0.4
@@ -30,7 +30,7 @@ AGENT_TIMEOUT_SHARE = 0.4
 
 
 def has_fast_failover(cloud: Cloud, database: str) -> bool:
-    """Return whether failover agents watch a database; without synchronous commits a handover could lose writes."""
+    """Return whether failover agents watch a database. They need synchronous commits to avoid losing writes."""
     service = cloud.services[database]
     return service.sync == "city" and service.tier is not None and cloud.tiers[service.tier].failover == "fast"
 
@@ -38,37 +38,38 @@ def has_fast_failover(cloud: Cloud, database: str) -> bool:
 def compute_agent_timings(round_trip_ms: float) -> tuple[int, float]:
     """Return after how many missed pings a host counts as lost, and the agent's etcd timeout in seconds.
 
-    A host is lost after etcd's election timeout: no handover could be committed sooner if etcd's leader is lost too.
+    A host is lost after etcd's election timeout: no failover could be committed sooner if etcd's leader is lost too.
     """
     election_seconds = store_timings(round_trip_ms)[1] / 1000
     return ceil(election_seconds / PING_INTERVAL_SECONDS), round(AGENT_TIMEOUT_SHARE * election_seconds, 2)
 
 
 def store_timings(round_trip_ms: float) -> tuple[int, int]:
-    """Return heartbeat and election timeout for the longest round trip between members, all in milliseconds.
+    """Return etcd's heartbeat and election timeout for the longest round trip between members, all in milliseconds.
 
-    The heartbeat is one round trip, the election timeout ten; of more than MOST_ELECTION_MS etcd would not start.
+    The heartbeat is one round trip and the election timeout ten. etcd does not start above MAX_ELECTION_MS.
     """
     heartbeat = max(LEAST_HEARTBEAT_MS, ceil(round_trip_ms))
     return heartbeat, max(LEAST_ELECTION_MS, 10 * heartbeat)
 
 
 def timings(tier: Tier | None, where: str) -> tuple[int, int, int]:
-    """Return ttl, loop_wait and retry_timeout in seconds: a third of the RTO is the lease.
+    """Return Patroni's ttl, loop_wait and retry_timeout in seconds. The ttl is a third of the tier's RTO.
 
-    Always 20 <= ttl <= 30 and loop_wait + 2 * retry_timeout <= ttl. Raises InputInvalid for an RTO that a failover by
-    lease cannot keep.
+    Always 20 <= ttl <= 30 and loop_wait + 2 * retry_timeout <= ttl. Raises InputInvalid for an RTO that a lease-based
+    failover cannot meet.
     """
     rto = USUAL_TTL * 3 if tier is None else tier.rto
     if rto < LEAST_RTO:
         raise InputInvalid(
             Text(
-                f"an RTO of {rto:g} s asks for a ttl below {LEAST_TTL} s: "
-                f"a failover by the lease takes about {LEAST_RTO} s",
+                f"an RTO of {rto:g} s would need a Patroni ttl below {LEAST_TTL} s: "
+                f"a lease-based failover takes about {LEAST_RTO} s",
                 f"RTO {rto:g} 秒要求 ttl 低于 {LEAST_TTL} 秒：租约到期后的切换约需 {LEAST_RTO} 秒",
             ),
+            code="rto-too-low",
             where=where,
-            fix=Text(f"promise an RTO of at least {SAFE_RTO}s", f"请承诺不低于 {SAFE_RTO}s 的 RTO"),
+            fix=Text(f"set an RTO of at least {SAFE_RTO}s", f"请设置不低于 {SAFE_RTO}s 的 RTO"),
         )
     ttl = min(USUAL_TTL, max(LEAST_TTL, int(rto) // 3))
     return ttl, ttl * 3 // 20, ttl // 4

@@ -1,4 +1,4 @@
-"""What a row of the check table is: an id, a reason, and a pure function of the cloud."""
+"""The definition of a topology check: a rule and a pure function that finds its violations."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from topology.model import Cloud
 
 
 class Flaw(NamedTuple):
-    """One violation: the path it stands at, what is wrong, what to do."""
+    """One violation of a rule: its topology path, a message and a suggested fix."""
 
     path: Path
     message: Text
@@ -21,9 +21,9 @@ class Flaw(NamedTuple):
 
 @dataclass(frozen=True)
 class Check:
-    """`run` yields every violation of the rule in a cloud; it does no I/O and raises nothing.
+    """A topology rule and the function that yields its violations. `run` does no I/O and never raises.
 
-    A check that `needs_all` could blame what is absent on a part that was only dropped for its own errors.
+    A check with `needs_all` runs only on a fully valid cloud; otherwise it would report dropped entries as missing.
     """
 
     rule: Rule

@@ -1,4 +1,4 @@
-"""A finding is one statement about a topology, with its place and its remedy."""
+"""Validation findings: an error, warning or note about a topology, with its source position and a suggested fix."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Place:
 
 @dataclass(frozen=True)
 class Finding:
-    """`id` names the row of the rule table that made it; `path` is dotted, as in `sites.donghai.role`."""
+    """One validation result. `id` is the ID of its rule; `path` is dotted, as in `sites.donghai.role`."""
 
     id: str
     severity: Severity
@@ -39,14 +39,14 @@ class Finding:
     fix: Text = NOTHING
 
     def say(self, lang: str) -> str:
-        """Return `file:line:col: severity id path: message` and, below it, what to do."""
+        """Return `file:line:col: severity id path: message`, followed by the fix on a second line."""
         head = f"{self.place}: {self.severity} {self.id}"
         line = f"{head} {self.path}: {self.message.say(lang)}" if self.path else f"{head}: {self.message.say(lang)}"
         fix = self.fix.say(lang)
         return f"{line}\n  -> {fix}" if fix else line
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values; messages in both languages."""
+        """Return the finding as JSON values, with its texts in both languages."""
         return {
             "id": self.id,
             "severity": str(self.severity),

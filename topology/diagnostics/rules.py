@@ -1,4 +1,4 @@
-"""A rule is a row of a table: the id a finding carries, and why the language has it."""
+"""Validation rules, each with an ID and a rationale, and helpers to format their findings."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from govcloud.text import NOTHING, Text
 from topology.diagnostics.findings import Finding, Place, Severity
 
-# A run stops looking here, so that a hostile file costs little; nobody reads that many.
+# Validation stops at this many findings, which bounds the cost of a malicious file.
 MAX_FINDINGS = 1000
 Path = tuple[str | int, ...]
 _WORDS = {"None": "null", "True": "true", "False": "false"}
@@ -15,28 +15,28 @@ _WORDS = {"None": "null", "True": "true", "False": "false"}
 
 @dataclass(frozen=True)
 class Rule:
-    """`reason` is a sentence for the reference; `severity` holds for every finding of the rule."""
+    """A validation rule. `reason` is its entry in the language reference; `severity` applies to all its findings."""
 
     id: str
     reason: Text
     severity: Severity = Severity.ERROR
 
     def found(self, place: Place, path: Path, message: Text, fix: Text = NOTHING) -> Finding:
-        """Return the finding that this rule makes at a place."""
+        """Return a finding of this rule at a source position."""
         return Finding(self.id, self.severity, _visible(message), place, dotted(path), _visible(fix))
 
 
 def _visible(text: Text) -> Text:
-    """Return a message with every character escaped that does not print; names in it may come from any file."""
+    """Escape the unprintable characters of a message, which may quote names from an untrusted file."""
     return Text(*(part if part.isprintable() else repr(part)[1:-1] for part in text))
 
 
 def dotted(path: Path) -> str:
-    """Return a path as users read it: `links.0.between.1`; characters that do not print are escaped."""
+    """Format a path as `links.0.between.1`, with unprintable characters escaped."""
     return ".".join(part if isinstance(part, str) and part.isprintable() else repr(part) for part in path)
 
 
 def show(value: object) -> str:
-    """Return a value for a message, as YAML would write it: at most 60 characters, nothing unprintable."""
+    """Format a value for a message in YAML notation: at most 60 characters, all printable."""
     text = _WORDS.get(repr(value), repr(value))
     return text if len(text) <= 60 else f"{text[:57]}..."

@@ -1,4 +1,4 @@
-"""Findings that a change brought, and those that it mended."""
+"""`validate --base`: the findings that a change introduced and those that it fixed."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ SHOWN = 5
 
 
 def validate_since(paths: Sequence[Path], revision: str, *, strict: bool = False) -> Checked:
-    """Return as `validate` does, with those findings alone that were not there at a revision.
+    """Validate like `validate`, but keep only the findings that did not exist at `revision`.
 
-    What was there, and what is mended, are remarks. A topology that is new since has all its findings.
+    Pre-existing and fixed findings are summarised in the remarks. A new topology keeps all its findings.
     """
     checked = validate(paths, strict=strict)
     new, remarks = [], list[Text]()
@@ -39,7 +39,7 @@ def _findings_at(path: Path, revision: str) -> tuple[Finding, ...]:
 
 
 def _unknown(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield the findings that are not among the known: neither at their path, nor word for word at another."""
+    """Yield the findings that match no known finding, either by path or by an identical message at another path."""
     at_path = Counter((finding.id, finding.path) for finding in findings)
     left = Counter[tuple[str, Text]]()
     for finding in known:
@@ -59,15 +59,15 @@ def _unknown(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[
 
 def _remarks(name: str, revision: str, old: int, mended: Sequence[Finding]) -> Iterator[Text]:
     if old:
-        yield Text(f"{name}: {old} finding(s) were there at {revision}", f"{name}：{old} 条在 {revision} 时已存在")
+        yield Text(f"{name}: {old} finding(s) already existed at {revision}", f"{name}：{old} 条在 {revision} 时已存在")
     if mended:
         listed = [f"{finding.id} {finding.path}" for finding in mended[:SHOWN]]
         more = len(mended) - len(listed)
         tail = (f" and {more} more", f" 等 {len(mended)} 条") if more else ("", "")
-        yield Text(f"{name}: mended: {', '.join(listed)}{tail[0]}", f"{name}：已解决：{'、'.join(listed)}{tail[1]}")
+        yield Text(f"{name}: fixed: {', '.join(listed)}{tail[0]}", f"{name}：已解决：{'、'.join(listed)}{tail[1]}")
     broken = any(finding.severity is Severity.ERROR for finding in mended)
     if broken:
         yield Text(
-            f"{name}: errors at {revision} hid whatever else there was to say of it",
+            f"{name}: errors at {revision} prevented further checks, so some findings may not be new",
             f"{name}：{revision} 时存在错误，其余问题当时未能检查",
         )

@@ -1,4 +1,4 @@
-"""Findings as JUnit XML, which build servers show as tests."""
+"""Renders findings as JUnit XML, which CI servers show as test results."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
 class Case(NamedTuple):
-    """One question, and what was found when it was asked."""
+    """One JUnit test case and its findings."""
 
     name: Text
     findings: tuple[Finding, ...] = ()
 
 
 class Suite(NamedTuple):
-    """The questions about one topology, which has the path `name`."""
+    """The JUnit test cases of one topology; `name` is its path."""
 
     name: str
     cases: tuple[Case, ...]
 
 
 def junit(command: str, suites: Sequence[Suite], no: Collection[Severity], lang: str) -> str:
-    """Return a suite per topology; a case fails with a finding whose severity is among `no`."""
+    """Return JUnit XML with one suite per topology. A case fails if a finding has one of the `failing` severities."""
     root = Element("testsuites", name=f"govcloud {command}")
     for suite in suites:
         failed = sum(any(finding.severity in no for finding in case.findings) for case in suite.cases)
@@ -38,7 +38,7 @@ def junit(command: str, suites: Sequence[Suite], no: Collection[Severity], lang:
         for case in suite.cases:
             _case(shown, suite.name, case, no, lang)
     indent(root)
-    # Character references are the same text in every encoding that a terminal may write.
+    # Use character references, so that the output does not depend on the terminal's encoding.
     plain = tostring(root, encoding="unicode").encode("ascii", "xmlcharrefreplace").decode()
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{plain}'
 

@@ -1,4 +1,4 @@
-"""What a validation found: for people, as JSON values, as questions of a test report."""
+"""Renders validation results as text, JSON values and JUnit test suites."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _VALID = Text("valid", "valid")
 
 
 def counted(checked: Checked) -> Text:
-    """Return in one line how much was found."""
+    """Return a one-line summary with the number of findings."""
     counts = Counter(finding.severity for finding in checked.findings)
     total, files = sum(counts.values()), len(checked.topologies)
     errors, accepted = counts[Severity.ERROR], len(checked.accepted)
@@ -30,22 +30,22 @@ def counted(checked: Checked) -> Text:
 
 
 def remarks(checked: Checked) -> Iterator[Text]:
-    """Yield what else there is to say, and what was not looked at."""
+    """Yield the additional notes, and a line that lists what was not checked."""
     yield from checked.remarks
     if checked.unseen:
         unseen = Text("; ".join(what.en for what in checked.unseen), "；".join(what.zh for what in checked.unseen))
-        yield Text(f"not looked at: {unseen.en}", f"未检查：{unseen.zh}")
+        yield Text(f"not checked: {unseen.en}", f"未检查：{unseen.zh}")
 
 
 def lines(checked: Checked) -> tuple[Text, ...]:
-    """Return each finding, a line that counts them, and the remarks."""
+    """Return the text output: each finding, the summary line and the notes."""
     return (*(Text(one.say("en"), one.say("zh")) for one in checked.findings), counted(checked), *remarks(checked))
 
 
 def document(checked: Checked) -> dict[str, Any]:
     """Return {ok, findings: [{id, severity, path, file, line, column, message: {en, zh}, fix: {en, zh}}], ...}.
 
-    `accepted` are findings with the reason and the last day, `not_looked_at` and `remarks` are texts as {en, zh}.
+    `accepted` holds findings with their reason and expiry date; `not_looked_at` and `remarks` hold {en, zh} texts.
     """
     return {
         "ok": not checked.failed,
@@ -60,7 +60,7 @@ def document(checked: Checked) -> dict[str, Any]:
 
 
 def suites(checked: Checked) -> tuple[Suite, ...]:
-    """Return a question for each finding, and one that passed where there is none."""
+    """Return one suite per topology, with a test case per finding or a single passing case."""
     return tuple(
         Suite(name, tuple(_case(finding) for finding in findings) or (Case(_VALID),))
         for name, findings in checked.topologies
@@ -68,6 +68,6 @@ def suites(checked: Checked) -> tuple[Suite, ...]:
 
 
 def _case(finding: Finding) -> Case:
-    """Name a finding by what it is about: its line changes with every edit above it."""
+    """Name the test case by rule and path, because the line number changes with every edit above it."""
     name = f"{finding.id} {finding.path or finding.place}"
     return Case(Text(name, name), (finding,))

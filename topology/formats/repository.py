@@ -1,4 +1,4 @@
-"""Names of files as their repository has them: code hosts show a finding by that name."""
+"""Converts file paths to repository-relative paths, which GitHub and GitLab need to annotate a finding."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 
 def in_repository(file: str) -> str:
-    """Return a file's path from the root of its git repository, else from here; absolute when it lies elsewhere."""
-    path = Path(os.path.abspath(file))  # noqa: PTH100 - a link is shown where it lies, not where it leads
+    """Return a path relative to its git root, or else to the working directory; absolute if it is outside that."""
+    path = Path(os.path.abspath(file))  # noqa: PTH100 - symbolic links must not be resolved
     root = next((folder for folder in (path, *path.parents) if (folder / ".git").exists()), Path.cwd())
     return path.relative_to(root).as_posix() if path.is_relative_to(root) else path.as_posix()

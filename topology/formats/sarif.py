@@ -1,4 +1,4 @@
-"""Findings as a SARIF 2.1.0 log, which code hosts show at the lines of a change."""
+"""Renders findings as a SARIF 2.1.0 log, which GitHub and GitLab show as annotations on a change."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ def sarif(
     rules: Mapping[str, Rule],
     lang: str,
 ) -> str:
-    """Return a log with one run; accepted findings are in it as suppressed ones.
+    """Return a SARIF log with one run. Accepted findings are included as suppressed results.
 
-    A code host replaces what it has of the same tool and category, so each command has a category of its own.
+    An upload replaces earlier results of the same tool and category, so each command uses its own category.
     """
     ids = sorted({finding.id for finding in (*found, *(one.finding for one in accepted))})
     results = [_result(finding, ids, lang) for finding in found]
@@ -44,7 +44,7 @@ def sarif(
 
 
 def _rule(id_: str, rule: Rule | None, lang: str) -> dict[str, Any]:
-    """Return a rule with its reason in the language of the reader, and in both as its help."""
+    """Return a SARIF rule: its description in `lang`, and its help in both languages."""
     reason = rule.reason if rule else Text(id_, id_)
     told = {"id": id_, "shortDescription": {"text": reason.say(lang)}, "help": {"text": f"{reason.en}\n\n{reason.zh}"}}
     return told | ({"defaultConfiguration": {"level": str(rule.severity)}} if rule else {})
@@ -63,7 +63,7 @@ def _result(finding: Finding, ids: list[str], lang: str) -> dict[str, Any]:
         "ruleId": finding.id,
         "ruleIndex": ids.index(finding.id),
         "level": str(finding.severity),
-        # `[text](target)` in a message is a link
+        # SARIF viewers render `[text](target)` as a link, so break up that syntax.
         "message": {"text": " -> ".join(said).replace("](", "]\N{ZERO WIDTH SPACE}(")},
         "locations": [location],
     }

@@ -1,4 +1,4 @@
-"""YAML text to plain data with a mark for every key and value, within limits."""
+"""Parses YAML text into plain data, recording the position of every key and value and enforcing size limits."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _COLLECTIONS = {yaml.MappingStartEvent: "map", yaml.SequenceStartEvent: "seq"}
 
 @dataclass(frozen=True)
 class Composed:
-    """One file as plain data; `whole` is false when reading stopped before its end."""
+    """One YAML file parsed into plain data. `is_complete` is false if parsing stopped early."""
 
     file: str
     data: dict[str, Any]
@@ -38,17 +38,17 @@ class Composed:
 
     @property
     def blank(self) -> bool:
-        """Whether it holds nothing but comments."""
+        """Whether the file contains only comments."""
         return [finding.id for finding in self.findings] == [textrules.EMPTY.id]
 
 
 class _StoppedError(Exception):
-    """Reading cannot go on; the reason is among the findings."""
+    """Parsing cannot continue; the reason has been recorded as a finding."""
 
 
 @dataclass
 class _Frame:
-    """A mapping or list being filled; `size` counts its values, aliases expanded."""
+    """A mapping or list that is being parsed. `size` counts its values with aliases expanded."""
 
     node: dict[str, Any] | list[Any]
     mark: Place
@@ -60,7 +60,7 @@ class _Frame:
 
 
 def compose(source: Source) -> Composed:
-    """Return the data of one file with all findings about its text; never raises on any content."""
+    """Parse one file and return its data and YAML-level findings. Never raises, whatever the content."""
     text, findings = decode(source.name, source.content)
     if findings:
         return Composed(source.name, {}, {}, findings, whole=False)
@@ -78,7 +78,7 @@ def compose(source: Source) -> Composed:
 
 
 class _Composer:
-    """Turns the parser's events into data without recursion, so depth costs nothing."""
+    """Builds data from YAML parser events. It uses a stack, so deep nesting cannot hit the recursion limit."""
 
     def __init__(self, file: str) -> None:
         self.file = file
@@ -100,17 +100,17 @@ class _Composer:
         }
 
     def take(self, event: yaml.Event) -> None:
-        """Add one event of the parser."""
+        """Process one parser event."""
         taker = self.takers.get(type(event))
         if taker:
             taker(event)
 
     def finish(self) -> None:
-        """Check what the whole document turned out to be."""
+        """Check that the finished document is not empty and is a mapping."""
         start = Place(self.file, 1, 1)
         if self.root is None:
             what = Text("the file is empty", "文件为空")
-            fix = Text("`govcloud init` writes a topology to start from", "`govcloud init` 可生成一个起始拓扑")
+            fix = Text("`govcloud init` creates a starter topology", "`govcloud init` 可生成一个起始拓扑")
             self._stop(textrules.EMPTY, start, what, fix)
         if not isinstance(self.root, dict):
             what = Text("the top level is not a mapping", "顶层不是映射")
@@ -121,7 +121,7 @@ class _Composer:
             self._stop(textrules.NOT_MAPPING, start, what, fix)
 
     def syntax(self, error: yaml.YAMLError, text: str) -> None:
-        """Record what the YAML parser says, or the slip in `text` that it stumbled over."""
+        """Record a syntax error: the common typo in `text` that caused it, or else the parser's own message."""
         mark = getattr(error, "problem_mark", None)
         place = _place(self.file, mark) if mark else Place(self.file, 1, 1)
         slip = slips.explain(text, place.line, place.column)
@@ -132,12 +132,14 @@ class _Composer:
         problem = str(getattr(error, "problem", None) or getattr(error, "reason", None) or error)
         if "cannot start any token" in problem:
             problem += " (a tab or a reserved character such as @ or `)"
-        fix = Text("indent with spaces, put text with : # { [ in quotes", "请用空格缩进，含 : # { [ 的文本请加引号")
-        what = Text(f"not valid YAML: {problem}", f"不是合法的 YAML:{problem}")
+        fix = Text(
+            "indent with spaces, and quote text that contains : # { [", "请用空格缩进，含 : # { [ 的文本请加引号"
+        )
+        what = Text(f"invalid YAML: {problem}", f"不是合法的 YAML：{problem}")
         self.findings.append(textrules.SYNTAX.found(place, (), what, fix))
 
     def composed(self, *, whole: bool) -> Composed:
-        """Return the result; data is empty when reading stopped."""
+        """Return the result. Its data is empty if parsing stopped early."""
         return Composed(self.file, self.root if whole else {}, self.marks, tuple(self.findings), whole)
 
     def _document(self, event: yaml.DocumentStartEvent) -> None:
@@ -154,7 +156,12 @@ class _Composer:
             self._tag(place, event.tag)
         if len(self.stack) >= MAX_DEPTH:
             what = Text(f"nested deeper than {MAX_DEPTH} levels", f"嵌套超过 {MAX_DEPTH} 层")
-            self._stop(textrules.TOO_DEEP, place, what, Text("the language needs about 8 levels", "本语言约需 8 层"))
+            self._stop(
+                textrules.TOO_DEEP,
+                place,
+                what,
+                Text("check the indentation; a topology needs about 8 levels", "请检查缩进；拓扑文件约需 8 层"),
+            )
         if event.anchor:
             self.anchors[event.anchor] = None
         node: dict[str, Any] | list[Any] = {} if kind == "map" else []
@@ -172,17 +179,20 @@ class _Composer:
         known = self.anchors.get(event.anchor or "", (None, 0))
         if event.anchor not in self.anchors:
             what = Text(
-                f"*{event.anchor} repeats an anchor that is not set above", f"*{event.anchor} 引用的锚点在上文中不存在"
+                f"the alias *{event.anchor} refers to an undefined anchor", f"*{event.anchor} 引用的锚点在上文中不存在"
             )
             self._stop(
                 textrules.ANCHOR,
                 place,
                 what,
-                Text("set the anchor with & first, or write the value out", "请先用 & 设置锚点，或直接写出该值"),
+                Text(
+                    "define the anchor with & earlier in the file, or write the value out",
+                    "请先用 & 设置锚点，或直接写出该值",
+                ),
             )
         if known is None:
             what = Text(
-                f"*{event.anchor} stands inside the value it repeats", f"*{event.anchor} 位于其自身引用的值之内"
+                f"the alias *{event.anchor} is inside the value it refers to", f"*{event.anchor} 位于其自身引用的值之内"
             )
             self._stop(textrules.RECURSIVE, place, what, Text("write the value out", "请直接写出该值"))
         self._put(known[0], place, known[1])
@@ -213,19 +223,19 @@ class _Composer:
         try:
             kind, value, doubt = scalars.resolve(text)
         except OverflowError:
-            what = Text(f"a number of {len(text)} characters", f"长达 {len(text)} 个字符的数字")
-            self._add(textrules.NUMBER, place, what, Text("write a number of a sensible size", "请写大小合理的数字"))
+            what = Text(f"the number is too long ({len(text)} characters)", f"数字过长（{len(text)} 个字符）")
+            self._add(textrules.NUMBER, place, what, Text("use a shorter number", "请写较短的数字"))
             return text
         if tag is not None and kind != tag:
             if tag in {"int", "float", "bool", "null"}:
-                what = Text(f"{show(text)} is no !!{tag}", f"{show(text)} 不是 !!{tag}")
-                self._add(textrules.TAG_VALUE, place, what, Text("leave the tag out", "请去掉标签"))
+                what = Text(f"{show(text)} is not a valid !!{tag}", f"{show(text)} 不是合法的 !!{tag}")
+                self._add(textrules.TAG_VALUE, place, what, Text("remove the tag", "请去掉标签"))
             else:
                 self._tag(place, _CORE + tag)
             return text
         merges = text == "<<" and self._expects_key()
         if merges:
-            what = Text("merge keys (<<) are not part of this language", "本语言不支持合并键（<<）")
+            what = Text("merge keys (<<) are not supported", "不支持合并键（<<）")
             self._add(textrules.MERGE, place, what, Text("write the keys out", "请把各键直接写出"))
         elif doubt:
             self._add(textrules.DOUBT, place, *_doubtful(text, doubt))
@@ -238,7 +248,7 @@ class _Composer:
             textrules.TAG,
             place,
             what,
-            Text("leave the tag out: a topology is plain data", "请去掉标签：拓扑文件只含普通数据"),
+            Text("remove the tag; a topology contains only plain data", "请去掉标签：拓扑文件只含普通数据"),
         )
 
     def _check(self, value: str, place: Place) -> None:
@@ -250,9 +260,9 @@ class _Composer:
         if hidden:
             self._add(textrules.CONTROL, place, *describe(hidden.group()))
         if _TEMPLATE.search(value) and not self._in_title():
-            what = Text(f"{show(value)} holds template braces", f"{show(value)} 含有模板花括号")
+            what = Text(f"{show(value)} contains Jinja template braces", f"{show(value)} 含有 Jinja 模板花括号")
             fix = Text(
-                "only titles may hold {{, {% or {#: write plain text", "只有标题可含 {{、{% 或 {#：请改为普通文本"
+                "use plain text; only titles may contain {{, {% or {#", "只有标题可含 {{、{% 或 {#：请改为普通文本"
             )
             self._add(textrules.BRACES, place, what, fix)
 
@@ -287,7 +297,7 @@ class _Composer:
     def _key(self, value: Any, place: Place) -> str | None:
         if isinstance(value, str):
             return value
-        what = Text(f"the key {show(value)} is not text", f"键 {show(value)} 不是文本")
+        what = Text(f"the key {show(value)} is not a string", f"键 {show(value)} 不是字符串")
         self.pending = "?" if self.pending is None else self.pending
         self._add(
             textrules.KEY, place, what, Text("put the key in quotes, or choose a name", "请给键加引号，或改用名称")
@@ -309,7 +319,7 @@ class _Composer:
         frame.node[key] = value  # type: ignore[call-overload]  # frames with keys are mappings
 
     def _nothing(self, frame: _Frame, key: str, place: Place) -> tuple[str, Any]:
-        """Return key and value of an entry without a value: two in one word, or a section that may be left out."""
+        """Resolve an entry without a value: either a `key:value` typo or an empty optional section."""
         merged = slips.part(key)
         if merged:
             frame.key, text, slip = merged
@@ -318,7 +328,7 @@ class _Composer:
         return key, empty_at(self._path())
 
     def _path(self) -> Path:
-        """Return the path of the key or value being read; a key that is no text shows as ?."""
+        """Return the path of the key or value being parsed. A key that is not a string appears as `?`."""
         parts: list[str | int] = []
         for frame in self.stack:
             if isinstance(frame.node, list):
@@ -343,9 +353,9 @@ class _Composer:
 
 
 def duplicate(path: Path, second: Place, first: Place) -> Finding:
-    """Return the finding that a key stands twice, naming both places."""
+    """Return the finding for a duplicate key, with both of its positions."""
     key = path[-1]
-    what = Text(f"the key {show(key)} stands twice; first at {first}", f"键 {show(key)} 重复；首次出现于 {first}")
+    what = Text(f"duplicate key {show(key)}, first defined at {first}", f"键 {show(key)} 重复；首次出现于 {first}")
     fix = Text("keep one of the two", "请保留其中一个")
     return textrules.DUPLICATE.found(second, path, what, fix)
 
@@ -356,11 +366,11 @@ def _place(file: str, mark: Any) -> Place:
 
 def _doubtful(text: str, other: Text) -> tuple[Text, Text]:
     what = Text(
-        f"{show(text)} without quotes is {other.en} to some YAML readers and text to others",
+        f"unquoted {show(text)} is {other.en} in some YAML parsers and a string in others",
         f"不加引号的 {show(text)} 在部分 YAML 解析器中是{other.zh}，在另一些中是文本",
     )
     fix = Text(
-        f'write "{text}" in quotes if you mean the text, else true, false or a plain decimal number',
+        f'for a string, write "{text}" in quotes; otherwise write true, false or a plain decimal number',
         f'若指文本，请写成带引号的 "{text}"；否则请写 true、false 或普通十进制数',
     )
     return what, fix

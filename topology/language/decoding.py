@@ -1,4 +1,4 @@
-"""The bytes of a topology file as text: encodings, characters that do not show, what a merge left."""
+"""Decodes the bytes of a topology file, and detects wrong encodings, invisible characters and merge conflicts."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MAX_HIDDEN = 20
 HIDDEN = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\uffff]"
 )
-# The longer mark of UTF-32 begins like that of UTF-16.
+# UTF-32 comes before UTF-16 because its little-endian BOM starts with the same bytes.
 _MARKS = (
     (codecs.BOM_UTF8, "utf-8"),
     (codecs.BOM_UTF32_LE, "utf-32-le"),
@@ -24,13 +24,13 @@ _MARKS = (
 )
 _UNMARKED = ((re.compile(b"[^\\0]\\0[^\\0]\\0"), "utf-16-le"), (re.compile(b"\\0[^\\0]\\0[^\\0]"), "utf-16-be"))
 _CONFLICT = re.compile("^<<<<<<< ", re.MULTILINE)
-# Word processors and web pages leave these where a space was typed; one for one, so that every place stays true.
+# Special spaces pasted from word processors or web pages. Each becomes one plain space, so columns stay correct.
 _SPACES = re.compile("[\u00a0\u2000-\u200a\u202f\u205f]|(?<=[:,{\\[])\u3000")
 _CHINESE = re.compile("[\u4e00-\u9fff]")
 
 
 def decode(file: str, content: bytes) -> tuple[str, tuple[Finding, ...]]:
-    """Return the text of a file, or why it cannot be taken: the first wrong byte, or the first hidden characters."""
+    """Return a file's text and any findings: the first undecodable byte, invisible characters or a merge conflict."""
     unmarked = next((name for start, name in _UNMARKED if start.match(content)), "utf-8")
     mark, encoding = next(((mark, name) for mark, name in _MARKS if content.startswith(mark)), (b"", unmarked))
     body = content[len(mark) :]
@@ -45,28 +45,28 @@ def decode(file: str, content: bytes) -> tuple[str, tuple[Finding, ...]]:
     )
     conflict = _CONFLICT.search(text)
     if conflict and not found:
-        what = Text("a merge conflict is left here", "此处残留有合并冲突标记")
-        fix = Text("keep one of the two versions and delete the marks", "请保留其中一个版本并删除标记")
+        what = Text("unresolved merge conflict", "此处残留有合并冲突标记")
+        fix = Text("keep one of the two versions and delete the conflict markers", "请保留其中一个版本并删除标记")
         found = (textrules.SYNTAX.found(_place(file, text[: conflict.start()]), (), what, fix),)
     return _SPACES.sub(" ", text), found
 
 
 def describe(character: str) -> tuple[Text, Text]:
-    """Return what is wrong with a character that does not show, and what to do."""
+    """Return the message and the fix for an invisible character."""
     name = f"U+{ord(character):04X}"
-    what = Text(f"the character {name} does not show", f"字符 {name} 不可见")
-    return what, Text("delete it; a text of this language is one visible line", "请删除；本语言的文本为单行可见文本")
+    what = Text(f"invisible character {name}", f"字符 {name} 不可见")
+    return what, Text("delete it; a value must be one line of visible characters", "请删除；值须为单行可见文本")
 
 
 def _encoding(content: bytes) -> tuple[Text, Text]:
-    """Return what a text that is not UTF-8 seems to be."""
+    """Return the message and the fix for content that is not UTF-8, naming GBK if it looks like that."""
     fix = Text("save it as UTF-8 in your editor", "请在编辑器中另存为 UTF-8")
     try:
         chinese = _CHINESE.search(content.decode("gb18030"))
     except UnicodeDecodeError:
         chinese = None
     if chinese:
-        return Text("this file is GBK (GB 18030) text, not UTF-8", "该文件是 GBK(GB 18030)文本，而非 UTF-8"), fix
+        return Text("this file is GBK (GB 18030) text, not UTF-8", "该文件是 GBK（GB 18030）文本，而非 UTF-8"), fix
     return Text("this file is not UTF-8 text", "该文件不是 UTF-8 文本"), fix
 
 

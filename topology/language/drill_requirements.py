@@ -1,4 +1,4 @@
-"""The drills that a topology can ask for: what each must name, and the levels it has."""
+"""The scenarios that a topology's drills may use, with the keys that each requires and the levels it supports."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ _NOT_A_PART = ("tabletop", "full")
 
 @dataclass(frozen=True)
 class Rehearsal:
-    """`needs` are keys of a drill that must be given, `gone` is what is cut off or without power during it."""
+    """What a drill scenario requires of a topology.
+
+    `needs` are the drill keys that must be set; `gone` names what is disconnected or powered off during the drill.
+    """
 
     needs: tuple[str, ...] = ()
     levels: tuple[str, ...] = _ALL

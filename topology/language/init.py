@@ -1,4 +1,4 @@
-"""A new topology, commented, to start from."""
+"""`govcloud init`: writes a commented starter topology."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
     Without a name, the cloud is named after the folder. A recipe that is already there is kept.
 
     Raises:
-        InputInvalid: the name is not one, or the topology is already there.
+        InputInvalid: the name is invalid, or the topology already exists.
         OutsideFailed: the folder cannot be written.
     """
     chosen = _name(directory, name)
@@ -35,13 +35,15 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
         image.parent.mkdir(exist_ok=True)
         return [target] if image.exists() else [target, _create(image, recipe)]
     except FileExistsError as error:
-        what = Text("this is already there; nothing was changed", "目标已存在；未做任何更改")
-        fix = Text("choose another folder, or move it away", "请另选文件夹，或先将其移走")
-        raise InputInvalid(what, where=str(error.filename), fix=fix) from error
+        what = Text("the file already exists; nothing was changed", "目标已存在；未做任何更改")
+        fix = Text("choose another folder, or move the file away", "请另选文件夹，或先将其移走")
+        raise InputInvalid(what, code="topology-already-exists", where=str(error.filename), fix=fix) from error
     except OSError as error:
         what = Text(f"cannot be written: {error.strerror}", f"无法写入：{error.strerror}")
-        fix = Text("choose a folder you may write to", "请选择可写的文件夹")
-        raise OutsideFailed(what, where=str(error.filename or directory), fix=fix) from error
+        fix = Text("choose a writable folder", "请选择可写的文件夹")
+        raise OutsideFailed(
+            what, code="topology-write-failed", where=str(error.filename or directory), fix=fix
+        ) from error
 
 
 def _name(directory: Path, name: str | None) -> str:
@@ -49,9 +51,9 @@ def _name(directory: Path, name: str | None) -> str:
         folder = directory.resolve().name.lower()
         return folder if re.fullmatch(NAME_PATTERN, folder) else DEFAULT_NAME
     if not re.fullmatch(NAME_PATTERN, name):
-        what = Text(f"{name!r} is not a name", f"{name!r} 不是合法的名称")
-        fix = Text("a name is a-z, 0-9 and -, at most 31 characters", "名称只含 a-z、0-9 和 -，最长 31 个字符")
-        raise InputInvalid(what, fix=fix)
+        what = Text(f"{name!r} is not a valid name", f"{name!r} 不是合法的名称")
+        fix = Text("use a-z, 0-9 and -, at most 31 characters", "名称只含 a-z、0-9 和 -，最长 31 个字符")
+        raise InputInvalid(what, code="cloud-name-invalid", fix=fix)
     return name
 
 

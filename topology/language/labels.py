@@ -1,4 +1,4 @@
-"""The words for verdicts and for what a fault can hit, the same in every command and report."""
+"""Display labels for verdicts and fault targets, shared by all commands and reports."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ VERDICTS: dict[str, Text] = {
 }
 TARGETS: dict[str, Text] = {
     "site": Text("site", "数据中心"),
-    "link": Text("line", "线路"),
+    "link": Text("link", "线路"),
     "carrier": Text("carrier", "运营商"),
     "host": Text("host", "主机"),
     "service": Text("service", "服务"),

@@ -1,4 +1,4 @@
-"""The files of one topology as one: sections of the same name are joined."""
+"""Merges the files of a topology folder by joining top-level sections of the same name."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from topology.language.positions import Marks, Places
 
 
 def merge(name: str, documents: Sequence[Composed]) -> tuple[dict[str, Any], Places, list[Finding]]:
-    """Return the joined data, its places, and the findings of all files.
+    """Return the merged data, its source positions, and the findings of all files.
 
     Mappings and lists under the same top-level key are joined; a key that two files define is a finding.
     """
@@ -26,7 +26,7 @@ def merge(name: str, documents: Sequence[Composed]) -> tuple[dict[str, Any], Pla
 
 
 class _Joiner:
-    """Holds own copies of the sections, so that a value shared by an alias is never changed."""
+    """Merges documents. It copies a section before extending it, so a value shared by a YAML alias never changes."""
 
     def __init__(self) -> None:
         self.root: dict[str, Any] = {}
@@ -34,7 +34,7 @@ class _Joiner:
         self.copied: set[str] = set()
 
     def add(self, document: Composed) -> list[Finding]:
-        """Join one file; return what it defines a second time."""
+        """Merge one file and return the findings for keys that were already defined."""
         self.marks.update(document.marks)
         top = self.marks[id(self.root)]
         findings: list[Finding] = []

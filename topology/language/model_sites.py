@@ -32,7 +32,7 @@ class SiteRole(StrEnum):
 
 
 class Capacity(Strict):
-    """What one site offers: virtual CPUs, GiB of memory, TiB of block storage."""
+    """The resources available at a site: virtual CPUs, GiB of memory and TiB of block storage."""
 
     vcpus: Positive
     ram_gb: Positive
@@ -40,16 +40,16 @@ class Capacity(Strict):
 
 
 class Location(Strict):
-    """Where a site stands, in degrees north and east."""
+    """The coordinates of a site, in degrees north and east."""
 
     latitude: Annotated[float, Field(ge=-90, le=90, strict=True, allow_inf_nan=False)]
     longitude: Annotated[float, Field(ge=-180, le=180, strict=True, allow_inf_nan=False)]
 
 
 class External(Strict):
-    """What a site gives an edge zone: a `network` that exists there, or the physical network to make one on.
+    """A site's external network for an edge zone: an existing `network`, or the physical network to create it on.
 
-    `cidr`, `gateway` and `pool` are the provider's; left out, the site has its block of the zone's own `cidr`.
+    `cidr`, `gateway` and `pool` come from the provider. Without them the site uses its block of the zone's `cidr`.
     """
 
     network: ForeignName | None = None
@@ -62,9 +62,9 @@ class External(Strict):
 
 
 class Access(Strict):
-    """How operators get into a site's servers; nothing named: by a direct route, from the cloud's `management`.
+    """How operators reach a site's servers; by default by a direct route from the cloud's `management` network.
 
-    `jump` are SSH hosts to pass, in order. `floating` gives each service server a floating address to be entered by.
+    `jump` lists SSH jump hosts in order. `floating` gives each server of a service a floating IP address for SSH.
     """
 
     jump: Annotated[tuple[Jump, ...], Field(max_length=4)] = ()
@@ -73,16 +73,16 @@ class Access(Strict):
 
 
 class Limits(Strict):
-    """How long a site may take: `api` for one answer of its OpenStack, `boot` until a new server can be entered."""
+    """A site's timeouts: `api` for one OpenStack request, `boot` for a new server to accept SSH."""
 
     api: Duration = 10
     boot: Duration = 300
 
 
 class PowerOff(Strict):
-    """A site's own way to power a server off: `command` does it, `query` ends with 0 once it is off.
+    """A site's out-of-band power control: `command` powers a server off, `query` exits with 0 once it is off.
 
-    Both are run as they stand, without a shell, with the host's name added; `limit` is for all of it.
+    Both run without a shell, with the host name appended. `limit` is the timeout for both together.
     """
 
     command: CommandLine
@@ -91,10 +91,10 @@ class PowerOff(Strict):
 
 
 class Site(Strict):
-    """One data centre; `openstack` is its entry in clouds.yaml, what follows `capacity` is what it has already.
+    """One data centre. `openstack` is its entry in clouds.yaml; the fields after `capacity` describe what exists there.
 
-    `external` is by edge zone, `images` are names or ids in its Glance by image, `roles` are the names that its
-    Keystone has for the roles of the duties.
+    `external` is keyed by edge zone. `images` maps topology images to Glance names or IDs. `roles` maps the standard
+    Keystone roles to the names that the site uses.
     """
 
     role: SiteRole
@@ -115,7 +115,7 @@ class Site(Strict):
 
 
 class Link(Strict):
-    """One line between two sites; latency is one way, in milliseconds; `transit` lets it carry other sites' traffic."""
+    """A WAN link between two sites. Latency is one-way; with `transit` it may carry traffic of other sites."""
 
     between: tuple[Name, Name]
     kind: Literal["government-direct", "leased", "dark-fibre", "vpn"]

@@ -1,4 +1,4 @@
-"""Files that are not one topology: several clouds in a folder, or a part of a cloud without the rest."""
+"""Detects input that is not exactly one topology: several clouds in a folder, or a fragment of a cloud."""
 
 from __future__ import annotations
 
@@ -28,30 +28,32 @@ def second_clouds(documents: Sequence[Composed]) -> Iterator[Finding]:
             f"this file describes a cloud of its own, as does {clouds[0].file}",
             f"该文件与 {clouds[0].file} 各自描述一个云",
         )
-        fix = Text("name one of the files, or give each cloud a folder", "请指定其中一个文件，或为每个云单独建立文件夹")
+        fix = Text(
+            "pass one of the files, or give each cloud its own folder", "请指定其中一个文件，或为每个云单独建立文件夹"
+        )
         yield CLOUDS.found(other.marks[id(other.data)]["cloud"].key, ("cloud",), message, fix)
 
 
 def is_part(data: Collection[str]) -> bool:
-    """Tell whether the top level holds sections of a cloud, but nothing that makes one."""
+    """Return whether the top-level keys are all valid sections but include none of the required ones."""
     return bool(data) and not NEEDED & set(data) and set(data) <= set(Cloud.model_fields)
 
 
 def part(path: Path, data: Collection[str]) -> Finding:
-    """Return the finding that a file or folder is a part, with the folder of the rest where one is near."""
+    """Return the finding for a topology fragment, naming the enclosing topology folder if one is found."""
     held = ", ".join(data)
     message = Text(
-        f"this is a part of a topology: it holds {held}, not {', '.join(sorted(NEEDED))}",
+        f"this is only part of a topology: it has {held} but lacks {', '.join(sorted(NEEDED))}",
         f"这是拓扑的一部分：只含 {held}，缺少 {'、'.join(sorted(NEEDED))}",
     )
     home = next((folder for folder in islice(path.absolute().parents, FOLDERS_UP) if _has_cloud(folder)), None)
     where = f": {printable(home)}" if home else ""
-    fix = Text(f"name the folder that it belongs to{where}", f"请指定其所属的文件夹{where}")
+    fix = Text(f"pass the folder that it belongs to{where}", f"请指定其所属的文件夹{where}")
     return PART.found(Place(printable(path), 1, 1), (), message, fix)
 
 
 def gathered(path: Path, data: Collection[str], findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings; where a file beside this one has a section that is missing here, the folder is named."""
+    """Replace errors about a missing section with a hint to pass the folder, if a nearby file has that section."""
     away = {row.rule.id: row.to for row in REFERENCES if row.to not in data}
     missing = [finding for finding in findings if finding.id in away]
     if not missing or not path.is_file():
@@ -65,23 +67,23 @@ def gathered(path: Path, data: Collection[str], findings: Sequence[Finding]) -> 
     if rest is None:
         return list(findings)
     message = Text(
-        f"this is a part of a topology: its {section} are in {printable(rest)}",
+        f"this is only part of a topology: its {section} are in {printable(rest)}",
         f"这是拓扑的一部分：{section} 位于 {printable(rest)}",
     )
-    fix = Text(f"name the folder: {printable(folder)}", f"请指定其所在的文件夹：{printable(folder)}")
+    fix = Text(f"pass the folder: {printable(folder)}", f"请指定其所在的文件夹：{printable(folder)}")
     told = PART.found(Place(printable(path), 1, 1), (), message, fix)
     return [told, *(finding for finding in findings if finding.id not in away)]
 
 
 def _has_cloud(folder: Path) -> bool:
-    """Tell whether a file directly in a folder names a cloud."""
+    """Return whether a file directly in `folder` has a top-level `cloud` key."""
     return any(_NAMED.search(_head(file)) for file in islice(folder.glob("*.yaml"), FILES))
 
 
 def _head(file: Path) -> bytes:
-    """Return how a file begins, nothing of one that cannot be read."""
+    """Return the first bytes of a file, or nothing if it cannot be read."""
     try:
-        if not file.is_file():  # a pipe would be waited for
+        if not file.is_file():  # reading a named pipe would block
             return b""
         with file.open("rb") as stream:
             return stream.read(HEAD)

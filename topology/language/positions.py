@@ -1,4 +1,4 @@
-"""Where each key and value of a topology stands in its sources."""
+"""The source position of each key and value of a topology."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from topology.diagnostics.rules import Path
 
 
 class Mark(NamedTuple):
-    """The start of a key and of its value, counting from 1; for an item of a list both are the item's."""
+    """The 1-based start positions of a key and its value. For a list item, both are the item's position."""
 
     file: str
     key_line: int
@@ -33,19 +33,19 @@ Marks = dict[int, dict[str | int, Mark]]
 
 @dataclass(frozen=True)
 class Places:
-    """Looks places up by path; `marks` is keyed by the identity of each mapping and list inside `data`."""
+    """Looks up source positions by topology path. `marks` is keyed by the id() of each mapping and list in `data`."""
 
     file: str
     data: Any = None
     marks: Mapping[int, Mapping[str | int, Mark]] = field(default_factory=dict)
 
     def key(self, path: Path) -> Place:
-        """Return the place of the key at `path`, else of its nearest parent."""
+        """Return the position of the key at `path`, or else of its nearest existing parent."""
         found, _ = self._find(path)
         return found.key if found else Place(self.file, 1, 1)
 
     def value(self, path: Path) -> Place:
-        """Return the place of the value at `path`: of its key when the value is a mapping or list."""
+        """Return the position of the value at `path`, or of its key if the value is a mapping or list."""
         found, node = self._find(path)
         if found is None:
             return Place(self.file, 1, 1)
@@ -56,7 +56,7 @@ class Places:
         for part in path:
             mark = self.marks.get(id(node), {}).get(part)
             if mark is None:
-                # The parent's own key is where something is missing.
+                # A missing entry is reported at its parent's key.
                 return found, {}
             node, found = node[part], mark
         return found, node

@@ -15,8 +15,8 @@ RESERVED_CONNECTIONS = 10
 LEAST_POOLER_CLIENTS = 2000
 DATABASE_KEYS = ("connections", "parameters", "pooler")
 CLUSTER_WIDE = {"max_locks_per_transaction": 32, "max_prepared_transactions": 0, "max_worker_processes": 2}
-"""What Patroni takes only from the cluster's shared settings, with the least value that it accepts."""
-# A list of what is allowed, because each PostgreSQL release adds parameters that could weaken durability or run code.
+"""Parameters that Patroni reads only from the cluster-wide configuration, with the minimum that it accepts."""
+# An allowlist, because each PostgreSQL release adds parameters that could weaken durability or run code.
 TUNABLE = re.compile(
     r"""
     shared_buffers | (temp|wal)_buffers | (maintenance_)?work_mem | hash_mem_multiplier | temp_file_limit | huge_pages

@@ -1,4 +1,4 @@
-"""The reference of the topology language as Markdown, made from the model and the rule tables."""
+"""Generates the Markdown reference of the topology language from the model and the rule tables."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from topology.language.values import NAME_PATTERN, Strict
 
 TITLE = "# The topology language 拓扑语言参考"
 INTRO = """\
-Made from the model by `topology/language/reference.py`; do not edit. 由模型自动生成，请勿手工修改。
+Generated from the model by `topology/language/reference.py`; do not edit. 由模型自动生成，请勿手工修改。
 
 A topology is one YAML file, or a folder of `*.yaml` files whose sections are joined (`departments/*.yaml`, a file per
 department). Unknown keys are errors. Names match `^[a-z][a-z0-9-]{0,30}$`; only titles are free text. In a folder,
@@ -28,10 +28,10 @@ One run reports all errors, up to 1,000 of each kind.
 名称须匹配上述模式；只有标题是自由文本。"""
 HEAD = "| key 键 | type 类型 | default 默认值 | meaning 含义 |\n| --- | --- | --- | --- |"
 FINDINGS = """\
-`govcloud validate` first looks for what keeps a topology from being read or its addresses from being planned. Without
-such errors it reviews the cloud (T344, T345, T347, T5 and T6): what could never work is an error there, a doubt a
-warning. With `--strict` warnings fail as well; one that may stay is named under `accepted`, with a reason and its last
-day.
+`govcloud validate` first reports errors that prevent reading the topology or allocating its addresses. If there are
+none, it reviews the design (T344, T345, T347, T5 and T6): what could never work is an error, and what is risky is a
+warning. With `--strict`, warnings also fail. To suppress a warning, list it under `accepted` with a reason and an
+expiry date.
 
 `govcloud validate` 先检查拓扑能否读取、地址能否规划；没有此类错误时再复核整个云（T344、T345、T347、T5 和 T6）：
 不可能成立的是错误，存疑的是警告。`--strict` 下警告也视为不通过；可保留的警告写入 `accepted`，并注明理由与截止日期。"""
@@ -112,7 +112,7 @@ def _scalar(kind: Any, stated: dict[str, Any]) -> str:
 
 
 def _item(stated: dict[str, Any]) -> dict[str, Any]:
-    """Return the schema of what a list or mapping holds."""
+    """Return the schema of the items of a list or mapping."""
     items = [stated["items"]] if "items" in stated else stated.get("prefixItems")
     patterns = stated.get("patternProperties") or {"": stated.get("additionalProperties")}
     found: dict[str, Any] = next(iter(items or patterns.values()))

@@ -1,4 +1,4 @@
-"""A topology as it was at a revision of the git repository that it lies in."""
+"""Checks out a topology as it was at a revision of its git repository."""
 
 from __future__ import annotations
 
@@ -16,13 +16,15 @@ from topology.addressing.ledger import path_for
 from topology.language.source import FOREIGN_FOLDERS, MAX_FILES, MAX_TOTAL_BYTES
 
 OF_HOOKS = frozenset({"GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR"})
-"""Set for hooks; with them git takes any folder that it is started in for the root of the repository."""
+"""Variables that git sets for hooks. If inherited, git would treat its working directory as the repository root."""
 SECONDS = 60.0
-"""Git reads some files of its own folder: more time than this means that it waits for something else."""
+"""Git only reads local files here, so a longer run means that it is blocked on something else."""
 
 
 class NotThere(InputInvalid):
-    """The revision has no such topology."""
+    """The topology does not exist at the revision."""
+
+    code = "topology-not-in-revision"
 
 
 class _Blob(NamedTuple):
@@ -33,18 +35,19 @@ class _Blob(NamedTuple):
 
 @contextmanager
 def at_revision(path: Path, revision: str) -> Iterator[Path]:
-    """Yield a copy of the topology at `path` as it was where this branch has left `revision`, with what belongs to it.
+    """Yield a temporary copy of the topology and its companion files, as of the merge base of HEAD and `revision`.
 
-    Raises NotThere when the revision has no such topology, InputInvalid when it cannot be read or is too large.
+    Raises NotThere if the topology does not exist there, InputInvalid if it cannot be read or is too large.
     """
     folder = path if path.is_dir() else path.parent
     commit = _parted(folder, revision)
     wanted = ["."] if path.is_dir() else [path.name, path_for(path).name, *sorted(FOREIGN_FOLDERS)]
     blobs = _listed(folder, commit, wanted)
     if not any(path.is_dir() or blob.name == path.name for blob in blobs):
-        raise NotThere(Text(f"it was not there at {revision}", f"在 {revision} 时尚不存在"), where=str(path), fix=_FIX)
+        raise NotThere(Text(f"it did not exist at {revision}", f"在 {revision} 时尚不存在"), where=str(path), fix=_FIX)
     if len(blobs) > MAX_FILES or sum(blob.size for blob in blobs) > MAX_TOTAL_BYTES:
-        raise _refused(f"what belongs to it at {revision} is too large", f"{revision} 时的内容过大", path)
+        what = Text(f"the topology's files at {revision} are too large", f"{revision} 时的内容过大")
+        raise InputInvalid(what, code="topology-too-large", where=str(path), fix=_FIX)
     with TemporaryDirectory(prefix="govcloud-") as made:
         root = Path(made) / folder.resolve().name
         root.mkdir()
@@ -53,16 +56,16 @@ def at_revision(path: Path, revision: str) -> Iterator[Path]:
 
 
 def _parted(folder: Path, revision: str) -> str:
-    """Return the commit at which the branch here has left a revision: what others did since is not its work."""
+    """Return the merge base of HEAD and `revision`, so that later changes by others are not blamed on this branch."""
     named = _git(folder, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}").decode()
     try:
         return _git(folder, "merge-base", named.strip(), "HEAD").decode().strip()
-    except InputInvalid:  # a shallow clone does not have it, unrelated histories have none
+    except InputInvalid:  # no merge base: a shallow clone, or unrelated histories
         return named.strip()
 
 
 def _listed(folder: Path, commit: str, names: Sequence[str]) -> list[_Blob]:
-    """Return the ordinary files below some names, by their path from the folder."""
+    """Return the regular files of a commit under `names`, with paths relative to `folder`."""
     raw = _git(folder, "ls-tree", "-r", "-z", "--long", commit, "--", *names)
     found = []
     for line in raw.decode("utf-8", "surrogateescape").split("\0")[:-1]:
@@ -91,18 +94,18 @@ def _git(folder: Path, *words: str, given: bytes = b"") -> bytes:
     try:
         done = subprocess.run(command, input=given, capture_output=True, check=False, timeout=SECONDS, env=settings)
     except FileNotFoundError as error:
-        raise _refused("git is not installed here", "本机未安装 git", folder) from error
+        what = Text("git is not installed", "本机未安装 git")
+        raise InputInvalid(what, code="git-not-installed", where=str(folder), fix=_FIX) from error
     except subprocess.TimeoutExpired as error:
-        raise _refused(f"git did not answer within {SECONDS:g} s", f"git 在 {SECONDS:g} 秒内未应答", folder) from error
+        what = Text(f"git timed out after {SECONDS:g} s", f"git 在 {SECONDS:g} 秒后超时")
+        raise InputInvalid(what, code="git-timed-out", where=str(folder), fix=_FIX) from error
     if done.returncode:
         why = done.stderr.decode("utf-8", "replace").strip().splitlines()
         said = why[-1] if why else "no such revision"
-        raise _refused(f"git: {said}", f"git：{said}", folder)
+        raise InputInvalid(Text(f"git: {said}", f"git：{said}"), code="git-command-failed", where=str(folder), fix=_FIX)
     return done.stdout
 
 
-def _refused(en: str, zh: str, path: Path) -> InputInvalid:
-    return InputInvalid(Text(en, zh), where=str(path), fix=_FIX)
-
-
-_FIX = Text("name a revision that has this topology, such as origin/main", "请指定包含该拓扑的版本，如 origin/main")
+_FIX = Text(
+    "pass a revision that contains this topology, such as origin/main", "请指定包含该拓扑的版本，如 origin/main"
+)

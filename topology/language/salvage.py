@@ -1,4 +1,4 @@
-"""A cloud without its wrong parts, so that one run can report errors of every kind."""
+"""Builds a partial cloud without its invalid entries, so that one run can also report the errors of later checks."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ ROUNDS = 4
 
 
 def salvage(data: dict[str, Any], wrong: Iterable[Path]) -> Cloud | None:
-    """Return the cloud that is left when the entries around `wrong` are dropped, None when nothing valid is left."""
+    """Return the cloud without the entries that contain the `invalid` paths, or None if nothing valid remains."""
     rest = copy.deepcopy(data)
     for _ in range(ROUNDS):
         _drop(rest, wrong)
@@ -27,7 +27,7 @@ def salvage(data: dict[str, Any], wrong: Iterable[Path]) -> Cloud | None:
 
 
 def _drop(data: dict[str, Any], wrong: Iterable[Path]) -> None:
-    """Drop the smallest named thing around each path, the last ones first so that list positions stay true."""
+    """Remove the smallest named entry that contains each path, last first so that list indexes stay valid."""
     entries = {_entry(path) for path in wrong}
     for entry in sorted(entries, key=lambda path: [str(part).rjust(12) for part in path], reverse=True):
         _remove(data, entry)

@@ -1,4 +1,4 @@
-"""What a plain YAML scalar means, where all YAML readers agree, and which ones do not."""
+"""Resolves unquoted YAML scalars, and flags those that YAML parsers interpret differently."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ _PLAIN = re.compile(
 )
 _FIRST = frozenset("0123456789+-.~<=nNtTfFyYoO") | {""}
 _DOUBTS = {
-    "word": Text("true or false", "真或假"),
+    "word": Text("a boolean", "布尔值"),
     "clock": Text("a number in base 60", "六十进制数"),
     "date": Text("a date", "日期"),
-    "number": Text("a number of another value", "另一个数值"),
+    "number": Text("a number (octal, for example)", "数字（如八进制数）"),
     "merge": Text("a merge key", "合并键"),
 }
 Plain = str | int | float | bool | None
 
 
 class Resolved(NamedTuple):
-    """A scalar's kind and value; `doubt` says what another YAML reader would take it for."""
+    """A scalar's type and value. `ambiguity` says how another YAML parser would interpret it."""
 
     kind: str
     value: Plain
@@ -42,7 +42,7 @@ class Resolved(NamedTuple):
 
 
 def resolve(text: str) -> Resolved:
-    """Return what a plain (unquoted) scalar means.
+    """Return the type and value of a plain (unquoted) scalar.
 
     Raises:
         OverflowError: a number of more than 18 digits.

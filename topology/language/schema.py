@@ -20,9 +20,9 @@ SCHEMA_ID = "urn:govcloud:topology:1"
 
 
 def json_schema() -> dict[str, Any]:
-    """Return the schema (draft 2020-12): types, patterns, limits, defaults, meanings.
+    """Return the schema (draft 2020-12) with types, patterns, limits, defaults and descriptions.
 
-    It cannot say what the checks say: references between sections, overlaps, room for addresses.
+    It cannot express the semantic checks: references between sections, overlapping ranges and address capacity.
     """
     made = Cloud.model_json_schema(mode="validation", schema_generator=GenerateJsonSchema)
     definitions = made.pop("$defs")
@@ -40,7 +40,7 @@ def schema_text() -> str:
 
 
 def default_of(info: FieldInfo) -> Any:
-    """Return a field's default as the language writes it, in JSON values."""
+    """Return a field's default as a JSON value, in the notation of a topology file."""
     default = info.default
     if isinstance(default, Strict):
         return default.model_dump(mode="json", exclude_defaults=True)
@@ -65,7 +65,7 @@ def _describe(part: dict[str, Any], name: str, fields: dict[str, FieldInfo]) -> 
 
 
 def _close(part: Any) -> None:
-    """Refuse, as the loader does, keys that are no names."""
+    """Forbid mapping keys that are not valid names, as the loader does."""
     if isinstance(part, dict):
         if "patternProperties" in part:
             part["additionalProperties"] = False

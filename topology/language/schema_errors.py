@@ -1,4 +1,4 @@
-"""What the model refuses, as findings: a table keyed by pydantic's error type."""
+"""Converts pydantic validation errors into findings, using a table keyed by pydantic's error type."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class Parsed:
-    """`cloud` when all is well; `partial` is what is left without the wrong parts, for further checks."""
+    """The result of model validation. `cloud` is set if valid; `partial` omits invalid entries, for later checks."""
 
     cloud: Cloud | None
     partial: Cloud | None
@@ -32,7 +32,7 @@ class Parsed:
 
 @dataclass(frozen=True)
 class Problem:
-    """One error of pydantic's, with the path in the topology."""
+    """One pydantic validation error, with its path in the topology."""
 
     path: Path
     value: Any
@@ -47,7 +47,7 @@ class Problem:
 
 @dataclass(frozen=True)
 class SchemaRow:
-    """One kind of error: its rule, its words, and whether the key or the value is the place."""
+    """How to report one pydantic error type: its rule, message and fix, and whether to point at key or value."""
 
     type: str
     rule: Rule
@@ -57,7 +57,7 @@ class SchemaRow:
 
 
 def parse(data: dict[str, Any], places: Places) -> Parsed:
-    """Return the cloud that plain data describes, or what is wrong with it."""
+    """Validate plain data against the model and return the cloud or the findings."""
     try:
         cloud = Cloud.model_validate(data)
     except ValidationError as error:
@@ -84,12 +84,12 @@ def _known_keys(path: Path) -> list[str]:
 
 
 def _wrong(en: str, zh: str) -> Callable[[Problem], Text]:
-    """Return a message builder: what is expected, and what stands there."""
+    """Return a builder of "expected X, got Y" messages."""
 
     def message(p: Problem) -> Text:
         if p.value is None:
-            return Text(f"{en} is expected, and nothing stands here", f"应为{zh}，而此处为空")
-        return Text(f"{en} is expected, not {show(p.value)}", f"应为{zh}，而非 {show(p.value)}")
+            return Text(f"expected {en}, but the value is empty", f"应为{zh}，而此处为空")
+        return Text(f"expected {en}, got {show(p.value)}", f"应为{zh}，而非 {show(p.value)}")
 
     return message
 
@@ -104,16 +104,17 @@ def _limit(en: str, zh: str, key: str) -> Callable[[Problem], Text]:
 
 def _pattern(p: Problem) -> Text:
     if p.context["pattern"] == NAME_PATTERN:
-        return Text(f"{show(p.value)} is not a name", f"{show(p.value)} 不是合法的名称")
+        return Text(f"{show(p.value)} is not a valid name", f"{show(p.value)} 不是合法的名称")
     return Text(
-        f"{show(p.value)} has characters that {p.name} cannot hold", f"{show(p.value)} 含有 {p.name} 不允许的字符"
+        f"{show(p.value)} has characters that are not allowed in {p.name}",
+        f"{show(p.value)} 含有 {p.name} 不允许的字符",
     )
 
 
 def _pattern_fix(p: Problem) -> Text:
     if p.context["pattern"] == NAME_PATTERN:
         return Text(
-            "a name starts with a-z and goes on with a-z, 0-9 and -, at most 31 characters",
+            "a name starts with a-z, continues with a-z, 0-9 and -, and has at most 31 characters",
             "名称以 a-z 开头，后接 a-z、0-9 和 -，最长 31 个字符",
         )
     return Text(f"it must match {p.context['pattern']}", f"须匹配 {p.context['pattern']}")
@@ -144,9 +145,11 @@ def _row(
     return SchemaRow(kind, Rule(number, reason), message, fix, at)
 
 
-_TYPES = Text("A value has the type of its key.", "值的类型由其键决定。")
-_LIMITS = Text("A number stays within the limits of its key.", "数字不得超出其键的范围。")
-_LENGTHS = Text("A list or mapping holds as many entries as its key allows.", "列表或映射的条目数由其键决定。")
+_TYPES = Text("A value must have the type that its key requires.", "值的类型须符合其键的要求。")
+_LIMITS = Text("A number must be within the range that its key allows.", "数字不得超出其键的范围。")
+_LENGTHS = Text(
+    "A list or mapping must have a number of entries that its key allows.", "列表或映射的条目数须在允许范围内。"
+)
 _TITLES = Text("A title has 1 to 200 characters.", "标题为 1 至 200 个字符。")
 _QUOTES = ("write it without quotes, as a plain number", "请不加引号，直接写数字")
 
@@ -154,15 +157,18 @@ SCHEMA_ROWS = (
     _row(
         "extra_forbidden",
         "T101",
-        Text("An unknown key would be ignored by others; here it is an error.", "未知的键在别处会被忽略；在此是错误。"),
-        lambda p: Text(f"the key {show(p.name)} is not known here", f"此处没有名为 {show(p.name)} 的键"),
+        Text(
+            "Unknown keys are errors, so that a typo is not silently ignored.",
+            "未知的键视为错误，以免拼写错误被静默忽略。",
+        ),
+        lambda p: Text(f"unknown key {show(p.name)}", f"此处没有名为 {show(p.name)} 的键"),
         lambda p: choose(p.name, _known_keys(p.path[:-1])),
         "key",
     ),
     _row(
         "missing",
         "T102",
-        Text("What has no safe default must be said.", "没有安全默认值的内容必须写明。"),
+        Text("A key without a safe default is required.", "没有安全默认值的键必须填写。"),
         lambda p: Text(f"{p.name} is missing", f"缺少 {p.name}"),
         lambda p: Text(f"add `{p.name}: ...` here", f"请在此处添加 `{p.name}: ...`"),
         "key",
@@ -174,7 +180,7 @@ SCHEMA_ROWS = (
         "T105",
         _TYPES,
         _wrong("text", "文本"),
-        _say("write text, in quotes if need be", "请写文本，必要时加引号"),
+        _say("write text, in quotes if necessary", "请写文本，必要时加引号"),
     ),
     _row(
         "bool_type",
@@ -196,7 +202,7 @@ SCHEMA_ROWS = (
         "string_pattern_mismatch",
         "T109",
         Text(
-            "Names and words end up in machine names and commands, so their characters are few.",
+            "Names are used in host names and commands, so only a few characters are allowed.",
             "名称会用于机器名与命令，因此字符集很小。",
         ),
         _pattern,
@@ -219,29 +225,29 @@ SCHEMA_ROWS = (
     _row(
         "literal_error",
         "T112",
-        Text("Some keys take one of a few words.", "有些键只接受少数几个词。"),
-        lambda p: Text(f"{show(p.value)} is not a word for {p.name}", f"{show(p.value)} 不是 {p.name} 的可选值"),
+        Text("Some keys accept only a fixed set of values.", "有些键只接受固定的几个值。"),
+        lambda p: Text(f"{show(p.value)} is not a valid value for {p.name}", f"{show(p.value)} 不是 {p.name} 的可选值"),
         lambda p: choose(p.value, _choices(p)),
     ),
     _row(
         "enum",
         "T112",
-        Text("Some keys take one of a few words.", "有些键只接受少数几个词。"),
-        lambda p: Text(f"{show(p.value)} is not a word for {p.name}", f"{show(p.value)} 不是 {p.name} 的可选值"),
+        Text("Some keys accept only a fixed set of values.", "有些键只接受固定的几个值。"),
+        lambda p: Text(f"{show(p.value)} is not a valid value for {p.name}", f"{show(p.value)} 不是 {p.name} 的可选值"),
         lambda p: choose(p.value, _choices(p)),
     ),
     _row(
         "too_short",
         "T113",
         _LENGTHS,
-        lambda p: Text(f"{p.name} holds too few entries", f"{p.name} 的条目太少"),
+        lambda p: Text(f"{p.name} has too few entries", f"{p.name} 的条目太少"),
         lambda p: Text(f"at least {p.context['min_length']}", f"至少 {p.context['min_length']} 个"),
     ),
     _row(
         "too_long",
         "T114",
         _LENGTHS,
-        lambda p: Text(f"{p.name} holds too many entries", f"{p.name} 的条目太多"),
+        lambda p: Text(f"{p.name} has too many entries", f"{p.name} 的条目太多"),
         lambda p: Text(f"at most {p.context['max_length']}", f"至多 {p.context['max_length']} 个"),
     ),
     _row(
@@ -261,38 +267,43 @@ SCHEMA_ROWS = (
     _row(
         "duration",
         "T117",
-        Text("A duration names its unit.", "时长须带单位。"),
+        Text("A duration must have a unit.", "时长须带单位。"),
         _wrong("a duration", "时长"),
         _say("write a number with a unit: 30s, 15m, 4h or 7d", "请写数字加单位：30s、15m、4h 或 7d"),
     ),
     _row(
         "network",
         "T118",
-        Text("A network names its prefix length and has no host bits.", "网段须带前缀长度且无主机位。"),
+        Text("A network must have a prefix length and no host bits set.", "网段须带前缀长度且无主机位。"),
         _wrong("an IPv4 network", "IPv4 网段"),
         _say("write the first address and the prefix length: 10.64.0.0/12", "请写首地址与前缀长度：10.64.0.0/12"),
     ),
     _row(
         "address",
         "T120",
-        Text("An address is one host's, without a prefix length.", "地址指单个主机，不带前缀长度。"),
+        Text("An address must be a single IPv4 address without a prefix length.", "地址指单个主机，不带前缀长度。"),
         _wrong("an IPv4 address", "IPv4 地址"),
         _say("write four numbers, such as 192.0.2.10", "请写四段数字，如 192.0.2.10"),
     ),
     _row(
         "day",
         "T121",
-        Text("A day has a year, a month and a day.", "日期由年、月、日组成。"),
-        _wrong("a day", "日期"),
+        Text("A date must have the form YYYY-MM-DD.", "日期的格式须为 YYYY-MM-DD。"),
+        _wrong("a date", "日期"),
         _say('write it in quotes, such as "2027-06-30"', '请加引号书写，如 "2027-06-30"'),
     ),
     _row(
         "value_error",
         "T119",
-        Text("Other values the model cannot hold.", "模型无法容纳的其他值。"),
-        lambda p: Text(f"{show(p.value)} is refused: {p.message}", f"{show(p.value)} 不被接受：{p.message}"),
+        Text("Any other value that the model rejects.", "模型不接受的其他值。"),
+        lambda p: Text(f"{show(p.value)} is invalid: {p.message}", f"{show(p.value)} 不被接受：{p.message}"),
         _say("see the language reference", "请参阅语言参考"),
     ),
-    SchemaRow("control", CONTROL, _say("a character does not show", "含有不可见字符"), _say("delete it", "请删除")),
+    SchemaRow(
+        "control",
+        CONTROL,
+        _say("the text contains an invisible character", "含有不可见字符"),
+        _say("delete it", "请删除"),
+    ),
 )
 ROWS = {row.type: row for row in SCHEMA_ROWS}

@@ -1,4 +1,4 @@
-"""The shape of the language: which object stands at which path, read from the model's types."""
+"""Introspects the topology model to find which object type belongs at which path."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from topology.model import Cloud
 
 
 def object_at(path: Path) -> type[Strict] | None:
-    """Return the object type whose keys stand at `path`, None where there is none."""
+    """Return the model class at `path`, or None if the path does not lead to an object."""
     here: Any = Cloud
     for part in path:
         here = _step(plain(here), part)
@@ -23,7 +23,7 @@ def object_at(path: Path) -> type[Strict] | None:
 
 
 def empty_at(path: Path) -> dict[str, Any] | list[Any] | None:
-    """Return what a key with nothing below it means: an empty section where it may be left out, else None."""
+    """Return the value of a key with nothing under it: an empty section if the key is optional, else None."""
     owner = object_at(path[:-1])
     info = owner.model_fields.get(str(path[-1])) if owner else None
     if info is None or info.is_required():
@@ -48,7 +48,7 @@ def plain(annotation: Any) -> Any:
 
 
 def inner(annotation: Any) -> tuple[str, Any]:
-    """Return how a type holds others ("mapping", "list" or "") and the type it holds."""
+    """Return a type's container kind ("mapping", "list" or "") and its item type."""
     annotation = plain(annotation)
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is Mapping:
@@ -59,7 +59,7 @@ def inner(annotation: Any) -> tuple[str, Any]:
 
 
 def objects(start: type[Strict] = Cloud, path: tuple[str, ...] = ()) -> Iterator[tuple[str, type[Strict]]]:
-    """Yield each place an object may stand, as in `departments.*.applications.*`, with its type."""
+    """Yield each path pattern where an object may occur, such as `departments.*.applications.*`, with its class."""
     yield ".".join(path), start
     for name, info in start.model_fields.items():
         kind, held = inner(info.annotation)

@@ -1,4 +1,4 @@
-"""Slips that YAML takes for something else, so that its own message names another line or nothing at all."""
+"""Detects common YAML typos for which the parser reports the wrong line or no error at all."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from typing import NamedTuple
 from govcloud.text import Text
 
 LINES_BEFORE = 3
-"""A key without its colon is refused where the next one begins; comments may stand between."""
+"""How far back to search. After a bad colon the parser fails at the next key, and comments may lie in between."""
 _KEY = r"(?:^\s*(?:- +)?|[{\[,]\s*)[A-Za-z][\w-]*"
 _QUOTED = re.compile(r"""\"[^\"]*\"|'[^']*'""")
 _MERGED = re.compile(r"([A-Za-z][\w-]*)\s*([:：])\s*(\S.*)")
 
 
 class Slip(NamedTuple):
-    """`pattern` finds it in a line, its first group is the place; `here` only in the line that YAML names."""
+    """A common YAML typo. The first group of `pattern` locates it; with `here`, only the error's line is searched."""
 
     pattern: re.Pattern[str]
     message: Text
@@ -24,31 +24,33 @@ class Slip(NamedTuple):
 
 
 _COLON = Text("write a colon and a space, as in `role: active`", "请使用半角冒号加空格，如 `role: active`")
-WIDE = Slip(re.compile(_KEY + r"\s*(：)"), Text("a full-width colon ends this key", "此键后使用了全角冒号"), _COLON)
-TIGHT = Slip(re.compile(_KEY + r"(:)[^\s/]"), Text("no space follows this colon", "此冒号后缺少空格"), _COLON)
+WIDE = Slip(
+    re.compile(_KEY + r"\s*(：)"), Text("this key ends with a full-width colon", "此键后使用了全角冒号"), _COLON
+)
+TIGHT = Slip(re.compile(_KEY + r"(:)[^\s/]"), Text("missing space after the colon", "此冒号后缺少空格"), _COLON)
 SLIPS = (
     WIDE,
     TIGHT,
     Slip(
         re.compile(r"^\s*(\t)"),
-        Text("a tab indents this line", "此行使用制表符缩进"),
+        Text("this line is indented with a tab", "此行使用制表符缩进"),
         Text("indent with spaces", "请用空格缩进"),
     ),
     Slip(
         re.compile(r"^[ \t]*(\u3000)"),
-        Text("a full-width space indents this line", "此行使用全角空格缩进"),
+        Text("this line is indented with a full-width space", "此行使用全角空格缩进"),
         Text("indent with ordinary spaces", "请用半角空格缩进"),
     ),
     Slip(
         re.compile(r"^(```|~~~)"),
-        Text("a fence of Markdown is left here", "此处残留有 Markdown 代码围栏"),
+        Text("this line is a Markdown code fence", "此处残留有 Markdown 代码围栏"),
         Text("delete this line", "请删除此行"),
     ),
     Slip(
         re.compile(r"([，、；｛｝［］])"),
-        Text("a full-width sign stands where YAML needs its own", "此处应使用半角符号"),
+        Text("full-width punctuation where YAML needs ASCII", "此处应使用半角符号"),
         Text(
-            "write , { } [ ] half-width, and put text with such signs in quotes",
+            "use ASCII , { } [ ], and quote text that contains full-width punctuation",
             "请使用半角 , { } [ ]；含全角符号的文本请加引号",
         ),
         here=True,
@@ -57,7 +59,7 @@ SLIPS = (
 
 
 def explain(text: str, line: int, column: int) -> tuple[int, int, Slip] | None:
-    """Return the line, the column and the slip that explains a syntax error found at a place; all count from 1."""
+    """Return (line, column, typo) for a typo that explains the syntax error at a position. Positions are 1-based."""
     lines = [_QUOTED.sub(lambda quoted: "_" * len(quoted[0]), one) for one in text.splitlines()[:line]]
     for number in range(len(lines), max(len(lines) - 1 - LINES_BEFORE, 0), -1):
         for slip in SLIPS:
@@ -68,6 +70,6 @@ def explain(text: str, line: int, column: int) -> tuple[int, int, Slip] | None:
 
 
 def part(key: str) -> tuple[str, str, Slip] | None:
-    """Return name, value and slip of a key of a flow mapping that holds both: `{role:active}`."""
+    """Split a flow mapping key that swallowed its value, as in `{role:active}`, into (key, value, typo)."""
     found = _MERGED.fullmatch(key)
     return (found[1], found[3], WIDE if found[2] == "：" else TIGHT) if found else None

@@ -1,4 +1,4 @@
-"""Topology sources on disk: which files belong to a topology, read within limits."""
+"""Finds the files that belong to a topology and reads them within size limits."""
 
 from __future__ import annotations
 
@@ -16,16 +16,20 @@ MAX_FILE_BYTES = 8 * 1024 * 1024
 MAX_TOTAL_BYTES = 64 * 1024 * 1024
 MAX_FILES = 10_000
 SUFFIXES = (".yaml", ".yml")
-# These live beside topologies and are not part of them: credentials for openstacksdk and the address ledger.
+# Files that may be next to a topology but are not part of it: openstacksdk credentials and the address ledger.
 NEIGHBOURS = frozenset({"clouds.yaml", "clouds-public.yaml", "secure.yaml", "addresses.yaml"})
-# Recipes and files that `images.*.file` names.
+# Holds the image recipes and files that `images.*.file` refers to.
 FOREIGN_FOLDERS = frozenset({"images"})
 LEDGER_SUFFIX = ".addresses.yaml"
+_FIX = Text(
+    "pass a topology file (*.yaml) or a folder of such files; `govcloud init` creates one",
+    "请给出拓扑文件（*.yaml）或包含此类文件的文件夹；`govcloud init` 可新建一个",
+)
 
 
 @dataclass(frozen=True)
 class Source:
-    """One file's bytes; `name` is the path as messages show it."""
+    """The content of one topology file. `name` is its path as shown in messages."""
 
     path: Path
     name: str
@@ -36,7 +40,7 @@ def sources(path: Path) -> tuple[Source, ...]:
     """Return the files of the topology at `path`, sorted by name.
 
     Raises:
-        InputInvalid: nothing is there, it is no file or folder, it cannot be read, or a limit on size is passed.
+        InputInvalid: the path does not exist, is not a file or folder, cannot be read, or exceeds a size limit.
     """
     files = _files(path)
     found, total = [], 0
@@ -44,13 +48,13 @@ def sources(path: Path) -> tuple[Source, ...]:
         content = _content(file)
         total += len(content)
         if total > MAX_TOTAL_BYTES:
-            raise _refused(path, *_too_big(MAX_TOTAL_BYTES))
+            raise _too_big(path, MAX_TOTAL_BYTES)
         found.append(Source(file, printable(file), content))
     return tuple(found)
 
 
 def linked_folders(path: Path) -> list[Path]:
-    """Return the links to folders below a topology's folder: they are not followed, so what they hold is no part."""
+    """Return the symbolic links to folders inside a topology's folder. They are not followed."""
     if not path.is_dir():
         return []
     return [
@@ -70,7 +74,7 @@ def digest(files: Sequence[Source], root: Path) -> str:
 
 
 def printable(path: Path) -> str:
-    """Return a path as text that any terminal and any UTF-8 file can hold."""
+    """Return a path as printable text, with undecodable bytes and control characters escaped."""
     text = str(path).encode("utf-8", "backslashreplace").decode("utf-8")
     return text if text.isprintable() else ascii(text)[1:-1]
 
@@ -83,12 +87,15 @@ def _files(path: Path) -> list[Path]:
     if stat.S_ISREG(mode):
         return [path]
     if not stat.S_ISDIR(mode):
-        raise _refused(path, "this is neither a file nor a folder", "这既不是文件也不是文件夹")
+        what = Text("this is neither a file nor a folder", "这既不是文件也不是文件夹")
+        raise InputInvalid(what, code="topology-not-regular-file", where=printable(path), fix=_FIX)
     files = sorted(_walk(path))
     if not files:
-        raise _refused(path, "there is no *.yaml file in this folder", "该文件夹中没有 *.yaml 文件")
+        what = Text("there is no *.yaml file in this folder", "该文件夹中没有 *.yaml 文件")
+        raise InputInvalid(what, code="topology-folder-empty", where=printable(path), fix=_FIX)
     if len(files) > MAX_FILES:
-        raise _refused(path, f"more than {MAX_FILES} files", f"文件多于 {MAX_FILES} 个")
+        what = Text(f"the folder has more than {MAX_FILES} files", f"文件多于 {MAX_FILES} 个")
+        raise InputInvalid(what, code="topology-too-large", where=printable(path), fix=_FIX)
     return files
 
 
@@ -109,7 +116,7 @@ def _folders(folder: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
 
 
 def _belongs(name: str) -> bool:
-    # Windows and some editors write endings in capitals.
+    # Windows and some editors write file extensions in upper case.
     small = name.lower()
     hidden = name.startswith(".")
     return small.endswith(SUFFIXES) and not hidden and small not in NEIGHBOURS and not small.endswith(LEDGER_SUFFIX)
@@ -117,32 +124,27 @@ def _belongs(name: str) -> bool:
 
 def _content(file: Path) -> bytes:
     try:
-        # A pipe or device of this name would block for ever; asking first keeps the read finite.
+        # Check the file type first: reading a named pipe or a device could block forever.
         if not file.is_file():
             file.stat()
-            raise _refused(file, "this is not an ordinary file", "这不是普通文件")
+            what = Text("this is not a regular file", "这不是普通文件")
+            raise InputInvalid(what, code="topology-not-regular-file", where=printable(file), fix=_FIX)
         with file.open("rb") as stream:
             content = stream.read(MAX_FILE_BYTES + 1)
     except OSError as error:
         raise _unreadable(file, error) from error
     if len(content) > MAX_FILE_BYTES:
-        raise _refused(file, *_too_big(MAX_FILE_BYTES))
+        raise _too_big(file, MAX_FILE_BYTES)
     return content
 
 
-def _too_big(limit: int) -> tuple[str, str]:
+def _too_big(path: Path, limit: int) -> InputInvalid:
     size = limit // (1024 * 1024)
-    return f"larger than {size} MiB, the limit for a topology", f"超过 {size} MiB，即拓扑文件的上限"
+    what = Text(f"larger than {size} MiB, the limit for a topology", f"超过 {size} MiB，即拓扑文件的上限")
+    return InputInvalid(what, code="topology-too-large", where=printable(path), fix=_FIX)
 
 
 def _unreadable(path: Path, error: OSError | ValueError) -> InputInvalid:
     why = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
-    return _refused(path, f"cannot be read: {why}", f"无法读取：{why}")
-
-
-def _refused(path: Path, en: str, zh: str) -> InputInvalid:
-    fix = Text(
-        "name a topology file (*.yaml) or a folder of such files; `govcloud init` writes a new one",
-        "请给出拓扑文件（*.yaml）或包含此类文件的文件夹；`govcloud init` 可新建一个",
-    )
-    return InputInvalid(Text(en, zh), where=printable(path), fix=fix)
+    what = Text(f"cannot be read: {why}", f"无法读取：{why}")
+    return InputInvalid(what, code="topology-unreadable", where=printable(path), fix=_FIX)

@@ -1,4 +1,4 @@
-"""The nearest known word to a wrong one."""
+"""Suggests the closest known word for a misspelt one."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from functools import lru_cache
 from govcloud.text import Text
 
 NEIGHBOURS = 10
-"""Of many words only these are compared, before and after the wrong one by its beginning, and by its end."""
+"""In a long list, compare only this many words on each side of the misspelt one, in prefix and suffix order."""
 
 
 def nearest(word: object, known: Iterable[str]) -> str | None:
-    """Return the known word most like `word`, None when none is near."""
+    """Return the known word most similar to `word`, or None if none is close."""
     wrong, words = str(word)[:100], tuple(known)
     if len(words) > 4 * NEIGHBOURS:
         forwards, backwards = _sorted(words)
@@ -26,7 +26,7 @@ def nearest(word: object, known: Iterable[str]) -> str | None:
 
 @lru_cache(maxsize=16)
 def _sorted(words: tuple[str, ...]) -> tuple[list[str], list[str]]:
-    """Return the words in order, and spelt backwards in the order of their ends."""
+    """Return the words sorted, and the reversed words sorted."""
     return sorted(words), sorted(word[::-1] for word in words)
 
 
@@ -36,19 +36,19 @@ def _around(word: str, ordered: list[str]) -> list[str]:
 
 
 def choose(word: object, known: Iterable[str]) -> Text:
-    """Return the advice to use the nearest known word, else the list of known words, at most 12."""
+    """Return a "did you mean" hint, or else a list of up to 12 valid values."""
     words = list(known)
     close = nearest(word, words)
     if close:
-        return Text(f"did you mean {close}?", f"是否应为 {close}?")
+        return Text(f"did you mean {close}?", f"是否应为 {close}？")
     if not words:
         return Text("none is defined yet", "尚未定义任何一个")
     listed = ", ".join(words[:12]) + (", ..." if len(words) > 12 else "")
-    return Text(f"known here: {listed}", f"此处可用：{listed}")
+    return Text(f"valid values: {listed}", f"此处可用：{listed}")
 
 
 def alike(one: str, other: str) -> bool:
-    """Tell whether two names look like one name spelt twice: dashes apart, or a word of five letters with a slip."""
+    """Return whether two names differ only in dashes, or by a typo in one word of at least five letters."""
     if one.replace("-", "") == other.replace("-", ""):
         return True
     words = [(a, b) for a, b in zip(one.split("-"), other.split("-"), strict=False) if a != b]

@@ -1,4 +1,4 @@
-"""The rules for the text of a topology file, before any meaning."""
+"""The validation rules for the YAML text of a topology, which apply before the model is checked."""
 
 from __future__ import annotations
 
@@ -10,70 +10,81 @@ NOT_UTF8 = Rule("T001", Text("A topology is UTF-8 text.", "拓扑文件是 UTF-8
 CONTROL = Rule(
     "T002",
     Text(
-        "Characters that do not show could hide what a file really says.",
+        "Invisible characters could hide what a file really contains.",
         "不可见字符会掩盖文件的真实内容。",
     ),
 )
 SYNTAX = Rule("T003", Text("The file must be YAML.", "文件必须是 YAML。"))
-EMPTY = Rule("T004", Text("An empty file describes nothing.", "空文件什么也没有描述。"))
-DOCUMENTS = Rule("T005", Text("One file holds one document.", "一个文件只含一份文档。"))
+EMPTY = Rule("T004", Text("A topology file must not be empty.", "拓扑文件不得为空。"))
+DOCUMENTS = Rule("T005", Text("A file must contain only one YAML document.", "一个文件只含一份文档。"))
 NOT_MAPPING = Rule(
-    "T006", Text("The top of a topology is a mapping of its sections.", "拓扑文件的顶层是各部分的映射。")
+    "T006", Text("The top level of a topology must be a mapping of sections.", "拓扑文件的顶层是各部分的映射。")
 )
 TOO_DEEP = Rule(
-    "T007", Text("Nesting is limited, so that a hostile file costs nothing.", "嵌套层数有限，以防恶意文件。")
+    "T007", Text("Nesting depth is limited, to protect against malicious files.", "嵌套层数有限，以防恶意文件。")
 )
 TOO_MANY = Rule(
     "T008",
     Text(
-        "The number of values is limited, counting again whatever an alias repeats.",
+        "The number of values is limited, counted with aliases expanded.",
         "值的数量有限，别名重复的部分也计入。",
     ),
 )
 TAG = Rule(
-    "T009", Text("Tags could build objects; a topology is plain data.", "标签可构造对象；拓扑文件只含普通数据。")
+    "T009",
+    Text(
+        "YAML tags could construct objects; a topology contains only plain data.",
+        "标签可构造对象；拓扑文件只含普通数据。",
+    ),
 )
-TAG_VALUE = Rule("T010", Text("A value fits the tag it is written with.", "值必须与其标签相符。"))
+TAG_VALUE = Rule("T010", Text("A value must match its YAML tag.", "值必须与其标签相符。"))
 MERGE = Rule(
     "T011",
     Text(
-        "Merge keys (<<) hide where a value comes from and are no part of YAML 1.2.",
+        "Merge keys (<<) hide where a value comes from and are not part of YAML 1.2.",
         "合并键（<<）掩盖值的来源，也不属于 YAML 1.2。",
     ),
 )
 DUPLICATE = Rule(
     "T012",
-    Text("A key stands once: readers would silently drop one of two.", "同一个键只写一次：否则其中一个会被静默丢弃。"),
+    Text(
+        "Keys must be unique: YAML parsers silently drop one of two duplicates.",
+        "同一个键只写一次：否则其中一个会被静默丢弃。",
+    ),
 )
-KEY = Rule("T013", Text("Keys are text.", "键必须是文本。"))
+KEY = Rule("T013", Text("Keys must be strings.", "键必须是字符串。"))
 DOUBT = Rule(
     "T014",
     Text(
-        "Words such as no, 1:30 or 0777 mean different things to different YAML readers.",
+        "Unquoted values such as no, 1:30 or 0777 are interpreted differently by different YAML parsers.",
         "no、1:30、0777 之类的写法在不同的 YAML 解析器中含义不同。",
     ),
 )
 BRACES = Rule(
     "T015",
     Text(
-        "Text that looks like a template could be executed further on; only titles may hold it.",
+        "Text that looks like a Jinja template could be evaluated later; only titles may contain it.",
         "形似模板的文本可能在后续环节被执行；只有标题可以包含。",
     ),
 )
 RECURSIVE = Rule("T016", Text("A value cannot contain itself.", "值不能包含自身。"))
 ANCHOR = Rule(
-    "T017", Text("An alias repeats an anchor set earlier in the same file.", "别名只能引用同一文件中先前的锚点。")
+    "T017",
+    Text("An alias must refer to an anchor defined earlier in the same file.", "别名只能引用同一文件中先前的锚点。"),
 )
-NUMBER = Rule("T018", Text("Numbers have a sensible size.", "数字的大小须合理。"))
+NUMBER = Rule("T018", Text("A number has at most 18 characters.", "数字最多 18 个字符。"))
 PART = Rule(
     "T019",
-    Text("A part of a topology is read together with its folder.", "拓扑的一部分须与其所在文件夹一起读取。"),
+    Text(
+        "A file that is part of a topology must be read with its whole folder.",
+        "拓扑的一部分须与其所在文件夹一起读取。",
+    ),
 )
-CLOUDS = Rule("T020", Text("A folder holds one cloud.", "一个文件夹只含一个云。"))
+CLOUDS = Rule("T020", Text("A folder must contain only one cloud.", "一个文件夹只含一个云。"))
 LINKED = Rule(
     "T021",
     Text(
-        "Links to folders are not followed, so what they hold is no part of the cloud.",
+        "Symbolic links to folders are not followed, so their content is not part of the cloud.",
         "指向文件夹的链接不会被读取，其内容不属于该云。",
     ),
     Severity.WARNING,

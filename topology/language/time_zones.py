@@ -1,4 +1,4 @@
-"""The time zone of a cloud, and systemd calendar expressions in it."""
+"""Applies a cloud's time zone to times and to systemd calendar expressions."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def has_zone(calendar: str) -> bool:
 
 
 def in_zone(cloud: Cloud, calendar: str) -> str:
-    """Return a calendar expression with the cloud's zone, unless it has its own."""
+    """Append the cloud's time zone to a calendar expression, unless it already has one."""
     return f"{calendar.rstrip()} {cloud.time_zone}" if cloud.time_zone and not has_zone(calendar) else calendar
 
 
@@ -30,5 +30,5 @@ def drill_calendars(cloud: Cloud) -> dict[str, str]:
 
 
 def local(cloud: Cloud, time: datetime) -> datetime:
-    """Return a time in the cloud's zone, or else in this machine's."""
+    """Convert a time to the cloud's time zone, or to this machine's if the cloud has none."""
     return time.astimezone(ZoneInfo(cloud.time_zone) if cloud.time_zone else None)

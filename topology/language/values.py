@@ -42,7 +42,7 @@ def _seconds(value: Any) -> Any:
 
 
 def duration(seconds: int) -> str:
-    """Return seconds as the language writes them, in the largest whole unit: 90 -> 90s, 7200 -> 2h."""
+    """Format seconds in topology notation, using the largest whole unit: 90 -> 90s, 7200 -> 2h."""
     unit = next(u for u in ("d", "h", "m", "s") if seconds % _SECONDS[u] == 0 and (seconds or u == "s"))
     return f"{seconds // _SECONDS[unit]}{unit}"
 
@@ -82,7 +82,7 @@ def _day(value: Any) -> Any:
             return date.fromisoformat(value)
     except ValueError:
         pass
-    raise PydanticCustomError("day", "a day is year, month and day, such as 2027-06-30")
+    raise PydanticCustomError("day", "a date has the form YYYY-MM-DD, such as 2027-06-30")
 
 
 def _plain(value: str) -> str:
@@ -99,7 +99,7 @@ def _parameter_text(value: Any) -> Any:
 
 Name = Annotated[str, StringConstraints(pattern=NAME_PATTERN)]
 ForeignName = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f{}]{1,255}$")]
-"""A name or id that something has in an OpenStack already: what Nova, Neutron, Glance and Keystone take."""
+"""The name or ID of an existing OpenStack resource, in the form that Nova, Neutron, Glance and Keystone accept."""
 Title = Annotated[str, StringConstraints(min_length=1, max_length=200), AfterValidator(_plain)]
 Duration = Annotated[
     int,
@@ -162,7 +162,7 @@ TimeZone = Annotated[
 
 
 class Titles(Strict):
-    """Free text for people, in Chinese and English; never leaves Python."""
+    """Display text in Chinese and English. It is never passed to external tools."""
 
     zh: Title | None = None
     en: Title | None = None

@@ -1,22 +1,22 @@
-# The topology of @NAME@: the whole cloud in one file. Change it, then look at what it means:
+# The topology of @NAME@: the whole cloud in one file. Edit it, then run:
 #
-#     govcloud validate @FILE@      finds mistakes, all at once, each with its line and what to do
-#     govcloud lab up @FILE@        raises these data centres on this machine
-#     govcloud deploy @FILE@        builds what this file says; `govcloud plan` only shows it
+#     govcloud validate @FILE@      reports all errors at once, each with its line and a fix
+#     govcloud lab up @FILE@        runs these data centres on this machine
+#     govcloud deploy @FILE@        deploys this topology; `govcloud plan` previews the changes
 #
 # 整个政务云写在一个文件里：先改，再用上面三条命令校验、起实验环境、部署。
 #
 # Names are a-z, 0-9 and -, and start with a letter. Only titles (title) are free text. Sizes are in GiB, durations
-# carry a unit (30s, 15m, 4h, 7d). The reference of every key is docs/topology-language.md; `govcloud schema` prints
-# a JSON Schema that lets an editor complete this file.
+# have a unit (30s, 15m, 4h, 7d). docs/topology-language.md describes every key; `govcloud schema` prints a JSON Schema
+# for editor completion.
 cloud: @NAME@
 title: {zh: 示范政务云, en: A government cloud to start from}
-# Schedules of drills and nightly backups are in this zone.
+# The time zone of drill schedules and nightly backups.
 time_zone: Asia/Shanghai
 
 # Sites are data centres: two active ones in the same city, and one for disaster recovery (dr) in another.
 # `openstack` is the entry of clouds.yaml with the site's credentials. Sites that share a power feed fail together.
-# 两个同城 active 中心，一个异地 dr 中心；共用供电的中心会同时失效。
+# 两个同城生产中心（active），一个异地灾备中心（dr）；共用供电的中心会同时失效。
 sites:
   east:
     role: active
@@ -40,17 +40,17 @@ sites:
     power: [grid-far]
     capacity: {vcpus: 200, ram_gb: 800, disk_tb: 20}
 
-# That is enough for the lab. A site whose OpenStack is there already also says what it has; `govcloud preflight` compares
-# and proposes these lines. 已有的 OpenStack 还须写明其自身条件，可由 govcloud preflight 核对并给出建议：
+# That is enough for the lab. For an existing OpenStack, also state what it has; `govcloud preflight` checks this
+# and suggests these lines. 已有的 OpenStack 还须写明其自身条件，可由 govcloud preflight 核对并给出建议：
 #     external: {edge: {network: public}}      its external network, by name or id   已有的外部网络
-#     images: {debian-12: Debian 12}           an image in Glance, not uploaded      已有的镜像
+#     images: {debian-12: Debian 12}           an image that is already in Glance    已有的镜像
 #     roles: {manager: member}                 Keystone before 2023.2 has no manager 旧版 Keystone 没有 manager 角色
-#     access: {floating: true}                 nobody routes to its subnets          子网无路由可达时使用浮动地址
+#     access: {floating: true}                 if its subnets are not routed         子网无路由可达时使用浮动地址
 
-# Operators, and this tool, reach servers from this network; all others are refused. 仅允许从该网段登录服务器。
+# Servers accept SSH from operators and govcloud only from this network. 仅允许从该网段登录服务器。
 management: 10.250.0.0/16
 
-# Links are lines between two sites; latency is one way. Two lines of one carrier, or in one duct, may be cut together.
+# WAN links between sites; latency is one-way. Links that share a carrier or a duct may fail together.
 # 线路：同一运营商或同一管道的两条线路可能同时中断。
 links:
   - {between: [east, west], kind: government-direct, latency_ms: 1, bandwidth_mbps: 10000, carrier: carrier-a, duct: d1}
@@ -58,28 +58,28 @@ links:
   - {between: [east, remote], kind: leased, latency_ms: 5, bandwidth_mbps: 1000, carrier: carrier-a, duct: d3}
   - {between: [west, remote], kind: leased, latency_ms: 6, bandwidth_mbps: 1000, carrier: carrier-b, duct: d4}
 
-# Zones are network planes inside every site. Subnets are planned from them, never typed: each zone is cut into 8 site
-# blocks, each block into one subnet per department. The edge zone holds the floating addresses.
+# Network zones exist at every site. Subnets are allocated automatically: each zone is divided into 8 site blocks, and
+# each block into one subnet per department. The edge zone holds the floating IP addresses.
 # 网络区：子网由此自动规划，无需手写；edge 区提供浮动地址。
 zones:
   extranet: {cidr: 10.64.0.0/12, title: {zh: 政务外网, en: Government extranet}}
   private: {cidr: 10.128.0.0/12, title: {zh: 业务专网, en: Private network}}
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
-# Tiers are promises: how long an outage may last (rto), how much may be lost (rpo), the level of GB/T 20988 claimed.
-# 等级是承诺：允许中断多久、丢失多少，以及声明的 GB/T 20988 等级。
+# Tiers set recovery objectives: the longest outage (rto), the most data lost (rpo) and the claimed GB/T 20988 level.
+# 等级规定恢复目标：最长中断时间（RTO）、最多丢失的数据（RPO），以及声明的 GB/T 20988 等级。
 tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 6}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
 
-# Images are uploaded to every site from files beside this one.
+# Images are uploaded to every site. Their paths are relative to this file.
 # 镜像文件放在本文件旁，上传至每个中心。
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 
-# Templates are the shapes of applications. `count` is servers per active site, `dr_count` per DR site. A server accepts
-# only what `openings` lists; the source is a zone, `department` (its own servers) or `any`.
-# 模板：count 为每个 active 中心的台数，dr_count 为每个灾备中心的台数；端口默认关闭。
+# Templates define the servers of applications. `count` is servers per active site, `dr_count` per DR site. `openings`
+# are the ingress rules, and all other ports are closed; the source is a zone, `department` (its own servers) or `any`.
+# 模板：count 为每个生产中心的台数，dr_count 为每个灾备中心的台数；端口默认关闭。
 templates:
   small-app:
     title: {zh: 小型业务系统, en: Small application}
@@ -96,8 +96,8 @@ templates:
     floating: true
     openings: [{port: 443, source: any}]
 
-# Services are replicated over the sites. `placement` is servers per site; `sync: city` means that a write counts only
-# when every active site has it, so losing one site loses nothing.
+# Services are replicated across the sites. `placement` is servers per site. With `sync: city`, a write is acknowledged
+# only when every active site has it, so losing one site loses no data.
 # 服务有多副本；sync: city 表示写入须到达同城各中心才算确认，因此失去一个中心不丢数据。
 services:
   records:
@@ -124,7 +124,7 @@ services:
     ttl: 5s
     flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}
     openings: [{port: 53, source: any}, {port: 53, protocol: udp, source: any}]
-  # Servers install from the cloud's own repository; files takes the databases' backups, in another city than theirs.
+  # Servers install packages from the cloud's own repository. `files` stores the database backups in another city.
   # 服务器只从云内软件源安装；files 在异地保存数据库备份。
   packages:
     kind: repository
@@ -139,7 +139,7 @@ services:
     placement: {east: 1, west: 1, remote: 1}
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
     volume_gb: 100
-  # What the entrance leads to. `uses` names what a service stands on; left out, it is the only one of each kind needed.
+  # The application that DNS routes to. `uses` lists its dependencies; default: the only service of each kind it needs.
   # uses 写明依赖哪些服务；省略时取所需类型中唯一的服务。
   certificates:
     kind: app
@@ -152,7 +152,7 @@ services:
     uses: [records, files]
 
 # Departments are tenants: each gets its own OpenStack project, quota, networks and servers at every site.
-# Many departments? Make this a folder, and put each into a file of its own below departments/.
+# With many departments, turn this file into a folder and put each department in its own file under departments/.
 # 部门即租户；部门很多时可改用文件夹，在 departments/ 下每个部门一个文件。
 departments:
   data-bureau:
@@ -167,7 +167,7 @@ departments:
     applications:
       booking: {template: small-app, tier: standard, count: 3, title: {zh: 预约挂号, en: Booking}}
 
-# Rules hold for every plan. Duties (管、运、用) say who may look, who may run, who may consume.
+# Every plan is checked against the rules. Duties (管、运、用) name who supervises, operates and uses the cloud.
 rules: {min_active_sites: 1, max_primaries: 1}
 duties:
   supervise: {supervising-office: {title: {zh: 主管部门, en: Supervising office}}}
@@ -175,6 +175,6 @@ duties:
   use: {departments: {title: {zh: 各部门, en: Departments}}}
 
 # Drills rehearse failures; `govcloud drill list` shows the scenarios. The schedule is a systemd calendar expression.
-# 演练：可用场景见 `govcloud drill list`;schedule 为 systemd 日历表达式。
+# 演练：可用场景见 `govcloud drill list`；schedule 为 systemd 日历表达式。
 drills:
   weekly-site-loss: {scenario: site-network-loss, site: east, schedule: "Sat 02:00", window: 2h}
