@@ -1,4 +1,4 @@
-"""Doing what was decided: through the provider, journaled before and after; or, in a preview, as if."""
+"""Executes planned steps: through the provider with write-ahead journaling, or as a simulation in a preview."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from stacks.engine.values import has_unknown, keep_secret
 
 _CONFLICT = 409
 _TRIES = 3
-"""How often a create is sent that a service was too busy for, each time only after nothing was found of it."""
+"""Attempts for a create that a busy service rejected. Each retry follows a lookup that found no object."""
 
 
 @dataclass(frozen=True)
 class Task:
-    """One resource and what was decided for it.
+    """One resource and the step planned for it.
 
-    `held` is what the state says, `old` the same after a look at the object if one was asked for; `inputs` are checked.
+    `stored` is the resource in the state, `old` is the same after an optional refresh, and `inputs` are validated.
     """
 
     goal: Goal
@@ -48,34 +48,34 @@ class Task:
 
 
 class Executor(Protocol):
-    """Carries out a task and returns the resource as it is after it."""
+    """Executes a task and returns the resulting resource."""
 
     def act(self, task: Task) -> Resource: ...
 
 
 def _imported(task: Task) -> Resource:
-    """Return the resource of an existing object. Raises Broken when it is gone or not as the program says."""
+    """Return the resource for an imported object. Raises ResourceError if it is missing or differs from the program."""
     held, wanted = (task.old or {}).get("id"), task.goal.import_id
     if held:
         raise Broken(
-            f"the stack already holds {held} here; import_ names {wanted}: remove import_, or use another name"
+            f"the stack already manages {held} here, but import_ is {wanted}; remove import_ or use another name"
         )
     resource = {**task.resource(), "id": wanted}
     outputs = task.connection.read(resource)
     if outputs is None:
-        raise Broken(f"there is no {task.goal.type} with the id {wanted} to import")
+        raise Broken(f"cannot import {task.goal.type} {wanted}: no object has that ID")
     seen = compare(task.connection, {**resource, "outputs": outputs}, outputs)
     ignored = {path.partition(".")[0].partition("[")[0] for path in task.goal.ignore_changes}
     if wrong := set(seen.keys) - ignored:
         raise Broken(
-            f"{wanted} is not as the program says: {', '.join(sorted(wrong))} differ;"
-            " write what it has, or list them in ignore_changes"
+            f"{wanted} differs from the program in {', '.join(sorted(wrong))};"
+            " declare the actual values, or list them in ignore_changes"
         )
     return {**seen.resource, "created": now(), "modified": now()}
 
 
 class Preview:
-    """Shows what would be done; asks the API only for what is to be imported."""
+    """Executor that only reports planned changes. It calls the API only for imports."""
 
     def __init__(self, record: RunRecord) -> None:
         self._record = record
@@ -97,7 +97,7 @@ class Preview:
 
 
 class Builder:
-    """Makes, changes and replaces objects; every change of the world has its intent on disk first."""
+    """Executor that creates, updates and replaces objects, journaling an intent before each change."""
 
     def __init__(self, record: RunRecord, recovery: Recovery, deletes: Deletes) -> None:
         self._record, self._recovery, self._deletes = record, recovery, deletes
@@ -110,7 +110,7 @@ class Builder:
         }
 
     def act(self, task: Task) -> Resource:
-        """Raise Broken, Skipped, or a GovcloudError when the state cannot be written."""
+        """Execute the task. Raises ResourceError, ResourceSkipped, or GovcloudError if the state cannot be written."""
         if task.step.op is not Op.SAME:
             self._record.check_turn(task.goal.urn, task.resource())
             self._record.begin(task.change)
@@ -144,7 +144,7 @@ class Builder:
             self._record.state.drop(number)
             raise Broken(str(err)) from err
         except AnswerLost as err:
-            raise Broken(f"no answer: {err}", unknown=True) from err
+            raise Broken(f"no response: {err}", unknown=True) from err
         done = {**resource, "outputs": _secret(task, outputs), "modified": now()}
         self._record.state.put(done, number)
         return done
@@ -173,7 +173,9 @@ class Builder:
             if err.busy and tries > 1:
                 self._record.state.drop(number)
                 return self._create(task, tries - 1)
-            raise Broken(f"no answer: {err}; it was not found, and may still appear: run again", unknown=True) from err
+            raise Broken(
+                f"no response: {err}; the object was not found but may still appear; run again", unknown=True
+            ) from err
         stamp = now()
         made = {
             **resource,
@@ -189,19 +191,21 @@ class Builder:
         try:
             return self._recovery.look(resource, begun, self._record.request.settle)
         except (AnswerLost, RefusedByApi) as err:
-            raise Broken(f"no answer: {lost}; looking it up failed too: {err}", unknown=True) from err
+            raise Broken(f"no response: {lost}; looking up the object also failed: {err}", unknown=True) from err
 
     def _completed(self, task: Task, adopted: Resource) -> Resource:
-        """Give an object that was found after all what its create did not get to, such as its tags.
+        """Apply the settings, such as tags, that an adopted object lacks because its create was interrupted.
 
-        Raises Broken for one that can only be replaced: the next run does.
+        Raises ResourceError if the object must be replaced; the next run replaces it.
         """
         old = adopted["inputs"], adopted["outputs"]
         diff = task.connection.diff(task.goal.type, old[0], task.inputs, old[1])
         if why := old[1].get(BROKEN):
-            raise Broken(f"{adopted['id']} was made and cannot be used: {why}; run again to replace it")
+            raise Broken(f"{adopted['id']} was created but is unusable: {why}; run again to replace it")
         if diff.replace:
-            raise Broken(f"{adopted['id']} was made with another {', '.join(diff.replace)}; run again to replace it")
+            raise Broken(
+                f"{adopted['id']} was created with a different {', '.join(diff.replace)}; run again to replace it"
+            )
         if not diff.changed:
             return adopted
         return self._update(replace(task, old=adopted, step=replace(task.step, keys=diff.changed)))
@@ -216,8 +220,8 @@ class Builder:
         if len(others) != 1:
             return str(err)
         return (
-            f"an object like it exists already and is not of this stack: {task.goal.type} {others[0].id} ({err});"
-            f" rename or delete it; a Pulumi program takes it over with import_={others[0].id!r}"
+            f"a matching object already exists outside this stack: {task.goal.type} {others[0].id} ({err});"
+            f" rename or delete it, or import it in a Pulumi program with import_={others[0].id!r}"
         )
 
 

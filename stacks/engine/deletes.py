@@ -1,4 +1,4 @@
-"""Deleting objects: what may go, dependents first, many at a time."""
+"""Deletes objects in parallel, dependents first, unless they are protected or hold data."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ Key = tuple[str, str]
 
 @dataclass(frozen=True)
 class Manner:
-    """How a set is deleted: `pending` when replacements follow, `listed` when each counts as a change of the run."""
+    """Options for deleting a set of resources.
+
+    `pending` means that replacements follow. `listed` means that each delete counts as a change of the run.
+    """
 
     pending: bool = False
     listed: bool = True
@@ -39,19 +42,19 @@ def has_object(resource: Resource) -> bool:
 
 
 def refusal(request: RunRequest, resource: Resource, verb: str) -> str:
-    """Return why a resource may not be deleted or replaced, empty when it may. `verb` is delete or replace."""
+    """Return why a resource may not be deleted or replaced, or "" if it may. `verb` is "delete" or "replace"."""
     urn = resource["urn"]
     if resource.get("protect"):
         return f"{name_of(urn)} is protected and would be {verb}d; set protect=False on it and deploy that first"
     if (resource.get("outputs") or {}).get(BROKEN) or not has_object(resource):
         return ""
     if request.stateful(resource["type"]) and urn not in request.allow:
-        return f"{name_of(urn)} ({resource['type']}) holds data and would be {verb}d; to allow that: --{verb} {urn}"
+        return f"{name_of(urn)} ({resource['type']}) holds data and would be {verb}d; to allow it, pass --{verb} {urn}"
     return ""
 
 
 class DeleteOrder:
-    """Gives out resources when nothing in the set depends on them any more."""
+    """Dependency order for deletes: a resource is ready once nothing else in the set depends on it."""
 
     def __init__(self, resources: Iterable[Resource]) -> None:
         self._todo = {_key(resource): resource for resource in resources}
@@ -70,7 +73,7 @@ class DeleteOrder:
         return [resource for key, resource in self._todo.items() if not self._waits[key]]
 
     def after(self, resource: Resource) -> list[Resource]:
-        """Return what may go now that a resource is gone."""
+        """Mark a resource as deleted and return the resources that become ready to delete."""
         free = []
         for key in self._below[_key(resource)]:
             self._waits[key] -= 1
@@ -84,18 +87,18 @@ def _key(resource: Resource) -> Key:
 
 
 class Deletes:
-    """Deletes through the providers, journaling each."""
+    """Deletes objects through their providers and journals each delete."""
 
     def __init__(self, record: RunRecord, providers: Providers) -> None:
         self._record, self._providers = record, providers
 
     def sweep(self) -> None:
-        """Delete what was replaced and what the program declares no more; nothing of it when a part is refused."""
+        """Delete replaced and no longer declared resources. Deletes nothing if any of them may not be deleted."""
         state = self._record.state
         self._all(list(state.doomed.values()), self._record.undeclared())
 
     def destroy(self) -> None:
-        """Delete everything the stack holds; nothing of it when a part is refused."""
+        """Delete every resource of the stack. Deletes nothing if any of them may not be deleted."""
         state = self._record.state
         self._all(list(state.doomed.values()), list(state.live.values()))
 
@@ -112,12 +115,10 @@ class Deletes:
         everything = [*doomed, *live]
         went = self.run(everything, Manner(together=frozenset(resource["urn"] for resource in live)))
         if not went and self._record.outcome.ok:
-            self._record.fail(
-                change_of(Op.DELETE, everything[0]), "the resources of the state need each other in a circle"
-            )
+            self._record.fail(change_of(Op.DELETE, everything[0]), "the resources in the state have a dependency cycle")
 
     def run(self, resources: list[Resource], manner: Manner) -> bool:
-        """Delete a set, dependents first; return whether all went. What another still needs is not tried."""
+        """Delete a set, dependents first, and return whether all were deleted. Skips any that is still depended on."""
         order, finished = DeleteOrder(resources), SimpleQueue[tuple[Resource, bool]]()
 
         def work(resource: Resource) -> None:
@@ -153,7 +154,7 @@ class Deletes:
             return False
         except AnswerLost as err:
             took = time.monotonic() - started
-            self._record.fail(change, f"no answer: {err}", unknown=True, seconds=took, cause=err)
+            self._record.fail(change, f"no response: {err}", unknown=True, seconds=took, cause=err)
             return False
         except GovcloudError as err:
             self._record.stop()
@@ -172,9 +173,9 @@ class Deletes:
         self.redo(number, resource, pending=manner.pending, doubtful=False)
 
     def redo(self, number: int, resource: Resource, *, pending: bool, doubtful: bool = True) -> None:
-        """Delete under an intent; `doubtful` when an earlier delete may have been done.
+        """Delete an object under an open intent. `maybe_deleted` means that an earlier attempt may have succeeded.
 
-        Raises RefusedByApi when it is still there (the intent is dropped) or AnswerLost (it is kept).
+        Raises ApiRejected if the object still exists (the intent is dropped), or ResponseLost (the intent is kept).
         """
         state = self._record.state
         connection = self._providers.connection(resource["provider"])
@@ -188,9 +189,9 @@ class Deletes:
         state.gone(resource, number, pending=pending)
 
     def make_room(self, old: Resource) -> None:
-        """Delete an object before its replacement is made, with those dependants that must be replaced too.
+        """Delete an object before its replacement is created, along with the dependents that must also be replaced.
 
-        Raises Broken when one of them may not be replaced or could not be deleted.
+        Raises ResourceError if one of them may not be replaced or could not be deleted.
         """
         record = self._record
         followers = {resource["urn"]: resource for resource in self._followers(old)}

@@ -1,4 +1,4 @@
-"""Pulumi's deployment format, version 3: what a checkpoint holds and what moves between engines."""
+"""Pulumi's deployment format, version 3, used for checkpoints and for moving a stack between engines."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _PENDING = frozenset({"creating", "updating", "deleting", "reading"})
 
 @dataclass(frozen=True)
 class Intent:
-    """An operation that was begun; `at` is the time of day in seconds, `resource` what was to be made or changed."""
+    """An operation that was started. `at` is its Unix time and `resource` is what it creates or changes."""
 
     op: str
     resource: Resource
@@ -31,7 +31,7 @@ def now() -> str:
 
 
 def dependencies(resource: Resource) -> Iterator[str]:
-    """Yield the URNs that must exist before the resource and may only go after it."""
+    """Yield the URNs that must be created before the resource and deleted after it."""
     yield from resource.get("dependencies") or ()
     for key in ("parent", "deletedWith"):
         if resource.get(key):
@@ -43,7 +43,7 @@ def dependencies(resource: Resource) -> Iterator[str]:
 
 
 def ordered(resources: Iterable[Resource]) -> list[Resource]:
-    """Return resources so that what is depended on comes first; otherwise the order stays."""
+    """Return the resources with dependencies first, otherwise in their original order."""
     by_urn = {resource["urn"]: resource for resource in resources}
     entered: set[str] = set()
     done: list[Resource] = []
@@ -63,7 +63,7 @@ def ordered(resources: Iterable[Resource]) -> list[Resource]:
 def build(
     live: Mapping[str, Resource], doomed: Iterable[Resource], intents: Iterable[Intent], salt: str
 ) -> dict[str, Any]:
-    """Return the deployment of a stack, as `pulumi stack import` takes it."""
+    """Return a stack's deployment in the format that `pulumi stack import` accepts."""
     known = set(live)
     resources = [_pruned(resource, known) for resource in (*ordered(live.values()), *doomed)]
     body: dict[str, Any] = {
@@ -79,7 +79,7 @@ def build(
 
 
 def _pruned(resource: Resource, known: set[str]) -> Resource:
-    # A refresh forgets objects that others still name; Pulumi refuses a state with such names.
+    # A refresh drops objects that others still refer to, and Pulumi rejects a state with dangling references.
     if all(urn in known for urn in dependencies(resource)):
         return resource
     kept = {key: value for key, value in resource.items() if key not in {"parent", "deletedWith"} or value in known}
@@ -94,7 +94,7 @@ def _pruned(resource: Resource, known: set[str]) -> Resource:
 
 @dataclass(frozen=True)
 class Content:
-    """What a deployment says: resources, those replaced and not yet deleted, operations begun, the salt."""
+    """A parsed deployment: live resources, replaced resources awaiting deletion, pending operations and the salt."""
 
     live: dict[str, Resource]
     doomed: dict[tuple[str, str], Resource]
@@ -103,7 +103,7 @@ class Content:
 
 
 def parse(data: Any, where: str) -> Content:
-    """Return the content of a deployment. Raises InputInvalid naming `where` when it is not one."""
+    """Parse a deployment. Raises InputInvalid, with `where` as the location, if it is malformed."""
     if not isinstance(data, dict) or data.get("version") != VERSION or not isinstance(data.get("deployment"), dict):
         raise _invalid(where, "not a Pulumi deployment of version 3", "不是第 3 版的 Pulumi 部署文件")
     body = data["deployment"]
@@ -115,7 +115,7 @@ def parse(data: Any, where: str) -> Content:
         if resource.get("delete"):
             doomed[resource["urn"], resource.get("id", "")] = resource
         elif resource["urn"] in live:
-            raise _invalid(where, f"{resource['urn']} is there twice", f"{resource['urn']} 出现两次")
+            raise _invalid(where, f"{resource['urn']} appears twice", f"{resource['urn']} 出现两次")
         else:
             live[resource["urn"]] = resource
     intents = [
@@ -131,7 +131,7 @@ def _salt(body: Mapping[str, Any], where: str) -> str:
     if provider.get("type", "passphrase") != "passphrase":
         raise _invalid(
             where,
-            f"its secrets are kept by '{provider['type']}', not by a passphrase",
+            f"its secrets provider is '{provider['type']}', not a passphrase",
             f"其加密由 {provider['type']} 负责，而非口令",
             Text(
                 "export it with `pulumi stack export --show-secrets` and import that",
@@ -142,5 +142,10 @@ def _salt(body: Mapping[str, Any], where: str) -> str:
 
 
 def _invalid(where: str, en: str, zh: str, fix: Text | None = None) -> InputInvalid:
-    way_out = fix or Text("restore the file from its copy; it was left as it is", "请用副本恢复该文件；它未被改动")
-    return InputInvalid(Text(f"the state cannot be used: {en}", f"状态不可用：{zh}"), where=where, fix=way_out)
+    way_out = fix or Text("restore the file from a backup; it was not modified", "请从备份恢复该文件；它未被改动")
+    return InputInvalid(
+        Text(f"the state cannot be used: {en}", f"状态不可用：{zh}"),
+        code="stack-state-invalid",
+        where=where,
+        fix=way_out,
+    )

@@ -1,4 +1,4 @@
-"""Comparing what an object is with what the stack holds of it."""
+"""Detects drift between a cloud object and its resource in the stack's state."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from stacks.engine.values import has_secret, keep_secret, reveal, wrap
 
 @dataclass(frozen=True)
 class Observed:
-    """A resource brought up to what its object is; `keys` are the inputs and outputs that differed."""
+    """A resource updated to match its cloud object. `keys` are the inputs and outputs that drifted."""
 
     resource: Resource
     keys: tuple[str, ...]
 
 
 def observe(connection: Connection, resource: Resource) -> Observed | None:
-    """Read the object of a resource; None when it is gone. Raises RefusedByApi or AnswerLost."""
+    """Read a resource's cloud object; return None if it is gone. Raises ApiRejected or ResponseLost."""
     outputs = connection.read(resource)
     return None if outputs is None else compare(connection, resource, outputs)
 
 
 def compare(connection: Connection, resource: Resource, outputs: Properties) -> Observed:
-    """Return the resource with the outputs its object has, and with inputs that say so where they differ."""
+    """Return the resource with the object's actual outputs, and with drifted inputs set to their actual values."""
     inputs, before = resource.get("inputs") or {}, resource.get("outputs") or {}
     drifted = _drifted(connection, resource["type"], inputs, outputs)
     named = set(resource.get("additionalSecretOutputs") or ())
@@ -40,6 +40,6 @@ def _drifted(connection: Connection, type_: str, inputs: Properties, outputs: Pr
     actual = {key: outputs[key] for key in plain if key in outputs and not key.startswith("__")}
     if all(plain[key] == value for key, value in actual.items()):
         return {}
-    # Only the provider knows which spellings of a value mean the same.
+    # Only the provider knows which spellings of a value are equivalent.
     changed = connection.diff(type_, {**plain, **actual}, plain, outputs).changed
     return {key: wrap(actual[key]) if has_secret(inputs[key]) else actual[key] for key in changed if key in actual}

@@ -1,4 +1,4 @@
-"""What the engine says while it works, and what it found when it ended."""
+"""Progress events and the final result of an engine run."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ class Op(StrEnum):
     READ = "read"
     IMPORT = "import"
     ADOPT = "adopt"
-    """recovery found the object of an interrupted create"""
+    """Recovery found the object of an interrupted create and added it to the state."""
     FORGET = "forget"
-    """refresh found the object gone"""
+    """A refresh found that the object no longer exists and removed it from the state."""
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Change:
 
 @dataclass(frozen=True)
 class Progress:
-    """`seconds` is the length of an operation that ended."""
+    """A progress event of one resource operation. `seconds` is its duration once it has ended."""
 
     phase: Literal["start", "done", "failed"]
     change: Change
@@ -48,9 +48,9 @@ class Progress:
 
 @dataclass(frozen=True)
 class Failed:
-    """A resource that failed; `unknown` when its outcome could not be learned.
+    """A failed resource operation. `unknown` is set if its outcome could not be determined.
 
-    `meaning` is the same for people, in their languages and with what to do, where that is known.
+    `meaning` is the localized error with a suggested fix, if the cause is known.
     """
 
     urn: str
@@ -62,7 +62,7 @@ class Failed:
 
 @dataclass
 class Outcome:
-    """The end of one run over one stack; `ok` only if nothing failed and it was not interrupted."""
+    """The result of one run on one stack. It is `ok` only if nothing failed and the run was not interrupted."""
 
     changes: list[Change] = field(default_factory=list)
     failures: list[Failed] = field(default_factory=list)
@@ -79,4 +79,4 @@ Listener = Callable[[Progress], None]
 
 
 def silent(_: Progress) -> None:
-    """Listen to nothing."""
+    """Discard a progress event; this is the default listener."""

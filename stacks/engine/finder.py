@@ -1,4 +1,4 @@
-"""Takes what stands at a site into a state that was lost; what is not there stays to be made by the next update."""
+"""Rebuilds a lost state by adopting the objects that exist at a site. The next update creates the missing ones."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from stacks.engine.values import UNKNOWN, has_secret, without_unknown, wrap
 
 
 class Finder:
-    """Implements Hands. Changes nothing at the site but what only the lost state knew, and what `recall` says."""
+    """Executor for `state recover`. It changes only secrets lost with the state, and what `recall` asks for."""
 
     def __init__(self, record: RunRecord, providers: Providers, recovery: Recovery, builder: Builder) -> None:
         self._record, self._providers = record, providers
         self._recovery, self._builder = recovery, builder
 
     def act(self, task: Task) -> Resource:
-        """Raise Broken when it is not clear which object it is, or when nobody can look."""
+        """Adopt the matching object. Raises ResourceError if the match is ambiguous or no account can look it up."""
         if not self._providers.is_known(task.goal.provider):
-            raise Broken("the account that built it is gone, so nobody can look: make it again with its role")
+            raise Broken("cannot look it up: the account that created it is gone; re-create the account and its role")
         found = self._found(task)
         if found is None:
             missing = {**task.resource(), "outputs": dict.fromkeys(task.inputs, UNKNOWN)}
@@ -43,7 +43,7 @@ class Finder:
         return found and replace(found, outputs=without_unknown(found.outputs, {}))
 
     def _renewed(self, task: Task, held: Resource) -> Resource:
-        """Give an object the secrets of the program: those it has were in the state alone."""
+        """Set the program's secrets on an object, because its current secrets were lost with the state."""
         secret = {key: value for key, value in task.inputs.items() if has_secret(value)}
         return self._changed(task, held, secret, Step(Op.UPDATE, "renew", tuple(sorted(secret)))) if secret else held
 

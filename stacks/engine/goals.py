@@ -1,4 +1,4 @@
-"""What the program wants of one resource, read from its registration request."""
+"""The desired state of one resource, read from its registration request."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _TIMED = ("create", "update", "delete", "read")
 
 @dataclass(frozen=True)
 class Goal:
-    """One resource as the program declares it; `timeouts` are seconds by operation."""
+    """One resource as the program declares it. `timeouts` maps each operation to seconds."""
 
     urn: str
     type: str
@@ -49,7 +49,7 @@ class Goal:
         return self.type.startswith(PROVIDER_PREFIX)
 
     def resource(self, inputs: dict[str, Any]) -> Resource:
-        """Return the resource to keep in state, without id and outputs."""
+        """Return the resource to store in the state, without ID and outputs."""
         resource: Resource = {"urn": self.urn, "custom": self.custom, "type": self.type}
         optional = {
             "inputs": inputs,
@@ -78,7 +78,7 @@ def seconds(duration: str) -> float:
 
 
 def read_goal(request: resource_pb2.RegisterResourceRequest, urn: str) -> Goal:
-    """Return the goal of a registration. Raises Unsupported, naming what the embedded engine cannot do."""
+    """Return the goal of a registration request. Raises Unsupported for features the embedded engine lacks."""
     _refuse(request, urn)
     return Goal(
         urn=urn,

@@ -1,4 +1,4 @@
-"""Runs a program, or none, over one stack: the way into the embedded engine."""
+"""Entry point of the embedded engine: runs one operation on one stack."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ _CLI_WORDS = "The Pulumi CLI does not support "
 
 
 def run(state: StackState, program: Program | None, request: RunRequest) -> Outcome:
-    """Preview, update, recover, destroy or refresh one stack and return what happened; failures are in the outcome.
+    """Preview, update, recover, destroy or refresh one stack. Resource failures are returned in the outcome.
 
-    Raises InputInvalid, before anything is touched, when the passphrase does not open the state.
-    What the engine does not support shows in a preview; run one before an update.
+    Raises InputInvalid, before changing anything, if the passphrase does not decrypt the state.
+    Unsupported features are reported by a preview, so run one before an update.
     """
     if _holds_secrets(state):
         state.secrets.prove()
@@ -84,7 +84,7 @@ class _Run:
             raise ValueError("a preview, an update or a recovery needs a program")
         try:
             run_program(program, self._record, Monitor(self._record, self._providers, self._executor()))
-        except Exception as err:  # noqa: BLE001  the program is the user's: whatever it raises is its failure
+        except Exception as err:  # noqa: BLE001  user code: any exception is reported as a program failure
             self._blame(err)
             return
         self._outputs()

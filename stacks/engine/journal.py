@@ -1,4 +1,4 @@
-"""An append-only journal of one stack: checked lines, group commit, survives a torn end and a full disk."""
+"""A stack's append-only journal, with per-line checksums and group commit. Survives torn writes and a full disk."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from govcloud.text import Text
 Record = dict[str, Any]
 _CHECK_WIDTH = 8
 STATE_SUFFIXES = (".json", ".journal")
-"""Of what is kept of a stack: its checkpoint, and the journal since."""
+"""Suffixes of a stack's state files: the checkpoint and the journal of later changes."""
 
 
 def state_files(folder: Path, stack: str) -> tuple[Path, Path]:
@@ -39,9 +39,9 @@ def _decode(line: bytes) -> Record | None:
 
 
 def read(path: Path) -> tuple[list[Record], int]:
-    """Return the records and the number of good bytes; a last line without its end was torn and is left out.
+    """Return the records and the number of valid bytes. An unterminated last line is a torn write and is ignored.
 
-    Raises InputInvalid, naming file and line, when a whole line does not pass its check.
+    Raises InputInvalid, with file and line number, if a complete line fails its checksum.
     """
     if not path.exists():
         return [], 0
@@ -57,19 +57,20 @@ def read(path: Path) -> tuple[list[Record], int]:
 
 def _corrupt(path: Path, number: int) -> InputInvalid:
     return InputInvalid(
-        Text("a record of the journal is damaged; nothing was changed", "日志中有一条记录已损坏；未做任何更改"),
+        Text("a journal record is corrupt; nothing was changed", "日志中有一条记录已损坏；未做任何更改"),
+        code="stack-journal-corrupt",
         where=f"{path}:{number}",
         fix=Text(
-            f"restore {path.name} from its copy; or keep what is good (head -n {number - 1}) and deploy with --refresh:"
-            " what was made after that line must then be imported or removed by hand",
-            f"请用副本恢复 {path.name}；或只保留完好的部分（head -n {number - 1}）并用 --refresh 部署："
+            f"restore {path.name} from a backup, or keep the valid lines (head -n {number - 1}) and deploy with"
+            " --refresh; objects created after that line must then be imported or deleted by hand",
+            f"请从备份恢复 {path.name}；或只保留完好的部分（head -n {number - 1}）并用 --refresh 部署："
             "该行之后创建的对象需手工导入或删除",
         ),
     )
 
 
 def no_room(path: Path, err: OSError) -> OutsideFailed:
-    """Return the error of a state file that cannot be written."""
+    """Return the error for a state file that cannot be written."""
     full = err.errno in {errno.ENOSPC, errno.EDQUOT}
     what = (
         Text("the disk is full", "磁盘已满")
@@ -78,16 +79,17 @@ def no_room(path: Path, err: OSError) -> OutsideFailed:
     )
     return OutsideFailed(
         Text(f"{what.en}; no further change was started", f"{what.zh}；未再开始新的更改"),
+        code="stack-state-unwritable",
         where=str(path),
         fix=Text(
-            "make room in the state folder and run the same command again; what was under way is looked up then",
+            "free up space in the state directory and run the same command again; it checks the interrupted operations",
             "请为状态目录腾出空间后重新运行同一命令；届时会核对进行中的操作",
         ),
     )
 
 
 class Journal:
-    """Lines go to the file at once, so a killed process loses none; one wait for the disk serves many writers."""
+    """Journal writer. Writes are unbuffered, so a killed process loses no record; concurrent writers share an fsync."""
 
     def __init__(self, path: Path, good: int) -> None:
         self._path = path
@@ -100,11 +102,11 @@ class Journal:
 
     @property
     def size(self) -> int:
-        """The number of good bytes."""
+        """The number of valid bytes."""
         return self._good
 
     def append(self, record: Record, *, sync: bool = True) -> None:
-        """Write one record; with `sync`, return when it is on the disk. Raises OutsideFailed."""
+        """Write one record. With `sync`, return only once it is on disk. Raises OutsideFailed."""
         line = _encode(record)
         try:
             with self._turn:
@@ -138,7 +140,7 @@ class Journal:
         sync_folder(self._path.parent)
 
     def _cut(self) -> None:
-        # Half a line followed by a good one would read as damage.
+        # A partial line followed by a complete one would be read as corruption.
         try:
             os.ftruncate(self._fd, self._good)
         except OSError as err:
@@ -159,7 +161,7 @@ class Journal:
         try:
             os.fdatasync(self._fd)
         except OSError as err:
-            # After a failed fsync the kernel forgets which pages were bad: nothing more can be promised.
+            # After a failed fsync the kernel marks the pages clean, so no later fsync can be trusted.
             with self._turn:
                 self._broken = err
             raise
@@ -172,7 +174,7 @@ class Journal:
                 self._turn.notify_all()
 
     def clear(self) -> None:
-        """Empty the journal, after a checkpoint took its records in."""
+        """Empty the journal after its records have been written to a checkpoint."""
         with self._turn:
             if self._path.exists():
                 os.truncate(self._path, 0)
@@ -186,7 +188,7 @@ class Journal:
 
 
 def sync_folder(folder: Path) -> None:
-    """Make a new or renamed name in a folder durable."""
+    """Fsync a directory so that a file creation or rename in it is durable."""
     fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(fd)

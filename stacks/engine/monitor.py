@@ -1,4 +1,4 @@
-"""Pulumi's resource monitor and engine services, answered in-process."""
+"""In-process implementation of Pulumi's resource monitor and engine services."""
 
 from __future__ import annotations
 
@@ -36,17 +36,17 @@ _LEVELS = {engine_pb2.DEBUG: 10, engine_pb2.INFO: 20, engine_pb2.WARNING: 30, en
 
 
 class Reported(Exception):
-    """Raised into the program for a failure that the run has recorded already."""
+    """Raised inside the program for a failure that the run has already recorded."""
 
 
 class Monitor:
-    """What the SDK registers resources with. A resource that fails is answered as failed, so the others go on."""
+    """The service with which the SDK registers resources. A failed resource gets a FAIL result, so others continue."""
 
     def __init__(self, record: RunRecord, providers: Providers, executor: Executor) -> None:
         self._record, self._providers, self._executor = record, providers, executor
         self._reads = Reads(record, providers)
 
-    def GetDeploymentInfo(self, _: empty_pb2.Empty, **__: Any) -> resource_pb2.DeploymentInfo:  # noqa: N802  the protocol's name
+    def GetDeploymentInfo(self, _: empty_pb2.Empty, **__: Any) -> resource_pb2.DeploymentInfo:  # noqa: N802  name set by the gRPC protocol
         record = self._record
         return resource_pb2.DeploymentInfo(
             project=record.request.project,
@@ -57,10 +57,10 @@ class Monitor:
             supportedFeatures=_FEATURES,
         )
 
-    def SignalAndWaitForShutdown(self, _: empty_pb2.Empty, **__: Any) -> empty_pb2.Empty:  # noqa: N802  the protocol's name
+    def SignalAndWaitForShutdown(self, _: empty_pb2.Empty, **__: Any) -> empty_pb2.Empty:  # noqa: N802  name set by the gRPC protocol
         return empty_pb2.Empty()
 
-    def RegisterResource(  # noqa: N802  the protocol's name
+    def RegisterResource(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.RegisterResourceRequest, **_: Any
     ) -> resource_pb2.RegisterResourceResponse:
         urn = self._urn(request.parent, request.type, request.name)
@@ -77,12 +77,12 @@ class Monitor:
         makes = self._record.request.mode != "recover"
         return self._guarded(Change(Op.CREATE if makes else Op.READ, urn, request.type), register, failed)
 
-    def RegisterResourceOutputs(  # noqa: N802  the protocol's name
+    def RegisterResourceOutputs(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.RegisterResourceOutputsRequest, **_: Any
     ) -> empty_pb2.Empty:
         held, outputs = self._record.seen.get(request.urn), from_struct(request.outputs)
         if urns.type_of(request.urn) == urns.STACK_TYPE:
-            # Kept back until it is known whether the program ended well.
+            # Stack outputs are stored only once it is known whether the program succeeded.
             self._record.root_outputs = outputs
         elif held is not None:
             known = outputs if self._record.preview else without_unknown(outputs, held.get("outputs") or {})
@@ -97,21 +97,21 @@ class Monitor:
         if not self._record.preview:
             self._record.state.put(resource, sync=False)
 
-    def ReadResource(  # noqa: N802  the protocol's name
+    def ReadResource(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.ReadResourceRequest, **_: Any
     ) -> resource_pb2.ReadResourceResponse:
         urn = self._urn(request.parent, request.type, request.name)
         failed = resource_pb2.ReadResourceResponse(urn=urn, result=resource_pb2.FAIL)
         return self._guarded(Change(Op.READ, urn, request.type), lambda: self._reads.resource(request, urn), failed)
 
-    def ExistsResource(  # noqa: N802  the protocol's name
+    def ExistsResource(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.ExistsResourceRequest, **_: Any
     ) -> resource_pb2.ExistsResourceResponse:
         unknown = resource_pb2.ExistsResourceResponse(unknown=True)
         change = Change(Op.READ, self._urn(request.parent, request.type, request.id), request.type)
         return self._guarded(change, lambda: self._reads.exists(request), unknown)
 
-    def Invoke(  # noqa: N802  the protocol's name
+    def Invoke(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.ResourceInvokeRequest, **_: Any
     ) -> resource_pb2.ResourceInvokeResponse:
         change = Change(Op.READ, self._urn("", request.tok, "invoke"), request.tok)
@@ -119,11 +119,11 @@ class Monitor:
         before = len(self._record.outcome.failures)
         response = self._guarded(change, lambda: self._reads.invoke(request), unknown)
         if response is unknown and len(self._record.outcome.failures) > before:
-            # A plain invoke hands its answer to program code, which cannot go on without it.
+            # A plain invoke returns its result to program code, which cannot continue without it.
             raise Reported(request.tok)
         return response
 
-    def Call(self, request: resource_pb2.ResourceCallRequest, **_: Any) -> None:  # noqa: N802  the protocol's name
+    def Call(self, request: resource_pb2.ResourceCallRequest, **_: Any) -> None:  # noqa: N802  name set by the gRPC protocol
         self._refuse(f"{request.tok}: the embedded engine does not support method calls; use --engine pulumi")
 
     def RegisterPackage(self, request: resource_pb2.RegisterPackageRequest, **_: Any) -> None:  # noqa: N802  as above
@@ -151,13 +151,13 @@ class Monitor:
             record.stop()
             record.fail(change, str(err))
         except AnswerLost as err:
-            record.fail(change, f"no answer: {err}", unknown=True, cause=err)
+            record.fail(change, f"no response: {err}", unknown=True, cause=err)
         except RefusedByApi as err:
             record.fail(change, str(err), cause=err)
         except GovcloudError as err:
             record.stop()
             record.fail(change, err.say("en"), cause=err)
-        except Exception as err:  # noqa: BLE001  a fault of ours must not hide what happened to the others
+        except Exception as err:  # noqa: BLE001  an engine bug must not hide the results of other resources
             LOG.exception("%s", change.urn)
             record.stop()
             record.fail(change, f"internal error: {type(err).__name__}: {err}", unknown=True)
@@ -197,7 +197,7 @@ class Monitor:
         inputs = self._inputs(goal, old, old, connection)
         step = self._step(goal, old, inputs, connection)
         if step.op is Op.REPLACE:
-            # A generated name is kept as long as its object is; the new object must not meet the old one's.
+            # Generate a new name for the replacement, so that it does not collide with the old object's.
             inputs = self._inputs(goal, old, None, connection)
         return self._executor.act(Task(goal, held, old, inputs, step, connection))
 
@@ -228,13 +228,13 @@ class Monitor:
 
 
 class Engine:
-    """The SDK's log goes to Python's; the rest of the engine service is not needed in-process."""
+    """Pulumi's engine service. It forwards SDK logs to Python logging; its other calls are not needed in-process."""
 
-    def Log(self, request: engine_pb2.LogRequest, **_: Any) -> empty_pb2.Empty:  # noqa: N802  the protocol's name
+    def Log(self, request: engine_pb2.LogRequest, **_: Any) -> empty_pb2.Empty:  # noqa: N802  name set by the gRPC protocol
         LOG.log(_LEVELS[request.severity], "%s", request.message)
         return empty_pb2.Empty()
 
-    def RequirePulumiVersion(  # noqa: N802  the protocol's name
+    def RequirePulumiVersion(  # noqa: N802  name set by the gRPC protocol
         self, _: engine_pb2.RequirePulumiVersionRequest, **__: Any
     ) -> engine_pb2.RequirePulumiVersionResponse:
         return engine_pb2.RequirePulumiVersionResponse()

@@ -1,4 +1,4 @@
-"""Property paths such as `metadata.tier` or `rules[0]["name"]`, as ignore_changes and replace_on_changes use them."""
+"""Property paths such as `metadata.tier` or `rules[0]["name"]`, as used in ignore_changes and replace_on_changes."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ Step = str | int
 
 
 def steps(path: str) -> tuple[Step, ...]:
-    """Return the keys and positions of a path; `*` stands for all."""
+    """Split a path into keys and list indexes. `*` matches all."""
     return tuple(
         int(position) if position else (star or quoted or key) for key, position, quoted, star in _STEP.findall(path)
     )
 
 
 def restore(new: Mapping[str, Any], old: Mapping[str, Any], paths: tuple[str, ...]) -> dict[str, Any]:
-    """Return `new` with what `old` has at each path; what `old` lacks there is taken away."""
+    """Return `new` with the value from `old` at each path. A value that `old` lacks is removed."""
     result: Any = dict(new)
     for path in paths:
         result = _restore(result, old, steps(path))
@@ -71,5 +71,5 @@ def _with(value: Any, step: Step, item: Any) -> Any:
 
 
 def differs(new: Mapping[str, Any], old: Mapping[str, Any], path: str) -> bool:
-    """Return whether the two differ at a path."""
+    """Return whether `new` and `old` differ at a path."""
     return restore(new, old, (path,)) != new

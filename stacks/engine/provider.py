@@ -1,4 +1,4 @@
-"""What the embedded engine asks of a resource provider."""
+"""The interface between the embedded engine and a resource provider."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from govcloud.errors import GovcloudError
 Result = TypeVar("Result")
 
 BROKEN = "__broken"
-"""Output of an object found after an interrupted create that can't be used: it is replaced, and nothing is lost."""
+"""Output key marking an unusable object left by an interrupted create. It holds no data and can be replaced."""
 
 Properties = dict[str, Any]
 """Property values as the Pulumi SDK sends them: camelCase keys, secrets already revealed, `__defaults` kept."""
@@ -19,7 +19,7 @@ Properties = dict[str, Any]
 
 @dataclass(frozen=True)
 class Diff:
-    """`changed` and `replace` are input keys; `replace` is the part of `changed` that forces a new object."""
+    """The input keys that changed, and the subset of them (`replace`) that forces a replacement."""
 
     changed: tuple[str, ...] = ()
     replace: tuple[str, ...] = ()
@@ -28,7 +28,7 @@ class Diff:
 
 @dataclass(frozen=True)
 class Window:
-    """When an interrupted create can have acted: seconds since the epoch by this machine's clock."""
+    """The period in which an interrupted create may have taken effect, in Unix time by this machine's clock."""
 
     since: float
     until: float
@@ -36,10 +36,10 @@ class Window:
 
 @dataclass(frozen=True)
 class Found:
-    """An existing object: its provider id and its outputs.
+    """An existing cloud object with its provider ID and outputs.
 
-    `stranger` is when the API says it was made, in its words, if that is outside of the window asked about: somebody
-    else made it.
+    `foreign_created_at` is the creation time reported by the API, set only if it is outside the requested window,
+    which means that someone else created the object.
     """
 
     id: str
@@ -48,9 +48,9 @@ class Found:
 
 
 class RefusedByApi(Exception):
-    """The API gave a definite answer: nothing was made or changed (a 4xx). `status` is the HTTP status.
+    """The API definitely rejected the request (4xx), so nothing was created or changed.
 
-    `meaning` is what to tell people where more is known than the API's words.
+    `status` is the HTTP status. `meaning` is the user-facing error, if more is known than the API's message.
     """
 
     def __init__(self, status: int, message: str, meaning: GovcloudError | None = None) -> None:
@@ -59,9 +59,9 @@ class RefusedByApi(Exception):
 
 
 class AnswerLost(Exception):
-    """No definite answer: it may or may not have happened (5xx, timeout, connection lost).
+    """The request may or may not have taken effect (5xx, timeout or lost connection).
 
-    `busy` when the service itself said that it cannot now: once nothing is found of it, it may be asked again.
+    `busy` means that the service reported being overloaded: the request may be retried if no object is found.
     """
 
     def __init__(self, message: str, meaning: GovcloudError | None = None, *, busy: bool = False) -> None:
@@ -70,7 +70,7 @@ class AnswerLost(Exception):
 
 
 def meaning_of(error: BaseException | None) -> GovcloudError | None:
-    """Return what to tell people of a failed operation, None where only its own words are known."""
+    """Return the user-facing error in an exception's cause chain, or None if there is none."""
     while error is not None:
         found = error if isinstance(error, GovcloudError) else getattr(error, "meaning", None)
         if isinstance(found, GovcloudError):
@@ -80,9 +80,9 @@ def meaning_of(error: BaseException | None) -> GovcloudError | None:
 
 
 def repeated(call: Callable[[], Result]) -> Result:
-    """Return what a call says that is safe to repeat, asked once more when there was no answer.
+    """Run an idempotent call and retry it once if the response is lost.
 
-    Raises RefusedByApi, and AnswerLost also for a refusal after a lost answer: it tells nothing of what the first did.
+    Raises ApiRejected or ResponseLost. A rejected retry raises ResponseLost, because the first attempt may have worked.
     """
     try:
         return call()
@@ -90,19 +90,19 @@ def repeated(call: Callable[[], Result]) -> Result:
         try:
             return call()
         except RefusedByApi as err:
-            raise AnswerLost(f"{lost}; asked again: {err}", err.meaning) from err
+            raise AnswerLost(f"{lost}; the retry failed: {err}", err.meaning) from err
 
 
 class Unsupported(Exception):
-    """The provider has no such type, input or function; the message names it. Raised before anything is touched."""
+    """The provider does not support a type, input or function. Raised before anything is changed."""
 
 
 class Provider(Protocol):
-    """One authenticated connection: one site, one project. Every method may be called from several threads.
+    """An authenticated connection to one project at one site. All methods are thread-safe.
 
-    Methods that talk to the API raise RefusedByApi or AnswerLost; `seconds` bounds the whole call, polling included.
-    `read` and `update` leave out what an API tells only once (a generated private key): keep it from the old outputs.
-    A provider may have `SECRET_OUTPUTS: Mapping[str, frozenset[str]]`, type -> outputs to encrypt in any case.
+    Methods that call the API raise ApiRejected or ResponseLost. `seconds` limits the whole call, including polling.
+    `read` and `update` omit values that an API returns only once (a generated private key); keep the old outputs.
+    A provider may define `SECRET_OUTPUTS: Mapping[str, frozenset[str]]`, the outputs of each type to always encrypt.
     """
 
     def check(self, type_: str, inputs: Mapping[str, Any], old: Mapping[str, Any] | None, urn: str) -> Properties:
@@ -118,7 +118,7 @@ class Provider(Protocol):
         """Create and wait until usable."""
 
     def read(self, type_: str, id_: str, inputs: Mapping[str, Any], seconds: float) -> Properties | None:
-        """Return outputs, None when the object is gone."""
+        """Return the object's outputs, or None if it no longer exists."""
 
     def update(
         self,
@@ -134,7 +134,7 @@ class Provider(Protocol):
     def delete(
         self, type_: str, id_: str, inputs: Mapping[str, Any], outputs: Mapping[str, Any], seconds: float
     ) -> None:
-        """Delete and wait until gone; an object that is gone already is a success."""
+        """Delete the object and wait until it is gone. Succeeds if it is already gone."""
 
     def find(
         self,
@@ -144,23 +144,23 @@ class Provider(Protocol):
         seconds: float,
         window: Window | None = None,
     ) -> list[Found]:
-        """Return objects that `inputs` would have made (natural key), except ids in `known`. For recovery.
+        """Return the objects that match the natural key of `inputs`, except IDs in `known`. Used after a crash.
 
-        With a window, those made outside of it are marked; where the API does not tell when, none is.
+        Objects created outside `window` are marked as foreign, provided that the API reports creation times.
         """
 
     def existing(self, type_: str, inputs: Mapping[str, Any], known: frozenset[str], seconds: float) -> list[Found]:
-        """Return what stands in the place of `inputs`, however old and in whatever use, except ids in `known`.
+        """Return the objects that correspond to `inputs`, regardless of age or use, except IDs in `known`.
 
-        For a state that was lost. Inputs may have unknown values: without its natural key nothing is found.
+        Used to rebuild a lost state. Inputs may contain unknown values; nothing is found if the natural key is unknown.
         """
 
     def invoke(self, token: str, args: Mapping[str, Any], seconds: float) -> Properties:
-        """Answer a Pulumi function such as `openstack:networking/getNetwork:getNetwork`."""
+        """Run a Pulumi function such as `openstack:networking/getNetwork:getNetwork`."""
 
 
 class Connect(Protocol):
-    """Makes the provider for the checked inputs of a `pulumi:providers:<package>` resource (secrets revealed)."""
+    """Creates the provider for the checked inputs of a `pulumi:providers:<package>` resource (secrets revealed)."""
 
     def __call__(self, package: str, inputs: Mapping[str, Any]) -> Provider:
-        """Raise Unsupported for a package it does not know. Must not do I/O: authentication is lazy."""
+        """Return the provider, or raise Unsupported for an unknown package. Does no I/O: authentication is lazy."""

@@ -1,4 +1,4 @@
-"""Providers of a run: registration, defaults, and connections that keep secrets marked, count calls, bound time."""
+"""The providers of a run: registration, default providers, and connections that handle secrets and timeouts."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ _INTERNAL = "__internal"
 
 
 class Connection:
-    """A provider as the engine uses it: takes and gives values with secrets marked.
+    """Wraps a provider for the engine: reveals secrets for each call, applies timeouts and counts calls.
 
-    Methods that talk to the API raise RefusedByApi, AnswerLost or Unsupported, nothing else.
+    Methods that call the API raise only ApiRejected, ResponseLost or Unsupported.
     """
 
     def __init__(self, provider: Provider, record: RunRecord) -> None:
@@ -46,7 +46,7 @@ class Connection:
         return self._ask(lambda: self._provider.read(resource["type"], resource["id"], inputs, seconds))
 
     def update(self, resource: Resource, old: Properties, changed: Sequence[str]) -> Properties:
-        """Change the object of a resource to its inputs. `old` are the inputs it has now."""
+        """Update a resource's object to match its inputs. `old` are its current inputs."""
         type_, id_, new, seconds = (
             resource["type"],
             resource["id"],
@@ -61,13 +61,13 @@ class Connection:
         self._ask(lambda: self._provider.delete(resource["type"], resource["id"], inputs, outputs, seconds))
 
     def find(self, resource: Resource, known: frozenset[str], begun: float = 0.0) -> list[Found]:
-        """Return what a create of the resource made; of one `begun` at a known time, strangers are told apart."""
+        """Return the objects that a create may have produced. If `started_at` is known, foreign objects are marked."""
         inputs, seconds = reveal(resource["inputs"]), self._seconds(resource, "find")
         window = Window(begun, begun + self._seconds(resource, "create")) if begun else None
         return self._ask(lambda: self._provider.find(resource["type"], inputs, known, seconds, window))
 
     def existing(self, resource: Resource, known: frozenset[str]) -> list[Found]:
-        """Return what stands in the place of the resource; its inputs may have unknown values."""
+        """Return the existing objects that correspond to the resource. Its inputs may contain unknown values."""
         inputs, seconds = reveal(resource["inputs"]), self._seconds(resource, "find")
         return self._ask(lambda: self._provider.existing(resource["type"], inputs, known, seconds))
 
@@ -85,7 +85,7 @@ class Connection:
             return call()
         except (RefusedByApi, AnswerLost, Unsupported):
             raise
-        except Exception as err:  # a fault in a provider leaves the outcome just as unknown as a lost connection
+        except Exception as err:  # a provider bug leaves the outcome unknown, just like a lost connection
             raise AnswerLost(f"{type(err).__name__}: {err}") from err
 
 
@@ -96,9 +96,9 @@ def _marked(value: Any, given: Any) -> Any:
 
 
 class Providers:
-    """The providers the program declares and those the state names.
+    """The providers declared by the program or referenced by the state.
 
-    `ready` is called once with the URN of each provider that may be used, before anything of it is.
+    `ready` is called once with each provider's URN before that provider is first used.
     """
 
     def __init__(self, record: RunRecord, ready: Callable[[str], None]) -> None:
@@ -108,7 +108,7 @@ class Providers:
         self._lock, self._defaults_lock = threading.Lock(), threading.Lock()
 
     def register(self, goal: Goal) -> Resource:
-        """Take in a provider of the program and return it as it is now."""
+        """Register a provider declared by the program and return its resource."""
         record, old = self._record, self._record.old(goal.urn)
         inputs = {**goal.inputs, _INTERNAL: {}}
         if goal.version:
@@ -152,7 +152,7 @@ class Providers:
         return Goal(urn, type_, name, custom=True, inputs=config, version=version)
 
     def connection(self, reference: str) -> Connection:
-        """Return the connection of a provider reference. Raises Broken when the stack has no such provider."""
+        """Return the connection for a provider reference. Raises ResourceError if the stack has no such provider."""
         urn = provider_urn(reference)
         with self._lock:
             if urn not in self._connections:
@@ -168,7 +168,7 @@ class Providers:
         return Connection(self._record.request.connect(package, inputs), self._record)
 
     def is_known(self, reference: str) -> bool:
-        """Return whether all inputs of a provider are known, so that it can be asked."""
+        """Return whether all inputs of a provider are known, so that it can be called."""
         resource = self._record.seen.get(provider_urn(reference)) or {}
         return not has_unknown(resource.get("inputs"))
 

@@ -1,4 +1,4 @@
-"""What a program only reads: resources of others, functions, outputs of other stacks."""
+"""Read-only requests of a program: external resources, functions and outputs of other stacks."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ _GET_RESOURCE = "pulumi:pulumi:getResource"
 
 
 class Reads:
-    """Answers reads; in a preview, what rests on something not yet made is unknown."""
+    """Handles read requests. In a preview, a result that depends on a resource not yet created is unknown."""
 
     def __init__(self, record: RunRecord, providers: Providers) -> None:
         self._record, self._providers = record, providers
 
     def resource(self, request: resource_pb2.ReadResourceRequest, urn: str) -> resource_pb2.ReadResourceResponse:
-        """Read an object that is not of this stack. Raises Broken when there is none."""
+        """Read an object that this stack does not manage. Raises ResourceError if it does not exist."""
         reference = self._providers.reference(request.provider, request.type, request.version)
         resource = self._external(request, urn, reference)
         self._record.check_turn(urn, resource)
@@ -36,7 +36,7 @@ class Reads:
         else:
             read = self._providers.connection(reference).read(resource)
             if read is None:
-                raise Broken(f"there is no {request.type} with the id {request.id}")
+                raise Broken(f"there is no {request.type} with ID {request.id}")
             outputs = keep_secret(read, resource["inputs"], set(request.additionalSecretOutputs))
         self._take(resource, outputs)
         shown = {key: value for key, value in outputs.items() if key != "id" and not key.startswith("__")}
@@ -74,7 +74,7 @@ class Reads:
         if outputs is None:
             if self._record.preview:
                 return {"name": name}
-            raise Broken(f"the stack {name}, whose outputs it reads, does not exist; deploy it first")
+            raise Broken(f"the referenced stack {name} does not exist; deploy it first")
         secret = sorted(key for key, value in outputs.items() if has_secret(value))
         return {"name": name, "outputs": foreseen(dict(outputs)), "secretOutputNames": secret}
 
@@ -87,7 +87,7 @@ class Reads:
         return resource_pb2.ExistsResourceResponse(exists=there)
 
     def invoke(self, request: resource_pb2.ResourceInvokeRequest) -> resource_pb2.ResourceInvokeResponse:
-        """Answer a function; unknown while what it waits for is not made."""
+        """Run a function. The result is unknown until the resources it depends on exist."""
         args = from_struct(request.args)
         if request.tok == _GET_RESOURCE:
             return _returned(self._held(str(args["urn"])))

@@ -1,4 +1,4 @@
-"""The running account of one run: what was seen, changed, failed, and whether anything more may start."""
+"""Shared bookkeeping of one run: registered resources, changes, failures, and whether new operations may start."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ LOG = logging.getLogger("govcloud.engine")
 
 
 class Skipped(Exception):
-    """A resource that is not started: what it depends on failed, or the run is stopping."""
+    """A resource operation was not started because a dependency failed or the run is stopping."""
 
 
 class Broken(Exception):
-    """A resource that cannot be done; the message tells why. `unknown` when its outcome could not be learned."""
+    """A resource operation failed. `unknown` is set if its outcome could not be determined."""
 
     def __init__(self, message: str, *, unknown: bool = False) -> None:
         super().__init__(message)
@@ -31,9 +31,10 @@ class Broken(Exception):
 
 
 class RunRecord:
-    """Shared by all threads of one run.
+    """Bookkeeping shared by all threads of one run.
 
-    A `preview` writes nothing. A run that `foresees` makes nothing: what is not there is unknown to the program.
+    A `preview` writes no state. With `dry_run` (preview or recover), missing objects are not created and the program
+    sees their outputs as unknown.
     """
 
     def __init__(self, state: StackState, request: RunRequest) -> None:
@@ -54,7 +55,7 @@ class RunRecord:
         self._overlay = self._preview_of_recovery() if self.preview else {}
 
     def _preview_of_recovery(self) -> dict[str, Resource]:
-        # A preview may not act, so it shows interrupted deletes as done and interrupted updates as to be repeated.
+        # A preview cannot run recovery, so it treats interrupted deletes as done and interrupted updates as still due.
         found: dict[str, Resource] = {}
         for intent in self.state.intents.values():
             old = self.state.live.get(intent.resource["urn"])
@@ -63,17 +64,17 @@ class RunRecord:
                 found[old["urn"]] = {**old, mark: True}
         return found
 
-    # What the stack holds
+    # Resources in the state
 
     def old(self, urn: str) -> Resource | None:
-        """Return a resource of the stack with its secrets opened."""
+        """Return a resource from the state with its secrets decrypted."""
         urn = self._aliased.get(urn, urn) if self.preview else urn
         sealed = self._overlay.get(urn) or self.state.live.get(urn)
         opened: Resource | None = self.state.secrets.open(sealed) if sealed else None
         return opened
 
     def alias(self, urn: str, former: Iterable[str]) -> None:
-        """Let a resource of the stack go by its new URN, if it is there by a former one only."""
+        """Rename a resource to `urn` if the state has it only under a former URN."""
         if urn in self.state.live:
             return
         for old in former:
@@ -89,10 +90,10 @@ class RunRecord:
         kept = set(self.seen) | set(self._aliased.values())
         return [resource for urn, resource in self.state.live.items() if urn not in kept]
 
-    # Whose turn it is
+    # Scheduling
 
     def start(self, urn: str) -> None:
-        """Begin to work on a URN. Raises Broken when the program declares it twice."""
+        """Mark a URN as started. Raises ResourceError if the program declares it twice."""
         with self._turn:
             if urn in self._started:
                 raise Broken(f"{urn} is declared twice")
@@ -100,7 +101,7 @@ class RunRecord:
             self._started.add(urn)
 
     def reserve(self, urns: Collection[str]) -> frozenset[str]:
-        """Keep the program from starting these URNs; return those that were not started yet."""
+        """Block the program from starting these URNs; return those that had not started yet."""
         with self._turn:
             free = frozenset(urns) - self._started
             self._reserved |= free
@@ -112,7 +113,7 @@ class RunRecord:
             self._turn.notify_all()
 
     def check_turn(self, urn: str, resource: Mapping[str, Any]) -> None:
-        """Raise Skipped when the run is stopping or something the resource depends on failed."""
+        """Raise ResourceSkipped if the run is stopping or a dependency of the resource failed."""
         needed = (urn, *dependencies(dict(resource)))
         if self._stopped or any(each in self._broken for each in needed):
             self._broken.add(urn)
@@ -120,7 +121,7 @@ class RunRecord:
         self.check_cancel(urn)
 
     def check_cancel(self, urn: str = "") -> None:
-        """Raise Skipped when the user wants to stop."""
+        """Raise ResourceSkipped if the user cancelled the run."""
         if self.request.cancel.is_set():
             self.outcome.interrupted = True
             self._broken.add(urn)
@@ -130,14 +131,14 @@ class RunRecord:
         return provider_urn(reference) in self._broken
 
     def stop(self) -> None:
-        """Start nothing any more; what is under way ends in its own time."""
+        """Start no new operations; those in progress run to completion."""
         self._stopped = True
 
     @property
     def stopped(self) -> bool:
         return self._stopped
 
-    # What happened
+    # Results
 
     def saw(self, resource: Resource) -> None:
         self.seen[resource["urn"]] = resource
@@ -146,7 +147,7 @@ class RunRecord:
         self._tell(Progress("start", change))
 
     def done(self, change: Change, seconds: float = 0.0, *, listed: bool = True) -> None:
-        """Report an operation that ended well; `listed` ones count as changes of the run."""
+        """Report a successful operation. If `listed`, it counts as a change of the run."""
         with self._turn:
             if listed:
                 self.outcome.changes.append(change)
@@ -173,7 +174,7 @@ class RunRecord:
     def _tell(self, progress: Progress) -> None:
         try:
             self.request.listen(progress)
-        except Exception:  # a display that fails must not lose the result of an operation
+        except Exception:  # a failing display must not lose the result of an operation
             LOG.exception("the listener failed")
 
 

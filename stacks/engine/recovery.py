@@ -1,4 +1,4 @@
-"""Operations that were begun and whose end is not known: find out, finish or forget them."""
+"""Crash recovery: completes or discards operations that were started but have no recorded result."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ _FIRST_PAUSE = 0.25
 
 
 class Recovery:
-    """Settles the open intents of a stack, each provider's before the provider is used."""
+    """Resolves a stack's open intents. A provider's intents are resolved before that provider is used."""
 
     def __init__(self, record: RunRecord, providers: Providers, deletes: Deletes) -> None:
         self._record, self._providers, self._deletes = record, providers, deletes
         self._adopting = threading.Lock()
 
     def of_provider(self, urn: str) -> None:
-        """Settle what was begun through one provider; what could not be settled fails, and is not begun again."""
+        """Resolve one provider's open intents. One that cannot be resolved is reported as failed and not retried."""
         self._settle({n: i for n, i in self._record.state.intents.items() if uses_provider(i.resource, urn)})
 
     def of_the_rest(self) -> None:
-        """Settle what was begun through providers that the program did not declare."""
+        """Resolve the open intents of providers that the program did not declare."""
         self._settle(dict(self._record.state.intents))
 
     def _settle(self, intents: dict[int, Intent]) -> None:
@@ -46,11 +46,14 @@ class Recovery:
         try:
             self._one(number, intent)
         except (Broken, AnswerLost, RefusedByApi, Unsupported, GovcloudError) as err:
-            # Whatever builds on it must wait until its fate is known.
+            # Dependent resources must wait until the outcome of this operation is known.
             text = err.say("en") if isinstance(err, GovcloudError) else str(err)
             unknown = isinstance(err, AnswerLost) or (isinstance(err, Broken) and err.unknown)
             self._record.fail(
-                change_of(_OPS[intent.op], intent.resource), f"interrupted before: {text}", unknown=unknown, cause=err
+                change_of(_OPS[intent.op], intent.resource),
+                f"cannot recover the interrupted operation: {text}",
+                unknown=unknown,
+                cause=err,
             )
 
     def _one(self, number: int, intent: Intent) -> None:
@@ -74,10 +77,10 @@ class Recovery:
             self._record.state.drop(number)
 
     def look(self, resource: Resource, begun: float, patience: float) -> Found | None:
-        """Return the object that a create made, `begun` at a time of day (0: unknown) and interrupted.
+        """Return the object produced by a create that started at Unix time `started_at` (0 if unknown), or None.
 
-        A request still on its way gets `patience` seconds. Raises Broken, naming the ids, when several could be it or
-        only strangers are there.
+        Waits `timeout` seconds for a request still in flight. Raises ResourceError, listing the IDs, if several objects
+        match or if all matches were created by someone else.
         """
         until, pause = time.monotonic() + patience, _FIRST_PAUSE
         while True:
@@ -86,7 +89,7 @@ class Recovery:
             if len(ours) > 1:
                 ids = ", ".join(sorted(candidate.id for candidate in ours))
                 raise Broken(
-                    f"several objects could be it: {ids}; delete or rename all but the right one and run again",
+                    f"several objects match: {ids}; delete or rename all but the right one and run again",
                     unknown=True,
                 )
             if ours:
@@ -98,24 +101,24 @@ class Recovery:
             pause *= 2
 
     def others(self, resource: Resource, begun: float = 0.0) -> list[Found]:
-        """Return the objects like this one that the stack does not hold."""
+        """Return the objects that match this resource and are not managed by the stack."""
         connection = self._providers.connection(resource["provider"])
         return connection.find(resource, self.known(resource["type"]), begun)
 
     def known(self, type_: str) -> frozenset[str]:
-        """Return the ids held of one type: the quotas of a project have the same id in all three services."""
+        """Return the managed IDs of one type. IDs can repeat across types: a project's three quota sets share one."""
         state = self._record.state
         held = (*list(state.live.values()), *list(state.doomed.values()))
         return frozenset(resource.get("id", "") for resource in held if resource["type"] == type_)
 
     def adopt(self, number: int, resource: Resource, found: Found) -> Resource:
-        """Take the found object into the stack, with the inputs it really has."""
+        """Add the object to the stack's state with its actual inputs."""
         connection = self._providers.connection(resource["provider"])
         made = {**resource, "id": found.id, "outputs": {}, "created": now(), "modified": now()}
         current = compare(connection, made, found.outputs).resource
         with self._adopting:
             if found.id in self.known(resource["type"]):
-                raise Broken(f"{found.id} is held under another name already", unknown=True)
+                raise Broken(f"{found.id} is already in the stack under another name", unknown=True)
             self._record.state.put(current, number)
         self._record.done(change_of(Op.ADOPT, current))
         return current
@@ -138,7 +141,7 @@ class Recovery:
         state.put({**resource, "outputs": secret, "modified": now()}, number)
 
     def _reread(self, number: int, old: Resource) -> None:
-        # Refused now says nothing of the first attempt: only the object itself can tell.
+        # A rejected retry does not show whether the first attempt took effect, so read the object.
         seen = observe(self._providers.connection(old["provider"]), old)
         if seen is None:
             self._record.state.gone(old, number)
@@ -152,18 +155,18 @@ class Recovery:
         if not is_live and (resource["urn"], resource.get("id", "")) not in state.doomed:
             state.drop(number)
             return
-        # Refused, it is still there, and the run decides anew.
+        # If the delete is rejected, the object still exists and this run plans it again.
         with suppress(RefusedByApi):
             self._deletes.redo(number, resource, pending=is_live)
 
 
 def _refuse_strangers(found: list[Found], begun: float) -> None:
     if found:
-        made = ", ".join(f"{stranger.id} made at {stranger.stranger}" for stranger in found)
+        made = ", ".join(f"{stranger.id} created at {stranger.stranger}" for stranger in found)
         at = datetime.fromtimestamp(begun, UTC).isoformat(timespec="seconds")
         raise Broken(
-            f"its name is taken: {made}, which is not the time of the interrupted create ({at}), so somebody else made"
-            " it; rename or delete it and run again"
+            f"the name is in use: {made}. The interrupted create started at {at}, so someone else created that object;"
+            " rename or delete it and run again"
         )
 
 

@@ -1,4 +1,4 @@
-"""Bringing the state up to what the objects of a stack really are."""
+"""Updates a stack's state to match its actual cloud objects."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from stacks.engine.record import Broken, RunRecord, Skipped, change_of
 
 
 class Refresh:
-    """Reads every object; what is gone is forgotten, what differs is recorded."""
+    """Reads every object of a stack, removes missing ones from the state and records drift."""
 
     def __init__(self, record: RunRecord, providers: Providers) -> None:
         self._record, self._providers = record, providers

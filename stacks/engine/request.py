@@ -1,4 +1,4 @@
-"""What the caller of the engine asks for."""
+"""Parameters of an engine run."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from stacks.engine.events import Listener, silent
 from stacks.engine.provider import Connect, Found, Properties
 
 Mode = Literal["preview", "update", "recover", "destroy", "refresh"]
-"""`recover` builds the state of a stack anew from what stands: it takes in and makes nothing."""
+"""`recover` rebuilds a stack's state by adopting existing objects; it does not create missing ones."""
 References = Callable[[str], Mapping[str, Any] | None]
-"""Outputs of another stack, secrets marked; None when there is no such stack."""
+"""Returns another stack's outputs with secrets marked, or None if that stack does not exist."""
 
 
 @dataclass(frozen=True)
 class Recalled:
-    """What an API told only at a creation and somebody else still knows: `outputs` to put back, none for nothing.
+    """Outputs that an API returns only at creation, recovered from another source. Empty if none are known.
 
-    With `inputs` the object is of no use as it is: it is made anew with them beside those of the program.
+    If `inputs` is set, the existing object is unusable and is re-created with these inputs added to the program's.
     """
 
     outputs: Properties = field(default_factory=dict)
@@ -28,9 +28,9 @@ class Recalled:
 
 
 Choose = Callable[[str, str, Sequence[Found]], Found | None]
-"""Returns which existing object is the resource of this type and name, None for none. Raises Broken when unclear."""
+"""Picks the existing object for a resource type and name, or None. Raises ResourceError if it is ambiguous."""
 Recall = Callable[[str, Properties], Recalled]
-"""Answers for an object of this type with these outputs."""
+"""Returns the recovered values for an object, given its type and outputs."""
 
 
 def _first(_: str, __: str, found: Sequence[Found]) -> Found | None:
@@ -55,13 +55,13 @@ def _ten_minutes(_: str, __: str) -> float:
 
 @dataclass(frozen=True)
 class RunRequest:
-    """One run over one stack.
+    """Parameters of one run on one stack.
 
-    `config` has Pulumi's keys, namespace included; `secret_config_keys` are those whose values are secret.
-    `stateful` tells which types may only be replaced or deleted when their URN is in `allow`.
-    `budgets` gives seconds by type and operation (create, read, update, delete, find, invoke).
-    `parallel` counts operations at a time; `settle` is how many seconds an interrupted create may take to show.
-    `choose` and `recall` are for `recover`.
+    `config` uses Pulumi's namespaced keys; `secret_config_keys` lists those with secret values.
+    `stateful` identifies the types that may be replaced or deleted only if their URN is in `allow`.
+    `budgets` returns the timeout in seconds for a type and operation (create, read, update, delete, find, invoke).
+    `parallel` limits concurrent operations. `settle` is the seconds to wait for an interrupted create's object.
+    `choose` and `recall` are used in `recover` mode.
     """
 
     project: str

@@ -1,4 +1,4 @@
-"""The places where the Pulumi SDK is run from inside, and where its own ways are too slow."""
+"""Runs the Pulumi SDK in-process and patches its slow code paths."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _COLLECT_EVERY = 100_000
 
 
 async def _wait_for_rpcs(await_all_outstanding_tasks: bool = True) -> None:  # noqa: FBT001, FBT002  the SDK's signature
-    """Wait until nothing is outstanding. The SDK's own waits for all tasks again at each that ends: quadratic."""
+    """Wait for all outstanding RPCs. Replaces the SDK's version, which is quadratic in the number of tasks."""
     manager = sdk_settings._get_rpc_manager()  # noqa: SLF001  as the function replaced
     while True:
         while manager.rpcs:
@@ -49,11 +49,11 @@ async def _wait_for_rpcs(await_all_outstanding_tasks: bool = True) -> None:  # n
 
 
 def _no_debug(*_: Any, **__: Any) -> None:
-    """Eight lines a resource, built and thrown away, took a seventh of the time of a run."""
+    """Discard SDK debug messages: building eight per resource costs about a seventh of the run time."""
 
 
 def _no_stack_trace() -> source_pb2.StackTrace:
-    """Return an empty trace: the engine keeps no source positions, and taking them cost a fifth of a run."""
+    """Return an empty trace: the engine stores no source positions, and capturing them costs a fifth of a run."""
     return source_pb2.StackTrace()
 
 
@@ -63,15 +63,15 @@ if version("pulumi") == _KNOWN_VERSION:
     log.debug = _no_debug
 
 
-# A stack reference asks its output for value and knownness in advance; the first to fail leaves the other unasked, and
-# Python would say so on the operator's terminal when it is collected. The failure itself is reported by the run.
+# A stack reference creates two coroutines, for the value and for whether it is known. If one fails, the other is never
+# awaited and Python would print a warning on the operator's terminal. The run reports the failure itself.
 warnings.filterwarnings("ignore", r"coroutine 'Output\.(future|is_known)' was never awaited", RuntimeWarning)
 
 _loading = threading.Lock()
 
 
 def _load_lazy_modules() -> None:
-    """Load now what packages load at first use: Python before 3.12 lets a second thread see such a module half made."""
+    """Load lazy modules now: before Python 3.12, a second thread can see such a module partly initialized."""
     with _loading:
         for module in list(sys.modules.values()):
             if type(module).__name__ == "_LazyModule":
@@ -79,7 +79,7 @@ def _load_lazy_modules() -> None:
 
 
 class _FewCollections:
-    """Lets Python look for garbage less often while runs last: a run builds much and drops it all at its end."""
+    """Raises the garbage collection threshold during runs, whose many objects stay alive until the run ends."""
 
     def __init__(self) -> None:
         self._lock, self._runs, self._before = threading.Lock(), 0, gc.get_threshold()
@@ -102,7 +102,7 @@ _few_collections = _FewCollections()
 
 
 def run_program(program: Callable[[], None], record: RunRecord, monitor: Monitor) -> None:
-    """Run a program to its end in a context, event loop and threads of its own. Raises what the program raises."""
+    """Run a program in its own context, event loop and thread pool. The program's exceptions propagate."""
     _load_lazy_modules()
     with _few_collections:
         Context().run(_in_context, program, record, monitor)
@@ -127,7 +127,7 @@ def _in_context(program: Callable[[], None], record: RunRecord, monitor: Monitor
         try:
             runner.run(run_in_stack(program))
         except BaseException:
-            # Requests still in the queue are answered as skipped while the threads are waited for.
+            # Skip the requests that are still queued while the threads finish.
             record.stop()
             raise
         finally:
@@ -142,7 +142,7 @@ async def _drain() -> None:
 def _loop(parallel: int) -> Callable[[], asyncio.AbstractEventLoop]:
     def make() -> asyncio.AbstractEventLoop:
         loop = asyncio.new_event_loop()
-        # The number of threads is the limit on operations at a time: one request holds one thread to its end.
+        # The thread count limits concurrent operations, because each request occupies one thread until it ends.
         loop.set_default_executor(ThreadPoolExecutor(parallel, "engine"))
         # The SDK leaves tasks behind when a program fails; the failure itself is reported once, by the run.
         loop.set_exception_handler(lambda *_: None)

@@ -1,4 +1,4 @@
-"""The passphrase secrets provider of Pulumi: PBKDF2-SHA256 and AES-256-GCM, values readable by its CLI."""
+"""Pulumi's passphrase secrets provider (PBKDF2-SHA256, AES-256-GCM), compatible with the Pulumi CLI."""
 
 from __future__ import annotations
 
@@ -47,9 +47,9 @@ def _decrypt(key: AESGCM, sealed: str) -> str:
 
 
 class Secrets:
-    """Seals and opens secret values; the key is derived at first need.
+    """Encrypts and decrypts secret values. The key is derived on first use.
 
-    `salt` has Pulumi's form `v1:<salt>:v1:<nonce>:<proof>`; without one a new salt is made at first need.
+    `salt` has Pulumi's format `v1:<salt>:v1:<nonce>:<check value>`. If omitted, one is generated on first use.
     """
 
     def __init__(self, passphrase: str, salt: str | None = None) -> None:
@@ -59,12 +59,12 @@ class Secrets:
         self._lock = threading.Lock()
 
     def with_salt(self, salt: str) -> Secrets:
-        """Return secrets of the same passphrase under the salt of another stack."""
+        """Return a cipher with the same passphrase and another stack's salt."""
         return self if salt == self._salt else Secrets(self._passphrase, salt)
 
     @property
     def salt(self) -> str:
-        """The salt with its proof; making a new one derives the key."""
+        """The salt with its check value. Generating a new one derives the key."""
         with self._lock:
             if self._salt is None:
                 raw = os.urandom(_SALT_BYTES)
@@ -73,7 +73,7 @@ class Secrets:
             return self._salt
 
     def prove(self) -> AESGCM:
-        """Return the key. Raises InputInvalid for a wrong passphrase or a salt that cannot be read."""
+        """Verify the passphrase and return the key. Raises InputInvalid if it is wrong or the salt is malformed."""
         salt = self.salt
         if self._proven is None:
             try:
@@ -90,7 +90,7 @@ class Secrets:
         return self._proven
 
     def seal(self, value: Any) -> Any:
-        """Return the value with every secret encrypted; the very same object when there is none."""
+        """Return the value with every secret encrypted, or the same object if it has no secrets."""
         if is_secret(value):
             if "ciphertext" in value:
                 return value
@@ -99,7 +99,7 @@ class Secrets:
         return _mapped(value, self.seal)
 
     def open(self, value: Any) -> Any:
-        """Return the value with every secret in clear but still marked; the very same object when there is none."""
+        """Return the value with every secret decrypted but still marked, or the same object if it has no secrets."""
         if not is_secret(value):
             return _mapped(value, self.open)
         if "ciphertext" in value:
@@ -124,16 +124,18 @@ def _mapped(value: Any, change: Any) -> Any:
 
 def _wrong_passphrase() -> InputInvalid:
     return InputInvalid(
-        Text("the passphrase does not open this state", "口令打不开这份状态"),
+        Text("the passphrase does not decrypt this stack's state", "口令无法解密该堆栈的状态"),
+        code="stack-passphrase-wrong",
         fix=Text(
-            "give the passphrase the stack was first deployed with; without it the secrets are lost",
-            "请使用首次部署该栈时的口令；没有它，加密内容无法恢复",
+            "use the passphrase that the stack was first deployed with; its secrets cannot be recovered without it",
+            "请使用首次部署该堆栈时的口令；没有它，加密内容无法恢复",
         ),
     )
 
 
 def _unreadable() -> InputInvalid:
     return InputInvalid(
-        Text("an encrypted value of the state cannot be read", "状态中有一个加密值无法读取"),
-        fix=Text("restore the state file from its copy", "请用副本恢复状态文件"),
+        Text("an encrypted value in the state cannot be decrypted", "状态中有一个加密值无法解密"),
+        code="stack-secret-corrupt",
+        fix=Text("restore the state file from a backup", "请从备份恢复状态文件"),
     )

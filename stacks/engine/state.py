@@ -1,4 +1,4 @@
-"""The state of one stack on disk: a checkpoint in Pulumi's format and a journal of what happened since."""
+"""The on-disk state of one stack: a checkpoint in Pulumi's format and a journal of later changes."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ from stacks.engine.urns import STACK_TYPE, provider_urn
 
 
 class StackState:
-    """What is known of a stack. Resources are held as on disk: secrets sealed; `secrets.open` shows them.
+    """The state of one stack. Secrets stay encrypted in memory, as on disk; `secrets.decrypt` decrypts them.
 
-    `live` by URN, `doomed` (replaced, not yet deleted) by URN and id, `intents` (begun, not ended) by number.
-    Safe for many threads of one process; between processes the caller locks.
+    `live` is keyed by URN, `pending_deletes` (replaced but not yet deleted) by URN and ID, and `intents` (unfinished
+    operations) by number. Thread-safe, but the caller must lock against other processes.
     """
 
     def __init__(self, folder: Path, name: str, secrets: Secrets) -> None:
@@ -41,9 +41,9 @@ class StackState:
 
     @classmethod
     def open(cls, folder: Path, name: str, secrets: Secrets) -> StackState:
-        """Read a stack; one that was never written is empty. Writes nothing and derives no key.
+        """Load a stack's state, which is empty if it was never written. Writes nothing and derives no key.
 
-        Raises InputInvalid when checkpoint or journal cannot be read; both are left as they are.
+        Raises InputInvalid if the checkpoint or the journal cannot be read; neither is modified.
         """
         if not name or "/" in name or name.startswith("."):
             raise ValueError(f"not a stack name: {name!r}")
@@ -61,11 +61,12 @@ class StackState:
             data = json.loads(raw)
         except ValueError as err:
             raise InputInvalid(
-                Text(f"the state is damaged: {err}", f"状态文件已损坏：{err}"),
+                Text(f"the state file is corrupt: {err}", f"状态文件已损坏：{err}"),
+                code="stack-checkpoint-corrupt",
                 where=str(self._checkpoint),
                 fix=Text(
-                    "restore it from the copy at another site; it was left as it is",
-                    "请用其他站点的副本恢复；该文件未被改动",
+                    "restore it from the replica at another site; the file was not modified",
+                    "请用其他中心的副本恢复；该文件未被改动",
                 ),
             ) from err
         self._base = hashlib.sha256(raw).hexdigest()
@@ -86,7 +87,7 @@ class StackState:
         head, last = records[0], records[-1]
         if head["base"] != self._base:
             if last["k"] == "into" and last["sha"] == self._base:
-                # Killed after the new checkpoint took its name and before the journal was emptied.
+                # The process was killed after renaming the new checkpoint and before emptying the journal.
                 self._journal = Journal(self._journal_path, 0)
                 return
             raise self._strangers()
@@ -97,17 +98,18 @@ class StackState:
     def _strangers(self) -> InputInvalid:
         journal, checkpoint = self._journal_path.name, self._checkpoint.name
         return InputInvalid(
-            Text(f"{journal} does not belong to {checkpoint}", f"{journal} 与 {checkpoint} 不匹配"),
+            Text(f"{journal} does not match {checkpoint}", f"{journal} 与 {checkpoint} 不匹配"),
+            code="stack-journal-mismatch",
             where=str(self._journal_path),
             fix=Text(
-                "one of the two was replaced: restore both from the same copy, or move the journal away and deploy with"
-                " --refresh",
-                "其中一个文件被替换过：请从同一份副本恢复两者，或移走日志后用 --refresh 部署",
+                "one of the files was replaced: restore both from the same backup, or move the journal away and deploy"
+                " with --refresh",
+                "其中一个文件被替换过：请从同一份备份恢复两者，或移走日志后用 --refresh 部署",
             ),
         )
 
     def begin(self, op: str, resource: Resource) -> int:
-        """Record an intent durably, before acting; return its number. Raises OutsideFailed: then do not act."""
+        """Durably record an intent and return its number. If this raises OutsideFailed, do not run the operation."""
         with self._lock:
             number, self._next = self._next, self._next + 1
         record = {"k": "intent", "n": number, "op": op, "at": time.time(), "res": self.secrets.seal(resource)}
@@ -117,24 +119,24 @@ class StackState:
         return number
 
     def put(self, resource: Resource, intent: int = 0, *, sync: bool = True) -> None:
-        """Record a resource as it is now, ending its intent; one of another id at this URN becomes doomed."""
+        """Record a resource and close its intent. A previous object with another ID becomes a pending delete."""
         self._record({"k": "put", "n": intent, "res": self.secrets.seal(resource)}, sync=sync)
 
     def gone(self, resource: Resource, intent: int = 0, *, pending: bool = False) -> None:
-        """Record that an object exists no more; with `pending` its URN waits for the replacement."""
+        """Record that an object no longer exists. With `pending`, its URN is kept for the replacement."""
         record = {"k": "gone", "n": intent, "urn": resource["urn"], "id": resource.get("id", ""), "pending": pending}
         self._record(record, sync=pending)
 
     def drop(self, intent: int) -> None:
-        """Record that an intent came to nothing."""
+        """Close an intent whose operation had no effect."""
         self._record({"k": "drop", "n": intent}, sync=False)
 
     def rename(self, old: str, new: str) -> None:
-        """Record that a resource goes by another URN now, everywhere it is named."""
+        """Record a resource's new URN and update all references to it."""
         self._record({"k": "rename", "old": old, "new": new}, sync=False)
 
     def _record(self, record: Record, *, sync: bool) -> None:
-        # A result is kept in memory even when the disk is full: the checkpoint may still find room.
+        # Apply the result in memory first: if the disk is full now, the checkpoint may still succeed later.
         with self._lock:
             self._apply(record)
         self._write(record, sync=sync)
@@ -188,7 +190,7 @@ class StackState:
             self.intents = {n: Intent(i.op, _renamed(i.resource, old, new), i.at) for n, i in self.intents.items()}
 
     def outputs(self) -> dict[str, Any]:
-        """Return the outputs of the stack; secrets are opened and still marked (`values.reveal`, `values.mask`)."""
+        """Return the stack's outputs, with secrets decrypted but still marked (see `reveal_secrets`)."""
         for resource in self.live.values():
             if resource["type"] == STACK_TYPE:
                 opened: dict[str, Any] = self.secrets.open(resource.get("outputs") or {})
@@ -196,12 +198,12 @@ class StackState:
         return {}
 
     def deployment(self) -> dict[str, Any]:
-        """Return Pulumi's deployment of version 3, secrets sealed, operations begun as pending ones."""
+        """Return the state as a version 3 Pulumi deployment, with encrypted secrets and pending operations."""
         with self._lock:
             return deployment.build(self.live, self.doomed.values(), self.intents.values(), self.secrets.salt)
 
     def import_deployment(self, data: Mapping[str, Any], where: str = "deployment") -> None:
-        """Take over a deployment in the place of all that is here. Raises InputInvalid; then nothing has changed."""
+        """Replace the whole state with a deployment. Raises InputInvalid without changing anything."""
         content = deployment.parse(data, where)
         secrets = self.secrets.with_salt(content.salt) if content.salt else self.secrets
         for resource in (*content.live.values(), *content.doomed.values()):
@@ -215,7 +217,7 @@ class StackState:
             self.compact()
 
     def compact(self) -> None:
-        """Write a new checkpoint and empty the journal; killed at any point, nothing is lost. Raises OutsideFailed."""
+        """Write a new checkpoint and empty the journal. Crash-safe at every point. Raises OutsideFailed."""
         with self._lock:
             if not self._dirty and not self._journal.size:
                 return

@@ -1,4 +1,4 @@
-"""What to do with one resource: a pure decision over its old state, its goal and the provider's difference."""
+"""Chooses the operation for one resource from its stored state, its goal and the provider's diff. No I/O."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from stacks.engine.provider import Diff
 
 @dataclass(frozen=True)
 class Question:
-    """All a decision rests on: `old` is None when the stack has no such object."""
+    """The facts that determine a resource's step. `old` is None if the resource is not in the state."""
 
     old: Resource | None
     import_id: str
@@ -24,7 +24,7 @@ class Question:
 
 @dataclass(frozen=True)
 class Row:
-    """The first row that holds decides; `id` and `reason` name it in logs and tests."""
+    """A rule that selects an operation; the first match wins. `id` and `reason` identify it in logs and tests."""
 
     id: str
     reason: str
@@ -34,7 +34,7 @@ class Row:
 
 @dataclass(frozen=True)
 class Step:
-    """What to do; `keys` are the inputs that differ, `replace_keys` those that force a new object."""
+    """The planned operation. `keys` are the inputs that differ, `replace_keys` those that force a replacement."""
 
     op: Op
     rule: str
@@ -54,13 +54,13 @@ def _other_object(question: Question) -> bool:
 ROWS = (
     Row(
         "import",
-        "the program names an object the stack does not hold",
+        "the program imports an object that is not in the stack",
         Op.IMPORT,
         lambda q: bool(q.import_id and not q.old),
     ),
-    Row("create", "the stack holds no such object", Op.CREATE, lambda q: q.old is None),
-    Row("recreate", "its old object was deleted to make room", Op.REPLACE, _waits),
-    Row("import-other", "the program names another object than the stack holds", Op.IMPORT, _other_object),
+    Row("create", "the resource is not in the stack", Op.CREATE, lambda q: q.old is None),
+    Row("recreate", "the old object was already deleted for replacement", Op.REPLACE, _waits),
+    Row("import-other", "the program imports a different object than the stack manages", Op.IMPORT, _other_object),
     Row("same", "no input differs", Op.SAME, lambda q: not q.diff.changed),
     Row("replace", "an input differs that cannot be changed in place", Op.REPLACE, lambda q: bool(q.diff.replace)),
     Row("update", "inputs differ that can be changed in place", Op.UPDATE, lambda _: True),
@@ -68,7 +68,7 @@ ROWS = (
 
 
 def decide(question: Question) -> Step:
-    """Return the step of the first row that holds."""
+    """Return the step selected by the first matching rule."""
     row = next(row for row in ROWS if row.holds(question))
     if not question.diff.changed:
         return Step(row.op, row.id)
@@ -78,7 +78,7 @@ def decide(question: Question) -> Step:
 
 
 def widen(diff: Diff, replace_on: tuple[str, ...], old: Mapping[str, Any], new: Mapping[str, Any]) -> Diff:
-    """Return the difference with what the program says must force replacement."""
+    """Return the diff extended with the keys that `replace_on_changes` forces to be replaced."""
     changed = set(diff.changed)
     forced = {key for key in changed if "*" in replace_on}
     for path in replace_on:
@@ -87,6 +87,6 @@ def widen(diff: Diff, replace_on: tuple[str, ...], old: Mapping[str, Any], new: 
             forced.add(key)
     if not forced - set(diff.replace):
         return diff
-    # Two objects of one given name may not be able to stand side by side; a generated name is a new one each time.
+    # Two objects with the same explicit name may conflict; a generated name is new each time.
     named = new.get("name") is not None and "name" not in (new.get("__defaults") or ())
     return Diff(diff.changed, tuple(sorted(forced | set(diff.replace))), diff.delete_before_replace or named)

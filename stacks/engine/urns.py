@@ -10,7 +10,7 @@ PROVIDER_PREFIX = "pulumi:providers:"
 
 
 def make(stack: str, project: str, parent: str, type_: str, name: str) -> str:
-    """Return the URN of a resource; the types of its parents are part of it, the stack's is not."""
+    """Return a resource's URN. It includes the types of its parents, except the stack's type."""
     above = qualified_type(parent) if parent else ""
     chain = type_ if above in {"", STACK_TYPE} else f"{above}${type_}"
     return f"urn:pulumi:{stack}::{project}::{chain}::{name}"
@@ -39,7 +39,7 @@ def provider_urn(reference: str) -> str:
 
 @dataclass(frozen=True)
 class Alias:
-    """One alias as the program gives it: a whole URN, or what differs from the present one."""
+    """An alias declared by the program: either a full URN or the parts that differ from the current one."""
 
     urn: str = ""
     name: str = ""
@@ -52,7 +52,7 @@ class Alias:
 
 @dataclass(frozen=True)
 class Named:
-    """What the URN of a resource is made of."""
+    """The components of a resource's URN."""
 
     stack: str
     project: str
@@ -66,7 +66,7 @@ class Named:
 
 
 def former(named: Named, aliases: Iterable[Alias], parent_aliases: Iterable[str]) -> tuple[str, ...]:
-    """Return the URNs a resource may be known by in older state, its own aliases first, then its parent's."""
+    """Return the URNs that a resource may have in an older state: its own aliases first, then inherited ones."""
     own = [_resolve(named, alias) for alias in aliases]
     inherited = [
         _under(named.parent, parent, base)
@@ -90,7 +90,7 @@ def _resolve(named: Named, alias: Alias) -> str:
 
 
 def _under(parent: str, former_parent: str, urn: str) -> str:
-    # A child named after its parent followed the parent's name.
+    # If a child's name starts with its parent's name, it was renamed together with the parent.
     name, parent_name = name_of(urn), name_of(parent)
     if name.startswith(parent_name):
         name = name_of(former_parent) + name.removeprefix(parent_name)

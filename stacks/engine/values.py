@@ -1,4 +1,4 @@
-"""Property values: protobuf Struct to Python and back, secrets, unknowns."""
+"""Property values: conversion to and from protobuf Struct, and handling of secret and unknown values."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _LONG_ENOUGH_TO_RECOGNISE = 8
 
 
 def from_struct(struct: struct_pb2.Struct) -> dict[str, Any]:
-    """Return plain values; whole numbers become int, secrets stay wrapped. Raises Unsupported for files."""
+    """Convert to Python values. Whole numbers become int and secrets stay wrapped. Raises Unsupported for assets."""
     found = {key: _from_value(value) for key, value in struct.fields.items()}
     if found.get(SIGNATURE) in _FILES:
         raise Unsupported("the embedded engine does not support assets and archives; give the content or a path")
@@ -75,12 +75,12 @@ def is_secret(value: Any) -> bool:
 
 
 def wrap(value: Any) -> Any:
-    """Mark a value secret; None and what is secret already stay as they are."""
+    """Mark a value as secret. None and values that are already secret are returned unchanged."""
     return value if value is None or is_secret(value) else {SIGNATURE: SECRET, "value": reveal(value)}
 
 
 def reveal(value: Any) -> Any:
-    """Return the value without secret marks; the very same object when there are none."""
+    """Return the value without secret markers, or the same object if it has none."""
     if isinstance(value, dict):
         if value.get(SIGNATURE) == SECRET:
             return reveal(value["value"])
@@ -93,7 +93,7 @@ def reveal(value: Any) -> Any:
 
 
 def mask(value: Any) -> Any:
-    """Return the value with `[secret]` in the place of secrets."""
+    """Return the value with each secret replaced by `[secret]`."""
     if is_secret(value):
         return _MASK
     if isinstance(value, dict):
@@ -116,9 +116,9 @@ def has_unknown(value: Any) -> bool:
 
 
 def foreseen(value: Any) -> Any:
-    """Return the value with its unknown leaves in a form that the SDK passes on one by one.
+    """Encode unknown leaves so that the SDK passes them through individually.
 
-    The SDK takes a whole structure as unknown when one leaf is; `from_struct` knows these leaves again.
+    The SDK treats a whole structure as unknown if one leaf is. `from_struct` decodes these leaves again.
     """
     if isinstance(value, dict):
         return {key: foreseen(item) for key, item in value.items()}
@@ -128,13 +128,13 @@ def foreseen(value: Any) -> Any:
 
 
 def without_unknown(values: Mapping[str, Any], fallback: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the known values; for the others what `fallback` has, if anything."""
+    """Return `values` with each unknown value replaced by its `fallback` value, or dropped if there is none."""
     kept = {key: fallback.get(key) if has_unknown(value) else value for key, value in values.items()}
     return {key: value for key, value in kept.items() if key in fallback or not has_unknown(values[key])}
 
 
 def keep_secret(outputs: Mapping[str, Any], inputs: Mapping[str, Any], named: Mapping[str, Any] | set[str]) -> Any:
-    """Return outputs marked secret where named, where the input of that name is, or where a secret text shows."""
+    """Mark an output as secret if it is in `named`, its input is secret, or it contains a secret input's text."""
     clear = frozenset(_secret_texts(inputs))
     return {
         key: wrap(value) if key in named or has_secret(inputs.get(key)) or _shows(value, clear) else value

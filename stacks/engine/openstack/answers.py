@@ -1,4 +1,4 @@
-"""What an answer of an OpenStack API means: refused, lost, or not reached at all."""
+"""OpenStack API requests and responses, and the classification of failures as rejected, lost or never sent."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from stacks.engine.openstack.causes import Answered, cause
 from stacks.engine.provider import AnswerLost, RefusedByApi
 
 BUSY = frozenset({429, 503})
-"""Statuses of an API that did not take the request up: any method may be repeated, unless the service says more."""
+"""Statuses meaning that the API did not process the request, so any method may be retried unless it says otherwise."""
 EXHAUSTED = frozenset({"NoNetworkAvailable", "NoNetworkFoundInMaximumAllowedAttempts"})
-"""Neutron's kinds of 503 that no repetition mends."""
+"""Neutron error types with status 503 that retrying cannot fix."""
 
 _HIDDEN = "***"
 _SECRET_KEYS = frozenset({"password", "original_password", "adminPass", "private_key", "secret"})
@@ -23,7 +23,7 @@ _LONGEST_MESSAGE = 500
 
 
 class NotReached(RefusedByApi):
-    """No connection could be made, so nothing was sent: nothing was made or changed."""
+    """The request was never sent, usually because no connection could be made, so nothing was changed."""
 
     def __init__(self, message: str, meaning: GovcloudError | None = None) -> None:
         super().__init__(0, message, meaning)
@@ -31,7 +31,7 @@ class NotReached(RefusedByApi):
 
 @dataclass(frozen=True)
 class Ask:
-    """One request as the caller means it; `body` is JSON, `upload` a file that is sent instead of it."""
+    """One API request. `body` is sent as JSON; `upload` is the path of a file to send instead."""
 
     method: str
     service: str
@@ -55,12 +55,12 @@ class Answer:
     data: bytes
 
     def json(self) -> Any:
-        """Return the decoded body, {} when it is empty or no JSON."""
+        """Return the decoded body, or {} if it is empty or not JSON."""
         return _decoded(self.data)
 
 
 def failure(site: str, ask: Ask, answer: Answer) -> RefusedByApi | AnswerLost:
-    """Return what to raise for a status of 400 or more; the message names site, service, request and reason."""
+    """Return the exception for a status of 400 or above. Its message gives the site, service, request and reason."""
     why, kind = reason(answer.data, _secrets(ask.body)) or "no reason given", neutron_kind(answer)
     told = f"site {site}: {ask.service} {ask.method} {ask.path}: HTTP {answer.status}: {why}"
     meaning = cause(Answered(answer.status, why, kind), site)
@@ -70,14 +70,14 @@ def failure(site: str, ask: Ask, answer: Answer) -> RefusedByApi | AnswerLost:
 
 
 def neutron_kind(answer: Answer) -> str:
-    """Return the kind of error that Neutron itself says it is, "" for others."""
+    """Return the NeutronError type of a 5xx response, or "" if there is none."""
     body = answer.json() if answer.status >= 500 else {}
     told = body.get("NeutronError") if isinstance(body, Mapping) else None
     return str(told.get("type") or "") if isinstance(told, Mapping) else ""
 
 
 def retry_after(answer: Answer, now: float) -> float | None:
-    """Return the seconds the API asks to wait; `now` is seconds since the epoch. None when it does not say."""
+    """Return the Retry-After delay in seconds, or None if there is none. `now` is the Unix time."""
     told = answer.headers.get("retry-after", "")
     if told.isdigit():
         return float(told)
@@ -88,7 +88,7 @@ def retry_after(answer: Answer, now: float) -> float | None:
 
 
 def reason(data: bytes, secrets: Iterable[str] = ()) -> str:
-    """Return the words of a refusal in one line, without these secrets; empty where it says nothing."""
+    """Return the error message of a response body on one line with `secrets` redacted, or "" if there is none."""
     text = _message(_decoded(data)) or data[:_LONGEST_MESSAGE].decode("utf-8", "replace")
     for secret in secrets:
         text = text.replace(secret, _HIDDEN)
@@ -103,7 +103,7 @@ def _decoded(data: bytes) -> Any:
 
 
 def _message(value: Any) -> str:
-    """Return the first text under a `message` key: each service wraps its own in another name."""
+    """Return the first string under a `message` key. Each service nests it under a different name."""
     if not isinstance(value, Mapping):
         return ""
     told = value.get("message")

@@ -1,4 +1,4 @@
-"""The calls one operation makes before its deadline."""
+"""API calls of one resource operation, bounded by a shared deadline."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ _FIRST_PAUSE = 0.3
 _LONGEST_PAUSE = 2.0
 _GROWTH = 1.5
 _USAGE_SECONDS = 10.0
-"""For asking how much of a quota is used, once it is used up."""
+"""Timeout for querying quota usage after a quota error."""
 
 
 class Api:
-    """A client with a deadline. `compute` microversions are given per call; none means 2.1."""
+    """An OpenStack client with a deadline. Microversions are given per call; compute defaults to 2.1."""
 
     def __init__(self, client: Client, seconds: float) -> None:
         self._client, self._until = client, time.monotonic() + seconds
@@ -37,14 +37,14 @@ class Api:
 
     @property
     def project_id(self) -> str:
-        """The project that the token is for."""
+        """The project that the token is scoped to."""
         return self._client.access(self._until).project_id
 
     @property
     def domain_id(self) -> str:
-        """The domain in which Keystone makes what names none: that of a token for one, else its default domain.
+        """The domain Keystone uses when a request names none: a domain-scoped token's, otherwise the default domain.
 
-        The project that a token is for may be in yet another one.
+        The project of a project-scoped token may be in a different domain.
         """
         return self._client.access(self._until).domain_id or self._default_domain()
 
@@ -61,7 +61,7 @@ class Api:
         return self._client.access(self._until).user_id
 
     def clock_ahead(self, service: str) -> float | None:
-        """Return how many seconds the service's clock is ahead of ours; None before its first answer with a date."""
+        """Return the seconds that the service's clock is ahead of ours, or None before a response with a Date."""
         return self._client.clocks.get(service)
 
     def offers(self, service: str) -> bool:
@@ -69,7 +69,7 @@ class Api:
         return service in self._client.access(self._until).endpoints
 
     def within(self, seconds: float) -> Api:
-        """Return the same with at least this much time: for cleaning up when the time is used up."""
+        """Return a copy with at least `seconds` left, for cleaning up after the deadline has passed."""
         return Api(self._client, max(seconds, self._until - time.monotonic()))
 
     def get(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
@@ -87,7 +87,7 @@ class Api:
         upload: str = "",
         content_type: str = "",
     ) -> Any:
-        """Return the decoded answer, {} when it has none. An upload takes no time from what is done after it."""
+        """Return the decoded response body, or {} if it is empty. Upload time does not count against the deadline."""
         headers = {"Content-Type": content_type} if content_type else {}
         if version:
             headers["OpenStack-API-Version"] = f"{'volume' if service == 'block-storage' else service} {version}"
@@ -102,7 +102,7 @@ class Api:
         return answer
 
     def _exceeded(self, ask: Ask, refused: RefusedByApi) -> GovcloudError | None:
-        """Return which quota a request went beyond, None when it is about something else."""
+        """Return the error for the quota that a request exceeded, or None if it was rejected for another reason."""
 
         def read(service: str, path: str, query: Mapping[str, str]) -> Any:
             return self._client.call(Ask("GET", service, path, query), time.monotonic() + _USAGE_SECONDS)
@@ -110,7 +110,7 @@ class Api:
         return exceeded(self.site, ask, str(refused), self.project_id, read) if refused.status else None
 
     def get_or_none(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
-        """Return the answer, None for a 404."""
+        """Return the decoded response body, or None for a 404."""
         try:
             return self.get(service, path, query, version)
         except RefusedByApi as refused:
@@ -119,7 +119,7 @@ class Api:
             raise
 
     def delete(self, service: str, path: str, version: str = "") -> bool:
-        """Return whether there was something to delete."""
+        """Delete an object and return whether it existed."""
         try:
             self.send("DELETE", service, path, version=version)
         except RefusedByApi as refused:
@@ -129,9 +129,9 @@ class Api:
         return True
 
     def poll(self, probe: Callable[[], T | None], what: str, like: str = "") -> T:
-        """Return the first answer of `probe` that is not None; AnswerLost when the time is used up.
+        """Call `probe` until it returns a value other than None. Raises ResponseLost at the deadline.
 
-        `like` names what is waited for here again and again: the first look is then made when it may well be there.
+        `wait_kind` labels a recurring wait: the first poll is then delayed according to how long the last one took.
         """
         began, paces = time.monotonic(), self._client.paces
         if like:
@@ -139,7 +139,7 @@ class Api:
         pause = _FIRST_PAUSE
         while (found := probe()) is None:
             if time.monotonic() + pause >= self._until:
-                raise AnswerLost(f"site {self.site}: {what} did not end in time")
+                raise AnswerLost(f"site {self.site}: timed out waiting for {what}")
             time.sleep(pause)
             pause = min(_LONGEST_PAUSE, pause * _GROWTH)
         if like:
@@ -147,7 +147,7 @@ class Api:
         return found
 
     def insist(self, action: Callable[[], T], seconds: float, status: int = 409) -> T:
-        """Repeat `action` for so many seconds while it is refused with `status`: what it depends on is on its way."""
+        """Retry `action` for up to `seconds` while it is rejected with `status`, because a dependency is not ready."""
         end = min(self._until, time.monotonic() + seconds)
         pause = _FIRST_PAUSE
         while True:

@@ -1,4 +1,4 @@
-"""Canonical forms of property values: two values mean the same when their forms are equal."""
+"""Canonical forms of property values. Two values are equivalent if their canonical forms are equal."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 
 def plain(value: Any) -> Any:
-    """Return nested values without the engine's own keys and without what is empty; None for an empty value."""
+    """Return the value without internal `__` keys and empty entries, or None if the value itself is empty."""
     if isinstance(value, Mapping):
         kept = {key: plain(item) for key, item in value.items() if not key.startswith("__")}
         return {key: item for key, item in kept.items() if item is not None} or None
@@ -19,13 +19,13 @@ def plain(value: Any) -> Any:
 
 
 def as_set(value: Any) -> Any:
-    """Return a list in an order of its own and without repetitions: the provider keeps a set."""
+    """Return a list sorted and without duplicates, for properties that the provider treats as sets."""
     found = {json.dumps(item, sort_keys=True): item for item in plain(value) or []}
     return [item for _, item in sorted(found.items())] or None
 
 
 def address(value: Any) -> Any:
-    """Return an IP address in its shortest form; what is none stays as it is."""
+    """Return an IP address in its shortest form. Other values get the default normalization."""
     try:
         return str(ipaddress.ip_address(value))
     except ValueError:
@@ -33,7 +33,7 @@ def address(value: Any) -> Any:
 
 
 def network(value: Any) -> Any:
-    """Return a CIDR with its host bits cleared; what is none stays as it is."""
+    """Return a CIDR with its host bits cleared. Other values get the default normalization."""
     try:
         return str(ipaddress.ip_network(value, strict=False))
     except (ValueError, TypeError):
@@ -46,12 +46,12 @@ def addresses(value: Any) -> Any:
 
 
 def folded(value: Any) -> Any:
-    """Return a text whose case means nothing."""
+    """Return a string in lower case, for case-insensitive properties."""
     return plain(value.lower() if isinstance(value, str) else value)
 
 
 def covers(wanted: Any, shown: Any) -> bool:
-    """Return whether `shown` has all that `wanted` says, and maybe more: objects are compared by the keys wanted."""
+    """Return whether `actual` contains everything in `wanted`. Extra keys in `actual` are ignored."""
     if isinstance(wanted, Mapping):
         has = isinstance(shown, Mapping)
         return has and all(covers(value, shown.get(key)) for key, value in wanted.items() if plain(value) is not None)

@@ -1,4 +1,4 @@
-"""Why a site cannot be worked with, by name: what the failures of any of the HTTP libraries and APIs mean."""
+"""Maps exceptions from the HTTP libraries and OpenStack APIs to user-facing errors with a cause and a fix."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ from stacks.connections import proxy_of, shown
 Raised = TypeVar("Raised", bound=BaseException)
 LOGIN = "/auth/tokens"
 _NO_PATH = "invalid path: "
-"""So requests ends its complaint about a file of certificates that is not there."""
+"""The text that precedes the path in the error that requests raises for a missing certificate file."""
 _NO_TLS = frozenset({"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE", "PACKET_LENGTH_TOO_LONG"})
 _UNTRUSTED = frozenset({18, 19, 20, 21})
 _NOT_ITS_NAME = frozenset({62, 64})
 _ELSEWHERE = frozenset({300, 404, 405})
 _NOT_YET, _EXPIRED = 9, 10
-"""Codes of OpenSSL's X509_verify_cert."""
+"""Error codes of OpenSSL's X509_verify_cert."""
 
 
 class Answered(Exception):
-    """An API answered with a failure; `kind` is the service's own name for it, where it has one."""
+    """An API returned an error status. `kind` is the service's own error type, if any."""
 
     def __init__(self, status: int, reason: str, kind: str = "") -> None:
         super().__init__(reason)
@@ -39,7 +39,7 @@ class Answered(Exception):
 
 @dataclass(frozen=True)
 class Trouble:
-    """A call that failed: everything that was raised, outermost first, and the address where that is known."""
+    """A failed call: its chain of exceptions, outermost first, and the requested URL if known."""
 
     raised: tuple[BaseException, ...]
     asked: str = ""
@@ -48,38 +48,38 @@ class Trouble:
         return next((error for error in self.raised if isinstance(error, kind)), None)
 
     def raises(self, kind: str) -> bool:
-        """Tell whether an exception of this name was raised: importing keystoneauth for its classes takes long."""
+        """Return whether the chain has an exception with this class name. Avoids the slow import of keystoneauth."""
         return any(type(error).__name__ == kind for error in self.raised)
 
     @cached_property
     def url(self) -> str:
-        """The address that was asked, as far as anybody tells."""
+        """The requested URL, taken from the exceptions or else from the caller."""
         requests_ = (getattr(error, "request", None) for error in self.raised)
         told = [getattr(error, "url", None) for error in self.raised] + [getattr(r, "url", None) for r in requests_]
-        # urllib3 tells the path alone.
+        # urllib3 reports only the path.
         url = next((url for url in told if isinstance(url, str) and "://" in url), self.asked)
         return shown(url).removesuffix(LOGIN)
 
     @property
     def login(self) -> bool:
-        """Whether it was a login that failed."""
+        """Whether the failed call was a login."""
         return any(str(getattr(error, "url", "")).endswith(LOGIN) for error in self.raised)
 
     @cached_property
     def status(self) -> int:
-        """The HTTP status, 0 without an answer."""
+        """The HTTP status, or 0 if there was no response."""
         told = (getattr(e, "http_status", 0) or getattr(e, "status_code", 0) for e in self.raised)
         return next((int(status) for status in told if status), 0)
 
     @cached_property
     def unverified(self) -> int:
-        """OpenSSL's code of why the certificate is not accepted, 0 when that is not the trouble."""
+        """OpenSSL's certificate verification error code, or 0 if verification did not fail."""
         error = self.first(ssl.SSLCertVerificationError)
         return int(error.verify_code) if error else 0
 
     @cached_property
     def words(self) -> dict[str, str]:
-        """What the texts of the causes may name."""
+        """Values for the placeholders in the message templates."""
         innermost, parts = self.raised[-1], urlsplit(self.url)
         reason = str(getattr(innermost, "verify_message", "") or getattr(innermost, "strerror", "") or innermost)
         lines = [line for line in reason.splitlines() if line] or [type(innermost).__name__]
@@ -95,118 +95,135 @@ class Trouble:
 
 @dataclass(frozen=True)
 class Cause:
-    """The first row that holds names the trouble; its texts may use what `Trouble.words` has."""
+    """A known cause of failure; the first match wins. Its texts may use the keys of `CallFailure.placeholders`."""
 
     id: str
     holds: Callable[[Trouble], object]
     kind: type[GovcloudError]
     what: Text
     fix: Text
+    code: str
 
 
-_ENTRY = Text("`auth_url` of its entry in clouds.yaml", "clouds.yaml 中该条目的 `auth_url`")
+_ENTRY = Text("`auth_url` of the site's entry in clouds.yaml", "clouds.yaml 中该条目的 `auth_url`")
 
 CAUSES = (
     Cause(
         "no-file",
         lambda t: any(_NO_PATH in str(error) for error in t.raised if isinstance(error, OSError)),
         InputInvalid,
-        Text("a file of certificates is not there: {path}", "证书文件不存在：{path}"),
+        Text("certificate file not found: {path}", "证书文件不存在：{path}"),
         Text(
-            "correct `cacert`, `cert` or `key` of its entry in clouds.yaml",
+            "correct `cacert`, `cert` or `key` in the site's clouds.yaml entry",
             "请更正 clouds.yaml 中该条目的 `cacert`、`cert` 或 `key`",
         ),
+        code="api-certificate-file-missing",
     ),
     Cause(
         "proxy",
         lambda t: t.first(urllib3.exceptions.ProxyError) or t.first(requests.exceptions.ProxyError),
         OutsideFailed,
         Text(
-            "the proxy {proxy}, which the environment names, does not lead to {host}: {reason}",
-            "环境变量指定的代理 {proxy} 无法通往 {host}：{reason}",
+            "cannot reach {host} through the proxy {proxy} set in the environment: {reason}",
+            "无法通过环境变量指定的代理 {proxy} 访问 {host}：{reason}",
         ),
         Text(
             "correct HTTP_PROXY or HTTPS_PROXY, or add the host to NO_PROXY",
             "请更正 HTTP_PROXY 或 HTTPS_PROXY，或将该主机加入 NO_PROXY",
         ),
+        code="api-proxy-failed",
     ),
     Cause(
         "authority",
         lambda t: t.unverified in _UNTRUSTED,
         OutsideFailed,
         Text(
-            "the certificate of {host} is signed by an authority that is not known here ({reason})",
-            "{host} 的证书由本机未知的颁发机构签发（{reason}）",
+            "the certificate of {host} is signed by a CA that this machine does not trust ({reason})",
+            "{host} 的证书由本机不信任的 CA 签发（{reason}）",
         ),
         Text(
-            "name the file of that authority in `cacert` of its entry in clouds.yaml",
-            "请在 clouds.yaml 中该条目的 `cacert` 填写该颁发机构的证书文件",
+            "set `cacert` in the site's clouds.yaml entry to that CA's certificate file",
+            "请在 clouds.yaml 中该条目的 `cacert` 填写该 CA 的证书文件",
         ),
+        code="api-certificate-untrusted",
     ),
     Cause(
         "expired",
         lambda t: t.unverified == _EXPIRED,
         OutsideFailed,
         Text("the certificate of {host} has expired", "{host} 的证书已过期"),
-        Text("have it renewed at the site, or set this machine's clock", "请在该中心更新证书，或校正本机时钟"),
+        Text(
+            "renew the certificate at the site, or correct this machine's clock", "请在该中心更新证书，或校正本机时钟"
+        ),
+        code="api-certificate-expired",
     ),
     Cause(
         "not-yet",
         lambda t: t.unverified == _NOT_YET,
         OutsideFailed,
         Text("the certificate of {host} is not valid yet", "{host} 的证书尚未生效"),
-        Text("set this machine's clock, or wait", "请校正本机时钟，或等待其生效"),
+        Text("correct this machine's clock, or wait until it is valid", "请校正本机时钟，或等待其生效"),
+        code="api-certificate-premature",
     ),
     Cause(
         "other-name",
         lambda t: t.unverified in _NOT_ITS_NAME,
         OutsideFailed,
-        Text("the certificate of {host} is for another name ({reason})", "{host} 的证书属于其他名称（{reason}）"),
         Text(
-            f"use a name that it is for in {_ENTRY.en}, or have it issued anew",
+            "the certificate of {host} does not match its host name ({reason})",
+            "{host} 的证书与主机名不匹配（{reason}）",
+        ),
+        Text(
+            f"use a name listed in the certificate in {_ENTRY.en}, or reissue the certificate",
             f"请在 {_ENTRY.zh} 中使用证书所含的名称，或重新签发证书",
         ),
+        code="api-certificate-name-mismatch",
     ),
     Cause(
         "no-tls",
         lambda t: (error := t.first(ssl.SSLError)) and error.reason in _NO_TLS,
         OutsideFailed,
-        Text("{host} speaks no TLS, and its address begins with https", "{host} 不使用 TLS，而其地址以 https 开头"),
-        Text(f"write http:// in {_ENTRY.en}, if that is meant", f"如确属如此，请在 {_ENTRY.zh} 中写 http://"),
+        Text("{host} does not use TLS, but its URL starts with https", "{host} 不使用 TLS，而其地址以 https 开头"),
+        Text(f"if plain HTTP is intended, use http:// in {_ENTRY.en}", f"如确属如此，请在 {_ENTRY.zh} 中写 http://"),
+        code="api-tls-not-offered",
     ),
     Cause(
         "tls",
         lambda t: t.first(ssl.SSLError),
         OutsideFailed,
-        Text("TLS with {host} fails: {reason}", "与 {host} 的 TLS 连接失败：{reason}"),
+        Text("the TLS connection to {host} failed: {reason}", "与 {host} 的 TLS 连接失败：{reason}"),
         Text(
-            f"if it speaks none, write http:// in {_ENTRY.en}; openssl s_client -connect {{host}} shows more",
+            f"check with openssl s_client -connect {{host}}; if it does not use TLS, use http:// in {_ENTRY.en}",
             f"如其不使用 TLS，请在 {_ENTRY.zh} 中写 http://；可用 openssl s_client -connect {{host}} 查看详情",
         ),
+        code="api-tls-failed",
     ),
     Cause(
         "no-name",
         lambda t: t.first(socket.gaierror),
         SiteUnreachable,
-        Text("the name of {host} cannot be resolved: {reason}", "无法解析 {host} 的名称：{reason}"),
+        Text("cannot resolve {host}: {reason}", "无法解析 {host}：{reason}"),
         Text(f"check {_ENTRY.en}, and this machine's DNS", f"请检查 {_ENTRY.zh}，以及本机的 DNS"),
+        code="api-name-unresolved",
     ),
     Cause(
         "refused",
         lambda t: t.first(ConnectionRefusedError),
         SiteUnreachable,
-        Text("nobody listens at {host}", "{host} 上没有服务在监听"),
-        Text(f"see whether its API runs, and check {_ENTRY.en}", f"请查看其 API 是否运行，并检查 {_ENTRY.zh}"),
+        Text("connection to {host} refused", "{host} 拒绝连接"),
+        Text(f"check that the API is running, and check {_ENTRY.en}", f"请查看其 API 是否运行，并检查 {_ENTRY.zh}"),
+        code="api-connection-refused",
     ),
     Cause(
         "silent",
         lambda t: t.first(urllib3.exceptions.ReadTimeoutError) or t.first(requests.exceptions.ReadTimeout),
         SiteUnreachable,
-        Text("{host} takes connections, and no answer came in time", "{host} 可以连接，但未及时应答"),
+        Text("{host} accepted the connection but did not respond in time", "{host} 可以连接，但响应超时"),
         Text(
-            "if it always takes long, allow it more with `limits: {{api: 30s}}` of the site in the topology",
+            "if the site is always slow, raise its timeout in the topology, for example `limits: {{api: 30s}}`",
             "如其一向较慢，请在拓扑中为该中心设置 `limits: {{api: 30s}}` 等更长的时限",
         ),
+        code="api-response-timeout",
     ),
     Cause(
         "no-keystone",
@@ -214,49 +231,54 @@ CAUSES = (
         InputInvalid,
         Text("there is no Keystone at {url}", "{url} 处没有 Keystone"),
         Text(
-            f"correct {_ENTRY.en}: it ends in /v3 as a rule, often after a path such as /identity",
+            f"correct {_ENTRY.en}: it usually ends in /v3, often after a path such as /identity",
             f"请更正 {_ENTRY.zh}：通常以 /v3 结尾，之前常有 /identity 之类的路径",
         ),
+        code="keystone-not-found",
     ),
     Cause(
         "credentials",
         lambda t: t.status == 401,
         OutsideFailed,
-        Text("the site refuses our credentials: {said}", "该数据中心拒绝了凭据：{said}"),
+        Text("the site rejected the credentials: {said}", "该数据中心拒绝了凭据：{said}"),
         Text(
-            "check account, password, project and domains of its entry in clouds.yaml",
+            "check the user, password, project and domains in the site's clouds.yaml entry",
             "请检查 clouds.yaml 中该条目的账户、密码、项目与域",
         ),
+        code="api-credentials-rejected",
     ),
     Cause(
         "role",
         lambda t: t.status == 403,
         OutsideFailed,
-        Text("the account may not do this there: {said}", "该账户无权执行此操作：{said}"),
+        Text("the account is not authorized for this operation: {said}", "该账户无权执行此操作：{said}"),
         Text(
-            "give it the role that the site asks for, `admin` as a rule, or name another account in clouds.yaml",
+            "grant it the role that the site requires (usually `admin`), or use another account in clouds.yaml",
             "请授予其该中心要求的角色（通常为 `admin`），或在 clouds.yaml 中改用其他账户",
         ),
+        code="api-permission-denied",
     ),
     Cause(
         "no-service",
         lambda t: t.raises("EndpointNotFound"),
         OutsideFailed,
-        Text("the site's catalogue lacks a service: {said}", "该中心的服务目录缺少服务：{said}"),
+        Text("a service is missing from the site's catalog: {said}", "该中心的服务目录缺少服务：{said}"),
         Text(
-            "check `region_name` and `interface` of its entry in clouds.yaml, and `openstack catalog list`",
+            "compare `region_name` and `interface` in the site's clouds.yaml entry with `openstack catalog list`",
             "请检查 clouds.yaml 中该条目的 `region_name` 与 `interface`，并查看 `openstack catalog list`",
         ),
+        code="catalog-service-missing",
     ),
     Cause(
         "no-networks",
         lambda t: isinstance(t.raised[0], Answered) and t.raised[0].kind.startswith("NoNetwork"),
         OutsideFailed,
-        Text("Neutron has no tenant network left to give: {said}", "Neutron 已无可分配的租户网络：{said}"),
+        Text("Neutron has run out of tenant network segments: {said}", "Neutron 已无可分配的租户网络：{said}"),
         Text(
-            "have its range widened (`network_vlan_ranges`, `vni_ranges` of ML2), or remove networks that nobody needs",
+            "extend the ML2 range (`network_vlan_ranges` or `vni_ranges`), or delete unused networks",
             "请扩大其范围（ML2 的 `network_vlan_ranges` 或 `vni_ranges`），或删除不再需要的网络",
         ),
+        code="tenant-networks-exhausted",
     ),
 )
 
@@ -271,32 +293,35 @@ _SERVICES = {
 
 
 def no_service(site: str, service: str, region: str, interface: str) -> OutsideFailed:
-    """Return what is to be told of a service that the site's catalogue lacks."""
+    """Return the error for a service that is missing from the site's catalog."""
     name = _SERVICES[service]
     return OutsideFailed(
         Text(
-            f"its catalogue has no {name.en} for region {region or '-'}, interface {interface}",
+            f"the site's catalog has no {name.en} service for region {region or '-'}, interface {interface}",
             f"其服务目录中没有{name.zh}（区域 {region or '-'}，接口 {interface}）",
         ),
+        code="catalog-service-missing",
         where=site,
         fix=Text(
-            "if it has one, correct `region_name` or `interface` of its entry in clouds.yaml: `openstack catalog list`",
+            "if the site has this service, correct `region_name` or `interface` in its clouds.yaml entry"
+            " (see `openstack catalog list`)",
             "如确有该服务，请更正 clouds.yaml 中该条目的 `region_name` 或 `interface`（参见 `openstack catalog list`）",
         ),
     )
 
 
 def refused_account(site: str, account: str) -> OutsideFailed:
-    """Return what is to be told when the site refuses an account that was made for a department."""
+    """Return the error for a department's deployment account that the site rejects."""
     return OutsideFailed(
         Text(
-            f"the site refuses {account}, the account that builds for a department",
-            f"该数据中心拒绝了为部门构建资源的账户 {account}",
+            f"the site rejected the login of {account}, a department's deployment account",
+            f"该数据中心拒绝了部门部署账户 {account} 的登录",
         ),
+        code="department-account-rejected",
         where=site,
         fix=Text(
-            "if `state recover` ran on another machine, the new password is in the state there: work with that one;"
-            f" if the site has disabled it: `openstack user set --enable {account}`, then run again",
+            "if `state recover` ran on another machine, use that machine's state, which has the new password;"
+            f" if the account is disabled, run `openstack user set --enable {account}` and try again",
             "如曾在另一台机器上执行 `state recover`，新密码在那台机器的状态中：请使用该状态；"
             f"如该账户已被停用：请执行 `openstack user set --enable {account}`，然后重新执行",
         ),
@@ -304,30 +329,30 @@ def refused_account(site: str, account: str) -> OutsideFailed:
 
 
 def trouble(error: BaseException, url: str = "") -> Trouble:
-    """Return what is known of a failure, `url` being what was asked."""
+    """Collect the exception chain of a failed request to `url`."""
     return Trouble(tuple(_chain(error, set())), url)
 
 
 def row_of(found: Trouble) -> Cause | None:
-    """Return the first row that holds."""
+    """Return the first known cause that matches the failure."""
     return next((row for row in CAUSES if row.holds(found)), None)
 
 
 def cause(error: BaseException, site: str, url: str = "") -> GovcloudError | None:
-    """Return what a failure means to the user, None when no row names it."""
+    """Return the user-facing error for a failure, or None if no known cause matches."""
     found = trouble(error, url)
     row = row_of(found)
     return told(row, found.words, site) if row else None
 
 
 def told(row: Cause, words: dict[str, str], site: str) -> GovcloudError:
-    """Return the failure that a row stands for."""
+    """Return the error for a known cause, with its placeholders filled in."""
     what, fix = (Text(text.en.format(**words), text.zh.format(**words)) for text in (row.what, row.fix))
-    return row.kind(what, where=site, fix=fix)
+    return row.kind(what, code=row.code, where=site, fix=fix)
 
 
 def _chain(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
-    """Yield an error and all that led to it: the libraries wrap causes in arguments and attributes too."""
+    """Yield an error and all its causes, including those that libraries wrap in arguments and attributes."""
     if id(error) in seen:
         return
     seen.add(id(error))

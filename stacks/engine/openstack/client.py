@@ -1,4 +1,4 @@
-"""HTTP to the APIs of one site in one scope: keep-alive connections, one token, bounded retries, counted calls."""
+"""HTTP client for one site and scope, with keep-alive connections, a shared token and bounded retries."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ from stacks.engine.openstack.paces import Paces
 from stacks.engine.provider import AnswerLost
 
 _READ_SECONDS = 120.0
-"""For an answer, and for each piece of what is sent: an upload goes on for as long as it moves."""
+"""Timeout for a response and for each chunk sent, so an upload continues as long as it makes progress."""
 _STORE_SECONDS = 600.0
-"""For an answer to an upload: what came whole may still have to reach the service's own store."""
+"""Timeout for the response to an upload: the service may still have to copy the data to its backend."""
 _SHORTEST_TIMEOUT = 0.01
 _CONNECTIONS = 64
 _BUSY_TRIES = 10
@@ -37,13 +37,13 @@ _LONGEST_PAUSE = 5.0
 _NOT_SENT = (exceptions.NewConnectionError, exceptions.ConnectTimeoutError, exceptions.SSLError, exceptions.ProxyError)
 
 Counted = Callable[[str], None]
-"""Told the site's name once per request."""
+"""Callback that receives the site's name once per request."""
 
 
 class Gates:
-    """At most so many requests at a time per Keystone endpoint, for all scopes of a site together.
+    """Limits concurrent requests per Keystone endpoint, across all scopes of a site.
 
-    `paces` is what the scopes of a site learn together of how long things take there.
+    `wait_times` holds the recent wait durations, which the scopes of a site also share.
     """
 
     def __init__(self, limits: Mapping[str, int]) -> None:
@@ -52,7 +52,7 @@ class Gates:
         self.paces = Paces()
 
     def named(self, identity: Identity, inputs: Mapping[str, Any]) -> tuple[str, threading.Semaphore]:
-        """Return the site's name and its gate; an account given by address gets those of the entry it belongs to."""
+        """Return the site's name and semaphore. An account given by URL uses those of the entry with the same URL."""
         url = identity.login.auth_url
         with self._lock:
             if self._by_url is None:
@@ -62,16 +62,16 @@ class Gates:
     def _read(self) -> dict[str, tuple[str, threading.Semaphore]]:
         found = {}
         for entry, limit in self._limits.items():
-            # An entry that is missing is told of when its own site is used; the other sites must not suffer.
+            # A missing entry is reported when its site is used; it must not affect the other sites.
             with suppress(NotReached):
                 found[Identity({"cloud": entry}).login.auth_url] = (entry, threading.Semaphore(limit))
         return found
 
 
 class Client:
-    """Requests of one provider. Thread-safe; the first call logs in unless the process has a token already.
+    """Thread-safe HTTP client of one provider. The first call logs in unless the process already has a token.
 
-    `clocks` says by how many seconds each service's clock is ahead of ours, as its last answer told.
+    `clocks` holds the seconds by which each service's clock was ahead of ours in its last response.
     """
 
     def __init__(self, inputs: Mapping[str, Any], identity: Identity, gates: Gates, counted: Counted) -> None:
@@ -101,7 +101,10 @@ class Client:
         return self._identity.access(until, lambda: self._turn(until), stale)
 
     def call(self, ask: Ask, until: float) -> Any:
-        """Return the decoded body; `until` is a monotonic time. Raises NotReached, RefusedByApi or AnswerLost."""
+        """Send a request by the monotonic `deadline` and return the decoded body.
+
+        Raises RequestNotSent, ApiRejected or ResponseLost.
+        """
         return self.answer(ask, until).json()
 
     def answer(self, ask: Ask, until: float) -> Answer:
@@ -122,7 +125,7 @@ class Client:
         raise failure(self.site, ask, answer)
 
     def _send(self, ask: Ask, access: Access, until: float) -> Answer:
-        """Send once; what is safe to repeat is sent again when the connection fails."""
+        """Send a request. After a connection failure, retry it only if it is safe to repeat."""
         for attempt in range(_TRANSPORT_TRIES):
             self._check_time(ask, until)
             try:
@@ -149,7 +152,7 @@ class Client:
     def _check_time(self, ask: Ask, until: float) -> None:
         if time.monotonic() < until:
             return
-        told = f"site {self.site}: {ask.service} {ask.method} {ask.path} was not sent: no time is left"
+        told = f"site {self.site}: {ask.service} {ask.method} {ask.path} was not sent: the operation timed out"
         raise AnswerLost(told) if ask.repeatable else NotReached(told)
 
     def _transport_failure(self, ask: Ask, access: Access, error: exceptions.HTTPError) -> NotReached | AnswerLost:
@@ -157,7 +160,7 @@ class Client:
             url = access.endpoints[ask.service]
             return NotReached(unreachable(self.site, ask.service, url), cause(error, self.site, url))
         return AnswerLost(
-            f"site {self.site}: {ask.service} {ask.method} {ask.path}: the connection was lost before an answer came"
+            f"site {self.site}: {ask.service} {ask.method} {ask.path}: the connection was lost before the response"
             f" ({type(error).__name__})"
         )
 
@@ -176,10 +179,10 @@ class Client:
 
     @contextmanager
     def _turn(self, until: float) -> Iterator[None]:
-        """Count one request and hold one of the site's places for it."""
+        """Hold one of the site's concurrency slots and count the request."""
         site, gate = self._site_and_gate
         if not gate.acquire(timeout=max(0.0, until - time.monotonic())):
-            raise NotReached(f"site {site}: no turn came in time: too many calls are under way")
+            raise NotReached(f"site {site}: timed out waiting to send a request: too many are in progress")
         try:
             with self._lock:
                 self._calls += 1
@@ -209,9 +212,9 @@ def _exchange(login: Login, ask: Ask, url: str, token: str, until: float) -> Ans
 
 
 def _tries(ask: Ask, answer: Answer) -> int:
-    """Return how often a request that got this answer may be sent.
+    """Return the maximum number of attempts for a request that got this response.
 
-    What Neutron itself says 503 of may have been begun: only whoever can look for it may try again.
+    A write for which Neutron itself returns 503 may be partly done, so only a caller that looks it up may retry it.
     """
     kind = neutron_kind(answer)
     if kind in EXHAUSTED or (kind and not ask.repeatable):
@@ -231,7 +234,7 @@ _POOLS_LOCK = threading.Lock()
 
 
 def _pool(login: Login, proxy: str) -> urllib3.PoolManager:
-    """Return the process's connections for these TLS settings and this proxy: scopes of a site share them."""
+    """Return the process-wide connection pool for these TLS settings and proxy. All scopes of a site share it."""
     key = (login.verify, login.cert, proxy)
     with _POOLS_LOCK:
         if key not in _POOLS:

@@ -1,4 +1,4 @@
-"""What an API's timestamps say about who made an object, with clocks that differ."""
+"""Compares API timestamps with local time, allowing for clock skew, to decide who created an object."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from email.utils import parsedate_to_datetime
 from stacks.engine.provider import Window
 
 MARGIN = 60.0
-"""Seconds a service's machines may differ among themselves, and its clock may have been set since."""
+"""Tolerance in seconds for skew between a service's hosts and for later adjustments of its clock."""
 BLIND_MARGIN = 300.0
-"""The same where no answer of the service told its time: more than that and its own tokens would fail."""
+"""Tolerance if no response revealed the service's time. With more skew, its own tokens would fail."""
 SLOW = 15.0
-"""Seconds after which an answer's date is too old to set a clock by."""
+"""A response that takes more seconds than this is too slow to measure clock skew from its Date header."""
 
 
 def ahead(headers: Mapping[str, str], sent: float, received: float) -> float | None:
-    """Return how many seconds the clock of an answer's sender is ahead of ours; None when it does not tell.
+    """Return the seconds by which the server's clock is ahead of ours, or None if the response has no Date.
 
-    An answer that took long does not tell either: nobody knows when in between it was dated.
+    Also returns None for a slow response, because its Date could have been set at any point during the request.
     """
     if received - sent > SLOW:
         return None
@@ -30,12 +30,12 @@ def ahead(headers: Mapping[str, str], sent: float, received: float) -> float | N
 
 
 def outside(window: Window, made: str, clock_ahead: float | None) -> bool:
-    """Tell whether a timestamp of an API is surely not in the window; one that is missing or no time never is."""
+    """Return whether an API timestamp is certainly outside the window. A missing or invalid one never is."""
     try:
         at = datetime.fromisoformat(made)
     except ValueError:
         return False
-    # OpenStack's times are UTC, whether or not they say so.
+    # OpenStack timestamps are UTC even when they have no time zone.
     moment = (at if at.tzinfo else at.replace(tzinfo=UTC)).timestamp() - (clock_ahead or 0.0)
     margin = BLIND_MARGIN if clock_ahead is None else MARGIN
     return not window.since - margin <= moment <= window.until + margin

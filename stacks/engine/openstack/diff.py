@@ -1,4 +1,4 @@
-"""What differs between two sets of checked inputs, and what that forces."""
+"""Computes which inputs changed and whether the changes force a replacement."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from stacks.engine.provider import BROKEN, Diff
 
 
 def diff(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> Diff:
-    """Return the changed inputs; what the API shows differently (`outputs`) from what is wanted has changed too."""
+    """Return the changed inputs. An input also counts as changed if its actual value in `outputs` differs."""
     changed = tuple(row.name for row in kind.properties if _changed(row, old, new, outputs))
     replace = tuple(name for name in changed if kind.by_name[name].force_new)
     if outputs.get(BROKEN):
@@ -27,12 +27,12 @@ def _changed(row: Property, old: Mapping[str, Any], new: Mapping[str, Any], outp
         return bool(wanted != had)
     if row.agrees is None:
         return bool(wanted != shown)
-    # Old inputs may be what the API shows: then they differ from what is wanted by what the API added.
+    # Old inputs may have been copied from the API, in which case they differ only by what the API added.
     replaced = had not in (wanted, shown)
     return replaced or not row.agrees(new[row.name], outputs[row.name])
 
 
 def _delete_first(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """Return whether the old object must go first: it holds the name, or something else the new one needs."""
+    """Return whether the old object must be deleted first, because the new one needs its name or another value."""
     named = any(row.autoname and row.name not in new.get("__defaults", ()) for row in kind.properties)
     return named or kind.special.clashes(old, new)

@@ -1,4 +1,4 @@
-"""Functions that look up one existing object by what is known of it."""
+"""Pulumi functions that look up one existing object by its attributes."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ Args = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Function:
-    """A look-up in the collection of a resource type.
+    """Definition of a lookup in the collection of a resource type.
 
-    `asked` are arguments with the query key they become; `matched` are those compared here. `results` names every
-    output; those that the resource type does not have come from `more`. `only` chooses among several.
+    `query_keys` maps arguments to API query parameters; `filters` are applied client-side. `results` lists all outputs,
+    and `extra_outputs` supplies those that the resource type lacks. `select` narrows down multiple matches.
     """
 
     type: str
@@ -39,7 +39,7 @@ class Function:
 
 
 def invoke(token: str, api: Api, args: Args) -> Properties:
-    """Return the one object that `args` describe. Raises Unsupported, and RefusedByApi (404) for none or several."""
+    """Return the one object that matches `args`. Raises Unsupported, or ApiRejected (404) if none or several match."""
     if token not in FUNCTIONS:
         raise Unsupported(f"function {token} is not supported")
     function, given = FUNCTIONS[token], {name: value for name, value in args.items() if value not in (None, "")}
@@ -49,7 +49,7 @@ def invoke(token: str, api: Api, args: Args) -> Properties:
     found = function.only(_listed(function, api, given), given)
     if len(found) != 1:
         told = ", ".join(f"{name}={value}" for name, value in sorted(given.items()))
-        raise RefusedByApi(404, f"site {api.site}: {token} found {len(found)} objects for {told}; one is needed")
+        raise RefusedByApi(404, f"site {api.site}: {token} found {len(found)} objects for {told}; expected exactly one")
     shown = {**resource.outputs(KINDS[function.type], api, found[0], given), **given, **function.more(found[0])}
     return {name: shown.get(name) for name in ("id", "region", *function.results)}
 
@@ -63,7 +63,7 @@ def _listed(function: Function, api: Api, given: Args) -> list[Raw]:
 
 
 def _path(function: Function) -> str:
-    """Return the path of the list: Nova shows flavors in full under a path of its own."""
+    """Return the path for listing objects. Nova returns flavor details under a separate path."""
     path = KINDS[function.type].path
     return f"{path}/detail" if path == "/flavors" else path
 
@@ -95,7 +95,7 @@ def _subnet_more(raw: Raw) -> Outputs:
 
 
 def _recent(found: list[Raw], args: Args) -> list[Raw]:
-    """Return the newest of several images when the program wants that."""
+    """Return only the newest image if `mostRecent` is set, otherwise all of them."""
     newest = sorted(found, key=lambda raw: str(raw["created_at"]))[-1:]
     return newest if args.get("mostRecent") else found
 

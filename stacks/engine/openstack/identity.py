@@ -1,4 +1,4 @@
-"""Tokens and endpoints: one per account and project, fetched on first use, shared by the whole process."""
+"""Keystone tokens and endpoints, cached per account and project for the whole process."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from requests import PreparedRequest, Response
 
 CONNECT_SECONDS = 5.0
-"""A site that does not take a connection in this time is down: its work must fail fast, the other sites go on."""
+"""Connect timeout. A site that exceeds it is treated as down, so its work fails fast while other sites continue."""
 
 _LOGIN_SECONDS = 60.0
 _UNAUTHORIZED = 401
@@ -31,12 +31,12 @@ _SERVICES: Mapping[str, tuple[tuple[str, ...], str]] = {
     "image": (("image",), "/v2"),
     "block-storage": (("block-storage", "volumev3"), ""),
 }
-"""Service: its names in catalogs, and the version that its catalog address may lack."""
+"""For each service: its catalog type names, and the version suffix to add if the catalog URL lacks it."""
 
 
 @dataclass(frozen=True)
 class Access:
-    """A token and what it is good for: a project or a domain."""
+    """A Keystone token with its scope (project or domain) and service endpoints."""
 
     token: str
     project_id: str
@@ -46,7 +46,7 @@ class Access:
 
 
 class Identity:
-    """One account in one scope of one site. Thread-safe; nothing is read or sent before `access`."""
+    """Token cache for one account and scope at one site. Thread-safe; does no I/O until first used."""
 
     def __init__(self, inputs: Mapping[str, Any]) -> None:
         self._inputs, self._lock = inputs, threading.Lock()
@@ -57,13 +57,13 @@ class Identity:
 
     @property
     def login(self) -> Login:
-        """How it logs in; the first use reads clouds.yaml."""
+        """The login settings. The first access reads clouds.yaml."""
         if self._login is None:
             self._login = login_of(self._inputs)
         return self._login
 
     def access(self, until: float, turn: Callable[[], AbstractContextManager[None]], stale: Access | None) -> Access:
-        """Return a token, a new one if the last is `stale`; a login happens within `turn`."""
+        """Return the cached token, or log in while holding `slot` if there is none or it is the `stale` one."""
         found, asked = self._access, time.monotonic()
         if found is not None and found is not stale:
             return found
@@ -79,7 +79,7 @@ class Identity:
             return self._access
 
     def _raise_if_failed_since(self, asked: float) -> None:
-        """Many may wait for one login: when it fails, each must not try in its turn and wait as long again."""
+        """Re-raise a login failure that occurred while this thread waited, so that waiters do not each retry."""
         if self._failure and self._failure[0] > asked:
             raise self._failure[1]
 
@@ -129,7 +129,7 @@ def site_name(inputs: Mapping[str, Any]) -> str:
 
 
 def unreachable(site: str, service: str, url: str) -> str:
-    return f"site {site}: {service} API at {url} does not answer (connect timeout {CONNECT_SECONDS:g} s)"
+    return f"site {site}: the {service} API at {url} is unreachable (connect timeout {CONNECT_SECONDS:g} s)"
 
 
 _SHARED: dict[object, Identity] = {}
@@ -138,14 +138,14 @@ _SHARED_LOCK = threading.Lock()
 
 
 def shared_identity(inputs: Mapping[str, Any]) -> Identity:
-    """Return the process's one identity for these provider inputs."""
+    """Return the process-wide token cache for these provider inputs."""
     key = (os.environ.get("OS_CLIENT_CONFIG_FILE"), repr(sorted(inputs.items(), key=lambda item: item[0])))
     with _SHARED_LOCK:
         return _SHARED.setdefault(key, Identity(dict(inputs)))
 
 
 def _session(login: Login) -> Any:
-    """Return the Keystone session of a site: one per address, because it caches what discovery found."""
+    """Return a site's Keystone session. There is one per URL, because a session caches discovery results."""
     from keystoneauth1.session import Session, TCPKeepAliveAdapter  # noqa: PLC0415 - as in `_log_in`
 
     class ShortConnect(TCPKeepAliveAdapter):

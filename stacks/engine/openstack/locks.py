@@ -1,4 +1,4 @@
-"""Locks by name, for objects that their API lets only be read and written back as a whole."""
+"""Named locks for objects that the API can only change by read-modify-write."""
 
 from __future__ import annotations
 
@@ -10,6 +10,6 @@ _GUARD = threading.Lock()
 
 
 def lock_of(name: str) -> threading.Lock:
-    """Return the process's one lock of this name."""
+    """Return the process-wide lock with this name."""
     with _GUARD:
         return _LOCKS[name]

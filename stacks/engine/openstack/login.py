@@ -1,4 +1,4 @@
-"""How to log in to a site: an entry of clouds.yaml, or the inputs of the provider resource."""
+"""Login settings for a site, from a clouds.yaml entry or from the provider resource's inputs."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ _SCOPE = ("project_id", "project_name", "tenant_id", "tenant_name", "domain_id",
 
 @dataclass(frozen=True)
 class Login:
-    """Everything keystoneauth and the connections need; `auth` holds secrets and is never shown."""
+    """Authentication and TLS settings for one site. `auth` contains secrets and is excluded from repr."""
 
     method: str
     auth: Mapping[str, Any] = field(repr=False)
@@ -53,7 +53,7 @@ class Login:
 
 
 def check_inputs(inputs: Mapping[str, Any]) -> None:
-    """Raise Unsupported for provider inputs that are not known or do not say where to log in. No I/O."""
+    """Raise Unsupported if a provider input is unknown or neither `cloud` nor `authUrl` is set. No I/O."""
     given = {key for key, value in inputs.items() if value not in {None, "", "false"} and not key.startswith("__")}
     unknown = sorted(given - _AUTH.keys() - _OTHER - _WITHOUT_EFFECT)
     if unknown:
@@ -63,7 +63,7 @@ def check_inputs(inputs: Mapping[str, Any]) -> None:
 
 
 def login_of(inputs: Mapping[str, Any]) -> Login:
-    """Return how these provider inputs log in; reads clouds.yaml for `cloud`. Raises NotReached if it has no entry."""
+    """Return the login settings for provider inputs. Raises RequestNotSent if clouds.yaml lacks the `cloud` entry."""
     return _from_clouds_yaml(inputs) if inputs.get("cloud") else _from_inputs(inputs)
 
 
@@ -87,7 +87,7 @@ def _from_inputs(inputs: Mapping[str, Any]) -> Login:
 
 
 def _at_home(path: str | None) -> str:
-    """Return a path with `~` as whoever runs this has it: the state of a stack keeps it as it was written."""
+    """Expand `~` for the current user. The stack's state stores the path unexpanded."""
     return str(Path(path).expanduser()) if path else ""
 
 
@@ -122,15 +122,15 @@ def _from_clouds_yaml(inputs: Mapping[str, Any]) -> Login:
 
 
 def plain_method(config: Mapping[str, Any]) -> str:
-    """Return the plug-in's name; with a versioned address the generic one would only add a discovery call."""
+    """Return the auth plugin's name, preferring the v3 plugin for a /v3 URL to save a discovery call."""
     method, auth = str(config.get("auth_type") or "password"), config["auth"]
     versioned = str(auth.get("auth_url", "")).rstrip("/").endswith("/v3")
-    generic = any(name.startswith("default_domain") for name in auth)  # only the generic one knows these
+    generic = any(name.startswith("default_domain") for name in auth)  # only the generic plugin supports these
     return f"v3{method}" if versioned and not generic and method in {"password", "token"} else method
 
 
 def _scoped(auth: Mapping[str, Any], inputs: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the entry's own auth, or the same account in another project when the inputs name one."""
+    """Return the entry's auth settings, scoped to another project if the inputs specify one."""
     wanted = {"project_id": inputs.get("tenantId"), "project_name": inputs.get("tenantName")}
     if not any(wanted.values()):
         return dict(auth)

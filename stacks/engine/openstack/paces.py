@@ -1,13 +1,13 @@
-"""How long what is waited for took lately at each site, so that nobody asks long before it can be there."""
+"""Remembers how long recent waits took at each site, to avoid polling long before an object can be ready."""
 
 from __future__ import annotations
 
 import threading
 
 SHARE = 0.7
-"""Of the last time: what is done sooner than usual is not kept waiting much."""
+"""Fraction of the previous wait to sleep before the first poll. Below 1, so a faster operation loses little time."""
 LONGEST = 6.0
-"""Seconds: one slow time must not slow down those after it."""
+"""Upper limit in seconds for that sleep, so that one slow operation does not delay later ones."""
 
 
 class Paces:
@@ -17,7 +17,7 @@ class Paces:
         self._lock, self._last = threading.Lock(), dict[tuple[str, str], float]()
 
     def first_pause(self, site: str, kind: str) -> float:
-        """Return how many seconds to let pass before the first look; 0 when none of its kind was waited for yet."""
+        """Return the seconds to sleep before the first poll, or 0 if this kind of wait has no history."""
         with self._lock:
             return min(LONGEST, SHARE * self._last.get((site, kind), 0.0))
 

@@ -1,4 +1,4 @@
-"""The provider of `openstack:` resources: the type tables behind the engine's interface."""
+"""The provider for `openstack:` resources, which implements the engine's interface from the resource type specs."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SECRET_OUTPUTS: Mapping[str, frozenset[str]] = {type_: kind.secret for type_, ki
 
 
 class OpenStackProvider:
-    """One account in one scope of one site. Implements `stacks.engine.provider.Provider`."""
+    """The ResourceProvider for one account and scope at one OpenStack site."""
 
     SECRET_OUTPUTS = SECRET_OUTPUTS
 
@@ -80,7 +80,7 @@ class OpenStackProvider:
 
 
 class Connector:
-    """Makes providers that together keep to the limits. Implements `stacks.engine.provider.Connect`."""
+    """A ProviderFactory whose providers share the per-site concurrency limits."""
 
     def __init__(self, limits: Mapping[str, int], counted: Counted) -> None:
         self._gates, self._counted = Gates(limits), counted
@@ -93,10 +93,10 @@ class Connector:
 
 
 def connector(limits: Mapping[str, int] | None = None, counted: Counted = lambda _site: None) -> Connector:
-    """Return a factory of providers that together keep to `limits` (entry of clouds.yaml: calls at a time).
+    """Return a provider factory. `limits` maps each clouds.yaml entry to its maximum number of concurrent requests.
 
-    An account given by address instead of entry counts with the entry of the same Keystone. `counted` is told the
-    site's name once per request.
+    An account given by URL shares the limit of the entry with the same Keystone. `counted` is called with the site's
+    name once per request.
     """
     return Connector(limits or {}, counted)
 

@@ -1,4 +1,4 @@
-"""What a refusal for lack of quota says: which quota, how much of it is used, and its limit."""
+"""Parses quota errors to report which quota was exceeded, its usage and its limit."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from stacks.engine.openstack.answers import Ask
 from stacks.engine.provider import AnswerLost, RefusedByApi
 
 Read = Callable[[str, str, Mapping[str, str]], Any]
-"""Returns the answer of a service to GET of a path with a query."""
+"""Sends a GET to a service, given the path and query, and returns the decoded body."""
 
 _SAYINGS = tuple(
     re.compile(text)
@@ -26,10 +26,10 @@ _SAYINGS = tuple(
         r"(?P<names>[\w:]+) is over limit of (?P<limits>\d+) due to current usage (?P<used>\d+)",
     )
 )
-"""The words of Nova, Neutron, Nova, Cinder, Cinder, and of all that use Keystone's limits."""
+"""Quota error formats of Nova, Neutron, Nova, Cinder, Cinder and Keystone unified limits, in that order."""
 _KEYS = {"servers in group": "server_group_members"}
 _UNCOUNTED = frozenset({"server_group_members", "key_pairs"})
-"""Nova always says 0 of what it counts by group or by user."""
+"""Per-group and per-user quotas, for which Nova always reports a usage of 0."""
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ class Quota:
 
 @dataclass(frozen=True)
 class Usage:
-    """Where a service tells the usage of a project: `path` with the project, the answer's key, that of what is used."""
+    """A service's quota usage endpoint: the path template, the response's top-level key and the key of the usage."""
 
     path: str
     key: str
@@ -57,7 +57,7 @@ _USAGES = {
 
 
 def quotas_in(message: str) -> tuple[Quota, ...]:
-    """Return the quotas that a refusal names, none when it is about something else."""
+    """Return the quotas named in an error message, or () if it is not a quota error."""
     said = next((found for pattern in _SAYINGS if (found := pattern.search(message))), None)
     if said is None:
         return ()
@@ -70,7 +70,7 @@ def quotas_in(message: str) -> tuple[Quota, ...]:
 
 
 def exceeded(site: str, ask: Ask, message: str, project: str, read: Read) -> OutsideFailed | None:
-    """Return the refusal for people, None when it is no quota's; what the API left out is asked for."""
+    """Return the user-facing error for a quota error, otherwise None. Queries usage that the message omits."""
     named = quotas_in(message)
     if not named:
         return None
@@ -79,19 +79,20 @@ def exceeded(site: str, ask: Ask, message: str, project: str, read: Read) -> Out
     shown = [_shown(quota) for quota in named]
     return OutsideFailed(
         Text(
-            f"it goes beyond the project's quota: {', '.join(text.en for text in shown)}",
+            f"project quota exceeded: {', '.join(text.en for text in shown)}",
             f"超出项目配额：{'、'.join(text.zh for text in shown)}",
         ),
+        code="project-quota-exceeded",
         where=site,
         fix=Text(
-            "raise it (`quota` of the department in the topology, or `openstack quota set`), or remove what is unused",
+            "raise the department's `quota` in the topology or with `openstack quota set`, or delete unused resources",
             "请提高配额（拓扑中部门的 `quota`，否则使用 `openstack quota set`），或删除不再需要的资源",
         ),
     )
 
 
 def _counted(service: str, named: tuple[Quota, ...], project: str, read: Read) -> Iterator[Quota]:
-    """Yield the quotas with what the service tells of them; its refusal to tell is no trouble of its own."""
+    """Yield the quotas with usage and limit queried from the service. A failed query is ignored."""
     usage, told = _USAGES.get(service), dict[str, Any]()
     if usage:
         try:
@@ -113,7 +114,7 @@ def _listed(text: str) -> list[str]:
 
 
 def _project(ask: Ask) -> str:
-    """Return the project that the request names: an administrator makes things in those of others."""
+    """Return the project named in the request body. An administrator can create objects in other projects."""
     bodies = [body for body in (ask.body or {}).values() if isinstance(body, Mapping)] if ask.body else []
     return next((str(body[key]) for body in bodies for key in ("project_id", "tenant_id") if body.get(key)), "")
 

@@ -1,4 +1,4 @@
-"""Create, read, update, delete and find, for any row of the type tables."""
+"""Generic create, read, update, delete and find, driven by a resource type spec."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from stacks.engine.provider import BROKEN, AnswerLost, Found, Properties, Refuse
 from stacks.engine.values import has_unknown
 
 CONFLICT_SECONDS = 60.0
-"""How long a delete is repeated while something that uses the object is still going away."""
+"""How long a delete is retried while a dependent object is still being deleted."""
 
 _UNDO_SECONDS = 60.0
 
 
 def create(kind: Kind, api: Api, inputs: Inputs) -> Found:
-    """Create and wait until usable; when a later step is refused, what was made is removed again."""
+    """Create an object and wait until it is usable. If a later step is rejected, delete the object again."""
     special = kind.special
     raw = special.create(api, inputs) if special.create else _post(kind, api, inputs)
     if special.finish:
@@ -34,7 +34,7 @@ def create(kind: Kind, api: Api, inputs: Inputs) -> Found:
 
 
 def read(kind: Kind, api: Api, id_: str, inputs: Inputs) -> Properties | None:
-    """Return outputs, None when the object is gone."""
+    """Return the object's outputs, or None if it no longer exists."""
     raw = _get(kind, api, id_, inputs)
     return None if raw is None else outputs(kind, api, raw, inputs)
 
@@ -48,7 +48,7 @@ def update(kind: Kind, api: Api, id_: str, old: Inputs, new: Inputs, changed: Se
 
 
 def delete(kind: Kind, api: Api, id_: str, inputs: Inputs) -> None:
-    """Delete and wait until gone; what is gone already is a success."""
+    """Delete an object and wait until it is gone. Succeeds if it is already gone."""
     if kind.special.delete:
         kind.special.delete(api, id_, inputs)
         return
@@ -64,7 +64,7 @@ def delete(kind: Kind, api: Api, id_: str, inputs: Inputs) -> None:
 
 
 def _in_use(kind: Kind, api: Api, id_: str) -> OutsideFailed | None:
-    """Return which ports keep a subnet or a network from being deleted; Neutron does not say."""
+    """Return an error listing the ports that block deleting a subnet or network, which Neutron does not name."""
     root, _, collection = kind.path.rpartition("/")
     filters = {"subnets": {"fixed_ips": f"subnet_id={id_}"}, "networks": {"network_id": id_}}
     if collection not in filters:
@@ -75,15 +75,15 @@ def _in_use(kind: Kind, api: Api, id_: str) -> OutsideFailed | None:
         return None
     named = ", ".join(f"{p['name']} ({p['id']})" for p in ports if not p["device_owner"].startswith("network:"))
     fix = Text(
-        "`govcloud deploy PATH --refresh` removes unused ports; delete the servers of the others",
+        "`govcloud deploy PATH --refresh` removes unused ports; for ports in use, delete their servers first",
         "`govcloud deploy PATH --refresh` 会删除闲置端口；其余端口请先删除其服务器",
     )
-    what = Text(f"ports are still in it: {named}", f"其中仍有端口：{named}")
-    return OutsideFailed(what, where=api.site, fix=fix) if named else None
+    what = Text(f"it still has ports: {named}", f"其中仍有端口：{named}")
+    return OutsideFailed(what, code="network-has-ports", where=api.site, fix=fix) if named else None
 
 
 def find(kind: Kind, api: Api, inputs: Inputs, known: frozenset[str], window: Window | None = None) -> list[Found]:
-    """Return what `inputs` would have made, without the ids in `known`; what was made outside the window is marked."""
+    """Return the objects that match `inputs`, except IDs in `known`. Marks those created outside `window`."""
     special = kind.special
     seen = special.find(api, inputs) if special.find else _search(kind, api, inputs)
     mine = [raw for raw in seen if special.identify(raw) not in known]
@@ -91,14 +91,14 @@ def find(kind: Kind, api: Api, inputs: Inputs, known: frozenset[str], window: Wi
 
 
 def existing(kind: Kind, api: Api, inputs: Inputs, known: frozenset[str]) -> list[Found]:
-    """Return what stands in the place of `inputs`, without the ids in `known`; nothing while its key is unknown."""
+    """Return the existing objects for `inputs`, except IDs in `known`. Empty if the natural key is unknown."""
     special = kind.special
     if any(has_unknown(inputs.get(name)) for name in kind.natural_key):
         return []
     search = special.existing or special.find
     seen = search(api, inputs) if search else _search(kind, api, inputs)
     mine = {special.identify(raw): raw for raw in seen if special.identify(raw) not in known}
-    if special.read:  # lists of these types tell less than an object does
+    if special.read:  # for these types, list responses have less detail than a read
         shown = {id_: read(kind, api, id_, inputs) for id_ in mine}
     else:
         shown = {id_: outputs(kind, api, raw, inputs) for id_, raw in mine.items()}
@@ -120,7 +120,7 @@ def found(kind: Kind, api: Api, raw: Raw, inputs: Inputs) -> Found:
 
 
 def outputs(kind: Kind, api: Api, raw: Raw, inputs: Inputs) -> Properties:
-    """Return the outputs as the bridged provider writes them."""
+    """Return the outputs in the format of the Terraform-bridged pulumi-openstack provider."""
     shown = {row.name: row.output(raw, inputs) for row in kind.properties}
     shown["id"] = kind.special.identify(raw)
     shown["region"] = inputs.get("region") or api.region
@@ -132,13 +132,13 @@ def outputs(kind: Kind, api: Api, raw: Raw, inputs: Inputs) -> Properties:
 
 
 def body(kind: Kind, inputs: Inputs, names: Iterable[str]) -> Raw:
-    """Return what the API is sent for these inputs; one that is no longer given is set to its empty value."""
+    """Return the request body for the named inputs. A removed input is reset to its empty value."""
     rows = [kind.by_name[name] for name in sorted(names)]
     return {row.key: row.encode(inputs.get(row.name)) for row in rows if row.key}
 
 
 def put(kind: Kind, api: Api, change: Change) -> Raw:
-    """Send the changed properties; read when none of them is part of the body."""
+    """Send the changed properties, or only read the object if the request body is empty."""
     path = one(kind, change.id)
     if not change.body:
         return dict(api.get(kind.service, path, version=kind.version)[kind.key])
@@ -147,7 +147,7 @@ def put(kind: Kind, api: Api, change: Change) -> Raw:
 
 
 def one(kind: Kind, id_: str) -> str:
-    """Return the path of one object."""
+    """Return the API path of one object."""
     return f"{kind.path}/{quote(id_, safe='')}"
 
 
@@ -167,7 +167,7 @@ def _get(kind: Kind, api: Api, id_: str, inputs: Inputs) -> Raw | None:
 
 
 def _search(kind: Kind, api: Api, inputs: Inputs) -> list[Raw]:
-    """Return the objects of the collection that have every value of the natural key, and lack what it lacks."""
+    """Return the objects that match the natural key exactly, including its unset values."""
     wanted = {
         name: inputs.get(name) or (kind.own[name](api) if name in kind.own else None) for name in kind.natural_key
     }
@@ -182,12 +182,12 @@ def _matches(row: Property, raw: Raw, inputs: Inputs, wanted: Any) -> bool:
 
 
 def _undone(kind: Kind, api: Api, id_: str, inputs: Inputs, refused: RefusedByApi) -> RefusedByApi | AnswerLost:
-    """Remove what a refused create had made already, and return what to raise."""
+    """Roll back a partly completed create and return the exception to raise."""
     if isinstance(refused, NotReached):
-        return AnswerLost(f"{refused}; {kind.type} {id_} had been made by then", refused.meaning)
+        return AnswerLost(f"{refused}; {kind.type} {id_} had already been created", refused.meaning)
     try:
         delete(kind, api.within(_UNDO_SECONDS), id_, inputs)
     except (RefusedByApi, AnswerLost) as left:
-        told = f"{refused}; {kind.type} {id_} was made and could not be removed: {left}"
+        told = f"{refused}; {kind.type} {id_} was created and could not be deleted: {left}"
         return AnswerLost(told, refused.meaning)
-    return RefusedByApi(refused.status, f"{refused}; what was made of it has been removed", refused.meaning)
+    return RefusedByApi(refused.status, f"{refused}; the partly created object was deleted", refused.meaning)

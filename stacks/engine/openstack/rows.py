@@ -1,4 +1,4 @@
-"""The words in which resource types are written down: one row per type, one per property."""
+"""Declarative specs of OpenStack resource types and their properties."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from stacks.engine.openstack.api import Api
 from stacks.engine.openstack.canonical import plain
 
 Raw = dict[str, Any]
-"""An object as its API shows it."""
+"""An object as returned by its API."""
 Inputs = Mapping[str, Any]
 """Checked inputs of a resource, camelCase."""
 Outputs = dict[str, Any]
@@ -27,13 +27,14 @@ def snake(name: str) -> str:
 
 @dataclass(frozen=True)
 class Property:
-    """An input: how it is sent, read back and compared.
+    """Spec of one resource input: how it is sent, read back and compared.
 
-    `api` is its key in API bodies: None for the name in snake case, "" when it is sent by other means. `computed`: the
-    API fills it in, so leaving it out of the program changes nothing. `echo`: the API does not show it, so that only
-    inputs are compared; its output is its input. `read` makes its output otherwise. `agrees` says whether an output
-    that has more than was wanted, or another form, is what was wanted. `fields` are the keys of nested objects with
-    their API names.
+    `api` is its key in request bodies: None for the name in snake case, "" if it is sent some other way.
+    `computed`: the API fills it in, so omitting it from the program is not a change.
+    `echo`: the API does not return it, so only inputs are compared and the output repeats the input.
+    `normalize` returns the canonical form for comparison. `read` overrides how the output is built.
+    `agrees` returns whether an output with extra data or in another format satisfies the input.
+    `fields` maps the keys of nested objects to their API names.
     """
 
     name: str
@@ -54,7 +55,7 @@ class Property:
         return snake(self.name) if self.api is None else self.api
 
     def encode(self, value: Any) -> Any:
-        """Return what the API is sent for an input; the empty value of its type for None."""
+        """Return the API value for an input. None becomes the default, or the empty value of the type."""
         if value is None:
             return self.type() if self.default is None else self.default
         return _renamed(value, self.fields) if self.fields else value
@@ -77,7 +78,7 @@ def _renamed(value: Any, names: Mapping[str, str]) -> Any:
 
 
 def wanted_keys(key: str) -> Callable[[Raw, Inputs], Any]:
-    """Return the reader of a map of which a program owns only the keys that it names, all when it names none."""
+    """Return a reader for a map property that keeps only the keys the program sets, or all if it sets none."""
 
     def read(raw: Raw, inputs: Inputs) -> Any:
         there, wanted = raw.get(key) or {}, inputs.get(key)
@@ -88,7 +89,7 @@ def wanted_keys(key: str) -> Callable[[Raw, Inputs], Any]:
 
 @dataclass(frozen=True)
 class Change:
-    """An update: `body` is what the changed properties make of it."""
+    """An in-place update of one object. `body` is the request body built from the changed properties."""
 
     id: str
     old: Inputs
@@ -99,12 +100,12 @@ class Change:
 
 @dataclass(frozen=True)
 class Special:
-    """What a type does otherwise than POST, GET, PUT, DELETE on its collection; None where it does not.
+    """Per-type overrides of the generic POST, GET, PUT and DELETE handling. None selects the generic behavior.
 
-    `body` completes what POST sends. `finish` runs once the object exists, until it is usable, and returns what the
-    API shows then. `gone` waits after DELETE. For an object of an interrupted create, `settle` waits until it is made
-    or has failed, and `broken` says why it can never be used. `existing` finds also what `find` leaves out because no
-    interrupted create can have made it. `clashes`: old and new can't exist together.
+    `body` extends the POST body. `finish` runs after creation, waits until the object is usable and returns it.
+    `wait_deleted` waits after DELETE. After an interrupted create, `settle` waits until the object is ready or has
+    failed, and `unusable_reason` says why it can never be used. `existing` also finds objects that `find` omits because
+    no interrupted create could have produced them. `clashes` returns whether the old and new objects cannot coexist.
     """
 
     body: Callable[[Api, Inputs, Raw], Raw] | None = None
@@ -128,7 +129,7 @@ def created_at(raw: Raw, _inputs: Inputs) -> str:
 
 
 def untold(_raw: Raw, _inputs: Inputs) -> str:
-    """Stand where the API does not show when an object was made: after an interruption its key alone must tell."""
+    """Return "" for types whose API reports no creation time; recovery then relies on the natural key alone."""
     return ""
 
 
@@ -140,11 +141,11 @@ OWN: Mapping[str, Callable[[Api], str]] = {
 
 @dataclass(frozen=True)
 class Kind:
-    """One resource type.
+    """Spec of one OpenStack resource type.
 
-    `natural_key` are the inputs by which an object of an interrupted create is found; one that is not given is, where
-    `own` says so, the token's. `made` tells when the API says that an object was made. `exclusive` are pairs of inputs
-    that can't be given together.
+    `natural_key` lists the inputs that identify the object of an interrupted create. If one is unset, `token_defaults`
+    may supply it from the token's scope. `creation_time` returns the creation time reported by the API. `exclusive`
+    lists pairs of mutually exclusive inputs.
     """
 
     type: str
@@ -168,12 +169,12 @@ class Kind:
 
     @cached_property
     def plural(self) -> str:
-        """The key of lists: the collection's last word in snake case."""
+        """The key of list responses: the last segment of the collection path, in snake case."""
         return self.path.rsplit("/", 1)[-1].replace("-", "_")
 
     @cached_property
     def meta(self) -> str:
-        """The timeouts as the bridged provider keeps them in state, "" for a type without."""
+        """The timeouts in the bridged provider's state format, or "" if the type has none."""
         if not self.minutes:
             return ""
         told = ",".join(f'"{verb}":{minutes * _MINUTE}' for verb, minutes in sorted(self.minutes.items()))

@@ -13,7 +13,7 @@ from stacks.engine.openstack.types.storage import volume_status
 from stacks.engine.provider import RefusedByApi
 
 _FLAVOR_VERSION = "2.61"
-"""From here on a flavor shows its description and extra specs."""
+"""The first microversion in which a flavor includes its description and extra specs."""
 _GROUP_VERSION = "2.64"
 _KEYPAIR_VERSION = "2.10"
 _ATTACH_TAG_VERSION = "2.49"
@@ -69,13 +69,13 @@ def _delete_keypair(api: Api, id_: str, inputs: Inputs) -> None:
 
 
 def _keypair_outputs(raw: Raw, _inputs: Inputs) -> Outputs:
-    """Return the private key only where there is one: the API tells it once, so a read must not blank it."""
+    """Include the private key only if present: the API returns it only once, so a read must not clear it."""
     shown = {"fingerprint": raw["fingerprint"]}
     return {**shown, "privateKey": raw["private_key"]} if raw.get("private_key") else shown
 
 
 def _lost_key(_raw: Raw, inputs: Inputs) -> str:
-    return "" if inputs.get("publicKey") else "its private key was told once, to a run that was interrupted"
+    return "" if inputs.get("publicKey") else "its private key was returned only once, to a run that was interrupted"
 
 
 def _server_group_body(_api: Api, inputs: Inputs, body: Raw) -> Raw:
@@ -113,7 +113,7 @@ def _attach(api: Api, inputs: Inputs) -> Raw:
     body |= {name: inputs[name] for name in ("device", "tag") if inputs.get(name)}
     version = _MULTIATTACH_VERSION if inputs.get("multiattach") else _ATTACH_TAG_VERSION if "tag" in body else ""
     path = f"/servers/{inputs['instanceId']}/os-volume_attachments"
-    # A server refuses while another task, such as another attachment, is under way.
+    # Nova rejects this while the server has another task in progress, such as another attachment.
     made = api.insist(
         lambda: api.send("POST", "compute", path, {"volumeAttachment": body}, version=version), CONFLICT_SECONDS
     )

@@ -1,4 +1,4 @@
-"""Keystone: projects, users, groups, roles, and who has which role where."""
+"""Keystone: projects, users, groups, roles, role assignments and group memberships."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from stacks.engine.openstack.rows import Change, Inputs, Kind, Property, Raw, Sp
 from stacks.engine.openstack.types.properties import DESCRIPTION, NAME, REGION
 
 _FRESH_SECONDS = 5.0
-"""How long another node of Keystone, or another connection to its database, may not know what was just made."""
+"""How long a new object may be invisible to another Keystone node or database connection."""
 _REVOKED_SECONDS = 1.1
-"""A new password ends the tokens of the account by whole seconds: one that is given in the same second is refused."""
+"""Wait after a password change: revocation has 1 s resolution, so a token issued in the same second is rejected."""
 _USER_OPTIONS = {
     "ignoreChangePasswordUponFirstUse": "ignore_change_password_upon_first_use",
     "ignoreLockoutFailureAttempts": "ignore_lockout_failure_attempts",
@@ -24,7 +24,7 @@ _USER_OPTIONS = {
 
 
 def _delete_project(api: Api, id_: str, _inputs: Inputs) -> None:
-    """Delete the project, and the security group `default` that Neutron made for it and would keep for ever."""
+    """Delete the project and its `default` security group, which Neutron would otherwise leave behind."""
     api.insist(lambda: api.delete("identity", f"/projects/{id_}"), CONFLICT_SECONDS)
     if not api.offers("network"):
         return
@@ -68,7 +68,7 @@ def _membership_path(membership: Inputs) -> str:
 
 
 def _link(names: tuple[str, ...], path: Callable[[Inputs], str]) -> Special:
-    """Return the verbs of a link between objects: it has no body, and its id is made of theirs."""
+    """Return the hooks for an association between objects. It has no body, and its ID joins the objects' IDs."""
 
     def named(id_: str) -> Raw:
         return dict(zip(names, id_.split("/"), strict=True))
@@ -95,7 +95,7 @@ def _link_kind(
     path: Callable[[Inputs], str],
     exclusive: tuple[tuple[str, str], ...] = (),
 ) -> Kind:
-    """Return the row of a link between the objects whose ids `names` hold."""
+    """Return the type spec for an association between the objects whose IDs are in the inputs `names`."""
     return Kind(
         type_,
         "identity",

@@ -29,7 +29,7 @@ def _properties(raw: Raw) -> dict[str, str]:
 
 
 def _wanted_properties(raw: Raw, inputs: Inputs) -> Any:
-    """Return the properties that the program names: the service adds its own."""
+    """Return only the properties that the program sets, because Glance adds its own."""
     there, wanted = _properties(raw), inputs.get("properties")
     return there if wanted is None else {key: there[key] for key in wanted if key in there}
 
@@ -41,7 +41,7 @@ def _create(api: Api, inputs: Inputs) -> Raw:
 
 
 def _upload(api: Api, raw: Raw, inputs: Inputs) -> Raw:
-    """Send the file and wait until the image can be used; its checksum must be that of the file."""
+    """Upload the file, wait until the image is active and verify its checksum."""
     path, source = f"/images/{raw['id']}", str(inputs["localFilePath"])
     api.send("PUT", "image", f"{path}/file", upload=source, content_type="application/octet-stream")
 
@@ -53,7 +53,7 @@ def _upload(api: Api, raw: Raw, inputs: Inputs) -> Raw:
 
     image = api.poll(probe, f"upload of image {raw['name']}")
     if inputs.get("verifyChecksum", True) and image["checksum"] != _md5(source):
-        raise RefusedByApi(422, f"site {api.site}: image {raw['name']} arrived damaged: its checksum is not {source}'s")
+        raise RefusedByApi(422, f"site {api.site}: the checksum of uploaded image {raw['name']} differs from {source}")
     return image
 
 
@@ -91,7 +91,7 @@ def _find(api: Api, inputs: Inputs) -> list[Raw]:
 
 
 def _of_same_content(api: Api, inputs: Inputs) -> list[Raw]:
-    """Return the images of this name that hold what the file holds: with another content it is another image."""
+    """Return the images with this name whose checksum matches the local file or is not set yet."""
     named = _find(api, inputs)
     content = _md5(str(inputs["localFilePath"])) if named else ""
     return [raw for raw in named if raw.get("checksum") in {None, content}]
@@ -116,7 +116,7 @@ IMAGE = Kind(
         Property("diskFormat", force_new=True),
         Property("imageId", api="id", force_new=True, computed=True),
         Property("localFilePath", api="", force_new=True, echo=True),
-        # The bridged provider keeps this default in every state, and would see a change without it.
+        # The bridged provider stores this default in every state and would report a change if it were missing.
         Property("imageCachePath", api="", echo=True, default=_CACHE, same=lambda _: None),
         Property("minDiskGb", int, api="min_disk"),
         Property("minRamMb", int, api="min_ram"),

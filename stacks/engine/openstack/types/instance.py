@@ -40,7 +40,7 @@ def _built(api: Api, raw: Raw, inputs: Inputs) -> Raw:
 
 
 def _shown(api: Api, server: Raw, inputs: Inputs, *, made: bool = False) -> Raw:
-    """Return the server with the cards that it does not show itself."""
+    """Return the server with its NIC details added, which Nova's server object lacks."""
     return {**server, "cards": shown_cards(api, server, inputs, made=made)}
 
 
@@ -50,7 +50,7 @@ def _read(api: Api, id_: str, inputs: Inputs) -> Raw | None:
 
 
 def _find(api: Api, inputs: Inputs) -> list[Raw]:
-    # Nova takes the name for a regular expression: it only narrows the list.
+    # Nova treats the name as a regular expression, so the result must be filtered again.
     servers = api.get("compute", "/servers/detail", {"name": inputs["name"]}, version=VERSION)["servers"]
     mine = api.project_id
     return [raw for raw in servers if raw["name"] == inputs["name"] and raw["tenant_id"] == mine]
@@ -79,7 +79,7 @@ def _settled(api: Api, raw: Raw, inputs: Inputs) -> Raw:
 
 
 def _group_names(raw: Raw, _inputs: Inputs) -> list[str]:
-    """Return each group once: Nova repeats those of every port."""
+    """Return the distinct security group names. Nova repeats them for each port."""
     return sorted({group["name"] for group in raw.get("security_groups") or []})
 
 
@@ -89,7 +89,7 @@ def _wanted_tags(raw: Raw, inputs: Inputs) -> Any:
 
 
 def _hashed(_raw: Raw, inputs: Inputs) -> str:
-    """Return user data as the bridged provider keeps it in state."""
+    """Return the hash of the user data, which is how the bridged provider stores it in the state."""
     return _hash(inputs.get("userData") or "")
 
 
@@ -106,12 +106,12 @@ def _image(raw: Raw, _inputs: Inputs) -> str:
 
 
 def _power(raw: Raw, _inputs: Inputs) -> str:
-    """Return the state that lasts; what passes, like a reboot, leaves a server active."""
+    """Return the stable power state. Transient states, such as a reboot, count as active."""
     return str(raw["status"]).lower() if raw["status"] in AT_REST else "active"
 
 
 def _zone(value: Any) -> Any:
-    """Return the zone of `zone:host`: the host is a wish that the API does not show."""
+    """Return the zone of `zone:host`. The API does not return the requested host."""
     return plain(value.split(":")[0] if isinstance(value, str) else value)
 
 
@@ -126,8 +126,8 @@ def _outputs(raw: Raw, _inputs: Inputs) -> Outputs:
     }
 
 
-def _forced(name: str, type_: type = str, **rest: Any) -> Property:
-    return Property(name, type_, api="", force_new=True, echo=True, **rest)
+def _forced(name: str, type_: type = str) -> Property:
+    return Property(name, type_, api="", force_new=True, echo=True)
 
 
 INSTANCE = Kind(
@@ -155,7 +155,7 @@ INSTANCE = Kind(
         Property("adminPass", api="", echo=True),
         Property("keyPair", api="key_name", force_new=True),
         _forced("blockDevices", list),
-        _forced("schedulerHints", list, same=as_set),
+        Property("schedulerHints", list, api="", force_new=True, echo=True, same=as_set),
         Property("stopBeforeDestroy", bool, api="", echo=True),
         Property("forceDelete", bool, api="", echo=True),
         Property("powerState", default="active", same=folded, read=_power),

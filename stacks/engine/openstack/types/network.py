@@ -1,4 +1,4 @@
-"""Neutron: networks, subnets, security groups and rules, quotas, sharing."""
+"""Neutron: networks, subnets, security groups and rules, quotas and RBAC policies."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _segments(raw: Raw, _inputs: Inputs) -> list[Raw]:
 
 
 def _network_body(_api: Api, inputs: Inputs, body: Raw) -> Raw:
-    """One segment goes into the network itself: not every mechanism has the multi-segment extension."""
+    """Add the segments to the body. A single one is set inline, as not every driver has the multi-segment extension."""
     segments = [
         {api: segment[name] for name, api in _SEGMENT.items() if segment.get(name) not in {None, ""}}
         for segment in inputs.get("segments") or []
@@ -70,7 +70,7 @@ def _update_subnet(api: Api, change: Change) -> Raw:
 
 
 def _overlap(old: Inputs, new: Inputs) -> bool:
-    """Neutron refuses overlapping subnets in one network."""
+    """Return whether the old and new subnets may overlap in one network, which Neutron rejects."""
     if old.get("networkId") != new.get("networkId"):
         return False
     try:
@@ -87,7 +87,7 @@ def _finish_group(api: Api, raw: Raw, inputs: Inputs) -> Raw:
 
 
 def _same_rule(old: Inputs, new: Inputs) -> bool:
-    """Neutron refuses a rule that differs from another by its description alone."""
+    """Return whether two rules differ at most in their description, which Neutron rejects as a duplicate."""
     return all(old.get(name) == new.get(name) for name in _RULE_KEY)
 
 

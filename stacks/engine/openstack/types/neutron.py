@@ -1,4 +1,4 @@
-"""What Neutron's types have alike."""
+"""Properties shared by Neutron resource types."""
 
 from __future__ import annotations
 
@@ -16,4 +16,4 @@ UNNAMED = (REGION, DESCRIPTION, TENANT, VALUE_SPECS, TAGS)
 NAMED = (NAME, *UNNAMED)
 TEN_MINUTES: Mapping[str, int] = {"create": 10, "delete": 10}
 FIXED_ADDRESS = {"subnetId": "subnet_id", "ipAddress": "ip_address"}
-"""The keys of a fixed address with their API names."""
+"""Maps the keys of a fixed IP to their API names."""

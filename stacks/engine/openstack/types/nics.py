@@ -1,4 +1,4 @@
-"""Nova: a server's network cards, as asked for and as they became."""
+"""Nova: the requested and actual NICs of a server."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _KIND = "OS-EXT-IPS:type"
 
 
 def wanted_cards(api: Api, inputs: Inputs) -> list[Raw]:
-    """Return what Nova is sent as `networks`; a network given by name is looked up."""
+    """Return the `networks` value of a server create request. Network names are resolved to IDs."""
     return [_wanted(api, network) for network in inputs.get("networks") or []]
 
 
@@ -29,22 +29,22 @@ def _wanted(api: Api, network: Mapping[str, Any]) -> Raw:
 def _network_id(api: Api, name: str) -> str:
     found = api.get("network", "/networks", {"name": name, "fields": "id"})["networks"]
     if len(found) != 1:
-        raise RefusedByApi(404, f"site {api.site}: {len(found)} networks are named {name}; one is needed")
+        raise RefusedByApi(404, f"site {api.site}: {len(found)} networks are named {name}; expected exactly one")
     return str(found[0]["id"])
 
 
 def _network_of(api: Api, network: Mapping[str, Any]) -> str:
-    """Return the id of a wanted network, empty where only its name is known."""
+    """Return the ID of a requested network, or "" if only its name is known."""
     if network.get("uuid") or not network.get("port"):
         return str(network.get("uuid") or "")
-    # Neutron tells it at a fifth of what it takes to have Nova list the server's cards.
+    # Asking Neutron takes a fifth of the time that Nova needs to list the server's interfaces.
     return str(api.get("network", f"/ports/{network['port']}", {"fields": "network_id"})["port"]["network_id"])
 
 
 def shown_cards(api: Api, server: Raw, inputs: Inputs, *, made: bool = False) -> list[Raw]:
-    """Return the `networks` output: one per wanted card, in the order of the program.
+    """Return the `networks` output: one entry per requested NIC, in the program's order.
 
-    A server just `made` has the port it was given; later somebody may have put another in its place.
+    A server that was `just_created` is known to have its requested port. Later, someone may have replaced the port.
     """
     cards, wanted = _cards(server), inputs.get("networks") or []
     if not wanted or not cards:
@@ -63,7 +63,7 @@ def _ids(interface: Mapping[str, Any]) -> Raw:
 
 
 def _take(network: Mapping[str, Any], left: list[Raw]) -> list[Raw]:
-    """Return the card that belongs to a wanted network, and take it out of those left; none if it is not there."""
+    """Remove the NIC of a requested network from `remaining` and return it in a list, which is empty if none fits."""
     keys = {"port": "portId", "uuid": "uuid", "name": "name"}
     asked = next(((keys[name], network[name]) for name in keys if network.get(name)), None)
     for card in left:
@@ -86,7 +86,7 @@ def _card(network: Mapping[str, Any], card: Mapping[str, Any]) -> Raw:
 
 
 def _cards(server: Raw) -> list[Raw]:
-    """Return one card per MAC with its fixed addresses, in Nova's order."""
+    """Return one NIC per MAC address with its fixed IPs, in Nova's order."""
     cards: dict[str, Raw] = {}
     for name, shown in (server.get("addresses") or {}).items():
         for item in shown:
@@ -99,7 +99,7 @@ def _cards(server: Raw) -> list[Raw]:
 
 
 def access_addresses(server: Raw, cards: list[Raw]) -> Outputs:
-    """Return where to reach the server: the card of the access network, else the first."""
+    """Return the server's access IPs, from the NIC on the access network or else from the first NIC."""
     preferred = sorted(cards, key=lambda card: not card["accessNetwork"])
     return {
         output: next((card[key] for card in preferred if card[key]), server.get(own) or "")

@@ -1,4 +1,4 @@
-"""Nova: why no host took a server."""
+"""Nova: explains why a server could not be scheduled."""
 
 from __future__ import annotations
 
@@ -9,37 +9,37 @@ from stacks.engine.openstack.rows import Inputs
 from stacks.engine.provider import AnswerLost, RefusedByApi
 
 _SAYINGS = ("No valid host", "Exhausted all hosts", "nti-affinity instance group policy")
-"""What Nova says when its scheduler found none, or when the last of those it found did not work out."""
+"""Nova's messages when the scheduler finds no host, or when the build fails on every candidate host."""
 _GROUP_VERSION = "2.64"
 _APART = "anti-affinity"
 
 
 def no_host(api: Api, inputs: Inputs, message: str) -> OutsideFailed | None:
-    """Return the likely reason for people, None when the failure is another."""
+    """Return a user-facing error with the likely cause of a scheduling failure, or None for other failures."""
     if not any(saying in message for saying in _SAYINGS):
         return None
     apart = _kept_apart(api, inputs)
     if apart > 1:
         what = Text(
-            f"no host takes the server: it is one of {apart} that must each have a host of their own,"
-            f" and the site has fewer than {apart} with room",
+            f"the server cannot be scheduled: its anti-affinity group has {apart} servers,"
+            f" and the site has fewer than {apart} hypervisors with free capacity",
             f"没有主机可容纳该服务器：它属于须各占一台主机的 {apart} 台服务器之一，而该中心有余量的主机不足 {apart} 台",
         )
         fix = Text(
-            "add hypervisors (`openstack hypervisor list`), or place fewer of them at this site in the topology",
+            "add hypervisors (`openstack hypervisor list`), or place fewer such servers at the site in the topology",
             "请增加计算节点（`openstack hypervisor list`），或在拓扑中减少其在该中心的数量",
         )
     else:
-        what = Text("no host of the site has room for the server", "该中心没有主机可容纳该服务器")
+        what = Text("no hypervisor at the site has capacity for the server", "该中心没有计算节点可容纳该服务器")
         fix = Text(
-            "free some, or give it a smaller flavor in the topology (`openstack hypervisor list --long`)",
+            "free up capacity, or choose a smaller flavor in the topology (see `openstack hypervisor list --long`)",
             "请释放资源，或在拓扑中使用较小的规格（`openstack hypervisor list --long`）",
         )
-    return OutsideFailed(what, where=api.site, fix=fix)
+    return OutsideFailed(what, code="server-unschedulable", where=api.site, fix=fix)
 
 
 def _kept_apart(api: Api, inputs: Inputs) -> int:
-    """Return how many servers must be on hosts of their own with this one, 0 when none must or nobody says."""
+    """Return the size of the server's anti-affinity group, or 0 if it has none or the lookup fails."""
     hints = inputs.get("schedulerHints") or []
     group = next((str(hint["group"]) for hint in hints if hint.get("group")), "")
     try:

@@ -1,4 +1,4 @@
-"""Neutron: ports and floating addresses."""
+"""Neutron: ports and floating IPs."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def _update_port(api: Api, change: Change) -> Raw:
 
 
 def _dhcp_changes(change: Change) -> list[Raw]:
-    """Return the wanted options, and those to forget with a null value, as Neutron wants it."""
+    """Return the desired DHCP options, plus the removed ones with a null value, as Neutron requires."""
     row = PORT.by_name["extraDhcpOptions"]
     wanted = row.encode(change.new.get(row.name) or [])
     kept = {option["opt_name"] for option in wanted}
@@ -70,18 +70,18 @@ def _binding(raw: Raw, inputs: Inputs) -> Raw | None:
 
 
 def _bound(wanted: Any, shown: Any) -> bool:
-    """Return whether the binding is as wanted; the profile is JSON, spelled as one likes."""
+    """Return whether the port binding matches the input. Profiles are compared as parsed JSON."""
     told = {**wanted, "profile": json.loads(wanted.get("profile") or "{}")}
     return covers(told, {**shown, "profile": json.loads(shown.get("profile") or "{}")})
 
 
 def _wanted_groups(raw: Raw, inputs: Inputs) -> Any:
-    """Return the port's groups where the program names some; else the API puts `default` on it."""
+    """Return the port's security groups, or None if the program sets none (Neutron then assigns `default`)."""
     return None if inputs.get("securityGroupIds") is None else raw.get("security_groups") or []
 
 
 def _wanted_addresses(raw: Raw, inputs: Inputs) -> Any:
-    """Return the fixed addresses with what the program says of each; all of each when they are not as it says."""
+    """Return the fixed IPs as the program declares them if they match, otherwise the actual ones in full."""
     wanted = inputs.get("fixedIps")
     shown = [{name: ip.get(api) for name, api in FIXED_ADDRESS.items()} for ip in raw.get("fixed_ips") or []]
     if wanted is None or len(shown) != len(wanted):
@@ -109,23 +109,23 @@ def _port_outputs(raw: Raw, inputs: Inputs) -> Outputs:
 
 
 def _same_addresses(old: Inputs, new: Inputs) -> bool:
-    """Return whether both ports name an address or MAC: the old one may hold it."""
+    """Return whether the old and new ports request the same IP or MAC address."""
     named = [old.get("macAddress"), *(ip.get("ipAddress") for ip in old.get("fixedIps") or [])]
     wanted = [new.get("macAddress"), *(ip.get("ipAddress") for ip in new.get("fixedIps") or [])]
     return bool({value for value in named if value} & {value for value in wanted if value})
 
 
 def _pool_id(api: Api, pool: str) -> str:
-    """Return the id of the external network of this name or id."""
+    """Return the ID of the external network with this name or ID."""
     found = api.get("network", "/networks", {"name": pool, "router:external": "true", "fields": "id"})["networks"]
     found = found or api.get("network", "/networks", {"id": pool, "fields": "id"})["networks"]
     if len(found) != 1:
-        raise RefusedByApi(404, f"site {api.site}: {len(found)} external networks are named {pool}; one is needed")
+        raise RefusedByApi(404, f"site {api.site}: expected one external network named {pool}, found {len(found)}")
     return str(found[0]["id"])
 
 
 def _floating_body(api: Api, inputs: Inputs, body: Raw) -> Raw:
-    """Put the pool's id in the place of its name; with several subnets the first is asked."""
+    """Add the pool's network ID to the request body. If several subnets are given, the first is used."""
     subnet = {"subnet_id": inputs["subnetIds"][0]} if inputs.get("subnetIds") else {}
     return body | subnet | {"floating_network_id": _pool_id(api, inputs["pool"])}
 
@@ -147,7 +147,7 @@ def _floating_of_pool(api: Api, inputs: Inputs) -> list[Raw]:
 
 
 def _find_floating(api: Api, inputs: Inputs) -> list[Raw]:
-    """A floating address has no name: its description and pool, and what else the program says, tell it apart."""
+    """Find floating IPs by description, pool and the other inputs, because they have no name."""
     query = {
         "floating_network_id": _pool_id(api, inputs["pool"]),
         "tenant_id": inputs.get("tenantId") or api.project_id,
@@ -231,7 +231,7 @@ FLOATING_IP = Kind(
 def _associate(api: Api, inputs: Inputs) -> Raw:
     found = api.get("network", "/floatingips", {"floating_ip_address": inputs["floatingIp"]})["floatingips"]
     if len(found) != 1:
-        raise RefusedByApi(404, f"site {api.site}: there is no floating address {inputs['floatingIp']}")
+        raise RefusedByApi(404, f"site {api.site}: floating IP {inputs['floatingIp']} does not exist")
     return _point(api, found[0]["id"], inputs)
 
 

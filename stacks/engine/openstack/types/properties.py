@@ -1,4 +1,4 @@
-"""Properties that types of several services have."""
+"""Properties shared by the resource types of several services."""
 
 from __future__ import annotations
 

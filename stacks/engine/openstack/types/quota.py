@@ -1,4 +1,4 @@
-"""Quotas: no objects of their own; making one sets limits, deleting it puts the defaults back."""
+"""Quotas as resources: creating one sets the limits, and deleting it restores the defaults."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ _TEN_MINUTES = {"create": 10, "update": 10, "delete": 10}
 def quota_kind(
     type_: str, service: str, path: str, key: str, names: tuple[str, ...], *, everywhere: bool = True
 ) -> Kind:
-    """Return the row of a service's quotas; `names` are its limits, the id is project/region.
+    """Return the type spec for a service's quotas. `names` are its limits, and the ID is `project/region`.
 
-    A site may lack a service that is not `everywhere`: there nothing can be used, so nothing is asked.
+    If the service is not `required` and a site lacks it, there is nothing to limit and no request is sent.
     """
     limits = tuple(Property(name, int, computed=True) for name in names)
 
@@ -73,7 +73,7 @@ def _project(id_: str) -> str:
 
 
 def _unless_gone(api: Api, project: str, call: Callable[[], Any]) -> Any:
-    """Return what `call` returns, None where the project itself is no more: Nova then answers 400, not 404."""
+    """Return the result of `call`, or None if the project was deleted, for which Nova returns 400 instead of 404."""
     try:
         return call()
     except RefusedByApi as refused:

@@ -90,7 +90,7 @@ def _find_interface(api: Api, inputs: Inputs) -> list[Raw]:
 
 
 def _made_with_its_port(raw: Raw, inputs: Inputs) -> str:
-    """Return when the interface was made; one on a port that the program names is younger than its port."""
+    """Return the interface's creation time, or "" if it uses an existing port, whose timestamp is older."""
     return "" if inputs.get("portId") else created_at(raw, inputs)
 
 
@@ -115,7 +115,7 @@ def _shown_route(router: str, route: Raw) -> Raw:
 
 
 def _rewrite(api: Api, router: str, *, add: tuple[Raw, ...] = (), remove: tuple[Raw, ...] = ()) -> None:
-    """Change a router's routes: the API only takes the whole list."""
+    """Add or remove routes of a router. The API accepts only the complete list."""
     path = f"/routers/{router}"
     with lock_of(f"router {router}"):
         routes = api.get("network", path, {"fields": "routes"})["router"]["routes"]

@@ -1,4 +1,4 @@
-"""Nova: what is asked for when a server is created."""
+"""Nova: builds the request that creates a server."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def image_id(api: Api, inputs: Inputs) -> str:
 
 def _only(found: list[str], api: Api, what: str) -> str:
     if len(found) != 1:
-        raise RefusedByApi(404, f"site {api.site}: {len(found)} {what}; one is needed")
+        raise RefusedByApi(404, f"site {api.site}: {len(found)} {what}; expected exactly one")
     return found[0]
 
 
@@ -84,12 +84,12 @@ def create_server(api: Api, inputs: Inputs) -> Raw:
 
 
 def _any_network(inputs: Inputs) -> str:
-    """From 2.37 on Nova wants to be told to choose a network."""
+    """Return the default `networks` value. From microversion 2.37, Nova requires an explicit "auto"."""
     return "" if _create_version(inputs) == VERSION else "auto"
 
 
 def _create_version(inputs: Inputs) -> str:
-    """Return the lowest microversion that knows all that is asked for."""
+    """Return the lowest microversion that supports all the inputs."""
     if any(device.get("volumeType") for device in inputs.get("blockDevices") or []):
         return _VOLUME_TYPE_VERSION
     if inputs.get("tags"):
@@ -98,7 +98,7 @@ def _create_version(inputs: Inputs) -> str:
 
 
 def _encoded(user_data: str | None) -> str | None:
-    """Return user data in base64, once: the program may have encoded it already."""
+    """Return the user data in base64, unless the program has already encoded it."""
     if not user_data:
         return None
     try:

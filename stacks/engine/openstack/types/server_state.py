@@ -1,4 +1,4 @@
-"""Nova: what state a server is in, and bringing it into another."""
+"""Nova: reads, waits for and changes a server's status."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from stacks.engine.openstack.rows import Raw
 from stacks.engine.provider import RefusedByApi
 
 VERSION = "2.26"
-"""Servers show their tags, and still the id of their flavor."""
+"""A microversion in which a server includes its tags and still includes its flavor ID."""
 
 _GONE = frozenset({"DELETED", "SOFT_DELETED"})
 _SLEEP = {"SHUTOFF": "os-stop", "PAUSED": "pause", "SHELVED_OFFLOADED": "shelve"}
@@ -24,13 +24,13 @@ def get_server(api: Api, id_: str) -> Raw | None:
 
 
 def wait_for(api: Api, id_: str, wanted: Iterable[str], what: str) -> Raw:
-    """Return the server once its status is one of `wanted`; RefusedByApi with its fault when it goes to ERROR."""
+    """Wait until the server has a `wanted` status and return it. Raises ApiRejected if it goes to ERROR."""
     targets = frozenset(wanted)
 
     def probe() -> Raw | None:
         server = get_server(api, id_)
         if server is None:
-            raise RefusedByApi(404, f"site {api.site}: server {id_} went away during its {what}")
+            raise RefusedByApi(404, f"site {api.site}: server {id_} disappeared during its {what}")
         if server["status"] == "ERROR" and "ERROR" not in targets:
             raise RefusedByApi(500, f"site {api.site}: server {server['name']} went to ERROR: {fault(server)}")
         return server if server["status"] in targets and not _busy(server) else None
@@ -39,12 +39,12 @@ def wait_for(api: Api, id_: str, wanted: Iterable[str], what: str) -> Raw:
 
 
 def wait_at_rest(api: Api, id_: str) -> Raw:
-    """Return the server once nothing is being done to it, in whatever state it is then."""
+    """Wait until the server is in any stable status with no task in progress, and return it."""
     return wait_for(api, id_, AT_REST, "creation")
 
 
 def wait_gone(api: Api, id_: str) -> None:
-    """Return when the server is gone; RefusedByApi with its fault when its deletion failed."""
+    """Wait until the server is deleted. Raises ApiRejected with its fault if the deletion fails."""
 
     def probe() -> bool | None:
         server = get_server(api, id_)
@@ -56,13 +56,13 @@ def wait_gone(api: Api, id_: str) -> None:
 
 
 def set_power(api: Api, server: Raw, wanted: str) -> Raw:
-    """Bring a server to `wanted`: active, shutoff, paused or shelved_offloaded."""
+    """Set a server's power state to `wanted`: active, shutoff, paused or shelved_offloaded."""
     target, now = wanted.upper(), server["status"]
     if target == now:
         return server
     action = _SLEEP.get(target) or _WAKE.get(now)
     if action is None:
-        raise RefusedByApi(409, f"site {api.site}: server {server['name']} is {now} and can't become {target}")
+        raise RefusedByApi(409, f"site {api.site}: server {server['name']} cannot change from {now} to {target}")
     act(api, server["id"], {action: None})
     return wait_for(api, server["id"], (target,), f"change to {target}")
 

@@ -15,7 +15,7 @@ _RUNNING = ("ACTIVE", "SHUTOFF")
 
 
 def update_server(api: Api, change: Change) -> Raw:
-    """Carry out each change that is not there yet, in a fixed order; return the server."""
+    """Apply the changes in a fixed order and return the server."""
     for names, step in _STEPS.items():
         if change.changed & set(names):
             step(api, change)
@@ -39,7 +39,7 @@ def _power(api: Api, change: Change) -> None:
 
 
 def _metadata(api: Api, change: Change) -> None:
-    """Forget the keys that the program gave up; keys that others set stay."""
+    """Update the metadata: delete keys removed from the program, and keep keys set by others."""
     wanted, path = change.new.get("metadata") or {}, f"/servers/{change.id}/metadata"
     for key in (change.old.get("metadata") or {}).keys() - wanted.keys():
         api.delete("compute", f"{path}/{quote(key, safe='')}")
@@ -62,8 +62,8 @@ def _password(api: Api, change: Change) -> None:
 
 
 def _resize(api: Api, change: Change) -> None:
-    """Resize and confirm; a resize that an interruption left unconfirmed is confirmed."""
-    # An interrupted run may have left the resize under way.
+    """Resize the server and confirm. Also confirms a resize that an interrupted run left unconfirmed."""
+    # An interrupted run may have left a resize in progress.
     server = wait_for(api, change.id, ("VERIFY_RESIZE", *_RUNNING), "resize")
     wanted = flavor_id(api, change.new)
     if server["flavor"]["id"] != wanted:
@@ -73,8 +73,8 @@ def _resize(api: Api, change: Change) -> None:
         act(api, change.id, {"confirmResize": None})
         server = wait_for(api, change.id, _RUNNING, "resize")
     if server["flavor"]["id"] != wanted:
-        # Nova takes some resizes back on its own, such as one to a smaller disk.
-        raise RefusedByApi(409, f"site {api.site}: server {server['name']} kept its size: {fault(server)}")
+        # Nova reverts some resizes itself, such as one to a smaller disk.
+        raise RefusedByApi(409, f"site {api.site}: server {server['name']} was not resized: {fault(server)}")
 
 
 def _rebuild(api: Api, change: Change) -> None:

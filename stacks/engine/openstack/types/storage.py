@@ -21,7 +21,7 @@ _QUOTAS = ("backupGigabytes", "backups", "gigabytes", "groups", "perVolumeGigaby
 
 
 def volume_status(api: Api, id_: str, wanted: frozenset[str]) -> Raw:
-    """Return the volume once its status is one of `wanted`; RefusedByApi when it went wrong or away."""
+    """Wait until the volume has a `wanted` status and return it. Raises ApiRejected if it fails or disappears."""
 
     def probe() -> Raw | None:
         volume = dict(api.get(SERVICE, f"/volumes/{id_}")["volume"])
@@ -39,7 +39,7 @@ def _available(api: Api, raw: Raw, _inputs: Inputs) -> Raw:
 
 
 def _create_volume(api: Api, inputs: Inputs) -> Raw:
-    # Scheduler hints stand beside the volume in the request, not in it.
+    # Scheduler hints are a sibling of `volume` in the request body.
     rows = (row for row in VOLUME.properties if row.key and inputs.get(row.name) is not None)
     body: Raw = {"volume": {row.key: row.encode(inputs[row.name]) for row in rows}}
     hints = (inputs.get("schedulerHints") or [{}])[0]
@@ -61,7 +61,7 @@ def _update_volume(api: Api, change: Change) -> Raw:
 
 
 def _extend(api: Api, change: Change) -> None:
-    """Make the volume larger; one that is so large already was extended before an interruption."""
+    """Extend the volume, unless an interrupted run has already done so."""
     now, wanted = api.get(SERVICE, f"/volumes/{change.id}")["volume"], change.new["size"]
     if now["size"] > wanted:
         raise RefusedByApi(
@@ -77,7 +77,7 @@ def _extend(api: Api, change: Change) -> None:
 
 
 def _retype(api: Api, change: Change) -> None:
-    """Change the type; the API refuses to give a volume the type that it has."""
+    """Change the volume type, unless it is already set: the API rejects a retype to the same type."""
     if api.get(SERVICE, f"/volumes/{change.id}")["volume"]["volume_type"] == change.new["volumeType"]:
         return
     policy = change.new.get("volumeRetypePolicy", "never")
@@ -87,7 +87,7 @@ def _retype(api: Api, change: Change) -> None:
 
 
 def _settled(api: Api, raw: Raw, _inputs: Inputs) -> Raw:
-    """Return the volume of an interrupted create once it is made, or has failed to be."""
+    """Wait until the volume of an interrupted create is ready or has failed, and return it."""
 
     def probe() -> Raw | None:
         volume = dict(api.get(SERVICE, f"/volumes/{raw['id']}")["volume"])

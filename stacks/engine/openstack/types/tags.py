@@ -1,4 +1,4 @@
-"""Tags of Neutron objects: a call of their own after the object exists."""
+"""Tags of Neutron objects, which are set by a separate call after creation."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def all_tags(raw: Raw, _inputs: Inputs) -> Outputs:
 
 
 def set_tags(path: str) -> Callable[[Api, Raw, Inputs], Raw]:
-    """Return the step after a create that gives the new object of this collection its tags."""
+    """Return a hook that tags a newly created object of this collection."""
 
     def finish(api: Api, raw: Raw, inputs: Inputs) -> Raw:
         tags = inputs.get("tags")
@@ -32,7 +32,7 @@ def set_tags(path: str) -> Callable[[Api, Raw, Inputs], Raw]:
 
 
 def update_with_tags(path: str, key: str) -> Callable[[Api, Change], Raw]:
-    """Return the update of a Neutron object with tags."""
+    """Return an update hook for a Neutron object that has tags."""
 
     def update(api: Api, change: Change) -> Raw:
         if "tags" in change.changed:
