@@ -1,4 +1,4 @@
-"""The network process of one site: keeps its edge and routers what Neutron says, for the servers that are booted."""
+"""A site's network agent: keeps the edge and router namespaces in sync with Neutron for the booted servers."""
 
 from __future__ import annotations
 
@@ -23,10 +23,11 @@ from lab.passwords import write_private
 from lab.wan.settle import read_wiring, reroute
 
 GATHER_S = 0.5
-"""How long a nudge waits for others: OpenStack changes many things in a row."""
+"""How long to wait for more change notifications, because OpenStack makes changes in bursts."""
 REST, REST_S = 4.0, 10.0
-"""After a look nudges wait so many times as long as it took, but no longer than this: Neutron, which is asked, has
-other things to do while a city is built. A host that boots is never kept waiting.
+"""After a reconciliation, notifications wait this multiple of its duration, up to this many seconds.
+
+This limits the load on Neutron while a cloud is being deployed. A booting host's sync request never waits.
 """
 LOOK_AGAIN_S = 180.0
 RETRY_S = 1.0
@@ -35,7 +36,7 @@ ASKED_S = 60.0
 
 @dataclass(frozen=True)
 class Spec:
-    """What a site's agent is told at its start; `mark` begins its routers' names, `passwords` is a file."""
+    """Startup configuration of a site's agent. `mark` is the router namespace prefix and `passwords` a file path."""
 
     site: str
     control: str
@@ -51,7 +52,7 @@ class Spec:
 
 
 class Agent:
-    """Looks when nudged, when asked, and every three minutes."""
+    """Reconciles a site's network on a change notification, on a sync request, and every three minutes."""
 
     def __init__(self, spec: Spec) -> None:
         self._spec = spec
@@ -65,7 +66,7 @@ class Agent:
         self._announced: tuple[str, ...] | None = None
 
     def nudge(self, words: str) -> None:
-        """Note that something changed; it counts when one of the words is about what is in force."""
+        """Handle a change notification. It triggers a reconciliation if it names an object that is in use."""
         told = set(words.split())
         with self._state:
             self._told |= {word for word in told if ":" not in word}
@@ -74,7 +75,7 @@ class Agent:
                 self._state.notify_all()
 
     def sync(self) -> bool:
-        """Return when what is there now is in force; False when that takes too long."""
+        """Wait until Neutron's current state has been applied. Return False on timeout."""
         with self._state:
             self._asked += 1
             mine = self._asked
@@ -82,14 +83,14 @@ class Agent:
             return self._state.wait_for(lambda: self._answered >= mine, ASKED_S)
 
     def work(self) -> None:
-        """Look for ever."""
+        """Run the reconciliation loop forever."""
         rest = 0.0
         while True:
             asked = self._wait(rest)
             began = time.monotonic()
             try:
                 self._look()
-            except Exception:  # noqa: BLE001 - whatever Neutron or the kernel refuse now they may grant in a moment
+            except Exception:  # noqa: BLE001 - errors from Neutron or the kernel may be transient, so retry
                 traceback.print_exc()
                 self._again(RETRY_S)
             else:
@@ -99,7 +100,7 @@ class Agent:
             rest = min(REST_S, REST * (time.monotonic() - began))
 
     def _wait(self, rest: float) -> int:
-        """Return the number of the last question once it is time to look again."""
+        """Wait until the next reconciliation is due and return the number of the latest sync request."""
         with self._state:
             self._state.wait_for(self._is_asked, rest)
             self._state.wait_for(lambda: self._nudged or self._is_asked(), LOOK_AGAIN_S)
@@ -126,9 +127,7 @@ class Agent:
         with self._state:
             self._picture = picture
         self._announce(plan.announced)
-        print(
-            f"{len(picture.ports)} port(s) in force after {time.monotonic() - began:.2f} s", file=sys.stderr, flush=True
-        )
+        print(f"applied {len(picture.ports)} port(s) in {time.monotonic() - began:.2f} s", file=sys.stderr, flush=True)
 
     def _announce(self, prefixes: tuple[str, ...]) -> None:
         if prefixes != self._announced:
@@ -152,7 +151,7 @@ def _bound(path: Path, kind: socket.SocketKind) -> socket.socket:
 
 
 def _answer(agent: Agent, line: socket.socket) -> None:
-    """Answer one question: `sync` with `ok` once all is in force, anything else with `what?`."""
+    """Reply to one request: `ok` once a `sync` is applied, `late` if it times out, `what?` to anything else."""
     with line:
         line.settimeout(ASKED_S)
         try:
@@ -160,7 +159,7 @@ def _answer(agent: Agent, line: socket.socket) -> None:
             said = ("ok" if agent.sync() else "late") if word == "sync" else "what?"
             line.sendall(f"{said}\n".encode())
         except OSError:
-            return  # who asked has gone
+            return  # the client disconnected
 
 
 def main() -> None:

@@ -1,4 +1,4 @@
-"""Asks a site's Neutron as its administrator, with a token that is kept as long as it is good."""
+"""Queries a site's Neutron as the administrator, reusing the token until it expires."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ANSWER_S = 15.0
 
 
 class Api:
-    """Works wherever the calling thread is: inside the site's control plane it works for a site that is cut, too."""
+    """A Neutron client that uses the calling thread's network namespace, so it also works inside a site that is cut."""
 
     def __init__(self, address: str, passwords: Path) -> None:
         self._address = address
@@ -25,7 +25,7 @@ class Api:
         self._token = ""
 
     def ask(self, resource: str, filters: Mapping[str, Sequence[str]], fields: Sequence[str]) -> list[dict[str, Any]]:
-        """Return the rows of a resource; OutsideFailed with the wrong answer."""
+        """Return the objects of a Neutron collection. Raises OutsideFailed for an error response."""
         query = urlencode([*((key, value) for key, row in filters.items() for value in row), *_fields(fields)])
         path = f"/v2.0/{resource}?{query}"
         status, body, _ = self._call("neutron", "GET", path, {"X-Auth-Token": self._token or self._login()})
@@ -64,6 +64,8 @@ def _fields(fields: Sequence[str]) -> list[tuple[str, str]]:
 def _checked(service: str, status: int, body: bytes) -> dict[str, Any]:
     if status >= http.client.BAD_REQUEST:
         said = body.decode(errors="replace")[:300]
-        raise OutsideFailed(Text(f"{status} {said}", f"{status} {said}"), where=service)
+        raise OutsideFailed(
+            Text(f"HTTP {status}: {said}", f"HTTP {status}：{said}"), code="lab-edge-query-failed", where=service
+        )
     document: dict[str, Any] = json.loads(body)
     return document

@@ -1,4 +1,4 @@
-"""A site's border: its edge and inner seat, and the lines that join them with the operator and the control plane."""
+"""Creates a site's edge and in-site operator namespaces, and their links to the operator and the control plane."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from lab.namespaces import ensure, inside
 from lab.site import LabSite
 
 OPERATOR, SEAT, CONTROL = "op", "seat", "api"
-"""The edge's interfaces; lines to other sites begin with w-, bridges with br-."""
+"""Interface names at the edge. WAN links are named w-* and bridges br-*."""
 UPLINK = "edge0"
-"""The interface towards the edge, in the control plane and at the seat."""
+"""The name of the interface that faces the edge, in the control plane and in-site operator namespaces."""
 SETTINGS = (
     "net.ipv4.ip_forward=1",
     "net.ipv4.conf.all.rp_filter=0",
@@ -24,13 +24,13 @@ SETTINGS = (
     "net.ipv6.conf.default.disable_ipv6=1",
     "net.bridge.bridge-nf-call-iptables=1",
     "net.bridge.bridge-nf-call-arptables=0",
-    # A connection may pass an edge in one direction only, or go on here after another line was cut.
+    # Routing may be asymmetric, and a connection may move to this edge after another link is cut.
     "net.netfilter.nf_conntrack_tcp_be_liberal=1",
 )
 
 
 def raise_border(site: LabSite) -> None:
-    """Make what is missing of the site's edge, seat and their lines; repeating it changes nothing."""
+    """Create the site's edge and in-site operator namespaces and their links, where missing. Idempotent."""
     ensure(site.edge)
     ensure(site.seat)
     inside(site.edge, "sysctl", "-qw", *SETTINGS)

@@ -1,4 +1,4 @@
-"""Security groups as nft text: pure, in two layers, because this bridge has no connection tracking of its own."""
+"""Renders security groups as an nftables script. It has two layers because the bridge lacks connection tracking."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from lab.edge.picture import SHORT, TAP, Picture, Port, Rule, bridge_name, tap_n
 TABLE = "govcloud_groups"
 PORTS = {"tcp": "tcp", "6": "tcp", "udp": "udp", "17": "udp", "sctp": "sctp", "132": "sctp"}
 ICMP = frozenset({"icmp", "1"})
-NOBODY = "0.0.0.0"  # noqa: S104 - an address that no packet of a server has
+NOBODY = "0.0.0.0"  # noqa: S104 - placeholder that matches no server's packets
 
 
 def render(picture: Picture) -> str:
-    """Return the script that puts the security groups of the booted servers into force, in one transaction.
+    """Return the script that applies the booted servers' security groups in one transaction.
 
-    The bridge layer holds each interface to its own addresses, shuts interfaces nobody knows, and marks packets with
-    the server they go to. The inet layer, which bridged packets reach through br_netfilter, keeps state and applies the
-    rules: sender by bridge and hardware address, receiver by mark. Connections are told apart by bridge.
+    The bridge layer prevents address spoofing, blocks unknown interfaces and marks each packet with its destination
+    server. The inet layer, which bridged packets reach through br_netfilter, tracks connections and applies the rules.
+    It identifies the sender by bridge and MAC address and the receiver by mark. Each bridge has its own conntrack zone.
     """
     ports = sorted(picture.ports, key=lambda port: port.id)
     held = [(number, port) for number, port in enumerate(ports, 1) if port.secured]
@@ -53,7 +53,7 @@ def _marks(held: Sequence[tuple[int, Port]]) -> Iterator[str]:
 
 
 def _own_addresses(port: Port) -> Iterator[str]:
-    """Yield the chain that drops what a server sends under another's name."""
+    """Yield the chain that drops a server's packets with a spoofed source address."""
     macs = ", ".join(sorted({port.mac, *(pair.mac for pair in port.pairs)}))
     own = {fixed.address for fixed in port.fixed} | {pair.address for pair in port.pairs if ":" not in pair.address}
     addresses = ", ".join(sorted(own)) or NOBODY
@@ -102,7 +102,7 @@ def _chain(picture: Picture, port: Port, *, ingress: bool) -> Iterator[str]:
 
 
 def _match(picture: Picture, rule: Rule) -> str | None:
-    """Return what a packet must have to keep a rule; None when nothing can, as a group without members."""
+    """Return the nftables match for a rule, or None if nothing can match, as with an empty remote group."""
     word = "ip saddr" if rule.ingress else "ip daddr"
     parts = []
     if rule.prefix and not rule.prefix.endswith("/0"):
@@ -129,5 +129,5 @@ def _protocol(rule: Rule) -> Iterator[str]:
 
 
 def _word(port: Port) -> str:
-    """Return what a port is called in names of chains."""
+    """Return the port's suffix for chain names."""
     return port.id[:SHORT].replace("-", "_")

@@ -1,4 +1,4 @@
-"""What Neutron says about a site's booted servers and the way to them, as plain data."""
+"""A snapshot of the Neutron objects that a site's booted servers depend on."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from typing import NamedTuple
 
 TAP = "tap"
 SHORT = 11
-"""Characters of an id that a name of an interface has room for."""
+"""The number of characters of an ID that fit in an interface name."""
 
 
 def tap_name(port: str) -> str:
-    """Return the name of the interface that a booted server's port has at the edge."""
+    """Return the name of a booted server port's tap interface at the edge."""
     return f"{TAP}{port[:SHORT]}"
 
 
 def bridge_name(network: str) -> str:
-    """Return the name of the bridge that a network is at the edge."""
+    """Return the name of a network's bridge at the edge."""
     return f"br-{network[:SHORT]}"
 
 
@@ -27,7 +27,7 @@ class Fixed(NamedTuple):
 
 
 class Pair(NamedTuple):
-    """Another address or prefix that a port may send from, with the hardware address it then uses."""
+    """An allowed address pair: an additional IP address or prefix that a port may send from, and its MAC address."""
 
     address: str
     mac: str
@@ -35,7 +35,7 @@ class Pair(NamedTuple):
 
 @dataclass(frozen=True)
 class Port:
-    """A port of a server or a leg of a router; `device` is the router's id."""
+    """A server port or a router port. For a router port, `device` is the router's ID."""
 
     id: str
     network: str
@@ -64,13 +64,13 @@ class Subnet:
 
     @property
     def length(self) -> str:
-        """The length of its prefix."""
+        """The prefix length."""
         return self.cidr.rpartition("/")[2]
 
 
 @dataclass(frozen=True)
 class Router:
-    """`gateway` is the external network; without `translates` its networks are reached by their own addresses."""
+    """A Neutron router. `gateway` is its external network. Without `snat`, its subnets are routed directly."""
 
     id: str
     gateway: str | None
@@ -87,7 +87,7 @@ class Floating:
 
 @dataclass(frozen=True)
 class Rule:
-    """One rule of a security group for IPv4; `first` and `last` are ports, or ICMP's type and code."""
+    """An IPv4 security group rule. `first` and `last` are the port range, or the ICMP type and code."""
 
     group: str
     ingress: bool
@@ -100,9 +100,9 @@ class Rule:
 
 @dataclass(frozen=True)
 class Picture:
-    """Ports of booted servers, the legs of routers that matter to them, and what those stand on.
+    """The ports of booted servers, the router ports that serve them, and the objects that those depend on.
 
-    `members` are the addresses of the groups that rules name as their remote side.
+    `members` maps each remote group used in a rule to its members' addresses.
     """
 
     ports: tuple[Port, ...] = ()
@@ -115,7 +115,7 @@ class Picture:
     members: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def concerns(self) -> frozenset[str]:
-        """Return the words of a nudge that make it worth looking again: ids, and the groups whose members count."""
+        """Return the notification keys that trigger a reconciliation: object IDs and remote group memberships."""
         ids = {port.id for port in (*self.ports, *self.legs)} | {router.id for router in self.routers}
         groups = {group for port in self.ports for group in port.groups}
         return frozenset({*ids, *self.networks, *self.subnets, *groups, *(f"member:{name}" for name in self.members)})

@@ -1,4 +1,4 @@
-"""What a site's network must be: pure, from Neutron's picture to bridges, routers, routes and announcements."""
+"""Computes a site's desired bridges, routers, routes and announced prefixes from a Neutron snapshot. No I/O."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ ROUTER_SHORT = 13
 
 @dataclass(frozen=True)
 class Leg:
-    """An interface of a router: `device` inside its namespace, `plug` at the edge's bridge; addresses with length."""
+    """A router's veth pair: `device` is in its namespace and `peer` on the edge's bridge. Addresses are CIDRs."""
 
     device: str
     plug: str
@@ -25,7 +25,7 @@ class Leg:
 
 @dataclass(frozen=True)
 class RouterPlan:
-    """One router's namespace; `routes` are words for `ip route`, `nat` a script for nft."""
+    """The desired state of a router namespace. `routes` are (prefix, next hop) pairs; `nat` is an nftables script."""
 
     namespace: str
     legs: tuple[Leg, ...]
@@ -35,7 +35,7 @@ class RouterPlan:
 
 @dataclass(frozen=True)
 class SitePlan:
-    """Bridges with the addresses they have at the edge, which tap is on which, routers, routes and announcements."""
+    """A site's desired network: bridges and their addresses, each tap's bridge, routers, routes and announcements."""
 
     bridges: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     taps: Mapping[str, str] = field(default_factory=dict)
@@ -45,7 +45,7 @@ class SitePlan:
 
 
 def plan_site(picture: Picture, mark: str) -> SitePlan:
-    """Return what must be there; `mark` begins the names of the routers' namespaces."""
+    """Return the site's desired network. `prefix` starts the name of each router namespace."""
     routers = tuple(_router(picture, router, mark) for router in sorted(picture.routers, key=lambda r: r.id))
     routes = dict(_routes(picture))
     external = [s.cidr for s in picture.subnets.values() if picture.networks[s.network].external]
@@ -59,7 +59,7 @@ def plan_site(picture: Picture, mark: str) -> SitePlan:
 
 
 def _edge_addresses(picture: Picture, network: str) -> tuple[str, ...]:
-    """Return the edge's own addresses in a network: it is the gateway of those outside the tenants."""
+    """Return the edge's addresses on a network. The edge is the gateway of external networks only."""
     if not picture.networks[network].external:
         return ()
     subnets = [subnet for subnet in picture.subnets.values() if subnet.network == network and subnet.gateway]
@@ -82,7 +82,7 @@ def _router(picture: Picture, router: Router, mark: str) -> RouterPlan:
 
 
 def _subnet_of(picture: Picture, leg: Port) -> Iterator[tuple[str, Subnet]]:
-    """Yield each address of a leg with its subnet, unless that is of another kind or gone."""
+    """Yield each address of a router port with its subnet, skipping IPv6 and deleted subnets."""
     for fixed in leg.fixed:
         if fixed.subnet in picture.subnets:
             yield fixed.address, picture.subnets[fixed.subnet]
@@ -111,7 +111,7 @@ def _leg(picture: Picture, router: Router, leg: Port) -> Leg:
 
 
 def _nat(picture: Picture, router: Router, gateway: Port | None) -> str:
-    """Return the router's translations; floating addresses first, then the gateway's own if it translates."""
+    """Return the router's NAT script: floating IPs first, then SNAT to the gateway address if enabled."""
     floating = sorted((row for row in picture.floating if row.router == router.id), key=lambda row: row.address)
     into = [f"    ip daddr {row.address} dnat to {row.fixed}" for row in floating]
     out = []
@@ -136,7 +136,7 @@ def _nat(picture: Picture, router: Router, gateway: Port | None) -> str:
 
 
 def _routes(picture: Picture) -> Iterator[tuple[str, str]]:
-    """Yield the tenants' subnets with the router they are behind; of two alike the first router's counts."""
+    """Yield each routed tenant subnet with its router's gateway address. For duplicate CIDRs the first router wins."""
     taken = set()
     for router in sorted(picture.routers, key=lambda row: row.id):
         legs = _legs(picture, router)

@@ -1,4 +1,4 @@
-"""Makes one site's edge and routers what the plan says: reads what is there and changes only what differs."""
+"""Applies a network plan to a site's edge and router namespaces, changing only what differs."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ Devices = Mapping[str, Mapping[str, Any]]
 
 
 class Programmer:
-    """Works on one site; remembers which rules it put into force, so that unchanged ones cost nothing."""
+    """Configures one site's network. It caches the applied nftables scripts and skips unchanged ones."""
 
     def __init__(self, edge: str, mark: str) -> None:
         self._edge = edge
@@ -42,7 +42,7 @@ class Programmer:
         return {name for name in self._devices(self._edge) if name.startswith(TAP)}
 
     def program(self, plan: SitePlan, rules: str) -> None:
-        """Put the plan and the security groups into force; the groups first, so that nothing is open for a moment."""
+        """Apply the security groups and then the plan, in that order so that no port is ever unfiltered."""
         self._enforce(self._edge, "groups", rules)
         self._bridges(plan)
         for router in plan.routers:
@@ -90,13 +90,13 @@ class Programmer:
         try:
             _batch(self._edge, [f"link add {bridge} type bridge forward_delay 0"])
         except OutsideFailed:
-            if bridge not in self._devices(self._edge):  # else a host of the network that boots was quicker
+            if bridge not in self._devices(self._edge):  # a booting host may have created it first
                 raise
 
     def _drop_bridges(self, plan: SitePlan) -> None:
-        """Remove the bridges of former networks: one without address may be new, about to get a host, and has a while.
+        """Delete the bridges of removed networks. One without an address may be new, so it gets a grace period.
 
-        Two bridges with one address would lead the routes to the one without hosts.
+        One with an address is deleted at once: a duplicate address could route traffic to the bridge without hosts.
         """
         there, now = self._devices(self._edge), time.monotonic()
         held = {row.get("master") for row in there.values()}
@@ -125,7 +125,7 @@ class Programmer:
         )
 
     def _plug(self, router: RouterPlan) -> None:
-        """Join the router's missing legs with their bridges."""
+        """Create the router's missing veth pairs and attach them to their bridges."""
         edge, there = self._devices(self._edge), self._devices(router.namespace)
         for leg in router.legs:
             if leg.device not in there:
@@ -145,7 +145,7 @@ def _leg_lines(leg: Leg, there: Devices) -> list[str]:
 
 
 def _address_lines(device: str, wanted: Collection[str], there: Devices) -> list[str]:
-    """Return what makes a device's addresses the wanted ones; new ones first, so that one is always there."""
+    """Return the `ip` commands that set a device's addresses. Additions come first, so it always has one."""
     rows: Iterable[Mapping[str, Any]] = there.get(device, {}).get("addr_info", ())
     have = {f"{row['local']}/{row['prefixlen']}" for row in rows if row["family"] == "inet"}
     added = [f"address add {address} dev {device}" for address in wanted if address not in have]

@@ -1,4 +1,4 @@
-"""Reads from Neutron what the booted servers need, and no more: a city has hundreds of ports that nobody booted."""
+"""Reads only the Neutron objects that booted servers need. A cloud has hundreds of ports without a booted server."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.edge.picture import TAP, Fixed, Floating, Network, Pair, Picture, Port,
 
 Row = Mapping[str, Any]
 Ask = Callable[[str, Mapping[str, Sequence[str]], Sequence[str]], Sequence[Row]]
-"""Resource, filters and fields to rows."""
+"""Lists Neutron objects, given the collection, filters and fields."""
 
 AT_ONCE = 60
 THREADS = 4
@@ -22,20 +22,20 @@ GATEWAY, INTERFACE = "network:router_gateway", "network:router_interface"
 
 
 class Reader:
-    """Asks one site's Neutron; remembers which ports the names of interfaces stand for."""
+    """Reads snapshots from one site's Neutron. It caches port IDs to resolve tap interface names."""
 
     def __init__(self, ask: Ask) -> None:
         self._ask = ask
         self._known: set[str] = set()
 
     def read(self, taps: Collection[str]) -> Picture:
-        """Return what is behind the interfaces; those of ports that are gone have nothing behind them."""
+        """Return the snapshot for these tap interfaces. Taps whose port was deleted are ignored."""
         if not taps:
             return Picture()
         ports = tuple(map(_port, self._find("ports", "id", self._ports_of(taps), PORT_FIELDS)))
         inner = {port.network for port in ports}
         groups = {group for port in ports if port.secured for group in port.groups}
-        # What does not wait for an answer is asked at once; threads begin where this one is, inside the site.
+        # Independent queries run in parallel. New threads inherit this thread's network namespace, the site's.
         with ThreadPoolExecutor(THREADS) as pool:
             asked_rules = pool.submit(self._rules, groups)
             inner_legs = self._legs("network_id", inner, INTERFACE)
@@ -60,26 +60,26 @@ class Reader:
             )
 
     def _ports_of(self, taps: Collection[str]) -> list[str]:
-        """Return the ids of the ports whose beginning is in the names; only an unknown name costs a long list."""
+        """Return the IDs of the taps' ports. All ports are listed only if a tap matches no cached ID."""
         begins = {tap.removeprefix(TAP) for tap in taps}
         if not all(any(port.startswith(begin) for port in self._known) for begin in begins):
             self._known = {row["id"] for row in self._ask("ports", {}, ("id",))}
         return sorted(port for port in self._known if port.startswith(tuple(begins)))
 
     def learn(self, ids: Iterable[str]) -> None:
-        """Take ids that may be those of ports; a name that one of them begins with costs no list."""
+        """Cache IDs that may be port IDs, so that their taps can be resolved without listing all ports."""
         self._known.update(ids)
 
     def _find(
         self, resource: str, key: str, values: Collection[str], fields: Sequence[str], **also: Sequence[str]
     ) -> list[Row]:
-        """Ask for many values in few questions; none asks nothing."""
+        """Query objects by many values of one key, in batches. Sends no request if `values` is empty."""
         wanted = sorted(values)
         parts = (wanted[at : at + AT_ONCE] for at in range(0, len(wanted), AT_ONCE))
         return [row for part in parts for row in self._ask(resource, {key: part, **also}, fields)]
 
     def _legs(self, key: str, values: Collection[str], owner: str) -> tuple[Port, ...]:
-        """Return the legs of routers of one kind."""
+        """Return the router ports with this device owner."""
         return tuple(map(_port, self._find("ports", key, values, PORT_FIELDS, device_owner=(owner,))))
 
     def _networks(self, ids: Collection[str]) -> dict[str, Network]:

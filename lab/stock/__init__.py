@@ -1,1 +1,1 @@
-"""An unmodified OpenStack site, from Debian's packages, to try the product against what the lab does differently."""
+"""An unmodified OpenStack site built from Debian packages, for testing the product where the lab differs from it."""

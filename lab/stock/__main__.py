@@ -1,4 +1,4 @@
-"""python -m lab.stock up | down | image | run WORDS... | shell [WORDS...]: the stock site from a terminal."""
+"""python -m lab.stock up | down | image | run COMMAND... | shell [COMMAND...]: manage the stock OpenStack site."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from lab.stock.place import ENTRY, OPERATOR_NETNS, find_place
 
 
 def main(action: str = "", *words: str) -> int:
-    """Do what the words say; `run` runs a program as the site's operator, `shell` as root of the site's machine."""
+    """Run an action. `run` executes a command as the site's operator, and `shell` as root in the site's container."""
     place = find_place()
     if action == "up":
         site.up(place, lambda line: print(line, file=sys.stderr))
@@ -33,7 +33,7 @@ def main(action: str = "", *words: str) -> int:
 
 
 def _become(*words: str) -> None:
-    os.execvp(words[0], words)  # noqa: S606 - the words are ours and the user's own, no shell reads them
+    os.execvp(words[0], words)  # noqa: S606 - the user's own command, and no shell is involved
 
 
 if __name__ == "__main__":

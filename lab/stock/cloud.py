@@ -1,4 +1,4 @@
-"""What the stock site is asked through its API: its catalogue, the provider's network, whether everything works."""
+"""API calls to the stock site: service registration, the provider network and the readiness check."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from lab.passwords import write_private
 from lab.stock.place import API, ENTRY, EXTERNAL, GATEWAY, OPERATOR_NETNS, PHYSICAL, POOL, REGION
 
 PATIENCE_S = 600.0
-# The account and its service, the type, port and path of its API.
+# For each service: its account name, its catalog type, and the port and path of its API.
 SERVICES = (
     ("glance", "image", "9292"),
     ("placement", "placement", "8778"),
@@ -47,14 +47,14 @@ def write_clouds(path: Path, password: str) -> None:
 
 @contextmanager
 def connected(clouds_yaml: Path) -> Iterator[Any]:
-    """Give a connection as the administrator, from the operator's seat."""
+    """Yield an administrator connection from the operator's network namespace."""
     region = openstack.config.OpenStackConfig(config_files=[str(clouds_yaml)]).get_one(cloud=ENTRY)
     with seated(OPERATOR_NETNS), openstack.connection.Connection(config=region) as cloud:
         yield cloud
 
 
 def register(cloud: Any, password: str) -> None:
-    """Make the accounts of the services and tell the catalogue where they are."""
+    """Create the service accounts and register their endpoints in the catalog."""
     keystone = cloud.identity
     project = keystone.create_project(name="service", domain_id="default")
     admin = keystone.find_role("admin", ignore_missing=False)
@@ -68,7 +68,7 @@ def register(cloud: Any, password: str) -> None:
 
 
 def provide(cloud: Any) -> None:
-    """Make the provider's network, flat and shared, with the data centre's router as its gateway."""
+    """Create the flat, shared provider network, with the data center's router as its gateway."""
     physical = {"provider_physical_network": PHYSICAL, "provider_network_type": "flat"}
     public = cloud.network.create_network(name="public", is_router_external=True, is_shared=True, **physical)
     pool = [{"start": POOL[0], "end": POOL[1]}]
@@ -77,9 +77,9 @@ def provide(cloud: Any) -> None:
 
 
 def await_ready(clouds_yaml: Path) -> None:
-    """Return when every service and agent that the databases know has reported since the file was written.
+    """Wait until every registered service and agent has sent a heartbeat since clouds.yaml was written.
 
-    Raises OutsideFailed with the names of those that have not when that takes too long.
+    On timeout, raises OutsideFailed with the names of those that have not.
     """
     since = datetime.fromtimestamp(clouds_yaml.stat().st_mtime, UTC).replace(tzinfo=None).isoformat()
     end = time.monotonic() + PATIENCE_S
@@ -87,14 +87,18 @@ def await_ready(clouds_yaml: Path) -> None:
         if time.monotonic() > end:
             names = ", ".join(silent)
             raise OutsideFailed(
-                Text(f"the site runs, but these have not reported: {names}", f"站点已运行，但以下服务未上报：{names}"),
+                Text(
+                    f"the site is running, but these services sent no heartbeat: {names}",
+                    f"站点已运行，但以下服务未上报心跳：{names}",
+                ),
+                code="stock-services-not-ready",
                 fix=Text("python -m lab.stock shell journalctl", "python -m lab.stock shell journalctl"),
             )
         time.sleep(2)
 
 
 def _silent(clouds_yaml: Path, since: str) -> list[str]:
-    """Return who has not reported since that moment, or why nobody can say."""
+    """Return the services without a heartbeat since that time, or the error if the API call fails."""
     try:
         with connected(clouds_yaml) as cloud:
             told = [(service.binary, service.updated_at or "") for service in cloud.compute.services()]

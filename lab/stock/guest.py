@@ -1,4 +1,4 @@
-"""Builds a guest's disk as a cloud's own image would be: kernel, boot loader, cloud-init, SSH."""
+"""Builds a typical cloud guest image with a kernel, a boot loader, cloud-init and SSH."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from lab.stock.place import StockPlace
 
 BUILD_S = 900.0
 UUID = "5d0c1f64-3b1e-4a52-9a4e-0c8a6a3f7b10"
-"""Of the root filesystem: the initial RAM disk knows no labels."""
-# The usual modules, in three stages instead of four: each is a start of Python, half a minute of an emulated guest.
-# Host keys are shown as soon as they are made.
+"""The root filesystem's UUID. The initramfs cannot find a filesystem by label."""
+# The usual modules in three stages instead of four: each stage starts Python, which takes 30 s in an emulated guest.
+# Host keys are printed to the console as soon as they are generated.
 CLOUD_INIT = """datasource_list: [OpenStack, None]
 ssh_genkeytypes: [ed25519, ecdsa]
 cloud_init_modules:
@@ -31,7 +31,7 @@ FILES = {
     "etc/apt/sources.list": "",
     "etc/ca-certificates.conf": "",
     "etc/cloud/cloud.cfg.d/90-image.cfg": CLOUD_INIT,
-    # A guest has neither guests nor a keyboard.
+    # The guest needs no nested virtualization and no input devices.
     "etc/modprobe.d/guest.conf": "".join(
         f"blacklist {name}\n" for name in ("kvm_amd", "ata_piix", "psmouse", "evdev", "pcspkr", "i2c_piix4")
     ),
@@ -55,7 +55,7 @@ UNUSED = (
     "systemd-binfmt.service",
     "systemd-pstore.service",
 )
-# Runs in the installed site's system, which has the tools; the draft of the image is at /mnt.
+# Runs in the site's root filesystem, which has the tools. The image's build directory is mounted at /mnt.
 DISK = f"""
 set -e
 cd /mnt
@@ -81,7 +81,7 @@ rm -r root disk.raw
 
 
 def image(place: StockPlace) -> Path:
-    """Return the guest's disk in qcow2, built when it is missing."""
+    """Return the path of the guest's qcow2 image, building it if it is not cached."""
     wanted = recipe("guest.yaml")
     system = key(wanted.model_dump_json())
 

@@ -1,4 +1,4 @@
-"""What a fresh site stands on, each made once and kept: Debian with the packages, then what configuring them wrote."""
+"""The cached filesystem layers of a new site: Debian with its packages, and the result of configuring them."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ LONGEST_S = 3600.0
 
 
 def install_tools(place: StockPlace) -> None:
-    """Install what this machine lacks to build anything here; the site and the guest's disk are built side by side."""
+    """Install the missing build tools on this machine, under a lock because the site and guest build concurrently."""
     with locked(place.run / "tools.lock", seconds=LONGEST_S):
         install_packages()
 
 
 def kept(folder: Path, build: Callable[[Path], None]) -> Path:
-    """Return the folder, which `build` fills when it is missing; what a killed build left goes first."""
+    """Return a cache directory, calling `build` to fill it if it is missing. Discards an interrupted build."""
     if folder.exists():
         return folder
     with locked(folder.with_name(f"{folder.name}.lock"), seconds=LONGEST_S):
@@ -42,12 +42,12 @@ def kept(folder: Path, build: Callable[[Path], None]) -> Path:
 
 
 def recipe(name: str) -> Recipe:
-    """Return what is installed of which Debian release."""
+    """Load a recipe: the Debian release and the packages to install."""
     return parse((HERE / name).read_text(encoding="utf-8"))
 
 
 def installed(place: StockPlace) -> Path:
-    """Return the folder whose `root` has the packages, never started."""
+    """Return the directory whose `root` has the packages installed but has never been booted."""
     wanted = recipe("site.yaml")
     return kept(place.cache / f"installed-{key(wanted.model_dump_json())}", lambda draft: _install(wanted, draft))
 
@@ -55,14 +55,14 @@ def installed(place: StockPlace) -> Path:
 def _install(wanted: Recipe, draft: Path) -> None:
     root = draft / "root"
     unpack(wanted, root, LONGEST_S)
-    # This machine's own name and name servers came along.
+    # Replace the host name and name servers that were copied from this machine.
     (root / "etc/hostname").write_text("stock\n")
     (root / "etc/hosts").write_text("127.0.0.1 localhost stock\n")
     (root / "etc/resolv.conf").write_text("")
 
 
 def configured(place: StockPlace) -> tuple[Path, Path]:
-    """Return the layers of a fresh site, the uppermost first; its namespaces must exist, its machine must not run."""
+    """Return a new site's layers, topmost first. Its namespaces must exist and its container must be stopped."""
     below = installed(place)
     made_of = (below.name, _script(), *settings.files("").values())
     above = kept(place.cache / f"configured-{key(*made_of)}", lambda draft: _configure(below / "root", draft))
@@ -82,7 +82,7 @@ def _configure(root: Path, draft: Path) -> None:
         machine.inside("bash", f"/{SCRIPT}", *words, stdin=f"{password}\n", seconds=CONFIGURE_S)
 
     try:
-        machine.boot([root], draft, "--unit=basic.target")  # nothing of OpenStack yet
+        machine.boot([root], draft, "--unit=basic.target")  # do not start OpenStack yet
         part("databases", REGION, settings.KEYSTONE)
         with cloud.connected(clouds) as admin:
             cloud.register(admin, password)
@@ -98,5 +98,5 @@ def _script() -> str:
 
 
 def key(*texts: str) -> str:
-    """Return the part of a kept folder's name that tells what it is made of."""
+    """Return a short hash of a cache directory's inputs, for use in its name."""
     return hashlib.sha256("\0".join(texts).encode()).hexdigest()[:12]

@@ -1,4 +1,4 @@
-"""The site's machine: a systemd-nspawn container on copy-on-write layers, in namespaces of its own."""
+"""The stock site's systemd-nspawn container, which runs on copy-on-write layers in its own namespaces."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from lab.stock.place import GROUP, SITE_NETNS
 MEMORY_MIB = 16 * 1024
 BOOT_S = 900.0
 HALT_S = 120.0
-CLEAN_END = signal.SIGRTMIN + 4  # what systemd takes for "power off"
-# The mount ends with the machine, and does not wait for the disk: the site does not outlive this computer.
+CLEAN_END = signal.SIGRTMIN + 4  # systemd's power-off signal
+# The overlay is unmounted with the container and skips fsync, because the site need not survive a host reboot.
 START = """
 set -e
 layers=$1 root=$2; shift 2
@@ -34,17 +34,17 @@ exec systemd-nspawn --directory="$root" "$@"
 
 
 def boot(lower: Sequence[Path], folder: Path, *init_words: str) -> None:
-    """Start the machine on the layers, the uppermost first; what it writes goes to `folder`/upper.
+    """Start the container on the `lower` layers, topmost first. Its writes go to `folder`/upper.
 
-    Returns when systemd has started what it was told to; raises OutsideFailed when that takes too long.
+    Returns once systemd has finished starting. Raises OutsideFailed on timeout.
     """
     for name in ("upper", "work", "root"):
         (folder / name).mkdir(parents=True, exist_ok=True)
-    run("rm", "-rf", folder.joinpath("work", "work", "incompat"))  # the kernel's mark of an unclean end
+    run("rm", "-rf", folder.joinpath("work", "work", "incompat"))  # overlayfs marker of an unclean shutdown
     groups.remove(GROUP, itself=False)
     groups.make(GROUP, MEMORY_MIB)
     layers = f"lowerdir={':'.join(map(str, lower))},upperdir={folder}/upper,workdir={folder}/work"
-    # Entered before systemd-nspawn mounts /sys, which shows the network cards of whoever mounts it: agents look there.
+    # Enter the namespace before systemd-nspawn mounts /sys: agents read the NICs there, and it shows the mounter's.
     enter = ("setsid", "--fork", "nsenter", f"--net={NETNS / SITE_NETNS}", "unshare", "--mount", "bash", "-c", START)
     with (folder / "console.log").open("ab") as output:
         subprocess.run(
@@ -78,11 +78,15 @@ def _await_boot(console: Path) -> None:
         if init() and inside("sh", "-c", "systemctl is-system-running || true").strip() in {"running", "degraded"}:
             return
     said = console.read_text(errors="replace")[-400:].strip()
-    raise OutsideFailed(Text(f"the machine did not boot: {said}", f"主机没有启动：{said}"), where=str(console))
+    raise OutsideFailed(
+        Text(f"the site's container did not boot: {said}", f"站点容器未能启动：{said}"),
+        code="stock-boot-failed",
+        where=str(console),
+    )
 
 
 def init() -> int | None:
-    """Return the machine's first process, None while there is none."""
+    """Return the PID of the container's init process, or None if it is not running."""
     for pid in groups.processes(GROUP):
         with contextlib.suppress(OSError):
             status = Path(f"/proc/{pid}/status").read_text()
@@ -93,28 +97,32 @@ def init() -> int | None:
 
 
 def entering() -> list[str]:
-    """Return the words that run what follows them as root of the site's machine."""
+    """Return the command prefix that runs a command as root in the container."""
     pid = init()
     if pid is None:
         raise OutsideFailed(
-            Text("the site does not run", "站点没有运行"), fix=Text("python -m lab.stock up", "python -m lab.stock up")
+            Text("the stock site is not running", "站点没有运行"),
+            code="stock-site-not-running",
+            fix=Text("python -m lab.stock up", "python -m lab.stock up"),
         )
     spaces = ("--mount", "--uts", "--ipc", "--net", "--pid", "--root", "--wdns=/")
     return ["nsenter", f"--target={pid}", *spaces, "env", "-i", "HOME=/root", f"PATH={PATH}", "LANG=C.UTF-8"]
 
 
 def inside(*argv: str, stdin: str = "", seconds: float = QUICK_S) -> str:
-    """Return what a command printed that ran as root of the site's machine; OutsideFailed as `run` has it."""
+    """Run a command as root in the container and return its output. Raises OutsideFailed if it fails."""
     return run(*entering(), *argv, stdin=stdin, seconds=seconds)
 
 
 def halt(grace: float = HALT_S) -> None:
-    """End the machine, in order within `grace` seconds, else at once."""
+    """Shut down the container, and kill it if it is still running after `grace` seconds."""
     if grace and (pid := init()):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, CLEAN_END)
         groups.emptied(GROUP, grace)
     if not groups.kill(GROUP):
-        raise OutsideFailed(Text("the site's machine cannot be killed", "站点主机无法终止"), where=GROUP)
+        raise OutsideFailed(
+            Text("the site's container cannot be killed", "站点容器无法终止"), code="stock-kill-failed", where=GROUP
+        )
     groups.remove(GROUP)
     shutil.rmtree(PROPAGATE / SITE_NETNS, ignore_errors=True)

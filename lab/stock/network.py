@@ -1,4 +1,4 @@
-"""The site's two links: its APIs and its provider's network end in the operator's namespace, never at this machine."""
+"""The site's API and provider network links. Both end in the operator's namespace, never in the host's."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.stock.place import API, EXTERNAL, GATEWAY, OPERATOR, OPERATOR_NETNS, SI
 
 
 def lay() -> None:
-    """Make what is missing of both namespaces and links."""
+    """Create both namespaces and their links, where missing."""
     ensure(SITE_NETNS)
     ensure(OPERATOR_NETNS)
     _link("api", "api0", f"{OPERATOR}/30")
@@ -19,7 +19,7 @@ def lay() -> None:
 
 
 def _link(operators: str, sites: str, address: str) -> None:
-    """Join the namespaces by a pair of network cards; the site's end of the provider's network has no address."""
+    """Connect the namespaces with a veth pair. The site's end of the provider network has no address."""
     if operators not in run("ip", "-n", OPERATOR_NETNS, "-brief", "link"):
         peer = ("peer", "name", sites, "netns", SITE_NETNS)
         run("ip", "-n", OPERATOR_NETNS, "link", "add", operators, "type", "veth", *peer)

@@ -1,4 +1,4 @@
-"""Where the stock site lives; its addresses exist in its own network namespaces only."""
+"""Paths, names and addresses of the stock site. The addresses exist only in its own network namespaces."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from pathlib import Path
 from lab.place import DEFAULT_CACHE, RUN
 
 API = "198.51.100.2"
-"""Every service's endpoint."""
+"""The address of every service endpoint."""
 OPERATOR = "198.51.100.1"
 EXTERNAL = "198.51.100.128/25"
-"""The provider's network: floating addresses and the gateways of routers."""
+"""The provider network, for floating IPs and router gateways."""
 GATEWAY = "198.51.100.129"
-"""The data centre's own router: the operator's namespace plays it."""
+"""The data center's router, which the operator's namespace simulates."""
 POOL = ("198.51.100.150", "198.51.100.250")
 PHYSICAL = "physnet1"
 REGION = "RegionOne"
@@ -24,13 +24,13 @@ ENTRY = "stock"
 SITE_NETNS = "stock.site"
 OPERATOR_NETNS = "stock.operator"
 GROUP = "stock.site"
-"""The control group of everything that runs in the site."""
+"""The cgroup of all processes of the site."""
 DEFAULT_ROOT = Path("/var/lib/govcloud/stock")
 
 
 @dataclass(frozen=True)
 class StockPlace:
-    """`cache` keeps what is built once, `root` is what the running site has written; `down` removes `root`."""
+    """The stock site's directories: `cache` for build results, `root` for the site's data, which `down` removes."""
 
     cache: Path
     root: Path = DEFAULT_ROOT
@@ -42,5 +42,5 @@ class StockPlace:
 
 
 def find_place(environ: Mapping[str, str] = os.environ) -> StockPlace:
-    """Return the place as the environment and the defaults have it."""
+    """Return the stock site's directories from the environment and the defaults."""
     return StockPlace(Path(environ.get("GOVCLOUD_CACHE") or DEFAULT_CACHE).absolute() / "stock")

@@ -1,4 +1,4 @@
-"""What the install guide has one set: a file per project, read after Debian's own, which stay as they are."""
+"""The settings from the OpenStack install guide: one file per project, read after Debian's unmodified files."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from lab.stock.place import API, PHYSICAL, REGION
 
 KEYSTONE = f"http://{API}:5000/v3"
 FEW = {"workers": 1}
-BUS = "rabbit://guest:guest@localhost:5672/"  # its own account, which it takes from this machine only
+BUS = "rabbit://guest:guest@localhost:5672/"  # RabbitMQ's default account, accepted only from localhost
 HELPERS = ("", "_namespace", "_link", "_conntrack", "_dhcp_release")
-# Services that are told their files on the command line read no others, unless they are told last.
+# A service given config files on the command line ignores its conf.d directory unless that is appended.
 READ_OURS = """ours=--config-dir=/etc/$PROJECT_NAME/$PROJECT_NAME.conf.d
 if [ -n "${PYARGV:-}" ]; then
     PYARGV="$PYARGV $ours"
@@ -19,12 +19,12 @@ elif [ -z "${NO_OPENSTACK_CONFIG_FILE_DAEMON_ARG:-}" ]; then
     DAEMON_ARGS="$DAEMON_ARGS $ours"
 fi
 """
-# There is no control group to put guests into where the site itself is a container.
+# The site is itself a container, so libvirt has no cgroup for its guests.
 LIBVIRT = 'cgroup_controllers = []\nnamespaces = []\nremember_owner = 0\nsecurity_driver = "none"\n'
 
 
 def files(password: str) -> dict[str, str]:
-    """Return {path: text}."""
+    """Return the content of each configuration file, keyed by path."""
     projects: dict[str, Sections] = {
         "keystone": {"database": _database("keystone", password)},
         "glance": {
@@ -86,7 +86,7 @@ def _nova(password: str) -> Sections:
         "placement": _credentials("placement", password),
         "neutron": {**_credentials("neutron", password), "metadata_proxy_shared_secret": password},
         "cinder": {"os_region_name": REGION},
-        # The site does not outlive this computer: no guest waits for its disk.
+        # The site need not survive a host reboot, so guests skip disk flushes.
         "libvirt": {"virt_type": "qemu", "cpu_mode": "none", "disk_cachemodes": "file=unsafe"},
         "vnc": {"enabled": "false"},
         "conductor": FEW,
@@ -114,6 +114,6 @@ def _neutron(password: str) -> Sections:
         "linux_bridge": {"physical_interface_mappings": f"{PHYSICAL}:ext0"},
         "vxlan": {"local_ip": API, "l2_population": "true"},
         "securitygroup": {"firewall_driver": "iptables"},
-        # With several threads the agents' privileged helpers can hang: no network then has DHCP.
+        # With several threads the agents' privsep helpers can hang, which leaves every network without DHCP.
         **{f"privsep{part}": {"thread_pool_size": 1} for part in HELPERS},
     }

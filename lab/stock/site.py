@@ -1,4 +1,4 @@
-"""Raises the stock site and takes it down: what is kept is taken, what runs is left alone."""
+"""Starts and stops the stock site, reusing cached layers and an already running site."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Listen = Callable[[str], None]
 
 
 def up(place: StockPlace, listen: Listen) -> None:
-    """Return when the site works: the running one, else a fresh and empty one; its layers are made when missing."""
+    """Start an empty site unless one is running, and wait until it is ready. Builds missing layers."""
     began = time.monotonic()
 
     def tell(what: str) -> None:
@@ -33,13 +33,13 @@ def up(place: StockPlace, listen: Listen) -> None:
             place.root.mkdir(parents=True)
             write_private(place.clouds_yaml, (above / "clouds.yaml").read_text())
             machine.boot([above / "upper", below], place.root)
-            tell("the machine has booted")
+            tell("the container has booted")
         await_ready(place.clouds_yaml)
-        tell("every service works")
+        tell("all services are ready")
 
 
 def down(place: StockPlace) -> None:
-    """End the site and remove what it wrote; what is built once stays."""
+    """Stop the site and delete its data. Cached layers are kept."""
     with locked(place.run / "up.lock", seconds=LONGEST_S):
         _clear(place)
         run("rm", "-rf", place.run)

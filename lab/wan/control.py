@@ -1,4 +1,4 @@
-"""Starts the processes of the lines, gives them orders and asks how they are."""
+"""Starts the processes that emulate WAN links, configures them and queries their status."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ANSWER_S = 2.0
 
 @dataclass(frozen=True)
 class Report:
-    """What the process of a line says of itself; bytes and dropped packets of both directions since its start."""
+    """Status reported by a link's process. The counters cover both directions since the process started."""
 
     state: LineState
     bytes: int
@@ -25,7 +25,7 @@ class Report:
 
 
 def start_line(wiring: Wiring, line: Line, state: LineState) -> bool:
-    """Start the process of a line unless it runs; return whether it was started."""
+    """Start a link's process unless it is running; return whether it was started."""
     spec = wiring.spec(line.name)
     edges = [wiring.nodes[end].edge for end in line.ends]
     told = {
@@ -43,10 +43,10 @@ def start_line(wiring: Wiring, line: Line, state: LineState) -> bool:
 
 
 def order(path: Path, state: LineState | None = None) -> Report | None:
-    """Tell the process behind the socket what to do, or ask only; None when none answers."""
+    """Set a link's state, or only query it if `state` is None. Return its report, or None if it does not respond."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as line:
         line.settimeout(ANSWER_S)
-        line.bind("")  # Linux chooses an address to answer to
+        line.bind("")  # Linux autobind: assigns an address for the reply
         try:
             line.sendto(json.dumps({} if state is None else asdict(state)).encode(), str(path))
             said: dict[str, Any] = json.loads(line.recv(4096))

@@ -1,4 +1,4 @@
-"""What is cut or slowed on purpose, as data: which lines a fault touches and what it makes of them."""
+"""Injected network faults as data: which links a fault affects and how."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ Kind = Literal["link", "site", "host", "carrier"]
 
 @dataclass(frozen=True)
 class Fault:
-    """`taps` are the interfaces of a host; latency (one way) and loss (0 to 1) are added, bandwidth is a ceiling."""
+    """An injected cut or slowdown. `taps` are the interfaces of a target host.
+
+    One-way latency and loss (0 to 1) are added to the link; bandwidth is an upper limit.
+    """
 
     act: Act
     kind: Kind
@@ -31,14 +34,14 @@ class Fault:
         return (self.kind, self.name, self.site)
 
     def touches(self, line: Line) -> bool:
-        """Tell whether the line suffers from the fault."""
+        """Return whether the fault affects the link."""
         suffering = {"link": (line.name,), "carrier": (line.carrier,), "site": line.ends, "host": ()}
         return self.name in suffering[self.kind]
 
 
 @dataclass(frozen=True)
 class LineState:
-    """What a line does to packets now."""
+    """The current behavior of a link: whether it is cut, and its latency, loss and bandwidth."""
 
     cut: bool
     latency_ms: float
@@ -47,19 +50,19 @@ class LineState:
 
 
 def injected(faults: Sequence[Fault], new: Iterable[Fault]) -> tuple[Fault, ...]:
-    """Return the faults with the new ones among them; one of the same act and target takes the old one's place."""
+    """Return `faults` plus `new`. A new fault replaces an existing one with the same action and target."""
     kept = {(fault.act, fault.target): fault for fault in faults}
     return tuple({**kept, **{(fault.act, fault.target): fault for fault in new}}.values())
 
 
 def healed(faults: Sequence[Fault], targets: Iterable[tuple[str, str, str]]) -> tuple[Fault, ...]:
-    """Return the faults that do not have one of these targets."""
+    """Return the faults without those on the given targets."""
     gone = set(targets)
     return tuple(fault for fault in faults if fault.target not in gone)
 
 
 def state_of(line: Line, faults: Iterable[Fault]) -> LineState:
-    """Return what the line does under the faults: cut by any, latencies added up, the worst loss and ceiling."""
+    """Return a link's state under the faults: any cut applies, latencies add up, the worst loss and bandwidth win."""
     touching = [fault for fault in faults if fault.touches(line)]
     ceilings = [fault.bandwidth_mbps for fault in touching if fault.bandwidth_mbps is not None]
     return LineState(
@@ -75,5 +78,5 @@ def dump(faults: Iterable[Fault]) -> str:
 
 
 def parse(text: str) -> tuple[Fault, ...]:
-    """Return the faults that `dump` wrote."""
+    """Parse the output of `dump_faults`."""
     return tuple(Fault(**{**row, "taps": tuple(row["taps"])}) for row in json.loads(text))

@@ -1,4 +1,4 @@
-"""Routing tables of the kernel: reads what the lab put there and changes only what differs."""
+"""Reads the lab's routes from the kernel routing tables and applies only the differences."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from govcloud.errors import OutsideFailed
 from lab.commands import run
 
 WAN, SITE = 77, 78
-"""Marks of routes: those that lines and operators' seats need, and those of a site's agent."""
+"""Route protocol numbers that tag the lab's routes: WAN and operator routes, and those of a site's network agent."""
 MAIN, TRANSIT = 254, 177
 TRANSIT_RULE = 1000
 
 
 class Entry(NamedTuple):
-    """One route; without device and gateway it drops packets silently."""
+    """One kernel route. Without a device or a gateway it is a blackhole route."""
 
     table: int
     prefix: str
@@ -26,7 +26,7 @@ class Entry(NamedTuple):
     source: str = ""
 
     def words(self) -> str:
-        """Return it as `ip route` takes it."""
+        """Return the route as arguments for `ip route`."""
         if not (self.device or self.gateway):
             return f"blackhole {self.prefix} table {self.table}"
         parts = {"via": self.gateway, "dev": self.device, "src": self.source, "table": self.table}
@@ -34,7 +34,7 @@ class Entry(NamedTuple):
 
 
 def entries(namespace: str, mark: int) -> set[Entry]:
-    """Return the routes with the mark; an empty namespace is the one we are in."""
+    """Return the routes with this protocol number. An empty `namespace` means the current one."""
     text = run("ip", *_at(namespace), "-j", "-4", "route", "show", "table", "all", "proto", str(mark))
     return {_entry(row) for row in json.loads(text or "[]")}
 
@@ -48,7 +48,7 @@ def _entry(row: dict[str, Any]) -> Entry:
 
 
 def program(namespace: str, mark: int, wanted: Collection[Entry], present: Iterable[Entry]) -> bool:
-    """Make the routes with the mark exactly the wanted ones; return whether anything changed."""
+    """Make the routes with this protocol number match `wanted`; return whether anything changed."""
     have, want = set(present), set(wanted)
     kept = {(entry.table, entry.prefix) for entry in want}
     lines = [f"route replace {entry.words()} proto {mark}" for entry in sorted(want - have)]
@@ -58,7 +58,7 @@ def program(namespace: str, mark: int, wanted: Collection[Entry], present: Itera
         if (entry.table, entry.prefix) not in kept
     ]
     if lines:
-        # One route that cannot be set, to a line that has just died, must not keep the others from being set.
+        # A route that fails, for example over a link that has just died, must not block the others.
         with contextlib.suppress(OutsideFailed):
             run("ip", *_at(namespace), "-force", "-batch", "-", stdin="\n".join(lines) + "\n")
     return bool(lines)

@@ -1,4 +1,4 @@
-"""One direction of a line: packets wait for their turn, then for the latency, and keep their order."""
+"""One direction of an emulated link: a FIFO queue that applies bandwidth, latency and loss."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.wan.faults import LineState
 
 WAIT_S = 0.1
 FLOOR_BYTES = 256 * 1024
-"""A full queue holds what the line sends in 0.1 s, and never less than four of the largest packets."""
+"""The queue holds 0.1 s of traffic at the link's bandwidth, but at least four maximum-size packets."""
 
 
 @dataclass
@@ -21,7 +21,7 @@ class Counts:
 
 
 class Lane:
-    """Times are seconds of one monotonic clock, which the caller reads."""
+    """The packet queue of one link direction. The caller supplies times in seconds from a monotonic clock."""
 
     def __init__(self) -> None:
         self._queue: deque[tuple[float, bytes]] = deque()
@@ -29,18 +29,18 @@ class Lane:
         self.counts = Counts()
 
     def offer(self, packet: bytes, now: float, state: LineState) -> None:
-        """Take a packet in, or drop it: the line is cut, loses it, or has more waiting than fits."""
+        """Queue a packet, or drop it because of a cut, random loss or a full queue."""
         per_byte = 8e-6 / state.bandwidth_mbps
         start = max(now, self._free_at)
         full = (start - now) > max(WAIT_S, FLOOR_BYTES * per_byte)
-        if state.cut or full or (state.loss and random.random() < state.loss):  # noqa: S311 - chance, not secrecy
+        if state.cut or full or (state.loss and random.random() < state.loss):  # noqa: S311 - not cryptographic
             self.counts.dropped += 1
             return
         self._free_at = start + len(packet) * per_byte
         self._queue.append((self._free_at + state.latency_ms / 1e3, packet))
 
     def take(self, now: float) -> bytes | None:
-        """Return the next packet that has arrived by now, None when there is none."""
+        """Return the next packet that is due by `now`, or None."""
         if not self._queue or self._queue[0][0] > now:
             return None
         packet = self._queue.popleft()[1]
@@ -50,10 +50,10 @@ class Lane:
 
     @property
     def next_at(self) -> float | None:
-        """When the next packet arrives, None when the lane is empty."""
+        """The time when the next packet is due, or None if the queue is empty."""
         return self._queue[0][0] if self._queue else None
 
     def clear(self) -> None:
-        """Lose what is under way, as a cable does that is cut."""
+        """Drop all packets in flight, as a cable cut would."""
         self.counts.dropped += len(self._queue)
         self._queue.clear()

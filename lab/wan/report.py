@@ -1,4 +1,4 @@
-"""Says of every line of a lab whether it is up, slowed, cut or dead, and what it carries."""
+"""Reports the state (up, slow, cut or down) and traffic of every WAN link in a lab."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from lab.wan.wiring import Line, Wiring
 
 @dataclass(frozen=True)
 class LineStatus:
-    """`latency_ms` (one way), `loss` and `bandwidth_mbps` hold now, None while the line's process is dead."""
+    """The status of one link. Current one-way latency, loss and bandwidth are None while its process is down."""
 
     name: str
     ends: tuple[str, str]
@@ -31,7 +31,7 @@ class LineStatus:
 
 
 def look(run: Path) -> tuple[LineStatus, ...]:
-    """Return one row per declared line of the lab with this folder, none when it was never raised."""
+    """Return the status of each link of the lab with this runtime directory, or () if it was never started."""
     try:
         wiring = read_wiring(run)
     except FileNotFoundError:

@@ -1,4 +1,4 @@
-"""Which line carries what: pure, from the lines that are up to the routes of every edge."""
+"""Computes the routes of every site's edge router from the links that are up. No I/O."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ Table = Literal["own", "transit"]
 
 
 class Way(NamedTuple):
-    """A line that is up; `latency_ms` is what a packet waits on it now."""
+    """A link that is up, with its current latency."""
 
     line: str
     ends: tuple[str, str]
@@ -22,9 +22,9 @@ class Way(NamedTuple):
 
 
 class Route(NamedTuple):
-    """`own` routes are for packets that begin in the site, `transit` routes for those that came in by a line.
+    """A route at one site: `own` routes are for packets that originate there, `transit` routes for forwarded ones.
 
-    Without a line the packets are dropped silently, as on a cable that is cut.
+    A route without a link drops packets silently, like a cut cable.
     """
 
     table: Table
@@ -38,12 +38,12 @@ class Cost(NamedTuple):
 
 
 def route(ways: Sequence[Way], announced: Mapping[str, Collection[str]]) -> dict[str, tuple[Route, ...]]:
-    """Return the routes of every site to what the other sites announce.
+    """Return each site's routes to the prefixes that the other sites announce.
 
-    A site's own packets take the fastest way: one line of any kind, or several that all declare transit. Packets that
-    came in by a line go on only by lines that declare transit, whatever faster line the site keeps for itself; so
-    each step is nearer to its end, and nothing goes round in circles. A prefix that two sites announce leads to the
-    first of them, and a site never sends away what it announces itself.
+    A site's own packets take the fastest path: either one link of any kind, or several transit links. Forwarded packets
+    continue only over transit links, even if the site has a faster private link, so every hop gets closer to the
+    destination and there are no routing loops. A prefix announced by two sites is routed to the first, and a site never
+    forwards a prefix that it announces itself.
     """
     costs = {site: _transit_costs(ways, site) for site in announced}
     owners: dict[str, str] = {}
@@ -68,7 +68,7 @@ def _routes_of(
 
 
 def _best(site: str, end: str, at: Sequence[Way], costs: Mapping[str, Cost], *, direct: bool) -> str | None:
-    """Return the line at `site` that begins the cheapest way to `end`, None when there is no way."""
+    """Return the first link on the cheapest path from `site` to `end`, or None if there is no path."""
     found = []
     for way in at:
         beyond = way.beyond(site)
@@ -80,7 +80,7 @@ def _best(site: str, end: str, at: Sequence[Way], costs: Mapping[str, Cost], *, 
 
 
 def _transit_costs(ways: Sequence[Way], end: str) -> dict[str, Cost]:
-    """Return what it costs from each site to reach `end` by lines that declare transit; without those that cannot."""
+    """Return the cost of reaching `end` over transit links from each site that can reach it."""
     costs, open_sites = {end: Cost(0.0, 0)}, {end}
     while open_sites:
         reached = {}

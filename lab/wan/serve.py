@@ -1,4 +1,4 @@
-"""The process of one line: carries packets between two edges, late and slow as declared, and takes orders."""
+"""The process that emulates one WAN link: forwards packets between two edges with the configured impairments."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from lab.wan.lane import Lane
 from lab.wan.tun import LARGEST, open_tun, set_super_packets
 
 BURST = 64
-"""Packets read in a row before those that are due are sent on."""
+"""Maximum number of packets to read before forwarding those that are due."""
 
 
 @dataclass(frozen=True)
 class Spec:
-    """What a line's process is told at its start."""
+    """Startup configuration of a link's process."""
 
     edges: tuple[str, str]
     device: str
@@ -39,7 +39,7 @@ def read_spec(text: str) -> Spec:
 
 
 class Carrying:
-    """The two lanes of a line between the files of its two devices."""
+    """Forwards packets between two TUN devices, with one queue per direction, and handles control commands."""
 
     def __init__(self, tuns: tuple[int, int], orders: socket.socket, state: LineState) -> None:
         self._lanes = {tuns[0]: (tuns[1], Lane()), tuns[1]: (tuns[0], Lane())}
@@ -48,15 +48,15 @@ class Carrying:
         self._obey(asdict(state))
 
     def turn(self) -> None:
-        """Send what is due, wait for what comes next, take it in."""
+        """Run one event loop iteration: send due packets, then wait for and handle new packets and commands."""
         now = time.monotonic()
         for out, lane in self._lanes.values():
             while (packet := lane.take(now)) is not None:
                 try:
                     os.write(out, packet)
-                except OSError:  # an interface that is down or full loses packets, as any router's
+                except OSError:  # like any router, drop the packet if the interface is down or full
                     lane.counts.dropped += 1
-        # select, because it waits by the microsecond where epoll rounds up to a millisecond
+        # select has microsecond timeouts, whereas epoll rounds up to a millisecond
         ready, _, _ = select.select([*self._lanes, self._orders.fileno()], [], [], self._wait())
         for file in ready:
             if file in self._lanes:
@@ -78,15 +78,15 @@ class Carrying:
             lane.offer(packet, time.monotonic(), self._state)
 
     def _answer(self) -> None:
-        """Do what an order says and answer with the state; an order that cannot be read is left unanswered."""
+        """Apply a control command and reply with the state. A malformed command gets no reply."""
         text, sender = self._orders.recvfrom(4096)
         try:
             self._obey(json.loads(text))
         except (ValueError, TypeError) as error:
-            print(f"order {text!r}: {error}", file=sys.stderr, flush=True)
+            print(f"invalid command {text!r}: {error}", file=sys.stderr, flush=True)
             return
         counts = [asdict(lane.counts) for _, lane in self._lanes.values()]
-        with contextlib.suppress(OSError):  # who asked may have ended
+        with contextlib.suppress(OSError):  # the sender may have exited
             self._orders.sendto(json.dumps({**asdict(self._state), "counts": counts}).encode(), sender)
 
     def _obey(self, changes: dict[str, Any]) -> None:
@@ -98,7 +98,7 @@ class Carrying:
 
 
 def main() -> None:
-    """Carry packets until killed."""
+    """Forward packets until the process is killed."""
     spec = read_spec(Path(sys.argv[1]).read_text())
     detach()
     hold(Path(spec.lock))

@@ -1,4 +1,4 @@
-"""Brings the world of a lab to what its faults and announcements say: lines, filters, routes; repeating it is free."""
+"""Reconciles a lab's links, packet filters and routes with its faults and announced prefixes. Idempotent."""
 
 from __future__ import annotations
 
@@ -20,30 +20,30 @@ from lab.wan.wiring import Node, Wiring, wiring_file
 WAIT_S = 30.0
 AT_ONCE = 4
 CUT = "govcloud_cut"
-# Adding before deleting makes the deletion work whether the table was there or not, in one transaction.
+# Adding the table first lets the delete succeed whether or not it existed, in one transaction.
 CLEAR = "add table {family} {table}\ndelete table {family} {table}\n"
 
 
 def read_wiring(run: Path) -> Wiring:
-    """Return what is wired in the lab with this folder; FileNotFoundError when it was never raised."""
+    """Return the wiring of the lab with this runtime directory. Raises FileNotFoundError if it was never started."""
     return Wiring.parse(wiring_file(run).read_text())
 
 
 def read_faults(run: Path) -> tuple[Fault, ...]:
-    """Return the faults that are meant to be in force."""
+    """Return the faults that should be active."""
     path = run / "faults.json"
     return parse(path.read_text()) if path.exists() else ()
 
 
 def settle(wiring: Wiring, *, start: bool = False, faults: Sequence[Fault] | None = None) -> bool:
-    """Put the faults (new ones, else the known ones) and the announcements into force.
+    """Apply the announced prefixes and `faults`, or the stored faults if None.
 
-    With `start` lines that are down are started. Returns whether a line was started.
+    With `start`, also start the link processes that are down. Returns whether any was started.
     """
     with locked(wiring.run / "settle.lock", seconds=WAIT_S):
         known = read_faults(wiring.run)
         wanted = known if faults is None else tuple(faults)
-        # A kill must not leave what nobody knows of: new faults are noted before, healed ones forgotten after.
+        # A crash must not leave an unrecorded fault: record new faults first and remove healed ones last.
         _note(wiring, injected(known, wanted))
         with ThreadPoolExecutor(AT_ONCE) as pool:
             started = list(pool.map(lambda name: _line(wiring, name, wanted, start=start), wiring.lines))
@@ -60,7 +60,7 @@ def _note(wiring: Wiring, faults: Sequence[Fault]) -> None:
 
 
 def reroute(wiring: Wiring) -> None:
-    """Put new announcements into force."""
+    """Update the routes after the announced prefixes have changed."""
     with locked(wiring.run / "settle.lock", seconds=WAIT_S):
         _route(wiring, read_faults(wiring.run))
 
@@ -77,9 +77,9 @@ def _line(wiring: Wiring, name: str, faults: Sequence[Fault], *, start: bool) ->
 
 
 def _enable(edge: str, device: str, name: str) -> None:
-    """Raise a line's interface; what came in by it takes the routes for transit."""
+    """Bring up a link's interface and route its incoming packets through the transit table."""
     inside(edge, "ip", "link", "set", device, "alias", name, "txqueuelen", "5000", "up")
-    # Added before the old one is removed: an edge that was raised twice must not have it twice.
+    # Check first, so that starting an edge twice does not duplicate the rule.
     rules = json.loads(inside(edge, "ip", "-j", "rule", "show") or "[]")
     if not any(rule.get("iif") == device for rule in rules):
         inside(
@@ -88,7 +88,7 @@ def _enable(edge: str, device: str, name: str) -> None:
 
 
 def _filter(node: Node, faults: Sequence[Fault]) -> None:
-    """Cut the operator's lines of a site that is cut, and the taps of its hosts that are."""
+    """Block the operator links of a site that is cut, and the tap interfaces of hosts that are cut."""
     site_is_cut = any(fault.act == "cut" and fault.target == ("site", node.name, "") for fault in faults)
     taps = sorted({tap for fault in faults if fault.kind == "host" and fault.site == node.name for tap in fault.taps})
     if exists(node.control):
@@ -103,7 +103,7 @@ def _clear(family: str) -> str:
 
 
 def cut_rules(device: str) -> str:
-    """Return the rules that drop whatever comes in or goes out by a device."""
+    """Return the nftables rules that drop all traffic through a device."""
     hooks = (("in", "input", "iifname"), ("out", "output", "oifname"), ("away", "forward", "oifname"))
     chains = [
         f'  chain {name} {{ type filter hook {hook} priority -300; policy accept; {word} "{device}" drop; }}'
@@ -113,7 +113,7 @@ def cut_rules(device: str) -> str:
 
 
 def tap_rules(taps: Sequence[str]) -> str:
-    """Return the rules that drop every frame from or to these interfaces; none cut when there are none."""
+    """Return the nftables rules that drop every frame on these interfaces. An empty list clears the rules."""
     if not taps:
         return _clear("bridge")
     named = "{ " + ", ".join(f'"{tap}"' for tap in taps) + " }"
@@ -126,7 +126,7 @@ def tap_rules(taps: Sequence[str]) -> str:
 
 
 def announced(wiring: Wiring, node: str) -> list[str]:
-    """Return the networks that lead to a site's hosts, as its agent says."""
+    """Return the prefixes that a site's network agent announces for its hosts."""
     path = wiring.announced(node)
     found: list[str] = json.loads(path.read_text()) if path.exists() else []
     return found
@@ -151,9 +151,9 @@ def _route(wiring: Wiring, faults: Sequence[Fault]) -> None:
 
 
 def _route_operator(wiring: Wiring, hosts: dict[str, list[str]]) -> None:
-    """Lead from the operator's seat to every site's hosts and inner seat, by the site's own line.
+    """Route from the operator's namespace to each site's hosts and in-site operator namespace, over that site's link.
 
-    What nobody has announced is led to the first site, or it would leave by the machine's own gateway.
+    Unannounced ranges are routed to the first site; otherwise they would leave through this machine's default gateway.
     """
     devices = {node.operator_link for node in wiring.nodes.values()}
     wanted = [

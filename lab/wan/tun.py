@@ -1,4 +1,4 @@
-"""TUN devices that hand over super-packets: the kernel cuts them up only where they leave the machine."""
+"""TUN devices with segmentation offload: the kernel passes large packets and splits them only on leaving the host."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ LARGEST = 70_000
 
 
 def open_tun(namespace: str, device: str) -> int:
-    """Return a file of a new TUN device inside the namespace; the device is gone when the file is closed."""
+    """Create a TUN device in the namespace and return its file descriptor. Closing it removes the device."""
 
     def make() -> int:
         tun = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -27,5 +27,5 @@ def open_tun(namespace: str, device: str) -> int:
 
 
 def set_super_packets(tun: int, *, wanted: bool) -> None:
-    """Let the kernel hand over up to 64 KiB at once, or every packet by itself, so that losses hit single packets."""
+    """Enable or disable packets of up to 64 KiB. Disable them so that emulated loss affects individual packets."""
     fcntl.ioctl(tun, TUNSETOFFLOAD, CHECKSUMS | SEGMENTS if wanted else CHECKSUMS)

@@ -1,4 +1,4 @@
-"""What is wired in one lab: its sites' edges and the lines between them, as one file that all of its processes read."""
+"""The network layout of one lab: its sites' edges and the links between them, in one file shared by its processes."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from typing import Self
 
 @dataclass(frozen=True)
 class Node:
-    """A site as others see it: `gateway` and `source` are the edge's and the operator's end of the operator's line.
+    """A site's network endpoints. `gateway` and `source` are the edge's and the operator's ends of the operator link.
 
-    `seat` is the network of the seat inside, `api` the address of the control plane.
+    `seat` is the subnet of the in-site operator namespace, and `api` is the control plane's address.
     """
 
     name: str
@@ -28,13 +28,13 @@ class Node:
 
     @property
     def fixed(self) -> tuple[str, ...]:
-        """What every other site can always reach here."""
+        """The prefixes that this site always announces to the others."""
         return (self.seat, f"{self.api}/32")
 
 
 @dataclass(frozen=True)
 class Line:
-    """One line between two sites; latency is one way."""
+    """A WAN link between two sites. Latency is one-way."""
 
     name: str
     ends: tuple[str, str]
@@ -45,13 +45,13 @@ class Line:
 
     @property
     def device(self) -> str:
-        """The name of its interface at both edges; the same whatever lines come or go."""
+        """The link's interface name at both edges. It does not change when other links are added or removed."""
         return f"w-{hashlib.sha256(self.name.encode()).hexdigest()[:10]}"
 
 
 @dataclass(frozen=True)
 class Wiring:
-    """`run` is the lab's folder of sockets and locks, `zones` are the ranges of the cloud's addresses."""
+    """The sites and links of a lab. `run` is its runtime directory, and `zones` are the cloud's address ranges."""
 
     run: Path
     nodes: Mapping[str, Node]
@@ -59,19 +59,19 @@ class Wiring:
     zones: tuple[str, ...] = ()
 
     def announced(self, node: str) -> Path:
-        """Return the file in which a site's agent lists the networks that lead to its hosts."""
+        """Return the file in which a site's network agent lists the prefixes of its hosts."""
         return self.run / node / "announced.json"
 
     def socket(self, line: str) -> Path:
-        """Return where the process of a line takes orders; a short name, as the paths of sockets must be."""
+        """Return the control socket of a link's process. The name is short because socket paths are limited."""
         return self.run / "links" / f"{self.lines[line].device}.sock"
 
     def spec(self, line: str) -> Path:
-        """Return the file that tells the process of a line what it is."""
+        """Return the startup configuration file of a link's process."""
         return self.run / "links" / f"{line}.json"
 
     def lock(self, line: str) -> Path:
-        """Return the file that the process of a line keeps locked as long as it lives."""
+        """Return the file that a link's process keeps locked while it runs."""
         return self.run / "links" / f"{line}.lock"
 
     def text(self) -> str:
@@ -80,7 +80,7 @@ class Wiring:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Return the wiring that `text()` wrote."""
+        """Parse the output of `to_json`."""
         read = json.loads(text)
         nodes = {row["name"]: Node(**row) for row in read["nodes"]}
         lines = {row["name"]: Line(**{**row, "ends": tuple(row["ends"])}) for row in read["lines"]}
