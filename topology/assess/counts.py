@@ -17,7 +17,7 @@ Counts = Counter[Grade]
 class Census:
     """Counts a cloud's failures by the worst grade that each causes for any graded subject.
 
-    A failed site, link or service host can affect several subjects; an application's host affects only that application.
+    A failed site, link or service host can affect several subjects; an application's host affects only its owner.
     """
 
     def __init__(self, effects: Sequence[Effect], placed: Collection[Subject], findings: Collection[Findings]) -> None:

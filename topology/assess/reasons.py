@@ -19,7 +19,7 @@ _STUCK = Text(
     "没有可用的同步备库，其严格等级要求此时停止写入",
 )
 _UNMEASURED = Text(
-    "its primary reaches all standbys but not the etcd quorum, which other nodes reach; this case has not been measured",
+    "its primary reaches all standbys but not the etcd quorum, which other nodes reach; this has not been measured",
     "主库能连到所有备库，却连不到 etcd 多数派，而其他节点可以：此情形未经实测",
 )
 

@@ -25,7 +25,7 @@ GONE = {Lost.SITE: "site", Lost.CITY: "active-sites"}
 
 @dataclass(frozen=True)
 class Report:
-    """The assessment report. `digest` is the digest of the topology files; `drills` are the cloud's completed drills."""
+    """The assessment report. `digest` identifies the topology files; `drills` are the cloud's completed drills."""
 
     assessment: Assessment
     digest: str = ""

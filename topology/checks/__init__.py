@@ -1,4 +1,4 @@
-"""The checks every topology must pass: one table, a module per subject."""
+"""The validation checks that every topology must pass, one module per subject."""
 
 from __future__ import annotations
 
@@ -34,9 +34,10 @@ CHECK_RULES = (*(row.rule for row in REFERENCES), *(row.rule for row in CHECKS))
 
 
 def check(cloud: Cloud | None, data: dict[str, Any], places: Places, *, whole: bool) -> list[Finding]:
-    """Return the findings of all checks: references in the plain data, the others in what `cloud` holds of it.
+    """Run all checks and return their findings.
 
-    `whole` says that `cloud` holds all of it.
+    References are checked in the raw `data`, and everything else in `cloud`, the part of it that could be parsed.
+    `whole` is true if all of it was parsed.
     """
     findings = dangling(data, places)
     if cloud is not None:

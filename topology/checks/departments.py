@@ -1,4 +1,4 @@
-"""Checks of departments: where they live, and the names their servers get."""
+"""Checks of departments: their site lists and the names of their servers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from topology.diagnostics.check import Check, Flaw
 from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud
 
-# A host name holds 63 characters; servers add a dash and a number of two digits.
+# A host name has at most 63 characters, of which a dash and a two-digit server number take three.
 LONGEST = 60
 
 
@@ -24,7 +24,7 @@ def _twice(cloud: Cloud) -> Iterator[Flaw]:
 
 
 def _machines(cloud: Cloud) -> Iterator[tuple[str, Path]]:
-    """Yield the stem of the server names of each application and service, with its path."""
+    """Yield the server name prefix and the topology path of each service and application."""
     for service, held in cloud.services.items():
         yield from ((f"{service}-{site}", ("services", service)) for site, count in held.placement.items() if count)
     for name, department in cloud.departments.items():
@@ -39,7 +39,8 @@ def _long_names(cloud: Cloud) -> Iterator[Flaw]:
                 f"the server name {stem} has {len(stem)} characters", f"服务器名 {stem} 有 {len(stem)} 个字符"
             )
             fix = Text(
-                f"the two names together, with a dash: at most {LONGEST}", f"两个名称连同连字符至多 {LONGEST} 个字符"
+                f"shorten the two names to at most {LONGEST} characters together, including the dash",
+                f"两个名称连同连字符至多 {LONGEST} 个字符",
             )
             yield Flaw(path, message, fix)
 
@@ -57,16 +58,16 @@ def _same_names(cloud: Cloud) -> Iterator[Flaw]:
 
 
 DEPARTMENT_CHECKS = (
-    Check(Rule("T331", Text("A department lists a site once.", "部门对每个中心只列一次。")), _twice),
+    Check(Rule("T331", Text("A department lists each site only once.", "部门对每个中心只列一次。")), _twice),
     Check(
         Rule(
             "T332",
             Text(
-                "Servers are named DEPARTMENT-APPLICATION-NUMBER or SERVICE-SITE-NUMBER, in 63 characters.",
+                "Server names (DEPARTMENT-APPLICATION-NUMBER or SERVICE-SITE-NUMBER) have at most 63 characters.",
                 "服务器命名为 部门-应用-序号 或 服务-中心-序号；主机名至多 63 个字符。",
             ),
         ),
         _long_names,
     ),
-    Check(Rule("T333", Text("Servers have names of their own.", "服务器名称各不相同。")), _same_names),
+    Check(Rule("T333", Text("Server names are unique.", "服务器名称各不相同。")), _same_names),
 )

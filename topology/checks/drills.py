@@ -1,4 +1,4 @@
-"""Checks of drills: their scenarios, what these must be told, and the zone of their schedules."""
+"""Checks of drills: their scenarios, the parameters that these require, and the time zone of their schedules."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from topology.model import Cloud
 def _unknown(cloud: Cloud) -> Iterator[Flaw]:
     for name, drill in cloud.drills.items():
         if drill.scenario not in REHEARSALS:
-            message = Text(f"no scenario is called {drill.scenario}", f"没有名为 {drill.scenario} 的场景")
+            message = Text(f"there is no scenario named {drill.scenario}", f"没有名为 {drill.scenario} 的场景")
             yield Flaw(("drills", name, "scenario"), message, choose(drill.scenario, REHEARSALS))
 
 
@@ -33,14 +33,14 @@ def _unfit(cloud: Cloud) -> Iterator[Flaw]:
         if drill.level not in known.levels:
             message = Text(f"{drill.scenario} has no level {drill.level}", f"{drill.scenario} 没有 {drill.level} 级别")
             levels = ", ".join(known.levels)
-            yield Flaw(("drills", name), message, Text(f"its levels: {levels}", f"可用级别：{levels}"))
+            yield Flaw(("drills", name), message, Text(f"use one of: {levels}", f"可用级别：{levels}"))
 
 
 def _carriers(cloud: Cloud) -> Iterator[Flaw]:
     there = list(dict.fromkeys(link.carrier for link in cloud.links))
     for name, drill in cloud.drills.items():
         if drill.carrier is not None and drill.carrier not in there:
-            message = Text(f"no link is of the carrier {drill.carrier}", f"没有线路属于运营商 {drill.carrier}")
+            message = Text(f"no link uses the carrier {drill.carrier}", f"没有线路属于运营商 {drill.carrier}")
             yield Flaw(("drills", name, "carrier"), message, choose(drill.carrier, there))
 
 
@@ -55,7 +55,7 @@ DRILL_CHECKS = (
         Rule(
             "T351",
             Text(
-                "A drill is of a scenario that there is (`govcloud drill list`).",
+                "A drill uses an existing scenario (see `govcloud drill list`).",
                 "演练须使用已有的场景（见 `govcloud drill list`）。",
             ),
         ),
@@ -65,16 +65,19 @@ DRILL_CHECKS = (
         Rule(
             "T352",
             Text(
-                "A drill names what its scenario needs, and a level that it has.",
+                "A drill sets the parameters that its scenario requires, and a level that the scenario supports.",
                 "演练须给出场景所需的对象，并使用其具有的级别。",
             ),
         ),
         _unfit,
     ),
     Check(
-        Rule("T353", Text("The carrier of a drill has a link.", "演练的运营商须至少有一条线路。")),
+        Rule("T353", Text("A drill's carrier provides at least one link.", "演练的运营商须至少有一条线路。")),
         _carriers,
         needs_all=True,
     ),
-    Check(Rule("T354", Text("The time zone is one of the IANA database.", "时区须取自 IANA 时区数据库。")), _time_zone),
+    Check(
+        Rule("T354", Text("The time zone is a name from the IANA database.", "时区须取自 IANA 时区数据库。")),
+        _time_zone,
+    ),
 )

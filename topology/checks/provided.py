@@ -1,4 +1,4 @@
-"""Checks of what a site says it has already: external networks, images."""
+"""Checks of the resources that a site's provider supplies: external networks and images."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from topology.model import Cloud, External
 
 
 def externals(cloud: Cloud) -> Iterator[tuple[Path, str, External]]:
-    """Yield what each site says of an edge zone, with its path and the zone."""
+    """Yield the path, the zone and the settings of each site's external networks."""
     for name, site in cloud.sites.items():
         for zone, external in site.external.items():
             if zone in cloud.zones:
@@ -24,14 +24,14 @@ def _not_edges(cloud: Cloud) -> Iterator[Flaw]:
     for path, zone, _ in externals(cloud):
         if cloud.zones[zone].kind != "edge":
             message = Text(
-                f"zone {zone} holds servers, not floating addresses", f"网络区 {zone} 承载服务器，不提供浮动地址"
+                f"zone {zone} hosts servers and provides no floating IPs", f"网络区 {zone} 承载服务器，不提供浮动地址"
             )
             fix = Text("name a zone of kind edge", "请填写 kind 为 edge 的网络区")
             yield Flaw(path, message, fix)
 
 
 def pools(cloud: Cloud) -> Iterator[tuple[str, str, AddressRange]]:
-    """Yield zone, site and addresses where a site gives out a provider's range, as far as the topology says it."""
+    """Yield (zone, site, range) for each allocation pool in a provider's range that the topology determines."""
     for path, zone, external in externals(cloud):
         if len(external.pool) == 2:
             yield zone, str(path[1]), AddressRange(*external.pool)
@@ -40,29 +40,31 @@ def pools(cloud: Cloud) -> Iterator[tuple[str, str, AddressRange]]:
 
 
 def _outside(cloud: Cloud) -> Iterator[Flaw]:
-    """Yield gateways and pools that are not hosts of the provider's range, or have none to lie in."""
+    """Yield gateways and pools that are malformed, are outside the provider's range, or have no range declared."""
     for path, _, external in externals(cloud):
         found = [("gateway", external.gateway), *(("pool", address) for address in external.pool)]
         for key, address in found:
             if address and (what := _misplaced(address, external.cidr)):
-                yield Flaw((*path, key), what, Text("correct it, or `cidr`", "请更正，或更正 `cidr`"))
+                yield Flaw((*path, key), what, Text("correct the address or `cidr`", "请更正该地址或 `cidr`"))
         if external.pool and (len(external.pool) != 2 or external.pool[0] > external.pool[1]):
-            message = Text("a pool is its first and its last address", "地址池由首、末两个地址组成")
+            message = Text("a pool must be two addresses, the first and the last", "地址池由首、末两个地址组成")
             yield Flaw((*path, "pool"), message, Text("write [FIRST, LAST]", "请写 [首地址, 末地址]"))
         elif external.pool and external.cidr and _holds(external.pool, edge_gateway(external.cidr, external)):
             router = edge_gateway(external.cidr, external)
-            message = Text(f"{router} is the provider's router", f"{router} 是服务商的网关")
-            yield Flaw((*path, "pool"), message, Text("leave it out of the pool", "请将其排除在地址池之外"))
+            message = Text(f"the pool includes {router}, the provider's gateway", f"地址池包含服务商的网关 {router}")
+            yield Flaw((*path, "pool"), message, Text("exclude it from the pool", "请将其排除在地址池之外"))
 
 
 def _misplaced(address: IPv4Address, cidr: IPv4Network | None) -> Text | None:
-    """Return why an address cannot be a host of a range, None when it can."""
+    """Return why an address is not a valid host address in the range, or None if it is."""
     if cidr is None:
-        return Text(f"{address} belongs to no range", f"{address} 没有所属网段")
+        return Text(f"{address} is given, but no `cidr` is declared for it", f"{address} 没有所属网段")
     if address not in cidr:
         return Text(f"{address} is not in the range {cidr}", f"{address} 不在网段 {cidr} 内")
     if address in {cidr.network_address, cidr.broadcast_address}:
-        return Text(f"no host of {cidr} can have {address}", f"{cidr} 中的主机不能使用 {address}")
+        return Text(
+            f"{address} is the network or broadcast address of {cidr}", f"{address} 是 {cidr} 的网络地址或广播地址"
+        )
     return None
 
 
@@ -80,7 +82,7 @@ def _needless_segments(cloud: Cloud) -> Iterator[Flaw]:
 
 
 def _taken_segments(cloud: Cloud) -> Iterator[Flaw]:
-    """Yield networks of one site that would be made on the same segment; planned VLANs are apart."""
+    """Yield external networks of one site that would use the same segment. Planned VLAN IDs never collide."""
     first: dict[tuple[object, ...], str] = {}
     for path, zone, external in externals(cloud):
         if external.network or (external.type == "vlan" and external.segment is None):
@@ -88,18 +90,20 @@ def _taken_segments(cloud: Cloud) -> Iterator[Flaw]:
         other = first.setdefault((path[1], external.physical_network, external.segment), zone)
         if other != zone:
             where = external.physical_network
-            message = Text(f"{where} already carries {other} in this way", f"{where} 已以相同方式承载 {other}")
+            message = Text(
+                f"{other} already uses this segment of {where}", f"{other} 已使用 {where} 的这一 VLAN 或 flat 网络"
+            )
             fix = Text("use another VLAN or another physical network", "请使用其他 VLAN 或其他物理网络")
             yield Flaw(path, message, fix)
 
 
 def _given_twice(cloud: Cloud) -> Iterator[Flaw]:
-    """Yield pools from which two sites would give out the same floating address."""
+    """Yield overlapping pools, from which two sites could allocate the same floating IP."""
     seen: list[tuple[str, str, AddressRange]] = []
     for zone, site, pool in pools(cloud):
         for other, there, taken in seen:
             if zone == other and pool.first <= taken.last and taken.first <= pool.last:
-                message = Text(f"{there} gives out the same addresses", f"{there} 也会分配相同的地址")
+                message = Text(f"this pool overlaps the pool of {there}", f"{there} 也会分配相同的地址")
                 fix = Text("give each site a pool of its own", "请为每个中心指定各自的地址池")
                 yield Flaw(("sites", site, "external", zone), message, fix)
                 break
@@ -107,7 +111,7 @@ def _given_twice(cloud: Cloud) -> Iterator[Flaw]:
 
 
 def _unknown_sources(cloud: Cloud) -> Iterator[Flaw]:
-    """Yield openings to an edge zone whose addresses at some site only its provider knows."""
+    """Yield ingress rules whose source is an edge zone with an undeclared range at some site."""
     edges = [row for row in externals(cloud) if cloud.zones[row[1]].kind == "edge"]
     unknown = {zone: path for path, zone, external in edges if external.network and not external.cidr}
     makers = [(("templates", name), one.openings) for name, one in cloud.templates.items()]
@@ -116,7 +120,7 @@ def _unknown_sources(cloud: Cloud) -> Iterator[Flaw]:
         for index, opening in enumerate(openings):
             if where := unknown.get(opening.source):
                 message = Text(
-                    f"nothing says which addresses {opening.source} has at {where[1]}",
+                    f"the address range of {opening.source} at {where[1]} is not declared",
                     f"未说明 {opening.source} 在 {where[1]} 的网段",
                 )
                 fix = Text(f"add {dotted(where)}.cidr", f"请添加 {dotted(where)}.cidr")
@@ -128,7 +132,7 @@ def _missing_images(cloud: Cloud) -> Iterator[Flaw]:
         without = [site for site, has in cloud.sites.items() if name not in has.images]
         if image.file is None and without:
             message = Text(
-                f"image {name} has no file, and {', '.join(without)} does not say that it has it",
+                f"image {name} has no file and is not declared as existing at {', '.join(without)}",
                 f"镜像 {name} 没有文件，且未说明 {'、'.join(without)} 已有该镜像",
             )
             fix = Text(
@@ -143,16 +147,17 @@ PROVIDED_CHECKS = (
     Check(
         Rule(
             "T362",
-            Text("A provider's gateway and pool lie in its range.", "服务商的网关与地址池位于其网段之内。"),
+            Text("A provider's gateway and pool are within its range.", "服务商的网关与地址池位于其网段之内。"),
         ),
         _outside,
     ),
-    Check(Rule("T363", Text("Only a VLAN has a number.", "只有 VLAN 才有编号。")), _needless_segments),
+    Check(Rule("T363", Text("Only a VLAN network has a segment ID.", "只有 VLAN 才有编号。")), _needless_segments),
     Check(
         Rule(
             "T364",
             Text(
-                "An image is uploaded from a file, or is at every site already.", "镜像由文件上传，或已存在于每个中心。"
+                "An image is either uploaded from a file or already exists at every site.",
+                "镜像由文件上传，或已存在于每个中心。",
             ),
         ),
         _missing_images,
@@ -162,20 +167,22 @@ PROVIDED_CHECKS = (
         Rule(
             "T365",
             Text(
-                "A physical network carries each VLAN once, and one flat network.",
+                "A physical network carries each VLAN ID at most once, and at most one flat network.",
                 "每个物理网络上，同一 VLAN 与 flat 网络各只能有一个。",
             ),
         ),
         _taken_segments,
     ),
     Check(
-        Rule("T366", Text("A floating address is given out at one site.", "一个浮动地址只在一个中心分配。")),
+        Rule(
+            "T366", Text("The floating IP pools of different sites do not overlap.", "一个浮动地址只在一个中心分配。")
+        ),
         _given_twice,
     ),
     Check(
         Rule(
             "T367",
-            Text("An opening is to addresses that are known.", "开放规则的来源网段须为已知。"),
+            Text("The source of an ingress rule has a known address range.", "入站规则的来源网段须为已知。"),
         ),
         _unknown_sources,
     ),

@@ -1,4 +1,4 @@
-"""Every name that must be defined elsewhere in the topology."""
+"""Checks that every name referenced in the topology is defined in it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class Reference:
-    """Values at `at` (keys when `keys`) are names defined in the section `to`, or one of the words in `also`."""
+    """A rule that the values at path `at` (its keys if `keys`) are defined in section `to` or listed in `also`."""
 
     rule: Rule
     at: str
@@ -42,7 +42,7 @@ def _row(number: str, at: str, to: str, also: tuple[str, ...] = (), *, keys: boo
     word, zh = _SINGULAR[to]
     rest = f", or is one of {', '.join(also)}" if also else ""
     rest_zh = f"，或为 {'、'.join(also)} 之一" if also else ""
-    reason = Text(f"`{at}` names a {word} of `{to}`{rest}.", f"`{at}` 引用 `{to}` 中的{zh}{rest_zh}。")
+    reason = Text(f"`{at}` names an existing {word} from `{to}`{rest}.", f"`{at}` 引用 `{to}` 中的{zh}{rest_zh}。")
     return Reference(Rule(number, reason), at, to, also, keys)
 
 
@@ -70,7 +70,7 @@ REFERENCES = (
 
 
 def dangling(data: dict[str, Any], places: Places) -> list[Finding]:
-    """Return a finding for each name that nothing defines; parts of the wrong type are passed over."""
+    """Return a finding for each undefined name. Parts of the data that have the wrong type are skipped."""
     found = (finding for row in REFERENCES if _readable(data, row.to) for finding in _missing(row, data, places))
     return list(islice(found, MAX_FINDINGS))
 
@@ -93,7 +93,7 @@ def _finding(row: Reference, path: Path, name: str, known: Collection[str], plac
 
 
 def _readable(data: dict[str, Any], section: str) -> bool:
-    """Return whether the names of a section are known: not when it is broken, left out in error, or misspelt."""
+    """Return whether a section's names can be read: it is not malformed, missing though required, or misspelt."""
     if section in data:
         return isinstance(data[section], dict)
     strangers = [key for key in data if key not in Cloud.model_fields]
@@ -101,7 +101,7 @@ def _readable(data: dict[str, Any], section: str) -> bool:
 
 
 def _values(node: Any, pattern: tuple[str, ...], path: Path = ()) -> Iterator[tuple[Path, Any]]:
-    """Yield each path that fits the pattern, with its value; an absent last key counts with its default."""
+    """Yield each path that matches the pattern, with its value. A missing last key yields its default value."""
     if not pattern:
         yield path, node
         return

@@ -1,4 +1,4 @@
-"""Checks of what servers are made from: flavors, images, placement."""
+"""Checks of server definitions: flavors, images and placement."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from topology.model import Cloud, FlavorSize, Image
 
 
 def _shapes(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str]]:
-    """Yield the path of each thing servers are made from, with its flavor and image."""
+    """Yield the path, flavor and image name of each template and service."""
     for name, template in cloud.templates.items():
         yield ("templates", name), template.flavor, template.image
     for name, service in cloud.services.items():
@@ -53,7 +53,7 @@ def _image_files(cloud: Cloud) -> Iterator[Flaw]:
     for name, image in cloud.images.items():
         file = PurePosixPath(image.file or "")
         if file.is_absolute() or ".." in file.parts:
-            message = Text(f"{image.file} lies outside the topology's folder", f"{image.file} 位于拓扑文件夹之外")
+            message = Text(f"{image.file} is outside the topology's directory", f"{image.file} 位于拓扑目录之外")
             fix = Text(
                 "put the image beside the topology, for example in images/", "请将镜像放在拓扑文件旁，例如 images/"
             )
@@ -87,11 +87,11 @@ SERVER_CHECKS = (
         Rule(
             "T323",
             Text(
-                "An image file is uploaded for all tenants to read, so it cannot be any file of the machine.",
+                "An image file is inside the topology's directory, because every tenant can read it once uploaded.",
                 "镜像文件会上传供所有租户读取，因此不能是本机的任意文件。",
             ),
         ),
         _image_files,
     ),
-    Check(Rule("T324", Text("A service runs somewhere.", "服务须在某处运行。")), _unplaced),
+    Check(Rule("T324", Text("A service has at least one server.", "服务须至少有一台服务器。")), _unplaced),
 )

@@ -1,4 +1,4 @@
-"""Checks of services: what they stand on, and where their members stand."""
+"""Checks of the dependencies between services."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from topology.model import Cloud
 
 
 def _needs(cloud: Cloud) -> Iterator[tuple[str, Need, tuple[str, ...]]]:
-    """Yield each need with what may fill it; a service that names an unknown one is passed over."""
+    """Yield each dependency with the services that could provide it. Services with undefined `uses` are skipped."""
     for name, need, found in needed(cloud):
         if all(other in cloud.services for other in cloud.services[name].uses):
             yield name, need, found
@@ -35,7 +35,7 @@ def _ambiguous(cloud: Cloud) -> Iterator[Flaw]:
         if len(found) > 1 and not need.many:
             names, first = ", ".join(found), found[0]
             message = Text(
-                f"it needs one service of kind {need.kind}, and could mean {names}",
+                f"it needs exactly one service of kind {need.kind}, but several match: {names}",
                 f"需要一个 {need.kind} 类型的服务，但可能是 {names}",
             )
             fix = Text(
@@ -49,18 +49,20 @@ def _selves(cloud: Cloud) -> Iterator[Flaw]:
     for name, service in cloud.services.items():
         for index, other in enumerate(service.uses):
             if other == name:
-                message = Text(f"{name} stands on itself", f"{name} 依赖自身")
+                message = Text(f"{name} depends on itself", f"{name} 依赖自身")
                 yield Flaw(
-                    ("services", name, "uses", index), message, Text("take it out of uses", "请从 uses 中去掉它")
+                    ("services", name, "uses", index), message, Text("remove it from uses", "请从 uses 中去掉它")
                 )
 
 
 _UNFILLED = Text(
-    "A database needs etcd, an app a database and an entrance, an entrance an app.",
-    "数据库需要 etcd，应用需要数据库与入口，入口需要应用。",
+    "A database needs etcd, an app needs a database and a dns service, and a dns service needs an app.",
+    "数据库需要 etcd，应用需要数据库与 dns 服务，dns 服务需要应用。",
 )
-_AMBIGUOUS = Text("What a service stands on is one, or is named under uses.", "服务所依赖者须唯一，或在 uses 中写明。")
-_SELVES = Text("A service does not stand on itself.", "服务不得依赖自身。")
+_AMBIGUOUS = Text(
+    "If several services could provide a dependency, `uses` names one.", "服务的依赖须唯一，或在 uses 中写明。"
+)
+_SELVES = Text("A service does not depend on itself.", "服务不得依赖自身。")
 
 SERVICE_CHECKS = (
     Check(Rule("T341", _UNFILLED), _unfilled, needs_all=True),

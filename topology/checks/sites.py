@@ -10,7 +10,7 @@ from topology.diagnostics.rules import Rule
 from topology.model import Cloud, SiteRole
 
 POWER_OFF_S = 120
-"""A plan proves a lost site off within minutes, and asks a person after that."""
+"""Maximum timeout of a power-off command. A plan waits only minutes for confirmation before it asks an operator."""
 
 
 def _own_links(cloud: Cloud) -> Iterator[Flaw]:
@@ -32,7 +32,7 @@ def _shared_clouds(cloud: Cloud) -> Iterator[Flaw]:
                 f"{site.openstack} is already the OpenStack cloud of {other}",
                 f"{site.openstack} 已是 {other} 的 OpenStack 云",
             )
-            fix = Text("give each site its own entry of clouds.yaml", "请为每个中心配置各自的 clouds.yaml 条目")
+            fix = Text("give each site its own entry in clouds.yaml", "请为每个中心配置各自的 clouds.yaml 条目")
             yield Flaw(("sites", name, "openstack"), message, fix)
 
 
@@ -42,7 +42,7 @@ def _active_sites(cloud: Cloud) -> Iterator[Flaw]:
     if active < needed:
         message = Text(
             f"{needed} active site(s) must always remain, but only {active} exist",
-            f"规则要求始终保有 {needed} 个 active 中心，但只有 {active} 个",
+            f"规则要求始终保有 {needed} 个生产中心，但只有 {active} 个",
         )
         fix = Text(
             "give a site the role active, or lower rules.min_active_sites",
@@ -53,22 +53,30 @@ def _active_sites(cloud: Cloud) -> Iterator[Flaw]:
 
 
 def _power_commands(cloud: Cloud) -> Iterator[Flaw]:
-    """Yield commands that another folder or machine would take for another program, that cannot prove, or run on."""
+    """Yield power-off settings with a relative program path, a query equal to the command, or a bad timeout."""
     for name, site in cloud.sites.items():
         if site.power_off is None:
             continue
         own, path = site.power_off, ("sites", name, "power_off")
         for key, words in (("command", own.command), ("query", own.query)):
             if not words[0].startswith("/"):
-                message = Text(f"{words[0]} may be another program elsewhere", f"{words[0]} 在别处可能是另一个程序")
-                yield Flaw((*path, key, 0), message, Text("write its whole path: /...", "请写完整路径：/..."))
+                message = Text(
+                    f"{words[0]} is not an absolute path, so it may run a different program on another machine",
+                    f"{words[0]} 不是绝对路径，在其他机器上可能是另一个程序",
+                )
+                yield Flaw((*path, key, 0), message, Text("use an absolute path: /...", "请写绝对路径：/..."))
         if own.command == own.query:
-            message = Text("asking whether a server is off would power it off", "查询是否断电会直接断电")
-            fix = Text("name a command that only asks", "请填写只查询的命令")
+            message = Text(
+                "query is the same as command, so checking a server would power it off",
+                "query 与 command 相同：查询是否断电会直接断电",
+            )
+            fix = Text("use a command that only reports the power state", "请填写只查询电源状态的命令")
             yield Flaw((*path, "query"), message, fix)
         if not 0 < own.limit <= POWER_OFF_S:
-            message = Text("a take-over cannot wait for that", "接管无法按此时长等待")
-            fix = Text(f"at least 1s, at most {POWER_OFF_S}s", f"至少 1s，至多 {POWER_OFF_S}s")
+            message = Text(
+                "this power-off timeout is outside the range that a takeover allows", "该断电超时超出接管所允许的范围"
+            )
+            fix = Text(f"set it between 1s and {POWER_OFF_S}s", f"至少 1s，至多 {POWER_OFF_S}s")
             yield Flaw((*path, "limit"), message, fix)
 
 
@@ -78,7 +86,7 @@ SITE_CHECKS = (
         Rule(
             "T302",
             Text(
-                "Two sites on one OpenStack cloud would build over each other and fail together.",
+                "Each site has its own OpenStack cloud; two sharing one would overwrite each other and fail together.",
                 "两个中心共用一个 OpenStack 云会互相覆盖并同时失效。",
             ),
         ),
@@ -87,7 +95,7 @@ SITE_CHECKS = (
     Check(
         Rule(
             "T303",
-            Text("A cloud has at least as many active sites as its rules demand.", "active 中心数不少于规则的要求。"),
+            Text("A cloud has at least as many active sites as its rules require.", "生产中心数不少于规则的要求。"),
         ),
         _active_sites,
         needs_all=True,
@@ -96,7 +104,7 @@ SITE_CHECKS = (
         Rule(
             "T304",
             Text(
-                "A command that powers servers off is the same everywhere, ends in time, and another one proves it.",
+                "A power-off command has an absolute path, a bounded timeout, and a separate query that confirms it.",
                 "断电命令在任何机器上都是同一程序、限时结束，并由另一条命令确认。",
             ),
         ),

@@ -1,4 +1,4 @@
-"""Checks of zones: their addresses, their room, and what they are used for."""
+"""Checks of network zones: their address ranges, their size and their use."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from topology.diagnostics.rules import Path, Rule
 from topology.model import Cloud
 
 LINES = IPv4Network("198.18.0.0/15")
-"""The ends of the sites' lines take their addresses from here."""
+"""The range from which the endpoints of links between sites get their addresses."""
 
 
 def _planning(kind: str) -> Callable[[Cloud], Iterator[Flaw]]:
-    """Return a check for one kind of reason why addresses cannot be planned."""
+    """Return a check that reports the address planning errors of one kind."""
 
     def run(cloud: Cloud) -> Iterator[Flaw]:
         for fault in faults(cloud, Ledger()):
@@ -28,7 +28,7 @@ def _planning(kind: str) -> Callable[[Cloud], Iterator[Flaw]]:
 
 
 def _ranges(cloud: Cloud) -> Iterator[tuple[Path, str, IPv4Network]]:
-    """Yield each range with its path and its zone: the zones' own, then what providers give."""
+    """Yield the path, zone and CIDR of each range: first those of the zones, then those of the providers."""
     yield from ((("zones", name, "cidr"), name, zone.cidr) for name, zone in cloud.zones.items() if zone.cidr)
     for path, zone, external in externals(cloud):
         if external.cidr:
@@ -44,7 +44,7 @@ def _unusable(cloud: Cloud) -> Iterator[Flaw]:
             or net.is_reserved
             or net.network_address.packed[0] == 0
         ):
-            message = Text(f"{net} cannot be given to servers", f"{net} 不能分配给服务器")
+            message = Text(f"{net} cannot be assigned to servers", f"{net} 不能分配给服务器")
             fix = Text("use a private network such as 10.64.0.0/12", "请使用私有网段，如 10.64.0.0/12")
             yield Flaw(path, message, fix)
 
@@ -57,7 +57,9 @@ def _overlaps(cloud: Cloud) -> Iterator[Flaw]:
         for _, other, taken in ranges[:index] if path[0] == "sites" else ():
             if other != zone and net.overlaps(taken):
                 message = Text(f"{net} overlaps zone {other} ({taken})", f"{net} 与网络区 {other} ({taken}) 重叠")
-                yield Flaw(path, message, Text("correct it, or move the zone", "请更正，或调整该网络区的网段"))
+                yield Flaw(
+                    path, message, Text("correct it, or change the zone's range", "请更正，或调整该网络区的网段")
+                )
                 break
 
 
@@ -68,7 +70,7 @@ def _floating(cloud: Cloud) -> Iterator[Flaw]:
     wanted += [(("sites", name, "access"), site.access.floating) for name, site in cloud.sites.items()]
     for path, floating in wanted:
         if floating:
-            message = Text("there is no edge zone to take a floating address from", "没有可提供浮动地址的 edge 网络区")
+            message = Text("there is no edge zone to allocate floating IPs from", "没有可提供浮动地址的 edge 网络区")
             fix = Text(
                 "add a zone of kind edge, or leave floating out", "请添加 kind 为 edge 的网络区，或去掉 floating"
             )
@@ -82,27 +84,29 @@ def _management(cloud: Cloud) -> Iterator[Flaw]:
         if site.access.management:
             seen.append((("sites", name, "access", "management"), site.access.management))
     for path, management in seen:
-        for en, zh, net in (*taken, ("the lines between sites", "中心间线路", LINES)):
+        for en, zh, net in (*taken, ("the links between sites", "中心间线路", LINES)):
             if management.overlaps(net):
-                message = Text(f"{management} overlaps {en} ({net})", f"{management} 与{zh}({net})重叠")
-                fix = Text("give operators a network of their own", "请为运维使用独立的网段")
+                message = Text(f"{management} overlaps {en} ({net})", f"{management} 与{zh}（{net}）重叠")
+                fix = Text("use a separate network for management", "请为运维使用独立的网段")
                 yield Flaw(path, message, fix)
         for zone, there, pool in pools(cloud):
             if pool.first <= management.broadcast_address and management.network_address <= pool.last:
                 message = Text(
-                    f"{there} gives out addresses of {management} in {zone}",
+                    f"the floating IP pool of {there} in {zone} overlaps {management}",
                     f"{there} 在 {zone} 中分配 {management} 内的地址",
                 )
-                yield Flaw(path, message, Text("name only where operators are", "请只填写运维人员所在的网段"))
+                yield Flaw(
+                    path, message, Text("restrict it to the operators' own network", "请只填写运维人员所在的网段")
+                )
 
 
 ZONE_CHECKS = (
-    Check(Rule("T311", Text("An address belongs to one zone.", "一个地址只属于一个网络区。")), _overlaps),
+    Check(Rule("T311", Text("The address ranges of zones do not overlap.", "一个地址只属于一个网络区。")), _overlaps),
     Check(
         Rule(
             "T312",
             Text(
-                "A zone has room for 8 site blocks, and each block for a subnet per department and one of its own.",
+                "A zone is large enough for 8 site blocks, each with one subnet per department and one for the site.",
                 "网络区须容纳 8 个中心地址块，每块须容纳每个部门一个子网及自身一个子网。",
             ),
         ),
@@ -112,7 +116,7 @@ ZONE_CHECKS = (
         Rule(
             "T317",
             Text(
-                "A zone has a range of its own; an edge zone may have each provider's instead.",
+                "A zone has its own address range; an edge zone may use each provider's range instead.",
                 "网络区须有自己的网段；edge 区也可使用各服务商分配的网段。",
             ),
         ),
@@ -126,12 +130,15 @@ ZONE_CHECKS = (
     Check(
         Rule(
             "T314",
-            Text("Loopback, multicast and reserved networks reach no server.", "环回、组播与保留网段无法用于服务器。"),
+            Text(
+                "Loopback, multicast and reserved networks cannot be used for servers.",
+                "环回、组播与保留网段无法用于服务器。",
+            ),
         ),
         _unusable,
     ),
     Check(
-        Rule("T315", Text("Floating addresses come from an edge zone.", "浮动地址来自 edge 网络区。")),
+        Rule("T315", Text("Floating IPs come from an edge zone.", "浮动地址来自 edge 网络区。")),
         _floating,
         needs_all=True,
     ),
@@ -139,7 +146,7 @@ ZONE_CHECKS = (
         Rule(
             "T316",
             Text(
-                "Operators are told from servers by where they come from.",
+                "The management network overlaps no other, because operators are recognised by source address.",
                 "按来源地址区分运维人员与服务器。",
             ),
         ),

@@ -1,4 +1,4 @@
-"""The kinds of services, a module each: its name is that of the kind, what it says of it is `KIND`."""
+"""The service kinds. Each module is named after its kind and describes it in `KIND`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Applications of the cloud itself: stateless servers that keep what they are told in a database."""
+"""The `app` service kind: stateless application servers that store their data in a database."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ MEANT_OTHERWISE = frozenset(
         *("backups", "restapi", "rewind", "superuser"),
     }
 )
-"""To PostgreSQL, to the file that says who may connect to it, and among the secrets of a cloud."""
+"""Names that are reserved by PostgreSQL, by pg_hba.conf, or by the cloud's own secrets."""
 
 
 def _closed_apps(situation: Situation) -> Iterator[Flaw]:
     for name, service in situation.cloud.of_kind("app").items():
         if all(opening.port != PORT for opening in service.openings):
-            message = Text(f"nobody reaches it: port {PORT} is closed", f"端口 {PORT} 未开放，用户无法访问")
+            message = Text(f"clients cannot reach it: port {PORT} is closed", f"端口 {PORT} 未开放，用户无法访问")
             fix = Text(
                 f"add {{port: {PORT}, source: any}} to its openings",
                 f"请在 openings 中添加 {{port: {PORT}, source: any}}",
@@ -42,8 +42,7 @@ def _taken_names(situation: Situation) -> Iterator[Flaw]:
     for name in situation.cloud.of_kind("app"):
         if name in MEANT_OTHERWISE or name.startswith("pg-"):
             message = Text(
-                f"its database and its account there would be named {name}, which means something else to PostgreSQL "
-                "or to this tool",
+                f"its database and database role would be named {name}, which is reserved by PostgreSQL or govcloud",
                 f"其数据库与账户将命名为 {name}，而该名称在 PostgreSQL 或本工具中另有含义",
             )
             yield Flaw(("services", name), message, Text("give it another name", "请另取名称"))
@@ -62,29 +61,29 @@ def _shape(cloud: Cloud, name: str) -> tuple[Portal, Mapping[Post, Hosts]]:
 
 KIND = Kind(
     needs=(
-        Need("postgresql", Text("an app keeps what it is told in a database", "应用的数据保存在数据库中")),
+        Need("postgresql", Text("an app stores its data in a database", "应用的数据保存在数据库中")),
         Need(
             "dns",
             Text(
-                "an app is found, and finds its database, through an entrance",
-                "应用经入口对外服务并访问数据库",
+                "an app needs DNS for its clients and a proxy to reach its database",
+                "应用经全局负载均衡对外服务，并经数据库代理访问数据库",
             ),
         ),
     ),
     ingress=(Ingress("tcp", 8080, MANAGEMENT, "health of each server"),),
     drilled=True,
     shape=_shape,
-    down=Text("no server of it reaches a primary any more", "没有服务器能连到主库"),
+    down=Text("none of its servers can reach a primary database", "没有服务器能连到主库"),
     reviews=(
         doubt(
             "T559",
-            "An app is open to whom its openings name, and to nobody else.",
+            "An app accepts clients only from the sources in its `openings`, which must include its HTTPS port.",
             "应用只对其 openings 所列的来源开放。",
             _closed_apps,
         ),
         flaw(
             "T581",
-            "An app's database and its account there have the app's name.",
+            "An app's database and database role are named after it, so its name must not be reserved.",
             "应用的数据库及其账户与应用同名。",
             _taken_names,
         ),

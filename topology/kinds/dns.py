@@ -1,4 +1,4 @@
-"""Entrances: names of applications, and beside each the site's proxy to the databases."""
+"""The `dns` service kind: DNS (GSLB) for applications, and on the same servers each site's database proxy."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ FIRST_POOL_PORT = 6432
 
 
 def databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
-    """Return the databases that an entrance leads to, in the order of the file.
+    """Return the databases that a `dns` service's proxy routes to, in file order.
 
-    They are those it lists, else all of the cloud, and in any case those of its applications.
+    These are the ones it lists in `uses` (by default all of the cloud's), plus those of its applications.
     """
     wanted = set(candidates(cloud, entrance, "postgresql"))
     for app in cloud.of_kind("app"):
@@ -30,12 +30,12 @@ def databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
 
 
 def write_port(cloud: Cloud, entrance: str, database: str) -> int:
-    """Return the port on which an entrance leads to the primary of a database; the next one leads to its replicas."""
+    """Return the proxy port for a database's primary. The next port routes to its replicas."""
     return FIRST_PORT + PORTS_EACH * databases(cloud, entrance).index(database)
 
 
 def pool_port(cloud: Cloud, entrance: str, database: str) -> int | None:
-    """Return the port on which an entrance leads to the pooler of a database's primary; None without a pooler."""
+    """Return the proxy port for the connection pooler of a database's primary, or None if it has no pooler."""
     if cloud.services[database].pooler == "none":
         return None
     return FIRST_POOL_PORT + databases(cloud, entrance).index(database)
@@ -63,14 +63,15 @@ def _kept_answers(situation: Situation) -> Iterator[Flaw]:
         promised = [tier.rto for tier in (situation.tier(services[app].tier) for app in apps) if tier]
         if promised and service.ttl >= min(promised):
             message = Text(
-                f"clients go to a lost site for {duration(service.ttl)}, and {duration(min(promised))} are promised",
-                f"客户端会在 {duration(service.ttl)} 内继续使用失效中心的地址，而承诺为 {duration(min(promised))}",
+                f"clients may use a lost site's address for {duration(service.ttl)}, "
+                f"but the RTO is {duration(min(promised))}",
+                f"客户端会在 {duration(service.ttl)} 内继续使用失效中心的地址，而 RTO 为 {duration(min(promised))}",
             )
             yield Flaw(("services", name, "ttl"), message, Text("write ttl: 5s", "请写 ttl: 5s"))
 
 
 KIND = Kind(
-    needs=(Need("app", Text("an entrance leads to applications", "入口通往应用"), many=True),),
+    needs=(Need("app", Text("a dns service routes clients to applications", "dns 服务将客户端路由到应用"), many=True),),
     ingress=(
         Ingress("udp", 53, ANY, "the entrance answers everyone"),
         Ingress("tcp", 53, ANY, "answers too long for UDP"),
@@ -81,7 +82,7 @@ KIND = Kind(
     reviews=(
         doubt(
             "T528",
-            "Clients go to a lost site until its address has left their caches.",
+            "The DNS TTL is shorter than the RTO: clients use a lost site until its cached address expires.",
             "在缓存的地址过期之前，客户端仍会访问已失效的中心。",
             _kept_answers,
         ),

@@ -1,4 +1,4 @@
-"""Consensus stores: who leads a database is decided by a majority of their members."""
+"""The `etcd` service kind: the cluster whose quorum decides which database node is primary."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def _even(situation: Situation) -> Iterator[Flaw]:
     for name, _, members in _members(situation):
         if members % 2 == 0:
             message = Text(
-                f"{members} members survive the loss of {(members - 1) // 2}, no more than {members - 1} would",
+                f"{members} members tolerate {(members - 1) // 2} failure(s), the same as {members - 1} would",
                 f"{members} 个成员只能失去 {(members - 1) // 2} 个，并不比 {members - 1} 个更多",
             )
             yield Flaw(
@@ -40,10 +40,10 @@ def _majority(situation: Situation) -> Iterator[Flaw]:
         homes.setdefault(store, set()).add(situation.homes(situation.cloud.services[user]))
     for name, service, members in _members(situation):
         for site, count in service.placement.items():
-            # databases that stand at that site alone fall with it anyway
+            # Exempt if all its databases are at that site only: they fail with the site anyway.
             if count > members // 2 and len(situation.cloud.sites) > 1 and homes.get(name) != {(site,)}:
                 message = Text(
-                    f"{count} of {members} members stand at {site}: losing it loses the quorum",
+                    f"{count} of {members} members are at {site}: losing that site loses the quorum",
                     f"{members} 个成员中有 {count} 个在 {site}：失去该中心即失去多数",
                 )
                 fix = Text("spread the members over three sites", "请将成员分布到三个中心")
@@ -58,8 +58,8 @@ def _too_far(situation: Situation) -> Iterator[Flaw]:
         election = store_timings(apart[0])[1]
         if election > MOST_ELECTION_MS:
             message = Text(
-                f"{' and '.join(apart[1])} are {apart[0]:g} ms apart: its members would need {election} ms to elect "
-                f"a leader, and etcd takes at most {MOST_ELECTION_MS}",
+                f"the round trip between {' and '.join(apart[1])} is {apart[0]:g} ms, which needs an election timeout "
+                f"of {election} ms; etcd allows at most {MOST_ELECTION_MS} ms",
                 f"{'、'.join(apart[1])} 之间往返 {apart[0]:g} 毫秒：选举超时需 {election} 毫秒，"
                 f"超过 etcd 上限 {MOST_ELECTION_MS}",
             )
@@ -82,23 +82,23 @@ KIND = Kind(
     ),
     drilled=True,
     shape=_shape,
-    down=Text("no majority of its members is left", "成员不足多数"),
+    down=Text("it has lost its quorum", "成员不足多数"),
     reviews=(
         doubt(
             "T344",
-            "An even member of etcd costs a copy and survives nothing more.",
+            "etcd has an odd number of members; an even number adds no fault tolerance.",
             "etcd 的偶数成员不增加容错能力。",
             _even,
         ),
         doubt(
             "T345",
-            "A majority of etcd at one site falls with that site.",
+            "No single site holds a majority of the etcd members, since losing it would lose the quorum.",
             "etcd 的多数若在一个中心，会随该中心一同失去。",
             _majority,
         ),
         flaw(
             "T584",
-            "Members of etcd elect a leader within ten round trips, and within 50 s.",
+            "The etcd election timeout is ten round trips and must not exceed 50 s.",
             "etcd 成员须在十个往返之内且 50 秒之内选出主节点。",
             _too_far,
         ),

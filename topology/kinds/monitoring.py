@@ -1,4 +1,4 @@
-"""Monitoring: each server collects the metrics and logs of every host, and sends alerts."""
+"""The `monitoring` service kind: each server collects the metrics and logs of every host, and sends alerts."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ PORTS = {
     "object-store": (8080,),
     "postgresql": (2379, 8008, 9187),
 }
-"""What monitoring servers connect to, besides the node exporter that a server of any kind has."""
+"""The ports that monitoring connects to per service kind, in addition to every server's node exporter."""
 
 
 def _scraped(cloud: Cloud, service: str) -> Iterator[Ingress]:
@@ -31,7 +31,9 @@ def _scraped(cloud: Cloud, service: str) -> Iterator[Ingress]:
 def _webhooks(situation: Situation) -> Iterator[Flaw]:
     for name, service in situation.cloud.services.items():
         if service.kind == "monitoring" and not service.webhook:
-            message = Text("its alerts are sent to nobody", "其告警不会发送给任何人")
+            message = Text(
+                "it has no webhook, so its alerts are not delivered", "未设置 webhook，其告警不会发送给任何人"
+            )
             yield Flaw(("services", name), message, Text("add webhook: URL", "请添加 webhook: URL"))
         elif service.kind != "monitoring" and service.webhook:
             message = Text(f"a service of kind {service.kind} sends no alerts", f"{service.kind} 类型的服务不发送告警")

@@ -1,4 +1,4 @@
-"""Object stores: S3 with one copy at each site, and the place where databases send their backups."""
+"""The `object-store` service kind: S3 storage with one replica per site, and the target of database backups."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ PEER_PORTS = {"object": 6200, "container": 6201, "account": 6202, "rsync": 6203,
 
 
 def store_of(cloud: Cloud, app: str) -> str | None:
-    """Return where an app keeps scans: the first object store that it lists under `uses`."""
+    """Return the object store for an app's scanned documents: the first one that it lists in `uses`."""
     stores = cloud.of_kind("object-store")
     return next((name for name in cloud.services[app].uses if name in stores), None)
 
 
 def apps_of(cloud: Cloud, store: str) -> tuple[str, ...]:
-    """Return the apps that keep scans in a store."""
+    """Return the apps that keep their scanned documents in an object store."""
     return tuple(app for app in cloud.of_kind("app") if store_of(cloud, app) == store)
 
 
@@ -53,5 +53,5 @@ KIND = Kind(
     keeps_data=True,
     drilled=True,
     shape=_shape,
-    down=Text("too few of its copies are left", "剩余副本不足"),
+    down=Text("too few of its replicas are left", "剩余副本不足"),
 )

@@ -1,4 +1,4 @@
-"""Databases: PostgreSQL under Patroni, synchronous in the city, followed at DR sites."""
+"""The `postgresql` service kind: Patroni clusters, synchronous within the city, with standbys at DR sites."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ def _lonely(cloud: Cloud) -> Iterator[Flaw]:
         cities = Counter(site.city for site in homes if site.role is SiteRole.ACTIVE)
         if service.sync == "city" and max(cities.values(), default=0) < 2:
             message = Text(
-                "sync: city needs a copy at a second active site of the city, and there is none",
-                "sync: city 要求同城第二个 active 中心也有副本，但没有",
+                "sync: city needs replicas at two active sites in the same city, but it has fewer",
+                "sync: city 要求同城第二个生产中心也有副本，但没有",
             )
-            fix = Text("place it at two active sites of one city", "请部署到同城的两个 active 中心")
+            fix = Text("place it at two active sites in one city", "请部署到同城的两个生产中心")
             yield Flaw(("services", name, "sync"), message, fix)
 
 
@@ -40,12 +40,10 @@ def _no_primary(situation: Situation) -> Iterator[Flaw]:
     for name, service in situation.cloud.of_kind("postgresql").items():
         if not set(situation.homes(service)) & set(situation.active):
             message = Text(
-                "no server of this database is at an active site: none could be primary",
-                "该数据库在 active 中心没有服务器，无主可选",
+                "this database has no server at an active site, so it cannot have a primary",
+                "该数据库在生产中心没有服务器，无法产生主库",
             )
-            yield Flaw(
-                ("services", name, "placement"), message, Text("place it at an active site", "请部署到 active 中心")
-            )
+            yield Flaw(("services", name, "placement"), message, Text("place it at an active site", "请部署到生产中心"))
 
 
 def _faster_than_lease(situation: Situation) -> Iterator[Flaw]:
@@ -54,15 +52,15 @@ def _faster_than_lease(situation: Situation) -> Iterator[Flaw]:
         if tier is not None and situation.cloud.tiers[tier].rto < LEAST_RTO:
             rto = duration(situation.cloud.tiers[tier].rto)
             message = Text(
-                f"{service} is promised back within {rto}; a failover by the lease takes about {LEAST_RTO}s",
-                f"{service} 承诺在 {rto} 内恢复，而租约到期后的切换约需 {LEAST_RTO}s",
+                f"{service} has an RTO of {rto}, but a failover that waits for the lease takes about {LEAST_RTO}s",
+                f"{service} 的 RTO 为 {rto}，而租约到期后的切换约需 {LEAST_RTO}s",
             )
-            fix = Text(f"promise an rto of at least {SAFE_RTO}s", f"请承诺不低于 {SAFE_RTO}s 的 rto")
+            fix = Text(f"set an rto of at least {SAFE_RTO}s", f"请将 rto 设为不低于 {SAFE_RTO}s")
             yield Flaw(("tiers", tier, "rto"), message, fix)
 
 
 def _strict(situation: Situation) -> Iterator[tuple[str, int, bool]]:
-    """Yield each database of a strict tier with the number of its sites, and whether its commits wait."""
+    """Yield each database of a strict tier with its number of sites and whether it commits synchronously."""
     for name, service in situation.cloud.of_kind("postgresql").items():
         tier = situation.tier(service.tier)
         if tier and tier.strict:
@@ -73,10 +71,10 @@ def _strict_alone(situation: Situation) -> Iterator[Flaw]:
     for name, _, waits in _strict(situation):
         if not waits:
             message = Text(
-                "its tier is strict, and its commits wait for no second copy",
+                "its tier is strict, but its commits do not wait for a synchronous standby",
                 "其等级为严格同步，但提交并不等待第二份副本",
             )
-            fix = Text("write sync: city, or take strict out of the tier", "请写 sync: city，或去掉等级中的 strict")
+            fix = Text("set sync: city, or remove strict from the tier", "请写 sync: city，或去掉等级中的 strict")
             yield Flaw(("services", name, "sync"), message, fix)
 
 
@@ -84,10 +82,10 @@ def _strict_with_two(situation: Situation) -> Iterator[Flaw]:
     for name, copies, waits in _strict(situation):
         if waits and copies < STRICT_COPIES:
             message = Text(
-                f"its tier is strict, and with {copies} copies the loss of one site stops all writes",
+                f"its tier is strict, so with only {copies} replicas the loss of one site stops all writes",
                 f"其等级为严格同步，仅有 {copies} 份副本时，失去一个中心即停止全部写入",
             )
-            fix = Text("place a third copy, at the DR site", "请在灾备中心放置第三份副本")
+            fix = Text("place a third replica at the DR site", "请在灾备中心放置第三份副本")
             yield Flaw(("services", name, "placement"), message, fix)
 
 
@@ -97,18 +95,18 @@ def _primary_abroad(situation: Situation) -> Iterator[Flaw]:
         cities = situation.cities(homes)
         if service.sync == "city" and len(cities) > 1:
             message = Text(
-                f"its active copies stand in {' and '.join(cities)}: commits may wait for another city",
-                f"其 active 副本位于 {'、'.join(cities)}：提交可能须等待另一城市",
+                f"its active sites are in {' and '.join(cities)}, so commits may wait for another city",
+                f"其所在的生产中心位于 {'、'.join(cities)}：提交可能须等待另一城市",
             )
             fix = Text(
-                "make the site of the other city a DR site, or leave it out",
+                "make the site in the other city a DR site, or remove it from the placement",
                 "请将另一城市的中心设为灾备，或不在该处部署",
             )
             yield Flaw(("services", name, "placement"), message, fix)
 
 
 def _copies_abroad(situation: Situation) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Yield each database with the DR sites that it has copies at."""
+    """Yield each database with the DR sites where it has replicas."""
     for name, service in situation.cloud.of_kind("postgresql").items():
         yield name, tuple(site for site in situation.homes(service) if site not in situation.active)
 
@@ -119,7 +117,7 @@ def _named_as_a_cluster(situation: Situation) -> Iterator[Flaw]:
         for other in (f"{name}-{site}" for site in sites):
             if other in named:
                 message = Text(
-                    f"the cluster of {name} at its DR site has this name already",
+                    f"this name is already used by the DR cluster of {name}",
                     f"{name} 在灾备中心的集群已使用该名称",
                 )
                 yield Flaw(("services", other), message, Text("rename one of the two", "请将其中之一改名"))
@@ -129,21 +127,21 @@ def _several_dr_sites(situation: Situation) -> Iterator[Flaw]:
     for name, sites in _copies_abroad(situation):
         if len(sites) > 1:
             message = Text(
-                f"it has copies at the DR sites {' and '.join(sites)}, and plans can promote only one of them",
+                f"it has replicas at the DR sites {' and '.join(sites)}, but failover plans support only one DR site",
                 f"它在灾备中心 {'、'.join(sites)} 均有副本，而切换计划只支持其中一个",
             )
-            fix = Text(f"place it at one DR site: leave {sites[-1]} out", f"请只部署在一个灾备中心：去掉 {sites[-1]}")
+            fix = Text(f"place it at one DR site: remove {sites[-1]}", f"请只部署在一个灾备中心：去掉 {sites[-1]}")
             yield Flaw(("services", name, "placement", sites[-1]), message, fix)
 
 
 def shape(cloud: Cloud, name: str) -> tuple[Database, Mapping[Post, Hosts]]:
-    """Return what decides whether a database goes on, and the servers that this rests on."""
+    """Return a database's failure model and the host groups that it depends on."""
     service = cloud.services[name]
     tier = cloud.tiers[service.tier] if service.tier else None
     city, dr = placed(cloud, service, SiteRole.ACTIVE), placed(cloud, service, SiteRole.DR)
     store = next(iter(candidates(cloud, name, "etcd")))
     members = everywhere(cloud, store)
-    # the promise that no lease can keep is judged with the shortest there is
+    # If no lease can meet the RTO, assess the database with the shortest possible lease.
     lease_s = LEAST_TTL if tier and tier.rto < LEAST_RTO else timings(tier, "")[0]
     found = Database(city, dr, Store(members), service.sync == "city", bool(tier and tier.strict), lease_s)
     rests_on = {**posts("database", name, city), **posts("store", store, members)}
@@ -175,7 +173,7 @@ def _open_pooler(cloud: Cloud, name: str) -> Iterator[Ingress]:
 
 KIND = Kind(
     needs=(
-        Need("etcd", Text("who leads is kept in etcd", "主库租约保存在 etcd 中")),
+        Need("etcd", Text("Patroni keeps the leader lease in etcd", "主库租约保存在 etcd 中")),
         Need("object-store", Text("backups go to an object store", "备份存放于 object-store"), optional=True),
     ),
     ingress=(
@@ -191,12 +189,15 @@ KIND = Kind(
     keeps_data=True,
     drilled=True,
     shape=shape,
-    down=Text("no server is left that has every write and could lead", "没有既具备全部写入又能担任主库的服务器"),
+    down=Text("no remaining server has all writes and can be promoted", "没有既具备全部写入又能担任主库的服务器"),
     checks=(
         Check(
             Rule(
                 "T346",
-                Text("sync: city writes at two active sites of one city.", "sync: city 须写入同城的两个 active 中心。"),
+                Text(
+                    "sync: city requires replicas at two active sites in one city.",
+                    "sync: city 须写入同城的两个生产中心。",
+                ),
             ),
             _lonely,
             needs_all=True,
@@ -206,8 +207,8 @@ KIND = Kind(
     reviews=(
         flaw(
             "T530",
-            "The primary of a database stands at an active site.",
-            "数据库的主库位于 active 中心。",
+            "The primary of a database is at an active site.",
+            "数据库的主库位于生产中心。",
             _no_primary,
         ),
         flaw(
@@ -218,37 +219,38 @@ KIND = Kind(
         ),
         flaw(
             "T523",
-            "Strict is about the second copy of a commit; Patroni's role refuses it where commits wait for none.",
+            "A strict tier requires synchronous commits; the Patroni role refuses to configure it without them.",
             "严格同步针对提交的第二份副本；提交不等待副本时，配置会被拒绝。",
             _strict_alone,
         ),
         doubt(
             "T524",
-            "A strict database writes only while a second copy follows, so it needs a spare one.",
+            "A strict database accepts writes only while it has a synchronous standby, so it needs a spare replica.",
             "严格同步的数据库仅在有第二份副本时写入，因此需要一份备用副本。",
             _strict_with_two,
         ),
         doubt(
             "T515",
-            "sync: city means one city; any active copy may be the one that a commit waits for, or the next primary.",
-            "sync: city 指同一城市；任一 active 副本都可能是提交所等待的副本或下一个主库。",
+            "With sync: city, all active sites are in one city, since any of them may host the primary or its "
+            "synchronous standby.",
+            "sync: city 指同一城市；任一生产中心的副本都可能成为同步备库或下一个主库。",
             _primary_abroad,
         ),
         flaw(
             "T582",
-            "The cluster of a database at a DR site is named SERVICE-SITE, and no other has its name.",
+            "A database's DR cluster is named SERVICE-SITE, and no other cluster may have that name.",
             "数据库在灾备中心的集群命名为 服务-中心，且不与其他集群同名。",
             _named_as_a_cluster,
         ),
         flaw(
             "T583",
-            "A database has one DR site: who takes over from the city is no choice.",
+            "A database has at most one DR site, so that the target of a city failover is unambiguous.",
             "一个数据库只有一个灾备中心：由谁接管不存在选择。",
             _several_dr_sites,
         ),
         flaw(
             "T589",
-            "A database and the store of its backups run one Debian release: pgBackRest needs one version on both.",
+            "A database and its backup store run the same Debian release, as pgBackRest needs equal versions.",
             "数据库与其备份存储须运行同一 Debian 版本：pgBackRest 要求两端版本一致。",
             _other_release,
         ),

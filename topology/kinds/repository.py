@@ -1,4 +1,4 @@
-"""Package repositories: what hosts install comes from them, and the cloud's time."""
+"""The `repository` service kind: the package repository and NTP server for all hosts of the cloud."""
 
 from __future__ import annotations
 

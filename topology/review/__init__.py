@@ -1,4 +1,4 @@
-"""The review of a sound topology: what a careful colleague would ask about it, a module per subject."""
+"""Design review of a topology that passed validation: rules that find risky settings, one module per subject."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ REVIEWS = (
 
 
 class Unseen(NamedTuple):
-    """What could not be looked at here, and the ids of the rules that were not judged for it."""
+    """Something that could not be checked on this machine, with the IDs of the rules that depend on it."""
 
     what: Text
     rules: frozenset[str]
@@ -52,7 +52,7 @@ class Unseen(NamedTuple):
 
 @dataclass(frozen=True)
 class Reviewed:
-    """`remarks` is what is good to know, right or wrong."""
+    """The result of a review: findings, skipped checks, and informational `remarks` such as the next drill."""
 
     findings: tuple[Finding, ...]
     unseen: tuple[Unseen, ...] = ()
@@ -60,7 +60,7 @@ class Reviewed:
 
 
 def review(cloud: Cloud, folder: Path, places: Places, now: datetime | None = None) -> Reviewed:
-    """Return what a cloud without errors is asked about; `folder` is where its images are named from."""
+    """Run all review rules on a validated cloud. Image file paths are relative to `folder`."""
     expressions = (drill.schedule for drill in cloud.drills.values() if drill.schedule)
     times = schedules(expressions, now or datetime.now(UTC), cloud.time_zone)
     situation = Situation(cloud, times, image_files(cloud, folder))
@@ -71,14 +71,16 @@ def review(cloud: Cloud, folder: Path, places: Places, now: datetime | None = No
 
 def _unseen(situation: Situation) -> Iterator[Unseen]:
     if situation.schedules is None:
-        what = Text("schedules (no systemd-analyze here)", "演练时间（本机没有 systemd-analyze）")
+        what = Text("drill schedules (systemd-analyze is not available)", "演练时间（本机没有 systemd-analyze）")
         yield Unseen(what, _ids(DRILL_REVIEWS))
     elif sum(drill.schedule is not None for drill in situation.cloud.drills.values()) > MOST:
         yield Unseen(Text(f"schedules after the first {MOST}", f"前 {MOST} 个之后的演练时间"), _ids(DRILL_REVIEWS))
     absent = [name for name, image in situation.cloud.images.items() if image.file and name not in situation.images]
     if absent:
         names = ", ".join(absent)
-        what = Text(f"image files ({names}: their folder is not here)", f"镜像文件（{names}：所在文件夹不在本机）")
+        what = Text(
+            f"image files ({names}: their directory is not on this machine)", f"镜像文件（{names}：所在目录不在本机）"
+        )
         yield Unseen(what, _ids(LIMIT_REVIEWS))
 
 
@@ -87,7 +89,7 @@ def _ids(rows: Iterable[Review]) -> frozenset[str]:
 
 
 def _next_drill(situation: Situation) -> Iterator[Text]:
-    """Yield when the next drill is, with the zone: it may be another than the reader's."""
+    """Yield the time of the next drill with its time zone, which may differ from the reader's."""
     coming = [
         (known.times[0], name)
         for name, drill in situation.cloud.drills.items()

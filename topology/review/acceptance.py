@@ -1,4 +1,4 @@
-"""Accepted findings: what the topology itself says was looked at, with a reason and a last day."""
+"""Accepted findings: warnings that the topology waives, each with a reason and an expiry date."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ MOST_YEARS = 5
 OVER = Rule(
     "T621",
     Text(
-        f"An acceptance ends on its last day, and is looked at again within {MOST_YEARS} years.",
+        f"An acceptance expires on its `until` date, which is at most {MOST_YEARS} years away.",
         f"接受的期限截止到所写日期，且至多 {MOST_YEARS} 年须重新评估一次。",
     ),
     Severity.WARNING,
@@ -24,7 +24,7 @@ OVER = Rule(
 IDLE = Rule(
     "T622",
     Text(
-        "An acceptance has a reason, and a finding: without one it would hide the next.",
+        "An acceptance needs a reason and a matching warning; an unused one would hide a future finding.",
         "接受项须有理由和对应的检查结果，否则会掩盖今后的问题。",
     ),
     Severity.WARNING,
@@ -33,7 +33,7 @@ ACCEPTANCE_RULES = (OVER, IDLE)
 
 
 class Acceptance(NamedTuple):
-    """A warning that is accepted, and by what."""
+    """An accepted warning and the topology entry that accepts it."""
 
     finding: Finding
     by: Accepted
@@ -42,9 +42,9 @@ class Acceptance(NamedTuple):
 def accept(
     findings: Sequence[Finding], accepted: Sequence[Accepted], places: Places, today: date, unseen: frozenset[str]
 ) -> tuple[tuple[Finding, ...], tuple[Acceptance, ...]]:
-    """Return the findings that remain, and those accepted; what no longer accepts anything is a finding itself.
+    """Return the remaining findings and the accepted ones. Expired or unused acceptances become findings.
 
-    `unseen` are the ids of rules that were not judged in this run: their acceptances may well be needed.
+    `unseen` holds the IDs of rules skipped in this run; their acceptances are not reported as unused.
     """
     valid = {(one.finding, one.at): one for one in accepted if one.until >= today and _reason(one)}
     taken = {
@@ -72,24 +72,26 @@ def _stale(
         path: Path = ("accepted", index)
         finding = found.get((one.finding, one.at))
         if finding is None and one.finding not in unseen:
-            message = Text(f"{one.finding} finds nothing at {one.at}", f"{one.finding} 在 {one.at} 没有发现问题")
-            yield IDLE.found(places.value(path), path, message, Text("take this entry out", "请删除此项"))
+            message = Text(f"there is no {one.finding} finding at {one.at}", f"{one.finding} 在 {one.at} 没有发现问题")
+            yield IDLE.found(places.value(path), path, message, Text("remove this entry", "请删除此项"))
         elif finding and finding.severity is Severity.ERROR:
-            message = Text(f"{one.finding} is an error, which nobody can accept", f"{one.finding} 是错误，不能接受")
-            yield IDLE.found(places.value(path), path, message, Text("correct it", "请更正错误"))
+            message = Text(
+                f"{one.finding} is an error; only warnings can be accepted", f"{one.finding} 是错误，只有警告可以接受"
+            )
+            yield IDLE.found(places.value(path), path, message, Text("fix the error", "请更正错误"))
         elif finding and not _reason(one):
             message = Text(f"{one.finding} is accepted without a reason", f"接受 {one.finding} 但未说明理由")
             fix = Text("write reason: {en: ...}", "请写 reason: {zh: ...}")
             yield IDLE.found(places.value((*path, "reason")), (*path, "reason"), message, fix)
         elif finding and one.until.year > today.year + MOST_YEARS:
             message = Text(
-                f"accepted until {one.until}: nobody will ask again", f"接受期限为 {one.until}，届时已无人过问"
+                f"accepted until {one.until}, which is too far in the future", f"接受期限 {one.until} 过于遥远"
             )
-            fix = Text(f"name a day within {MOST_YEARS} years", f"请填写 {MOST_YEARS} 年之内的日期")
+            fix = Text(f"set a date within {MOST_YEARS} years", f"请填写 {MOST_YEARS} 年之内的日期")
             yield OVER.found(places.value((*path, "until")), (*path, "until"), message, fix)
         elif finding and one.until < today:
-            message = Text(f"accepted until {one.until}, which is past", f"接受期限 {one.until} 已过")
+            message = Text(f"the acceptance expired on {one.until}", f"接受期限 {one.until} 已过")
             fix = Text(
-                "mend the finding, or look at it again and name a new day", "请解决该问题，或重新评估后填写新的日期"
+                "fix the finding, or review it again and set a new date", "请解决该问题，或重新评估后填写新的日期"
             )
             yield OVER.found(places.value((*path, "until")), (*path, "until"), message, fix)

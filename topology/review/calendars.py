@@ -1,4 +1,4 @@
-"""Calendar expressions as systemd itself reads them: when each fires next."""
+"""Evaluates calendar expressions with `systemd-analyze` to find when each fires next."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from datetime import datetime
 SECONDS = 10
 MOST = 100
 TIMES = 370
-"""Enough for a year of days; expressions that fire more often are known for as many times."""
+"""Trigger times computed per expression: enough for a year of daily runs; frequent ones cover less."""
 _IN_UTC = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC$", re.MULTILINE)
 _REFUSED = re.compile(r"^Failed to parse calendar \w+ '(.*)': ", re.MULTILINE)
 _CLEAN = {"LC_ALL": "C", "PATH": "/usr/bin:/bin"}
@@ -19,16 +19,17 @@ _CLEAN = {"LC_ALL": "C", "PATH": "/usr/bin:/bin"}
 
 @dataclass(frozen=True)
 class Schedule:
-    """`valid` is whether systemd takes the expression; `times` are the next ones, none when it never fires again."""
+    """An evaluated calendar expression: whether systemd accepts it, and its next trigger times, if any."""
 
     valid: bool
     times: tuple[datetime, ...] = ()
 
 
 def schedules(expressions: Iterable[str], after: datetime, zone: str | None = None) -> Mapping[str, Schedule] | None:
-    """Return what systemd makes of the first 100 expressions, None when it cannot be asked here.
+    """Evaluate the first 100 expressions with systemd. Return None if `systemd-analyze` cannot be used.
 
-    `zone` replaces this machine's. It is not added to each expression, as systemd would then fork for every time.
+    `zone` overrides the local time zone through TZ. Appending it to each expression would make systemd fork once for
+    every trigger time.
     """
     asked = list(dict.fromkeys(expressions))[:MOST]
     if not asked:

@@ -1,4 +1,4 @@
-"""What a review looks at: the cloud, the servers it asks for, and what this machine knows beside it."""
+"""The input of review rules: the cloud, the servers it declares, and facts gathered on this machine."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class Promised(NamedTuple):
-    """An application or service with a promise: its path, the name of its tier, the tier, the sites of its servers."""
+    """An application or service that has a tier: its path, the tier's name and definition, and its servers' sites."""
 
     path: Path
     name: str
@@ -31,7 +31,7 @@ class Promised(NamedTuple):
 
 
 class ServerSet(NamedTuple):
-    """The equal servers of an application or a service at one site; `path` is that of their owner."""
+    """The identical servers of one application or service at one site. `path` is their owner's topology path."""
 
     path: Path
     department: str
@@ -46,7 +46,10 @@ class ServerSet(NamedTuple):
 
 @dataclass(frozen=True)
 class Situation:
-    """A cloud without errors; `schedules` by expression, None where nothing here can read them; `images` by name."""
+    """A validated cloud with the derived data that review rules share.
+
+    `schedules` is keyed by calendar expression, and is None if systemd is unavailable. `images` is keyed by image name.
+    """
 
     cloud: Cloud
     schedules: Mapping[str, Schedule] | None = None
@@ -62,7 +65,7 @@ class Situation:
 
     @cached_property
     def demand(self) -> dict[str, Counter[str]]:
-        """What the servers at each site take."""
+        """The resources that the servers at each site need."""
         by_site: dict[str, list[ServerSet]] = {site: [] for site in self.cloud.sites}
         for one in self.server_sets:
             by_site[one.site].append(one)
@@ -74,7 +77,7 @@ class Situation:
 
     @cached_property
     def needs(self) -> tuple[tuple[str, Need, str], ...]:
-        """Each service with what it cannot do without: (service, need, the service that fills it)."""
+        """The required dependencies of all services, as (service, dependency, service that provides it)."""
         return tuple(
             (name, need, found[0])
             for name, need, found in needed(self.cloud)
@@ -82,7 +85,7 @@ class Situation:
         )
 
     def homes(self, service: Service) -> tuple[str, ...]:
-        """Return the sites where a service has servers, in the order of the file."""
+        """Return the sites where a service has servers, in file order."""
         return tuple(site for site in self.cloud.sites if service.placement.get(site))
 
     def cities(self, sites: tuple[str, ...]) -> tuple[str, ...]:
@@ -92,7 +95,7 @@ class Situation:
         return None if name is None else self.cloud.tiers[name]
 
     def zone(self, service: Service) -> str:
-        """Return the zone of a service: its own, else the first tenant zone of the file."""
+        """Return a service's zone, which defaults to the first tenant zone in the file."""
         return service.zone or next(name for name, zone in self.cloud.zones.items() if zone.kind == "tenant")
 
     @cached_property
@@ -103,35 +106,35 @@ class Situation:
         return held
 
     def lines(self, one: str, other: str) -> list[int]:
-        """Return the lines between two sites, as positions in the file."""
+        """Return the indexes of the links between two sites."""
         return self._lines.get(frozenset({one, other}), [])
 
 
 @dataclass(frozen=True)
 class Review:
-    """`run` yields every case of the rule in a situation; it does no I/O and raises nothing."""
+    """A review rule and its check. `run` yields every violation; it does no I/O and raises no exception."""
 
     rule: Rule
     run: Callable[[Situation], Iterator[Flaw]]
 
 
 def doubt(number: str, en: str, zh: str, run: Callable[[Situation], Iterator[Flaw]]) -> Review:
-    """Return a row whose findings are warnings."""
+    """Return a review rule whose findings are warnings."""
     return Review(Rule(number, Text(en, zh), Severity.WARNING), run)
 
 
 def flaw(number: str, en: str, zh: str, run: Callable[[Situation], Iterator[Flaw]]) -> Review:
-    """Return a row whose findings are errors: what it finds could never have worked."""
+    """Return a review rule whose findings are errors, for configurations that can never work."""
     return Review(Rule(number, Text(en, zh)), run)
 
 
 def held_gb(service: Service) -> int:
-    """Return the room that each server of a service has for data, in GiB: its volume, else its root disk."""
+    """Return the data capacity of each server of a service in GiB: its volume, or else its root disk."""
     return service.volume_gb or service.flavor.disk_gb
 
 
 def demand(sets: Iterable[ServerSet]) -> Counter[str]:
-    """Return what servers take, by the names that quotas have; disk_gb is block storage."""
+    """Return the resources that the servers need, keyed by quota name. `disk_gb` is block storage."""
     total: Counter[str] = Counter()
     for one in sets:
         total["servers"] += one.servers
@@ -146,7 +149,7 @@ def demand(sets: Iterable[ServerSet]) -> Counter[str]:
 def _promised(situation: Situation) -> Iterator[Promised]:
     cloud = situation.cloud
     for name, service in cloud.services.items():
-        # Where members of etcd stand is judged by majorities.
+        # The placement of etcd members is checked by the quorum rules instead.
         if service.tier and service.kind != "etcd":
             path: Path = ("services", name, "placement")
             yield Promised(path, service.tier, cloud.tiers[service.tier], situation.homes(service))

@@ -1,4 +1,4 @@
-"""Copies: what is promised stands where it outlives a site or a city, and its backups have room."""
+"""Review rules for redundancy: workloads survive the loss of a site or city, and backups have enough space."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from topology.model import Tier
 from topology.review.context import Situation, doubt, flaw, held_gb
 
 DECISION_SECONDS = 420
-"""A person decides to go to the DR site; the fastest region failover that was published takes 7 minutes."""
+"""Minimum time for a manual failover to the DR site. The fastest published region failover took 7 minutes."""
 BACKUPS_ONLY, REMOTE_COPY, REMOTE_SERVERS = 2, 5, 6
-"""Levels of GB/T 20988: up to the first backups elsewhere will do, from the others on data, or servers, are there."""
+"""GB/T 20988 levels: off-site backups suffice up to 2; 5 requires a remote replica; 6 requires remote servers."""
 
 
 def _no_takeover(situation: Situation) -> Iterator[Flaw]:
@@ -28,14 +28,14 @@ def _no_takeover(situation: Situation) -> Iterator[Flaw]:
         active = [site for site in sites if site in situation.active]
         if len(situation.active) > 1 and len(active) == 1 and tier.rto < DECISION_SECONDS:
             message = Text(
-                f"{name} allows {duration(tier.rto)}, and no active site but {active[0]} serves it",
-                f"{name} 只允许中断 {duration(tier.rto)}，而只有 {active[0]} 这一个 active 中心提供服务",
+                f"tier {name} has an RTO of {duration(tier.rto)}, but {active[0]} is the only active site serving it",
+                f"{name} 只允许中断 {duration(tier.rto)}，而只有 {active[0]} 这一个生产中心提供服务",
             )
-            yield Flaw(path, message, Text("place it at two active sites", "请部署到两个 active 中心"))
+            yield Flaw(path, message, Text("place it at two active sites", "请部署到两个生产中心"))
         elif len(sites) == 1 < len(situation.cloud.sites) and path[0] == "services" and tier.gbt20988 > BACKUPS_ONLY:
             message = Text(
-                f"all of it stands at {sites[0]}: after the loss of that site nothing keeps {name}",
-                f"它全部位于 {sites[0]}：该中心失效后无法兑现 {name}",
+                f"all its servers are at {sites[0]}, so tier {name} cannot be met if that site is lost",
+                f"它全部位于 {sites[0]}：该中心失效后无法达到 {name} 的目标",
             )
             yield Flaw(path, message, Text("place it at a second site", "请再部署到第二个中心"))
 
@@ -48,7 +48,7 @@ def _no_remote_copy(situation: Situation) -> Iterator[Flaw]:
 
 
 def _no_remote_servers(situation: Situation) -> Iterator[Flaw]:
-    """Yield applications without servers in another city; as one, at their tier, when all of it are so."""
+    """Yield applications without servers in a second city. If that is all of a tier's, report the tier once."""
     alone: dict[str, list[Path]] = {}
     held: Counter[str] = Counter()
     for path, name, tier, sites in situation.promised:
@@ -63,31 +63,35 @@ def _no_remote_servers(situation: Situation) -> Iterator[Flaw]:
 
 
 def _here_only(situation: Situation, path: Path, tier: Tier, city: str, fix: Text) -> Iterator[Flaw]:
-    """Yield what stands in one city only, unless the whole cloud does, which is said once."""
+    """Yield a problem for a workload confined to one city, unless the whole cloud is (T537 reports that once)."""
     if len(situation.cities(tuple(situation.cloud.sites))) > 1:
         message = Text(
-            f"level {tier.gbt20988} is claimed, and nothing of it stands in a second city"
-            + f" beside {city}" * bool(city),
+            f"level {tier.gbt20988} is claimed, but it has no server in a second city"
+            + f" besides {city}" * bool(city),
             f"声明为 {tier.gbt20988} 级，但" + f"除 {city} 外" * bool(city) + "没有任何部分位于第二座城市",
         )
         yield Flaw(path, message, fix)
 
 
-_ANOTHER_COPY = Text("place a copy in another city, or claim less", "请在另一城市放置副本，或降低声明的等级")
-_ANOTHER_SERVER = Text("add `dr_count: 1`, or claim less", "请添加 `dr_count: 1`，或降低声明的等级")
+_ANOTHER_COPY = Text(
+    "place a replica in another city, or claim a lower level", "请在另一城市放置副本，或降低声明的等级"
+)
+_ANOTHER_SERVER = Text("add `dr_count: 1`, or claim a lower level", "请添加 `dr_count: 1`，或降低声明的等级")
 
 
 def _one_city(situation: Situation) -> Iterator[Flaw]:
-    """Yield the highest tier in use that asks for another city, where the cloud has none."""
+    """Yield the highest tier in use that requires a second city, if all sites are in one city."""
     cities = situation.cities(tuple(situation.cloud.sites))
     remote = [(tier.gbt20988, name) for _, name, tier, _ in situation.promised if tier.gbt20988 >= REMOTE_COPY]
     if len(cities) == 1 and remote:
         level, name = max(remote)
         message = Text(
-            f"level {level} is claimed, and every site stands in {cities[0]}",
+            f"level {level} is claimed, but all sites are in {cities[0]}",
             f"声明为 {level} 级，但所有中心都在 {cities[0]}",
         )
-        fix = Text("add a DR site in another city, or claim less", "请在另一城市设立灾备中心，或降低声明的等级")
+        fix = Text(
+            "add a DR site in another city, or claim a lower level", "请在另一城市设立灾备中心，或降低声明的等级"
+        )
         yield Flaw(("tiers", name, "gbt20988"), message, fix)
 
 
@@ -96,8 +100,8 @@ def _nowhere(situation: Situation) -> Iterator[Flaw]:
         if not sites:
             message = Text("it has no server at any site", "它在任何中心都没有服务器")
             fix = Text(
-                "raise count, or let its department live at an active site",
-                "请增大 count，或让所属部门入驻 active 中心",
+                "raise count, or add an active site to its department's sites",
+                "请增大 count，或让所属部门入驻生产中心",
             )
             yield Flaw(path, message, fix)
 
@@ -108,7 +112,7 @@ def _away_from_home(situation: Situation) -> Iterator[Flaw]:
         for site in situation.homes(service):
             if site not in there:
                 message = Text(
-                    f"its department {service.department} does not live at {site}",
+                    f"its department {service.department} has no project at {site}",
                     f"所属部门 {service.department} 不在 {site}",
                 )
                 fix = Text(
@@ -119,7 +123,7 @@ def _away_from_home(situation: Situation) -> Iterator[Flaw]:
 
 
 def _crowded_dr(situation: Situation) -> Iterator[Flaw]:
-    """Yield applications with more servers at one DR site than at all active ones."""
+    """Yield applications with more servers at one DR site than at all active sites together."""
     cloud = situation.cloud
     for name, department in cloud.departments.items():
         there = cloud.sites_of(name)
@@ -130,27 +134,27 @@ def _crowded_dr(situation: Situation) -> Iterator[Flaw]:
             )
             if waiting > running > 0:
                 message = Text(
-                    f"{waiting} servers wait at a DR site for {running} that run",
+                    f"a DR site has {waiting} standby servers, but the active sites run only {running}",
                     f"灾备中心有 {waiting} 台待命，而在用的只有 {running} 台",
                 )
                 path = ("departments", name, "applications", title)
-                yield Flaw(path, message, Text("look at dr_count", "请核对 dr_count"))
+                yield Flaw(path, message, Text("check dr_count", "请核对 dr_count"))
 
 
 def _too_near(situation: Situation) -> Iterator[Flaw]:
-    """Yield databases whose object store is not far enough from them: configuring them is refused."""
+    """Yield databases whose backup object store is too close. Configuring them would be refused."""
     for name, need, found in needed(situation.cloud):
         if need.optional and len(found) == 1 and (site := _without_backups(situation, name, found[0])):
             yield Flaw(("services", name), *no_backup_site(situation.cloud, name, site, found[0]))
 
 
 def _unsaved(situation: Situation) -> Iterator[Flaw]:
-    """Yield the databases of a cloud without any object store, as one: the remedy is one."""
+    """Yield a single problem for all databases if the cloud has no object store, since one fix covers them all."""
     bare = [name for name, need, found in needed(situation.cloud) if need.optional and not found]
     if bare:
         others = len(bare) - 1
         message = Text(
-            f"no object-store takes the backups of {bare[0]}" + f" and {others} more" * bool(others),
+            f"there is no object-store for the backups of {bare[0]}" + f" and {others} more" * bool(others),
             f"没有 object-store 保存 {bare[0]} " + f"等 {len(bare)} 个数据库" * bool(others) + "的备份",
         )
         fix = Text("place a service of kind object-store in another city", "请在其他城市部署 object-store 类型的服务")
@@ -158,7 +162,7 @@ def _unsaved(situation: Situation) -> Iterator[Flaw]:
 
 
 def _databases(situation: Situation) -> dict[str, str | None]:
-    """Return each database with the object store that its backups go to, None where none is far enough."""
+    """Map each database to the object store for its backups, or to None if no store is far enough away."""
     return {
         name: next((store for store in found if not _without_backups(situation, name, store)), None)
         for name, need, found in needed(situation.cloud)
@@ -167,7 +171,7 @@ def _databases(situation: Situation) -> dict[str, str | None]:
 
 
 def _without_backups(situation: Situation, database: str, store: str) -> str | None:
-    """Return the first site of a database from which no server of a store is far enough."""
+    """Return the first site of a database that has no server of the object store far enough away."""
     cloud = situation.cloud
     there, homes = set(situation.homes(cloud.services[store])), situation.homes(cloud.services[database])
     return next((site for site in homes if there.isdisjoint(backup_sites(cloud, database, site))), None)
@@ -182,7 +186,7 @@ def _small_store(situation: Situation) -> Iterator[Flaw]:
         room = held_gb(situation.cloud.services[store])
         if room < taken:
             message = Text(
-                f"{room:,} GiB take the backups of databases of {taken:,} GiB",
+                f"it has {room:,} GiB for the backups of databases that total {taken:,} GiB",
                 f"{room:,} GiB 空间须保存共 {taken:,} GiB 数据库的备份",
             )
             yield Flaw(("services", store), message, Text("raise volume_gb", "请增大 volume_gb"))
@@ -212,30 +216,30 @@ def _find_stores_below_estimate(situation: Situation) -> Iterator[Flaw]:
 COPY_REVIEWS = (
     doubt(
         "T531",
-        "What must be back within 7 minutes runs at two active sites: to go to a DR site is a person's decision, and "
-        "the fastest published one took as long.",
-        "须在 7 分钟内恢复者应在两个 active 中心运行：切换到灾备中心由人决定，公开的最快记录也需 7 分钟。",
+        "A workload with an RTO under 7 minutes runs at two active sites: failover to a DR site is a manual decision, "
+        "and the fastest published one took that long.",
+        "须在 7 分钟内恢复的业务应在两个生产中心运行：切换到灾备中心由人决定，公开的最快记录也需 7 分钟。",
         _no_takeover,
     ),
     doubt(
         "T532",
-        "From level 5 of GB/T 20988 on, data is transferred to another place as it is written.",
+        "GB/T 20988 level 5 and above requires real-time replication of data to a remote site.",
         "GB/T 20988 自 5 级起要求数据实时传输到异地。",
         _no_remote_copy,
     ),
     doubt(
         "T533",
-        "Level 6 of GB/T 20988 asks for a remote cluster.",
+        "GB/T 20988 level 6 requires a remote cluster.",
         "GB/T 20988 的 6 级要求远程集群支持。",
         _no_remote_servers,
     ),
     doubt(
         "T537",
-        "Levels 5 and 6 of GB/T 20988 outlive the loss of a city.",
+        "GB/T 20988 levels 5 and 6 must survive the loss of a city.",
         "GB/T 20988 的 5 级和 6 级须能应对整座城市失效。",
         _one_city,
     ),
-    doubt("T534", "An application that is declared runs somewhere.", "已声明的应用须在某处运行。", _nowhere),
+    doubt("T534", "Every declared application has at least one server.", "已声明的应用须至少有一台服务器。", _nowhere),
     flaw(
         "T535",
         "A service is built only where its department has a project.",
@@ -244,13 +248,13 @@ COPY_REVIEWS = (
     ),
     doubt(
         "T538",
-        "A DR site takes over what runs at the active ones.",
-        "灾备中心接替 active 中心所运行的内容。",
+        "A DR site needs no more servers than the active sites whose load it takes over.",
+        "灾备中心接替生产中心的业务，其服务器无需多于生产中心。",
         _crowded_dr,
     ),
     flaw(
         "T539",
-        "A database is backed up to another city, `backup_km` away if its tier says so, or it is not configured.",
+        "Backups go to another city, at least the tier's `backup_km` away, or configuration is refused.",
         "数据库须备份到其他城市，且距离不小于其等级的 `backup_km`；否则无法完成配置。",
         _too_near,
     ),

@@ -1,4 +1,4 @@
-"""Schedules of drills: they fire, one at a time, and stay open long enough to run."""
+"""Review rules for drills: schedules are valid, do not overlap, and have a long enough window."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ DRILLED_LEVEL = 5
 SATURDAY = 5
 OFFICE_HOURS = range(9, 17)
 _NOTICED = frozenset({"site", "active-sites", "primary-host", "direct-links"})
-"""What clients notice the loss of."""
+"""The components whose failure clients notice."""
 LEAST_WINDOW = 120
-"""A timer fires up to a minute late, and a window that has closed refuses the run."""
+"""Minimum window in seconds. A timer can fire a minute late, and a run outside its window is refused."""
 
 
 def _scheduled(situation: Situation) -> Iterator[tuple[str, str, Schedule]]:
-    """Yield the first drills that have a schedule, with what is known of it."""
+    """Yield the name, expression and evaluated schedule of each scheduled drill, up to MAX_EXPRESSIONS."""
     scheduled = ((name, drill.schedule) for name, drill in situation.cloud.drills.items() if drill.schedule)
     for name, expression in islice(scheduled, MOST):
         if known := (situation.schedules or {}).get(expression):
@@ -35,9 +35,12 @@ def _scheduled(situation: Situation) -> Iterator[tuple[str, str, Schedule]]:
 def _refused(situation: Situation) -> Iterator[Flaw]:
     for name, expression, schedule in _scheduled(situation):
         if not schedule.valid:
-            message = Text(f"systemd does not take {expression!r}", f"systemd 不接受 {expression!r}")
+            message = Text(
+                f"{expression!r} is not a valid systemd calendar expression",
+                f"{expression!r} 不是有效的 systemd 日历表达式",
+            )
             fix = Text(
-                'write it as in "Sat 02:00" or "*-*-01 01:00"; `systemd-analyze calendar` explains one',
+                'use a form such as "Sat 02:00" or "*-*-01 01:00", and test it with `systemd-analyze calendar`',
                 '请写成 "Sat 02:00" 或 "*-*-01 01:00" 的形式；可用 `systemd-analyze calendar` 查看含义',
             )
             yield Flaw(("drills", name, "schedule"), message, fix)
@@ -46,8 +49,8 @@ def _refused(situation: Situation) -> Iterator[Flaw]:
 def _never(situation: Situation) -> Iterator[Flaw]:
     for name, expression, schedule in _scheduled(situation):
         if schedule.valid and not schedule.times:
-            message = Text(f"{expression!r} never comes again", f"{expression!r} 不会再到来")
-            yield Flaw(("drills", name, "schedule"), message, Text("name a day to come", "请填写未来的日期"))
+            message = Text(f"{expression!r} never fires again", f"{expression!r} 不会再触发")
+            yield Flaw(("drills", name, "schedule"), message, Text("use a future date", "请填写未来的日期"))
 
 
 def _into_itself(situation: Situation) -> Iterator[Flaw]:
@@ -57,14 +60,14 @@ def _into_itself(situation: Situation) -> Iterator[Flaw]:
         if shortest <= timedelta(seconds=window):
             every = duration(int(shortest.total_seconds()))
             message = Text(
-                f"it starts again after {every}, and may take {duration(window)}",
+                f"it starts again after {every}, but its window is {duration(window)}",
                 f"每隔 {every} 开始一次，而允许持续 {duration(window)}",
             )
-            yield Flaw(("drills", name, "schedule"), message, Text("let it run less often", "请降低执行频率"))
+            yield Flaw(("drills", name, "schedule"), message, Text("schedule it less often", "请降低执行频率"))
 
 
 def _into_each_other(situation: Situation) -> Iterator[Flaw]:
-    """Yield each drill that starts while another one's window is open, with the first time that it does."""
+    """Yield each drill that starts during another drill's window, with the first such time."""
     runs: list[tuple[datetime, datetime, str]] = []
     for name, _, schedule in _scheduled(situation):
         drill = situation.cloud.drills[name]
@@ -76,13 +79,15 @@ def _into_each_other(situation: Situation) -> Iterator[Flaw]:
         if start < until and name not in {other, *told}:
             told.add(name)
             when = clock(situation.cloud, start)
-            message = Text(f"at {when} it starts while {other} may still run", f"{when} 开始时，{other} 可能仍在进行")
-            yield Flaw(("drills", name, "schedule"), message, Text("move one of the two", "请调整其中之一的时间"))
+            message = Text(
+                f"it starts at {when}, while {other} may still be running", f"{when} 开始时，{other} 可能仍在进行"
+            )
+            yield Flaw(("drills", name, "schedule"), message, Text("reschedule one of them", "请调整其中之一的时间"))
         until, other = max((until, other), (end, name))
 
 
 def clock(cloud: Cloud, time: datetime) -> str:
-    """Return a local time with its zone."""
+    """Format a time in the cloud's time zone, including the zone's name."""
     there = local(cloud, time)
     return f"{there:%Y-%m-%d %H:%M} {cloud.time_zone or there.tzname()}"
 
@@ -96,7 +101,7 @@ def _in_office_hours(situation: Situation) -> Iterator[Flaw]:
         if struck and busy and drill.level != "tabletop":
             when = clock(situation.cloud, busy)
             message = Text(
-                f"at {when} offices are open, and their services fail for as long as it takes",
+                f"it would interrupt services during office hours, at {when}",
                 f"{when} 正值工作时间，演练期间业务会中断",
             )
             fix = Text("move it to a night or a weekend", "请改到夜间或周末")
@@ -113,14 +118,14 @@ def _short_windows(situation: Situation) -> Iterator[Flaw]:
             yield Flaw(
                 ("drills", name, "window"),
                 message,
-                Text("write how long the drill may take, such as 1h", "请写演练允许的时长，如 1h"),
+                Text("set window to how long the drill may take, such as 1h", "请写演练允许的时长，如 1h"),
             )
 
 
 def _no_database(situation: Situation) -> Iterator[Flaw]:
     for name, drill in situation.cloud.drills.items():
         if drill.service and situation.cloud.services[drill.service].kind != "postgresql":
-            message = Text(f"{drill.service} is no database", f"{drill.service} 不是数据库")
+            message = Text(f"{drill.service} is not a database", f"{drill.service} 不是数据库")
             fix = Text("name a service of kind postgresql, or leave it out", "请填写 postgresql 类型的服务，或省略")
             yield Flaw(("drills", name, "service"), message, fix)
 
@@ -130,8 +135,8 @@ def _idle_site(situation: Situation) -> Iterator[Flaw]:
         known = REHEARSALS.get(drill.scenario)
         if known and "site" in known.gone and drill.site and drill.site not in situation.active:
             message = Text(
-                f"{drill.scenario} strikes an active site, and {drill.site} is none",
-                f"{drill.scenario} 针对 active 中心，而 {drill.site} 不是",
+                f"{drill.scenario} targets an active site, but {drill.site} is not active",
+                f"{drill.scenario} 针对生产中心，而 {drill.site} 不是",
             )
             names = ", ".join(situation.active)
             yield Flaw(("drills", name, "site"), message, Text(f"name one of: {names}", f"请填写：{names}"))
@@ -141,7 +146,7 @@ def _never_drilled(situation: Situation) -> Iterator[Flaw]:
     levels = [tier.gbt20988 for _, _, tier, _ in situation.promised]
     if max(levels, default=0) >= DRILLED_LEVEL and not situation.cloud.drills:
         message = Text(
-            f"level {max(levels)} is claimed, and nothing is rehearsed", f"声明为 {max(levels)} 级，但没有任何演练"
+            f"level {max(levels)} is claimed, but no drill is declared", f"声明为 {max(levels)} 级，但没有任何演练"
         )
         yield Flaw(
             ("cloud",), message, Text("add a drill, see `govcloud drill list`", "请添加演练，见 `govcloud drill list`")
@@ -151,15 +156,16 @@ def _never_drilled(situation: Situation) -> Iterator[Flaw]:
 DRILL_REVIEWS = (
     doubt(
         "T601",
-        "A schedule is a calendar expression of systemd (`systemd-analyze calendar`).",
+        "A schedule is a systemd calendar expression (see `systemd-analyze calendar`).",
         "schedule 是 systemd 日历表达式（见 `systemd-analyze calendar`）。",
         _refused,
     ),
-    doubt("T602", "A schedule comes again.", "演练的时间须会再次到来。", _never),
+    doubt("T602", "A schedule fires at least once in the future.", "演练计划须在未来至少触发一次。", _never),
     doubt("T603", "A drill ends before it starts again.", "一次演练须在下一次开始之前结束。", _into_itself),
     doubt(
         "T604",
-        "One drill at a time: two together strike more than either means to, and the second finds the lock taken.",
+        "Drills do not overlap: together they would cause more failures than intended, and the second finds the "
+        "lock held.",
         "一次只进行一个演练：两个同时进行会超出各自的影响范围，且后者会因锁被占用而失败。",
         _into_each_other,
     ),
@@ -171,25 +177,25 @@ DRILL_REVIEWS = (
     ),
     doubt(
         "T609",
-        "What clients notice is not rehearsed while offices are open.",
+        "Drills that interrupt clients are scheduled outside office hours.",
         "会影响用户的演练不应安排在工作时间。",
         _in_office_hours,
     ),
     doubt(
         "T606",
-        "A drill follows a database; another service is refused.",
+        "The `service` of a drill is a database; other kinds are refused.",
         "演练针对数据库，其他服务会被拒绝。",
         _no_database,
     ),
     doubt(
         "T608",
-        "From level 5 of GB/T 20988 on, the plan for a disaster is tested and rehearsed.",
+        "GB/T 20988 level 5 and above requires a tested and rehearsed disaster recovery plan.",
         "GB/T 20988 自 5 级起要求预案经过完整测试和演练。",
         _never_drilled,
     ),
     doubt(
         "T607",
-        "The loss of a site is rehearsed where something runs.",
+        "A site-loss drill targets an active site.",
         "中心失效的演练须针对正在提供服务的中心。",
         _idle_site,
     ),

@@ -1,4 +1,4 @@
-"""What the files are that a topology names as images: judged by what is opened, not by what the name looks like."""
+"""Inspects the image files that a topology names, by content rather than by file name."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ QCOW2 = b"QFI\xfb"
 
 @dataclass(frozen=True)
 class ImageFile:
-    """`there` is whether a file can be opened, `outside` where it really lies if not in the topology's folder."""
+    """An inspected image file.
+
+    `there` is whether it can be opened. `outside` is its resolved path if that is outside the topology's directory.
+    """
 
     there: bool
     outside: Path | None = None
@@ -21,7 +24,7 @@ class ImageFile:
 
 
 def image_files(cloud: Cloud, folder: Path) -> Mapping[str, ImageFile]:
-    """Return the file of each image that names one; left out where its whole folder is not on this machine."""
+    """Inspect the file of each image. Images whose directory does not exist on this machine are omitted."""
     named = {name: image.path_in(folder) for name, image in cloud.images.items()}
     return {name: _look(path, folder) for name, path in named.items() if path and path.parent.is_dir()}
 

@@ -1,4 +1,4 @@
-"""Figures of the cloud and its sites that leave no room to work, and images that sites could not boot."""
+"""Review rules for impractical limits and timeouts, hosts that all sites depend on, and unusable image files."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from topology.language.values import duration
 from topology.review.context import Situation, doubt
 
 LIMITS = {"api": (3, 120), "boot": (60, 3600)}
-"""Least and most seconds: on an ordinary OpenStack a token took up to 2.9 s, an emulated server 12 minutes to boot."""
+"""Timeout ranges in seconds. On a stock OpenStack a token took up to 2.9 s, and an emulated boot 12 minutes."""
 
 
 def _no_site_to_spare(situation: Situation) -> Iterator[Flaw]:
     least, active = situation.cloud.rules.min_active_sites, len(situation.active)
     if least == active > 1:
         message = Text(
-            f"all {active} active sites must always remain, so none may be taken out for a drill or for repair",
-            f"{active} 个 active 中心须始终在用，因此无法为演练或维修停用任何一个",
+            f"all {active} active sites must stay in service, so none can be taken out for a drill or for repair",
+            f"{active} 个生产中心须始终在用，因此无法为演练或维修停用任何一个",
         )
-        yield Flaw(("rules", "min_active_sites"), message, Text(f"write {active - 1}", f"请写 {active - 1}"))
+        yield Flaw(("rules", "min_active_sites"), message, Text(f"set it to {active - 1}", f"请写 {active - 1}"))
 
 
 def _odd_limits(situation: Situation) -> Iterator[Flaw]:
@@ -29,16 +29,17 @@ def _odd_limits(situation: Situation) -> Iterator[Flaw]:
             mine = getattr(site.limits, key)
             if not least <= mine <= most:
                 message = Text(
-                    f"{duration(mine)} are too short for an ordinary OpenStack",
+                    f"a timeout of {duration(mine)} is too short for a typical OpenStack",
                     f"{duration(mine)} 对普通 OpenStack 而言过短",
                 )
                 if mine > most:
                     message = Text(
-                        f"for {duration(mine)} nobody would hear that it does not answer",
+                        f"an unresponsive site would go unnoticed for {duration(mine)}",
                         f"{duration(mine)} 之内无法得知其没有应答",
                     )
                 fix = Text(
-                    f"write {duration(least)} to {duration(most)}", f"请写 {duration(least)} 至 {duration(most)}"
+                    f"set it between {duration(least)} and {duration(most)}",
+                    f"请写 {duration(least)} 至 {duration(most)}",
                 )
                 yield Flaw(("sites", name, "limits", key), message, fix)
 
@@ -52,7 +53,7 @@ def _no_packages(situation: Situation) -> Iterator[Flaw]:
 
 
 def _one_host_for_all(situation: Situation) -> Iterator[Flaw]:
-    """Yield the one jump host, or the one time server, that every site depends on."""
+    """Yield a problem if all sites depend on the same jump host or on the same single time server."""
     sites = situation.cloud.sites
     jumps = set[str].intersection(*(set(site.access.jump) for site in sites.values()))
     clocks = {frozenset(site.time_servers) for site in sites.values()}
@@ -60,24 +61,24 @@ def _one_host_for_all(situation: Situation) -> Iterator[Flaw]:
     if len(sites) > 1 and jumps:
         host = min(jumps)
         message = Text(
-            f"operators enter every site through {host}: without it they enter none",
+            f"operators reach every site through {host}: if it fails, no site is accessible",
             f"运维人员进入每个中心都须经过 {host}：它一旦失效，任何中心都无法进入",
         )
         yield Flaw(("sites", last, "access", "jump"), message, _OWN_HOST)
     if len(sites) > 1 and len(clocks) == 1 and len(next(iter(clocks))) == 1:
         host = min(next(iter(clocks)))
-        message = Text(f"every site takes the time from {host} alone", f"所有中心都只从 {host} 获取时间")
+        message = Text(f"{host} is the only time server of all sites", f"所有中心都只从 {host} 获取时间")
         yield Flaw(("sites", last, "time_servers"), message, _OWN_HOST)
 
 
-_OWN_HOST = Text("name another for at least one site", "请至少为一个中心另行指定")
+_OWN_HOST = Text("use a different host for at least one site", "请至少为一个中心另行指定")
 
 
 def _missing_files(situation: Situation) -> Iterator[Flaw]:
     for name, file in situation.images.items():
         if not file.there:
             message = Text(
-                f"{situation.cloud.images[name].file} is not there, or cannot be read",
+                f"{situation.cloud.images[name].file} does not exist or cannot be read",
                 f"{situation.cloud.images[name].file} 不存在或无法读取",
             )
             fix = Text("put the image there, or correct the path", "请放置镜像文件，或更正路径")
@@ -88,8 +89,8 @@ def _files_elsewhere(situation: Situation) -> Iterator[Flaw]:
     for name, file in situation.images.items():
         if file.outside:
             message = Text(
-                f"a link leads out of the topology's folder, to {file.outside}",
-                f"链接指向拓扑文件夹之外：{file.outside}",
+                f"a symbolic link points outside the topology's directory, to {file.outside}",
+                f"符号链接指向拓扑目录之外：{file.outside}",
             )
             fix = Text(
                 "make sure that every tenant may read it, or copy it here",
@@ -117,32 +118,32 @@ LIMIT_REVIEWS = (
     ),
     doubt(
         "T572",
-        "On an ordinary OpenStack a token took up to 2.9 s, and an emulated server 12 minutes to boot (measured).",
+        "Timeouts suit a typical OpenStack, where a token took up to 2.9 s and an emulated server 12 minutes to boot.",
         "实测普通 OpenStack 签发令牌最长 2.9 秒，模拟的服务器启动需 12 分钟。",
         _odd_limits,
     ),
     doubt(
         "T573",
-        "Hosts of services install their packages, and take the time, from the cloud's own repository.",
+        "Service hosts get their packages and their time from the cloud's own repository service.",
         "服务主机从云内软件源安装软件包并同步时间。",
         _no_packages,
     ),
     doubt(
         "T574",
-        "The loss of one host does not keep people out of all sites, nor stop or turn all clocks.",
+        "No single host failure blocks access to all sites or disrupts all their clocks.",
         "单台主机失效不应导致所有中心都无法进入，或所有时钟同时出错。",
         _one_host_for_all,
     ),
-    doubt("T611", "A file that is named is there.", "所写的文件须存在。", _missing_files),
+    doubt("T611", "Every image file exists and is readable.", "镜像文件须存在且可读。", _missing_files),
     doubt(
         "T612",
-        "An image is uploaded for all tenants to read, also what a link leads to.",
+        "An uploaded image is readable by all tenants, even if it is a symbolic link to a file elsewhere.",
         "镜像会上传供所有租户读取，链接所指的文件也不例外。",
         _files_elsewhere,
     ),
     doubt(
         "T613",
-        "Servers do not boot from an image of another format than it is declared with, and newer Glance refuses it.",
+        "An image has its declared format; otherwise servers do not boot, and recent Glance rejects it.",
         "镜像格式与声明不符时服务器无法启动，较新的 Glance 会直接拒绝。",
         _other_format,
     ),

@@ -1,4 +1,4 @@
-"""Lines, power and cities: what is meant to back each other up does not fail together, and can carry what it must."""
+"""Review rules for WAN links, power and cities: no shared points of failure, and adequate latency and bandwidth."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from topology.model import Cloud
 from topology.review.context import Situation, doubt, flaw, held_gb
 
 SYNC_MS = 5
-"""One way: what makers of same-city dual-active storage ask for."""
+"""Maximum one-way latency for synchronous commits, as vendors of same-city active-active storage require."""
 COPY_HOURS = 7 * 24
 LEAST_REMOTE_MS = 0.1
-"""Light goes 200 km in a millisecond: less than 20 km of fibre."""
+"""Minimum plausible latency between cities. Light covers 200 km of fibre per millisecond, so this is 20 km."""
 FAR_OFF = 100
 GIB_TO_MBIT = 8.59e3
 _MOST_PAIRS = 5_000
@@ -29,21 +29,21 @@ _MOST_PAIRS = 5_000
 def _ducts(situation: Situation) -> Iterator[Flaw]:
     for name, indexes in _by(situation, "duct"):
         for en, zh in _cut(situation, indexes):
-            message = Text(f"one cut of the duct {name} takes {en}", f"管道 {name} 一旦被挖断，{zh}")
-            fix = Text("lay one of them in another duct", "请将其中一条改走其他管道")
+            message = Text(f"a single cut of duct {name} takes down {en}", f"管道 {name} 一旦被挖断，{zh}")
+            fix = Text("route one of them through another duct", "请将其中一条改走其他管道")
             yield Flaw(("links", indexes[-1], "duct"), message, fix)
 
 
 def _carriers(situation: Situation) -> Iterator[Flaw]:
     for name, indexes in _by(situation, "carrier"):
         for en, zh in _cut(situation, indexes):
-            message = Text(f"an outage of the carrier {name} takes {en}", f"运营商 {name} 一旦故障，{zh}")
+            message = Text(f"an outage of carrier {name} takes down {en}", f"运营商 {name} 一旦故障，{zh}")
             fix = Text("rent one of them from another carrier", "请将其中一条改由其他运营商提供")
             yield Flaw(("links", indexes[-1], "carrier"), message, fix)
 
 
 def _by(situation: Situation, key: str) -> Iterator[tuple[str, list[int]]]:
-    """Yield each duct or carrier that has several lines, with their positions."""
+    """Yield each duct or carrier that several links share, with the indexes of those links."""
     held: dict[str, list[int]] = {}
     for index, link in enumerate(situation.cloud.links):
         held.setdefault(getattr(link, key) or "", []).append(index)
@@ -51,29 +51,29 @@ def _by(situation: Situation, key: str) -> Iterator[tuple[str, list[int]]]:
 
 
 def _cut(situation: Situation, indexes: list[int]) -> Iterator[tuple[str, str]]:
-    """Yield what these lines take with them: all of several lines of a pair of sites, or of a site; once."""
+    """Yield one (en, zh) description if these links include all redundant links of a site pair or of a site."""
     gone, sites = set(indexes), situation.cloud.sites
     for one, other in combinations(sites, 2):
         lines = situation.lines(one, other)
         if 1 < len(lines) <= len(gone) and gone.issuperset(lines):
-            yield f"all {len(lines)} lines between {one} and {other}", f"{one} 与 {other} 之间的全部线路同时中断"
+            yield f"all {len(lines)} links between {one} and {other}", f"{one} 与 {other} 之间的全部线路同时中断"
             return
     for site in sites:
         ends = [situation.lines(site, other) for other in sites if other != site]
         if 1 < sum(map(len, ends)) <= len(gone) and all(gone.issuperset(lines) for lines in ends):
-            yield f"all {sum(map(len, ends))} lines of {site}", f"{site} 的全部线路同时中断"
+            yield f"all {sum(map(len, ends))} links of {site}", f"{site} 的全部线路同时中断"
             return
 
 
 def _unknown_ducts(situation: Situation) -> Iterator[Flaw]:
-    """Yield lines without a duct beside one that has it: what they share is not known."""
+    """Yield links without a duct that run parallel to a link with one, since they might share it."""
     for one, other in combinations(situation.cloud.sites, 2):
         lines = situation.lines(one, other)
         unknown = [index for index in lines if situation.cloud.links[index].duct is None]
         if 0 < len(unknown) < len(lines):
             known = next(index for index in lines if index not in unknown)
             message = Text(
-                f"where it lies is not said: it may be cut together with links.{known}",
+                f"its duct is not declared, so it might be cut together with links.{known}",
                 f"未写明所在管道：可能与 links.{known} 同时被挖断",
             )
             yield Flaw(
@@ -86,15 +86,17 @@ def _single_lines(situation: Situation) -> Iterator[Flaw]:
         lines = situation.lines(one, other)
         if len(lines) == 1:
             message = Text(
-                f"{one} and {other} commit together over one line: a cut stops writes or the second copy",
+                f"{one} and {other} replicate synchronously over one link: a cut stalls writes or leaves one replica",
                 f"{one} 与 {other} 同步提交却只有一条线路：中断时写入停顿或失去第二副本",
             )
-            fix = Text("add a second line, of another carrier and duct", "请增加第二条线路，并使用不同的运营商和管道")
+            fix = Text(
+                "add a second link with a different carrier and duct", "请增加第二条线路，并使用不同的运营商和管道"
+            )
             yield Flaw(("links", lines[0]), message, fix)
 
 
 def _committing(situation: Situation) -> list[tuple[str, str]]:
-    """Return the pairs of sites that a commit of some database waits for."""
+    """Return the pairs of sites between which some database replicates synchronously."""
     pairs = {
         pair: None
         for service in situation.cloud.services.values()
@@ -109,13 +111,13 @@ def _voices_apart(situation: Situation) -> Iterator[Flaw]:
     for name, site, others in _apart(situation, frozenset({"etcd"})):
         far, zh = ", ".join(others), "、".join(others)
         message = Text(
-            f"its members at {site} have no line to those at {far}", f"{site} 的成员与 {zh} 的成员之间没有线路"
+            f"its members at {site} have no link to those at {far}", f"{site} 的成员与 {zh} 的成员之间没有线路"
         )
         yield Flaw(("services", name, "placement", site), message, _joined(site, others[0]))
 
 
 def _copies_apart(situation: Situation) -> Iterator[Flaw]:
-    # Where members of etcd are apart as well, that is said, and the remedy is the same.
+    # Skip site pairs already reported for etcd members: the fix is the same.
     told = {(site, other) for _, site, others in _apart(situation, frozenset({"etcd"})) for other in others}
     for name, site, others in _apart(situation, frozenset(name for name in NAMES if kind_of(name).keeps_data)):
         new = [other for other in others if (site, other) not in told]
@@ -123,13 +125,13 @@ def _copies_apart(situation: Situation) -> Iterator[Flaw]:
         if new:
             far, zh = ", ".join(new), "、".join(new)
             message = Text(
-                f"its copies at {site} have no line to those at {far}", f"{site} 的副本与 {zh} 的副本之间没有线路"
+                f"its replicas at {site} have no link to those at {far}", f"{site} 的副本与 {zh} 的副本之间没有线路"
             )
             yield Flaw(("services", name, "placement", site), message, _joined(site, new[0]))
 
 
 def _apart(situation: Situation, kinds: frozenset[str]) -> Iterator[tuple[str, str, list[str]]]:
-    """Yield each service of some kinds with a site, and those of its sites before it that have no way to it."""
+    """Yield (service, site, the service's earlier sites with no route to that site) for services of these kinds."""
     meeting = _meeting(situation.cloud)
     for name, service in situation.cloud.services.items():
         homes = situation.homes(service) if service.kind in kinds else ()
@@ -141,13 +143,13 @@ def _apart(situation: Situation, kinds: frozenset[str]) -> Iterator[tuple[str, s
 
 def _joined(one: str, other: str) -> Text:
     return Text(
-        f"declare a link between {one} and {other}, or lines with `transit: true` that join them",
+        f"declare a link between {one} and {other}, or connect them through links with `transit: true`",
         f"请声明 {one} 与 {other} 之间的线路，或带 `transit: true` 的中转线路",
     )
 
 
 def _meeting(cloud: Cloud) -> set[frozenset[str]]:
-    """Return the pairs of sites with a way to each other: a line, or lines that all carry the traffic of others."""
+    """Return the pairs of sites that are connected by a direct link or by a chain of transit links."""
     through = {frozenset(link.between) for link in cloud.links if link.transit}
     for middle in cloud.sites:
         for one, other in combinations(cloud.sites, 2):
@@ -163,11 +165,12 @@ def _power(situation: Situation) -> Iterator[Flaw]:
             other = first.setdefault(feed, name)
             if other != name:
                 message = Text(
-                    f"{name} and {other} hang on the same power feed: {feed}",
+                    f"{name} and {other} share the power feed {feed}",
                     f"{name} 与 {other} 共用供电来源：{feed}",
                 )
                 fix = Text(
-                    "feed them apart, or name what really differs", "请使用不同的供电来源，或写明实际不同的来源名称"
+                    "use separate feeds, or give them different names if they are separate",
+                    "请使用不同的供电来源，或写明实际不同的来源名称",
                 )
                 yield Flaw(("sites", name, "power", index), message, fix)
 
@@ -177,10 +180,13 @@ def _one_city(situation: Situation) -> Iterator[Flaw]:
     waiting = [name for name in sites if name not in situation.active]
     if waiting and len(situation.cities(tuple(sites))) == 1:
         message = Text(
-            f"the DR site {waiting[0]} stands in the city of all the others",
+            f"the DR site {waiting[0]} is in the same city as all other sites",
             f"灾备中心 {waiting[0]} 与其他中心都在同一城市",
         )
-        fix = Text("a DR site in another city outlives this one", "在另一城市设立灾备中心，方可应对全城灾难")
+        fix = Text(
+            "put the DR site in another city to survive a city-wide disaster",
+            "在另一城市设立灾备中心，方可应对全城灾难",
+        )
         yield Flaw(("sites", waiting[0], "city"), message, fix)
 
 
@@ -199,10 +205,10 @@ def _twice_spelt(named: dict[str, Path]) -> Iterator[Flaw]:
     for one, other in islice(combinations(named, 2), _MOST_PAIRS):
         if alike(one, other):
             message = Text(
-                f"{other} and {one} may be the same, spelt twice", f"{other} 与 {one} 可能是同一名称的两种写法"
+                f"{other} and {one} may be two spellings of the same name", f"{other} 与 {one} 可能是同一名称的两种写法"
             )
             fix = Text(
-                "write them alike if they are one: what they share is found by name",
+                "if they are the same, use one spelling: shared points of failure are detected by name",
                 "若为同一对象请统一写法：共用关系按名称判断",
             )
             yield Flaw(named[other], message, fix)
@@ -215,15 +221,15 @@ def _written_twice(situation: Situation) -> Iterator[Flaw]:
         other = first.setdefault(same, index) if link.duct else index
         if other != index:
             message = Text(
-                f"links.{other} joins the same sites in the same duct, of the same carrier",
+                f"links.{other} connects the same sites with the same duct and carrier",
                 f"links.{other} 以相同运营商、相同管道连接相同的中心",
             )
-            fix = Text("take it out, or correct what was copied", "请删除，或更正复制的内容")
+            fix = Text("remove the duplicate, or correct its values", "请删除重复项，或更正其内容")
             yield Flaw(("links", index), message, fix)
 
 
 def _units(situation: Situation) -> Iterator[Flaw]:
-    """Yield figures that are hundreds of times those beside them: of lines between two sites, and of sites."""
+    """Yield likely unit mistakes: a link latency or site capacity over 100 times that of its peers."""
     sites = situation.cloud.sites
     for one, other in combinations(sites, 2):
         beside = {index: situation.cloud.links[index].latency_ms for index in situation.lines(one, other)}
@@ -235,15 +241,15 @@ def _units(situation: Situation) -> Iterator[Flaw]:
 
 
 def _far_off(figures: dict[Path, float]) -> Iterator[Flaw]:
-    """Yield the largest figure when it is far off the next."""
+    """Yield a problem for the largest value if it exceeds the second largest by more than OUTLIER_FACTOR."""
     places = nlargest(2, figures, key=figures.__getitem__)
     largest, other = (figures[places[0]], figures[places[1]]) if len(places) > 1 else (0, 0)
     if other and largest > FAR_OFF * other:
         message = Text(
-            f"{largest:,g} is {largest / other:,.0f} times the next one",
+            f"{largest:,g} is {largest / other:,.0f} times the next largest value",
             f"{largest:,g} 是其次数值的 {largest / other:,.0f} 倍",
         )
-        yield Flaw(places[0], message, Text("look at its unit", "请核对单位"))
+        yield Flaw(places[0], message, Text("check its unit", "请核对单位"))
 
 
 def _slow_commits(situation: Situation) -> Iterator[Flaw]:
@@ -252,11 +258,11 @@ def _slow_commits(situation: Situation) -> Iterator[Flaw]:
         there, best = min(latencies, default=(0, 0))
         if there > SYNC_MS:
             message = Text(
-                f"each commit waits {2 * there:g} ms for the copy at the other end",
+                f"each commit waits {2 * there:g} ms for the synchronous standby at the other site",
                 f"每次提交须等待对端副本 {2 * there:g} 毫秒",
             )
             fix = Text(
-                f"sites that commit together are at most {SYNC_MS} ms apart, one way",
+                f"keep the one-way latency between synchronous sites at {SYNC_MS} ms or less",
                 f"同步提交的中心之间单向时延不宜超过 {SYNC_MS} 毫秒",
             )
             yield Flaw(("links", best, "latency_ms"), message, fix)
@@ -273,10 +279,10 @@ def _thin_lines(situation: Situation) -> Iterator[Flaw]:
         hours = held * GIB_TO_MBIT / link.bandwidth_mbps / 3600
         if hours > COPY_HOURS:
             message = Text(
-                f"{link.bandwidth_mbps} Mbit/s carry the {held:,} GiB of a new copy in {hours / 24:.0f} days",
+                f"rebuilding {held:,} GiB of replicas at {link.bandwidth_mbps} Mbit/s takes {hours / 24:.0f} days",
                 f"{link.bandwidth_mbps} Mbit/s 重建 {held:,} GiB 副本约需 {hours / 24:.0f} 天",
             )
-            fix = Text("correct the figure, or widen the line", "请更正数值，或扩容线路")
+            fix = Text("correct the value, or increase the link's bandwidth", "请更正数值，或扩容线路")
             yield Flaw(("links", index, "bandwidth_mbps"), message, fix)
 
 
@@ -284,88 +290,98 @@ def _too_near(situation: Situation) -> Iterator[Flaw]:
     for index, link in enumerate(situation.cloud.links):
         if len(situation.cities(link.between)) > 1 and link.latency_ms < LEAST_REMOTE_MS:
             message = Text(
-                f"{link.latency_ms:g} ms are {200 * link.latency_ms:g} km of fibre, and its ends are in two cities",
+                f"{link.latency_ms:g} ms is only {200 * link.latency_ms:g} km of fibre, but the link joins two cities",
                 f"{link.latency_ms:g} 毫秒仅相当于 {200 * link.latency_ms:g} 公里光纤，而两端位于不同城市",
             )
-            fix = Text("measure it: one way, in milliseconds", "请实测：单向时延，以毫秒计")
+            fix = Text("measure the one-way latency in milliseconds", "请实测：单向时延，以毫秒计")
             yield Flaw(("links", index, "latency_ms"), message, fix)
 
 
 LINE_REVIEWS = (
     doubt(
         "T501",
-        "Lines in one duct are cut together, so what they back up is cut off.",
+        "Redundant links do not share a duct, where one cut would take down all of them.",
         "同一管道的线路会被同时挖断，互为备份的线路不应同管道。",
         _ducts,
     ),
     doubt(
         "T510",
-        "Two lines back each other up only where both ducts are known.",
+        "Two links are known to be redundant only if both their ducts are declared.",
         "只有两条线路的管道都已知，才能确认其互为备份。",
         _unknown_ducts,
     ),
     doubt(
         "T502",
-        "Lines of one carrier may fail together, so what they back up is cut off.",
+        "Redundant links do not share a carrier, whose outage could take down all of them.",
         "同一运营商的线路可能同时故障，互为备份的线路不应同运营商。",
         _carriers,
     ),
     doubt(
         "T503",
-        "Sites that commit together have two lines: a cut of the only one stalled writes for 6 to 7 s (measured), and "
-        "left one copy.",
+        "Sites that replicate synchronously have two links. In measurements, cutting the only link stalled writes "
+        "for 6 to 7 s and left one replica.",
         "同步提交的中心之间应有两条线路：唯一线路中断时，实测写入停顿 6 至 7 秒，随后只剩一份副本。",
         _single_lines,
     ),
     flaw(
         "T504",
-        "Each member of etcd talks to every other.",
+        "Every etcd member can reach every other member.",
         "etcd 的每个成员须能与其他所有成员通信。",
         _voices_apart,
     ),
     doubt(
         "T505",
-        "Copies reach each other: a site that is fed by one other site alone falls behind when that one is lost.",
+        "All replicas can reach each other: a site that can replicate from only one other falls behind if that fails.",
         "各副本之间须可互通：只由一个中心供数的副本，会在该中心失效后停止更新。",
         _copies_apart,
     ),
-    doubt("T506", "Sites with a common power feed go dark together.", "共用供电来源的中心会同时断电。", _power),
+    doubt(
+        "T506",
+        "Sites do not share a power feed, whose loss would stop them all.",
+        "共用供电来源的中心会同时断电。",
+        _power,
+    ),
     doubt(
         "T507",
-        "A DR site is there for the loss of a city.",
+        "A DR site protects against the loss of a city, so it is in a different one.",
         "灾备中心用于应对整座城市失效。",
         _one_city,
     ),
     doubt(
         "T508",
-        "What fails together is told by equal names, so two spellings hide it.",
+        "Shared carriers, ducts and power feeds are detected by name, so each has one spelling.",
         "会同时失效的对象按相同名称判断，两种写法会掩盖这种关系。",
         _spellings,
     ),
     doubt(
         "T509",
-        "A second line in the duct of the first, of its carrier, falls with it.",
+        "A second link with the same duct and carrier as the first adds no redundancy.",
         "与第一条同管道、同运营商的第二条线路会同时中断。",
         _written_twice,
     ),
     doubt(
         "T514",
-        "Figures of one kind are of one order: milliseconds, GiB, TiB.",
+        "Comparable values have a similar magnitude. The units are milliseconds, GiB and TiB.",
         "同类数值应在同一量级：毫秒、GiB、TiB。",
         _units,
     ),
     doubt(
         "T511",
-        "Every commit waits for the other active site, there and back; makers of dual-active storage ask for at most "
-        "5 ms one way.",
-        "每次提交都要往返等待另一 active 中心；双活存储厂商要求单向时延不超过 5 毫秒。",
+        "Every synchronous commit waits for a round trip to the other active site. Vendors of active-active storage "
+        "require at most 5 ms one way.",
+        "每次提交都要往返等待另一生产中心；双活存储厂商要求单向时延不超过 5 毫秒。",
         _slow_commits,
     ),
     doubt(
         "T512",
-        "A copy that has to be made anew comes over the line, and until then there is one less.",
+        "A link can rebuild its replicas within a week; redundancy is reduced until the rebuild ends.",
         "需要重建的副本经线路传输，完成之前少一份副本。",
         _thin_lines,
     ),
-    doubt("T513", "Light goes 200 km in a millisecond of fibre.", "光在光纤中每毫秒约传播 200 公里。", _too_near),
+    doubt(
+        "T513",
+        "The latency between cities is plausible: light covers 200 km of fibre per millisecond.",
+        "城市之间的时延须合理：光在光纤中每毫秒约传播 200 公里。",
+        _too_near,
+    ),
 )

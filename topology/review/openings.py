@@ -1,4 +1,4 @@
-"""Openings and planes: who may connect to what, and whether those who must can."""
+"""Review rules for ingress rules (`openings`): nothing is exposed too widely, and required traffic is allowed."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ _KNOWN = DATA_PORTS | ADMIN_PORTS
 
 
 def _openings(situation: Situation) -> Iterator[tuple[Path, tuple[Opening, ...], str]]:
-    """Yield the declared openings of each template and service, with their path and zone."""
+    """Yield the path, the declared ingress rules and the zone of each template and service."""
     for name, template in situation.cloud.templates.items():
         yield ("templates", name, "openings"), template.openings, template.zone
     for name, service in situation.cloud.services.items():
@@ -58,9 +58,10 @@ def _to_the_world(situation: Situation) -> Iterator[Flaw]:
         for index, opening in enumerate(openings):
             if opening.source == EVERYONE and opening.protocol == "tcp" and opening.port in _KNOWN:
                 what = _KNOWN[opening.port]
-                message = Text(f"{what} ({opening.port}) is open to everyone", f"{what}({opening.port})对所有人开放")
+                message = Text(f"{what} ({opening.port}) is open to everyone", f"{what}（{opening.port}）对所有人开放")
                 fix = Text(
-                    f"name who needs it: department, or the zone {zone}", f"请限定来源：department 或网络区 {zone}"
+                    f"restrict the source to department or to the zone {zone}",
+                    f"请限定来源：department 或网络区 {zone}",
                 )
                 yield Flaw((*path, index, "source"), message, fix)
 
@@ -71,7 +72,7 @@ def _inside_to_a_zone(situation: Situation) -> Iterator[Flaw]:
             if opening.port in _KNOWN and opening.source in situation.cloud.zones:
                 what = _KNOWN[opening.port]
                 message = Text(
-                    f"the {what} of one department is open to every department in {opening.source}",
+                    f"each department's {what} port is open to all departments in {opening.source}",
                     f"某一部门的 {what} 对 {opening.source} 内所有部门开放",
                 )
                 fix = Text("write source: department", "请写 source: department")
@@ -94,12 +95,12 @@ def _across_planes(situation: Situation) -> Iterator[Flaw]:
 
 
 def _world_without_way(situation: Situation) -> Iterator[Flaw]:
-    """Yield openings to everyone of servers that the internet does not reach: they only let in other planes."""
+    """Yield `source: any` rules on servers without floating IPs, where they only admit traffic from other zones."""
     for name, template in situation.cloud.templates.items():
         for index, opening in enumerate(template.openings):
             if opening.source == EVERYONE and not template.floating and opening.port not in _KNOWN:
                 message = Text(
-                    "without floating addresses nobody outside gets here, but every zone does",
+                    "without floating IPs, `source: any` admits no external client but admits every zone",
                     "没有浮动地址，外部无法访问，而所有网络区都可以",
                 )
                 fix = Text(
@@ -115,11 +116,12 @@ def _for_nobody(situation: Situation) -> Iterator[Flaw]:
             for index, opening in enumerate(template.openings):
                 if opening.port in WEB_PORTS:
                     message = Text(
-                        f"only servers of the same department reach port {opening.port}, no person does",
+                        f"only servers of the same department can reach port {opening.port}; users cannot",
                         f"只有本部门的服务器能访问端口 {opening.port}，用户无法访问",
                     )
                     fix = Text(
-                        f"name where its users are: {template.zone}, or any", f"请写明用户所在：{template.zone} 或 any"
+                        f"set source to where its users are: {template.zone}, or any",
+                        f"请写明用户所在：{template.zone} 或 any",
                     )
                     yield Flaw(("templates", name, "openings", index), message, fix)
 
@@ -130,7 +132,9 @@ def _in_the_clear(situation: Situation) -> Iterator[Flaw]:
         plain = PLAIN_PORTS & public.keys()
         if template.floating and plain and not ENCRYPTED_PORTS & public.keys():
             port = min(plain)
-            message = Text(f"the public reaches port {port} and none that encrypts", f"公众只能访问未加密的端口 {port}")
+            message = Text(
+                f"the unencrypted port {port} is public, but no HTTPS port is", f"公众只能访问未加密的端口 {port}"
+            )
             fix = Text("add {port: 443, source: any}", "请添加 {port: 443, source: any}")
             yield Flaw(("templates", name, "openings", public[port]), message, fix)
 
@@ -142,10 +146,10 @@ def _needless(situation: Situation) -> Iterator[Flaw]:
             covered = opening.source != EVERYONE and (opening.port, opening.protocol) in wide
             if covered or opening in openings[:index]:
                 message = Text(
-                    f"port {opening.port} is open to them already by another line",
-                    f"端口 {opening.port} 已由另一行开放",
+                    f"another rule already opens port {opening.port} to this source",
+                    f"端口 {opening.port} 已由另一条规则开放",
                 )
-                fix = Text("keep the one that is meant", "请只保留真正需要的一行")
+                fix = Text("keep only the intended rule", "请只保留真正需要的一条")
                 yield Flaw((*path, index), message, fix)
 
 
@@ -157,8 +161,8 @@ def _apart_from_ground(situation: Situation) -> Iterator[Flaw]:
         if mine != theirs and not opened and name not in told:
             told.add(name)
             message = Text(
-                f"it stands in {mine}, and {other} ({need.kind}) accepts only {theirs}",
-                f"它位于 {mine}，而 {other}({need.kind})只接受 {theirs}",
+                f"it is in zone {mine}, but {other} ({need.kind}) accepts connections only from {theirs}",
+                f"它位于 {mine}，而 {other}（{need.kind}）只接受来自 {theirs} 的连接",
             )
             fix = Text(
                 f"place both in one zone, or open {other} to {mine}", f"请放在同一网络区，或让 {other} 对 {mine} 开放"
@@ -170,8 +174,8 @@ def _shadowed(situation: Situation) -> Iterator[Flaw]:
     for name in (EVERYONE, DEPARTMENT):
         if name in situation.cloud.zones:
             message = Text(
-                f"as the source of an opening, {name} is a word of the language",
-                f"{name} 作为开放来源时是本语言的保留词",
+                f"{name} is a reserved word as the source of an ingress rule",
+                f"{name} 作为入站规则的来源时是保留词",
             )
             yield Flaw(("zones", name), message, Text("give the zone another name", "请为该网络区另取名称"))
 
@@ -179,45 +183,50 @@ def _shadowed(situation: Situation) -> Iterator[Flaw]:
 OPENING_REVIEWS = (
     doubt(
         "T551",
-        "Databases, consensus stores and logins are not for everyone.",
-        "数据库、仲裁存储与远程登录端口不应对所有人开放。",
+        "Database, etcd and remote login ports are not open to everyone.",
+        "数据库、etcd 与远程登录端口不应对所有人开放。",
         _to_the_world,
     ),
     doubt(
         "T552",
-        "A department's databases, shares and logins are for its own servers: through them worms go on to the next.",
+        "A department's database, file share and login ports are open only to its own servers, so worms cannot spread.",
         "部门的数据库、文件共享与远程登录只供其自身的服务器使用：蠕虫正是由此扩散到其他部门。",
         _inside_to_a_zone,
     ),
     doubt(
         "T560",
-        "What the public types is encrypted on its way.",
+        "Public web traffic is encrypted in transit.",
         "公众提交的内容须加密传输。",
         _in_the_clear,
     ),
-    doubt("T553", "Planes do not mix unless somebody says why.", "网络区之间不应互通，除非注明理由。", _across_planes),
+    doubt(
+        "T553",
+        "Traffic between tenant zones needs a documented reason.",
+        "网络区之间不应互通，除非注明理由。",
+        _across_planes,
+    ),
     doubt(
         "T554",
-        "`any` is for what the internet reaches; elsewhere it opens a plane to all others.",
+        "`source: any` is for internet-facing servers; on others it only opens their zone to all other zones.",
         "`any` 用于互联网可访问的服务器；否则等于向其他网络区全部开放。",
         _world_without_way,
     ),
     doubt(
         "T558",
-        "`source` left out means the department's own servers.",
+        "A web port is reachable by its users; without `source`, only the department's own servers can connect.",
         "省略 `source` 表示仅限本部门的服务器。",
         _for_nobody,
     ),
-    doubt("T555", "An opening says something that no other says.", "每一条开放规则都应有其作用。", _needless),
+    doubt("T555", "No ingress rule is redundant.", "入站规则不应重复。", _needless),
     doubt(
         "T556",
-        "What a kind of service needs open is opened to its own zone.",
+        "A service's built-in ports are open only to its own zone, so its dependents must be in that zone.",
         "各类服务所需的端口只对其所在网络区开放。",
         _apart_from_ground,
     ),
     doubt(
         "T557",
-        "`any` and `department` are words, not zones.",
+        "`any` and `department` are reserved words and must not be zone names.",
         "`any` 与 `department` 是保留词，不是网络区。",
         _shadowed,
     ),

@@ -1,4 +1,4 @@
-"""Duties apart, and names that would become accounts or projects which exist."""
+"""Review rules for separation of duties, and for names that collide with existing accounts or projects."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ SYSTEM_ACCOUNTS = _names(
     "adm tty disk kmem dialout fax voice cdrom floppy tape sudo audio dip operator src shadow utmp video sasl plugdev "
     "staff users crontab docker nogroup ssl-cert input kvm render netdev sgx gov-operate gov-supervise"
 )
-"""Accounts and groups of Debian and of what hosts install; a party becomes an account on every host."""
+"""Accounts and groups of Debian and the installed packages. A party's account on a host must not reuse one."""
 OPENSTACK_PROJECTS = frozenset({"admin", "service", "services", "demo"})
-"""What installers of OpenStack make for themselves."""
+"""The projects that OpenStack installers create."""
 OPENSTACK_USERS = _names(
     "admin nova neutron glance cinder keystone placement heat swift barbican octavia designate magnum manila ironic "
     "trove aodh gnocchi ceilometer masakari horizon"
@@ -31,7 +31,7 @@ OPENSTACK_USERS = _names(
 
 
 def is_taken(cloud: Cloud, name: str) -> bool:
-    """Tell whether a party gets no account on hosts: a service or an image's user would come by its rights."""
+    """Return whether a party's name is reserved, since a service or image account would gain the party's rights."""
     users = SYSTEM_ACCOUNTS | OPENSTACK_USERS | {image.user for image in cloud.images.values()}
     return name in users or name.startswith(("govcloud-", "systemd-"))
 
@@ -47,12 +47,12 @@ def _two_duties(situation: Situation) -> Iterator[Flaw]:
         for name in parties:
             other = first.setdefault(name, duty)
             if other != duty:
-                message = Text(f"{name} holds the duty {other} as well", f"{name} 同时承担 {other} 职责")
+                message = Text(f"{name} also holds the duty {other}", f"{name} 同时承担 {other} 职责")
                 yield Flaw(("duties", duty, name), message, _ONE_DUTY)
 
 
 def _same_body(situation: Situation) -> Iterator[Flaw]:
-    """Yield parties of different names and duties that have one title: the same body twice."""
+    """Yield parties with different names and duties but the same title, which are probably one organisation."""
     first: dict[str, tuple[str, str]] = {}
     for duty, parties in _duties(situation):
         for name, party in parties.items():
@@ -60,14 +60,14 @@ def _same_body(situation: Situation) -> Iterator[Flaw]:
                 other, theirs = first.setdefault(title.casefold(), (duty, name))
                 if other != duty and theirs != name:
                     message = Text(
-                        f"{name} is called {title}, like {theirs}, which has the duty {other}",
+                        f"{name} has the same title, {title}, as {theirs}, which holds the duty {other}",
                         f"{name} 与承担 {other} 职责的 {theirs} 同名：{title}",
                     )
                     yield Flaw(("duties", duty, name), message, _ONE_DUTY)
                     break
 
 
-_ONE_DUTY = Text("let each body hold one duty", "请让每个单位只承担一项职责")
+_ONE_DUTY = Text("give each organisation only one duty", "请让每个单位只承担一项职责")
 
 
 def _accounts(situation: Situation) -> Iterator[Flaw]:
@@ -75,16 +75,16 @@ def _accounts(situation: Situation) -> Iterator[Flaw]:
         for name in parties:
             if duty != "use" and is_taken(situation.cloud, name):
                 message = Text(
-                    f"hosts and services have an account {name} of their own, so the party gets none",
+                    f"{name} is a system or service account, so no account is created for this party",
                     f"主机和服务自身已有账户 {name}，因此不会为该单位创建账户",
                 )
-                yield Flaw(("duties", duty, name), message, Text("name the organisation", "请使用单位的名称"))
+                yield Flaw(("duties", duty, name), message, Text("use the organisation's name", "请使用单位的名称"))
 
 
 def _projects(situation: Situation) -> Iterator[Flaw]:
     for name in situation.cloud.departments:
         if name in OPENSTACK_PROJECTS:
-            message = Text(f"OpenStack has a project {name} of its own", f"OpenStack 自身已有项目 {name}")
+            message = Text(f"OpenStack already has a project named {name}", f"OpenStack 自身已有项目 {name}")
             yield Flaw(("departments", name), message, Text("give the department another name", "请为该部门另取名称"))
 
 
@@ -95,49 +95,57 @@ def _no_holder(situation: Situation) -> Iterator[Flaw]:
         for duty in missing:
             message = Text(f"nobody holds the duty {duty}", f"没有单位承担 {duty} 职责")
             yield Flaw(
-                ("duties",), message, Text(f"name who does under duties.{duty}", f"请在 duties.{duty} 中写明单位")
+                ("duties",), message, Text(f"add an organisation under duties.{duty}", f"请在 duties.{duty} 中写明单位")
             )
 
 
 def _same_titles(situation: Situation) -> Iterator[Flaw]:
-    """Yield departments and sites that share a title with one other; a title that many have is meant."""
+    """Yield sites or departments of which exactly two share a title. A title shared by more is taken as intended."""
     held: dict[tuple[str, str], list[str]] = {}
     for section, named in (("sites", situation.cloud.sites), ("departments", situation.cloud.departments)):
         for name, one in named.items():
             held.setdefault((section, one.title.zh or one.title.en or name), []).append(name)
     for (section, title), names in held.items():
         if len(names) == 2:
-            message = Text(f"{names[0]} is called {title} as well", f"{names[0]} 也叫 {title}")
-            fix = Text("one of the two was copied and not renamed", "其中之一可能是复制后未改名")
+            message = Text(f"{names[0]} also has the title {title}", f"{names[0]} 也叫 {title}")
+            fix = Text("rename one of them; it was probably copied", "其中之一可能是复制后未改名，请修改")
             yield Flaw((section, names[1], "title"), message, fix)
 
 
 PARTY_REVIEWS = (
     doubt(
         "T561",
-        "Who supervises does not operate, and who operates is not his own customer (管运用分离).",
+        "Supervision, operation and use are held by separate organisations (管运用分离).",
         "管、运、用三方职责分离。",
         _two_duties,
     ),
     doubt(
-        "T562", "One body under two names still holds two duties.", "同一单位使用两个名称，仍是身兼两职。", _same_body
+        "T562",
+        "One organisation does not hold two duties under different names.",
+        "同一单位使用两个名称，仍是身兼两职。",
+        _same_body,
     ),
     doubt(
         "T563",
-        "A party that supervises or operates becomes an account on every host, by its name.",
+        "A supervising or operating party gets an account of its name on every host, so the name must be unused.",
         "承担监督或运维职责的单位会以其名称在每台主机上成为账户。",
         _accounts,
     ),
     doubt(
         "T565",
-        "Who supervises, who operates and who uses is said of all three, or of none.",
+        "The duties supervise, operate and use are either all assigned or all omitted.",
         "管、运、用三方须全部写明，或全部省略。",
         _no_holder,
     ),
-    doubt("T566", "Reports call sites and departments by their titles.", "报告以名称称呼各中心和部门。", _same_titles),
+    doubt(
+        "T566",
+        "Sites and departments have distinct titles, because reports identify them by title.",
+        "报告以名称区分各中心和部门，名称不应重复。",
+        _same_titles,
+    ),
     doubt(
         "T564",
-        "A department becomes a project of its name, and OpenStack has some already.",
+        "A department becomes an OpenStack project of the same name, so it must not be named after a built-in one.",
         "部门会成为同名项目，而 OpenStack 已有若干自用项目。",
         _projects,
     ),

@@ -1,4 +1,4 @@
-"""Promises against what keeps them: copies, leases, what a service stands on."""
+"""Review rules that compare RTO and RPO objectives with the replication and dependencies meant to achieve them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from topology.review.context import Situation, doubt
 from topology.standards.recovery_levels import LEVELS
 
 MOST_LOSS = {level: LEVELS[level].most_rpo for level in (6, 5)}
-"""By level of GB/T 20988: the RPO in seconds of its informative annex, where editions and readers agree."""
+"""The maximum RPO in seconds per GB/T 20988 level (informative annex), where editions and interpretations agree."""
 
 
 def _not_synchronous(situation: Situation) -> Iterator[Flaw]:
@@ -24,27 +24,28 @@ def _not_synchronous(situation: Situation) -> Iterator[Flaw]:
             continue
         if service.kind == "postgresql" and service.sync == "none":
             message = Text(
-                f"{service.tier} allows no loss, and nothing makes a commit wait for a second copy",
+                f"tier {service.tier} has an RPO of 0, but commits do not wait for a synchronous standby",
                 f"{service.tier} 不允许丢失数据，但提交并不等待第二份副本",
             )
             fix = Text(
-                "write sync: city, with copies at two active sites of one city, or choose a tier with a longer rpo",
-                "请写 sync: city 并在同城两个 active 中心各放一份副本，或选用 rpo 更长的等级",
+                "set sync: city with replicas at two active sites in one city, or choose a tier with a longer rpo",
+                "请写 sync: city 并在同城两个生产中心各放一份副本，或选用 rpo 更长的等级",
             )
             yield Flaw(("services", name, "sync"), message, fix)
         elif service.kind == "object-store" and len(situation.homes(service)) < 3:
             message = Text(
-                f"{service.tier} allows no loss, and with fewer than three sites one alone may acknowledge an object",
+                f"tier {service.tier} has an RPO of 0, but with fewer than three sites a write may reach only one",
                 f"{service.tier} 不允许丢失数据，但少于三个中心时，对象可能仅由一个中心确认",
             )
             fix = Text(
-                "place it at three sites, or choose a tier with an rpo", "请部署到三个中心，或选用 rpo 大于零的等级"
+                "place it at three sites, or choose a tier with an rpo above 0",
+                "请部署到三个中心，或选用 rpo 大于零的等级",
             )
             yield Flaw(("services", name, "tier"), message, fix)
 
 
 def _ranks(situation: Situation) -> Iterator[Flaw]:
-    """Yield tiers that claim a higher level than another and allow more; the nearest such neighbour is named."""
+    """Yield tiers that claim a higher level than another tier but have a longer RTO or RPO, nearest level first."""
     tiers = sorted(situation.cloud.tiers.items(), key=lambda entry: -entry[1].gbt20988)
     for (higher, high), (lower, low) in combinations(tiers[:_MOST_TIERS], 2):
         for key in ("rto", "rpo"):
@@ -56,7 +57,7 @@ def _ranks(situation: Situation) -> Iterator[Flaw]:
                     f"{higher} 声明 {high.gbt20988} 级却允许 {duration(mine)}；"
                     f"{low.gbt20988} 级的 {lower} 只允许 {duration(other)}",
                 )
-                fix = Text("look at the units of both, and at the levels", "请核对两者的单位与等级")
+                fix = Text("check the units and the levels of both tiers", "请核对两者的单位与等级")
                 yield Flaw(("tiers", higher, key), message, fix)
 
 
@@ -68,7 +69,7 @@ def _levels(situation: Situation) -> Iterator[Flaw]:
         most = MOST_LOSS.get(tier.gbt20988)
         if most is not None and tier.rpo > most:
             message = Text(
-                f"level {tier.gbt20988} allows a loss of {duration(most)}, not of {duration(tier.rpo)}",
+                f"level {tier.gbt20988} allows an RPO of at most {duration(most)}, not {duration(tier.rpo)}",
                 f"{tier.gbt20988} 级允许丢失 {duration(most)} 的数据，而非 {duration(tier.rpo)}",
             )
             fix = Text("claim a lower level, or shorten the rpo", "请声明较低等级，或缩短 rpo")
@@ -76,7 +77,7 @@ def _levels(situation: Situation) -> Iterator[Flaw]:
 
 
 def _weaker_ground(situation: Situation) -> Iterator[Flaw]:
-    """Yield each service that is promised less than one that stands on it, once."""
+    """Yield, once each, the services whose tier is weaker than that of a service that depends on them."""
     told = set()
     for name, other in _standing(situation):
         user, ground = situation.cloud.services[name], situation.cloud.services[other]
@@ -84,21 +85,27 @@ def _weaker_ground(situation: Situation) -> Iterator[Flaw]:
         if mine is None or other in told:
             continue
         if theirs is None and ground.kind == "postgresql":
-            message = Text(f"{name} stands on it and is promised {user.tier}", f"{name} 依赖它，并承诺 {user.tier}")
+            message = Text(
+                f"it has no tier, but {name} depends on it and has tier {user.tier}",
+                f"它未设等级，而依赖它的 {name} 等级为 {user.tier}",
+            )
             told.add(other)
             yield Flaw(("services", other), message, Text(f"add `tier: {user.tier}`", f"请添加 `tier: {user.tier}`"))
         elif theirs and _weaker(mine, theirs, data=kind_of(ground.kind).keeps_data):
             message = Text(
-                f"{name} stands on it and is promised more: {user.tier}, not {ground.tier}",
-                f"{name} 依赖它，而承诺更高：{user.tier}，而非 {ground.tier}",
+                f"{name} depends on it and has a stricter tier: {user.tier}, not {ground.tier}",
+                f"{name} 依赖它，而等级更高：{user.tier}，而非 {ground.tier}",
             )
-            fix = Text(f"hold it to {user.tier} as well, or promise less", f"请同样采用 {user.tier}，或降低承诺")
+            fix = Text(
+                f"give it tier {user.tier} too, or lower the dependent's tier",
+                f"请同样采用 {user.tier}，或降低依赖方的等级",
+            )
             told.add(other)
             yield Flaw(("services", other, "tier"), message, fix)
 
 
 def _standing(situation: Situation) -> Iterator[tuple[str, str]]:
-    """Yield (service, what it stands on): what it needs, and what it lists."""
+    """Yield (service, dependency) for the required dependencies and for those listed in `uses`."""
     yield from ((name, other) for name, _, other in situation.needs)
     for name, service in situation.cloud.services.items():
         yield from ((name, other) for other in service.uses if situation.cloud.services[other].kind != "app")
@@ -112,21 +119,21 @@ def _idle_sync(situation: Situation) -> Iterator[Flaw]:
     for name, service in situation.cloud.services.items():
         if service.sync != "none" and service.kind != "postgresql":
             message = Text(
-                f"sync does nothing for a service of kind {service.kind}", f"sync 对 {service.kind} 类型的服务不起作用"
+                f"sync has no effect on a service of kind {service.kind}", f"sync 对 {service.kind} 类型的服务不起作用"
             )
-            yield Flaw(("services", name, "sync"), message, Text("take it out", "请删除"))
+            yield Flaw(("services", name, "sync"), message, Text("remove it", "请删除"))
 
 
 PROMISE_REVIEWS = (
     doubt(
         "T521",
-        "No loss (rpo: 0s) needs a second copy before a write is acknowledged.",
+        "Zero data loss (rpo: 0s) requires a write to reach a second replica before it is acknowledged.",
         "不丢数据（rpo: 0s）要求写入在确认之前已有第二份副本。",
         _not_synchronous,
     ),
     doubt(
         "T525",
-        "A higher level of GB/T 20988 allows no longer outage and no more loss than a lower one.",
+        "A tier with a higher GB/T 20988 level does not have a longer RTO or RPO than one with a lower level.",
         "GB/T 20988 等级越高，允许的中断与丢失不应越大。",
         _ranks,
     ),
@@ -138,9 +145,9 @@ PROMISE_REVIEWS = (
     ),
     doubt(
         "T527",
-        "A service is back no sooner than what it stands on, and keeps no more than that has kept.",
-        "服务的恢复不会早于其所依赖者，数据也不会多于其所保存者。",
+        "A service cannot achieve a better RTO or RPO than the services it depends on.",
+        "服务的 RTO 与 RPO 不可能优于其所依赖的服务。",
         _weaker_ground,
     ),
-    doubt("T529", "Only databases wait for a second copy.", "只有数据库会等待第二份副本。", _idle_sync),
+    doubt("T529", "`sync` applies only to databases.", "`sync` 只适用于数据库。", _idle_sync),
 )

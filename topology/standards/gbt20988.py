@@ -1,4 +1,4 @@
-"""GB/T 20988: what each level of recovery asks for."""
+"""GB/T 20988: the requirements of each disaster recovery level."""
 
 from __future__ import annotations
 

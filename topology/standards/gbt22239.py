@@ -1,4 +1,4 @@
-"""GB/T 22239 (等保): what its items on backup and recovery ask for, as far as a topology can show it."""
+"""GB/T 22239 (等保): its backup and recovery requirements, as far as a topology can show compliance."""
 
 from __future__ import annotations
 
@@ -9,8 +9,10 @@ from topology.standards.source import Source
 
 STANDARD = "GB/T 22239"
 EDITION = "2019"
-_ITEM = Source(Text("item 8.1.4.9, quoted alike in several public programs", "8.1.4.9 条，多个公开程序引文一致"), "")
-"""No official text of it could be opened."""
+_ITEM = Source(
+    Text("item 8.1.4.9, quoted identically in several public programs", "8.1.4.9 条，多个公开程序引文一致"), ""
+)
+"""The official text was not accessible."""
 
 SITE_LOST = (
     Requirement(
@@ -22,7 +24,7 @@ SITE_LOST = (
         goes_on_by_itself,
     ),
 )
-"""Judged by the loss of one active site."""
+"""The requirements that are evaluated for the loss of one active site."""
 CITY_LOST = (
     Requirement(
         "remote-copy",
@@ -41,4 +43,4 @@ CITY_LOST = (
         takes_over,
     ),
 )
-"""Judged by the loss of every active site."""
+"""The requirements that are evaluated for the loss of all active sites."""

@@ -1,4 +1,4 @@
-"""Which level of GB/T 20988 each tier claims, and which one its topology can stand for, by what is lost."""
+"""Compares the GB/T 20988 level that each tier claims with the level that its topology supports."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from topology.standards.requirement import Requirement
 
 
 class Lost(StrEnum):
-    """What a level is asked for: one active site, or all of them."""
+    """The scope of the loss for which a level is evaluated: one active site, or all of them."""
 
     SITE = "site"
     CITY = "city"
 
 
 class Standing(NamedTuple):
-    """Whether a requirement is met; `by` are those that do not meet it, or of which it is not known."""
+    """Whether a requirement is met. `by` names the subjects that fail it, or for which that is unknown."""
 
     requirement: Requirement
     met: Seen
@@ -29,9 +29,10 @@ class Standing(NamedTuple):
 
 
 class Graded(NamedTuple):
-    """One tier after one loss: no topology shows more than `at_most`, as the next level lacks `missing`.
+    """The highest level, `at_most`, that a tier's topology supports for one scope of loss.
 
-    `unknown` is what that level also asks for and no topology tells.
+    `missing` lists the unmet requirements of the next level. `unknown` lists the requirements up to `at_most` that
+    cannot be verified from a topology.
     """
 
     tier: str
@@ -43,7 +44,7 @@ class Graded(NamedTuple):
 
 
 def graded(assessment: Assessment) -> tuple[Graded, ...]:
-    """Return each tier that something is promised, after the loss of one active site and after that of all."""
+    """Return the supported level of each tier in use, for the loss of one active site and of all of them."""
     after = outcomes_by_loss(assessment)
     return tuple(
         _graded(name, tier.gbt20988, lost, [one for one in after[lost] if one[0].tier == name])
@@ -54,14 +55,14 @@ def graded(assessment: Assessment) -> tuple[Graded, ...]:
 
 
 def items(assessment: Assessment) -> tuple[tuple[Lost, Standing], ...]:
-    """Return how the items of GB/T 22239 stand for all that is promised something."""
+    """Evaluate the GB/T 22239 requirements for all subjects that have a tier."""
     after = outcomes_by_loss(assessment)
     rows = ((Lost.SITE, gbt22239.SITE_LOST), (Lost.CITY, gbt22239.CITY_LOST))
     return tuple((lost, _standing(row, after[lost])) for lost, requirements in rows for row in requirements)
 
 
 def outcomes_by_loss(assessment: Assessment) -> dict[Lost, tuple[Outcome, ...]]:
-    """Return what becomes of all that is judged and has a tier, after each loss of an active site and after all."""
+    """Return the outcomes of all graded subjects with a tier, for the loss of each active site and of all of them."""
     return {
         Lost.SITE: tuple(_promised(one for outcomes in assessment.site_lost.values() for one in outcomes)),
         Lost.CITY: tuple(_promised(assessment.city_lost)),

@@ -1,4 +1,4 @@
-"""The six levels of GB/T 20988. The edition in force could not be read; what is here is from the one before."""
+"""The six levels of GB/T 20988, from the 2007 edition, because the text of the current one was not accessible."""
 
 from __future__ import annotations
 
@@ -10,27 +10,28 @@ from topology.standards.source import Source
 STANDARD = "GB/T 20988"
 IN_FORCE = "2025"
 CONTENTS = Source(
-    Text("list of contents of the edition of 2025", "2025 版目次"),
+    Text("table of contents of the 2025 edition", "2025 版目次"),
     "https://www.gb-gbt.com/PDF/Related.amp.aspx/GBT20988-2007",
 )
-"""In force since 2026-01-01 in place of the edition of 2007; its tables of levels are not public."""
+"""The 2025 edition replaced the 2007 edition on 2026-01-01. Its tables of levels are not public."""
 EDITION = "2007"
 CLOUD = Source(
-    Text("a cloud provider's help on the levels", "某云服务商对各等级的说明"),
+    Text("a cloud provider's documentation of the levels", "某云服务商对各等级的说明"),
     "https://www.alibabacloud.com/help/doc-detail/97640.htm",
 )
 TABLES = Source(
-    Text("tables of levels 4 and 5 on a trade page", "行业网页转载的第 4、5 级表格"),
+    Text("tables of levels 4 and 5 reproduced on an industry website", "行业网页转载的第 4、5 级表格"),
     "https://365seal.com/y/w7VjZyGNV3.html",
 )
-QUOTED = Source(Text("quoted in many places, read at no official one", "多处引用，未能在官方来源查阅"), "")
+QUOTED = Source(Text("widely quoted, but not verified against an official source", "多处引用，未能在官方来源查阅"), "")
 _HOUR, _MINUTE = 3600, 60
 
 
 class Level(NamedTuple):
-    """A level's name and the times of the informative annex, in seconds; None where sources disagree or are cut off.
+    """A recovery level with the times from the standard's informative annex, in seconds.
 
-    `least_rto` is the shortest outage that it stands for, `most_rpo` the most that may be lost.
+    `least_rto` is the lower bound of its RTO range and `most_rpo` its maximum RPO. Either is None where the sources
+    disagree or are incomplete.
     """
 
     name: Text

@@ -1,4 +1,4 @@
-"""What a row of a standard is: the text, where it was read, and how an assessment shows it."""
+"""A requirement of a standard: its text, its source, and how an assessment evaluates it."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from topology.planning.world import Seen
 from topology.standards.source import Source
 
 Show = Callable[[Subject, Judged], Seen]
-"""Tells from what becomes of a subject after a loss whether a requirement is met for it."""
+"""Returns whether a subject meets a requirement, given its outcome after a loss."""
 
 
 @dataclass(frozen=True)
 class Requirement:
-    """One thing that a level of a standard asks for.
+    """One requirement of a level of a standard.
 
-    `show` is None for what no topology can show, such as people on duty. With `any_will_do` it is met when one subject
-    meets it, else only when all do.
+    `show` evaluates it, and is None if a topology cannot show it, such as staff on duty. With `any_will_do` one
+    compliant subject is enough; otherwise all must comply.
     """
 
     id: str

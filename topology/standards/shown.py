@@ -1,4 +1,4 @@
-"""What becomes of a subject after a loss, as standards ask for it."""
+"""Predicates that evaluate a subject's outcome after a loss against the requirements of the standards."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from topology.planning.world import Seen, seen
 
 
 def is_served(_subject: Subject, judged: Judged) -> Seen:
-    """Tell whether servers for it stand ready elsewhere."""
+    """Return whether servers for the subject are ready at another site."""
     survival = judged.fate.survival
     return seen(None if survival is Survival.UNKNOWN else survival is not Survival.NOT)
 
 
 def is_copied(subject: Subject, judged: Judged) -> Seen:
-    """Tell whether its data is sent elsewhere as it is written; what holds none needs no copy."""
+    """Return whether the subject's data is replicated to another site in real time. A stateless subject passes."""
     if subject.kind == "postgresql":
         return is_served(subject, judged)
     return seen(None if subject.has_volumes else True)
@@ -28,12 +28,12 @@ def loses_nothing(subject: Subject, judged: Judged) -> Seen:
 
 
 def goes_on_by_itself(_subject: Subject, judged: Judged) -> Seen:
-    """Tell whether nobody has to decide anything."""
+    """Return whether service continues without an operator's decision."""
     survival = judged.fate.survival
     return seen(None if survival is Survival.UNKNOWN else survival < Survival.PERSON)
 
 
 def takes_over(subject: Subject, judged: Judged) -> Seen:
-    """Tell whether it goes on elsewhere at once; whether a person may have to decide so is for the assessor to say."""
+    """Return whether another site takes over automatically; unknown if manually, which the assessor must judge."""
     by_itself = goes_on_by_itself(subject, judged)
     return seen(None) if by_itself is Seen.NO and is_served(subject, judged) is Seen.YES else by_itself

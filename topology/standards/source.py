@@ -1,4 +1,4 @@
-"""Where a row of a standard was read."""
+"""The source from which the text of a requirement was taken."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from govcloud.text import Text
 
 
 class Source(NamedTuple):
-    """Where a text was read; `at` is empty for what is quoted in many places and could not be read at one."""
+    """The source of a text. `at` is its URL, or empty if the text is widely quoted but no original was accessible."""
 
     name: Text
     at: str
