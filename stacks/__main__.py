@@ -1,4 +1,4 @@
-"""The program that `pulumi up` runs: reads its config, loads the topology, builds one shard."""
+"""The Pulumi program that `pulumi up` runs: reads the stack config, loads the topology, and builds one shard."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-# Pulumi puts this folder first on the path, where its modules would hide others of the same name.
+# Pulumi puts this folder first on sys.path, where its modules would shadow others of the same name.
 sys.path[:] = [str(ROOT), *(entry for entry in sys.path if Path(entry or ".").resolve() != ROOT / "stacks")]
 
 import pulumi  # noqa: E402 - the path must be set first

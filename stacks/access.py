@@ -1,4 +1,4 @@
-"""Reads from clouds.yaml how a site is reached by a department, and which generation of it that is: no secrets."""
+"""Reads a site's non-secret connection settings and its generation id from clouds.yaml."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 
 GENERATION = "govcloud_generation"
-"""Of an entry whose cloud may be thrown away and made again at the same address: another value each time."""
+"""The clouds.yaml key whose value changes each time a disposable OpenStack is re-created at the same address."""
 
 
 @dataclass(frozen=True)
 class SiteAccess:
-    """Where a site's Keystone is and how its certificate is checked; None keeps the provider's default."""
+    """A site's Keystone endpoint and TLS settings. None keeps the provider's default."""
 
     auth_url: str
     region: str | None = None
@@ -28,8 +28,8 @@ class SiteAccess:
 
 
 def read_access(entry: str) -> SiteAccess:
-    """Return the access of an entry in clouds.yaml; InputInvalid when there is none."""
-    import openstack.config  # noqa: PLC0415 - a third of a second, only where a department is built
+    """Return the connection settings of a clouds.yaml entry. Raises InputInvalid if the entry is unusable."""
+    import openstack.config  # noqa: PLC0415 - the import takes a third of a second
     from keystoneauth1.exceptions import ClientException  # noqa: PLC0415 - as above
     from openstack.exceptions import ConfigException  # noqa: PLC0415 - as above
 
@@ -39,6 +39,7 @@ def read_access(entry: str) -> SiteAccess:
     except (ConfigException, ClientException, KeyError) as error:
         raise InputInvalid(
             Text(f"clouds.yaml has no usable entry {entry}: {error}", f"clouds.yaml 中没有可用的条目 {entry}：{error}"),
+            code="clouds-entry-unusable",
             where=entry,
             fix=Text("add the entry, or set OS_CLIENT_CONFIG_FILE", "请添加该条目，或设置 OS_CLIENT_CONFIG_FILE"),
         ) from error
@@ -55,16 +56,16 @@ def read_access(entry: str) -> SiteAccess:
 
 
 def keystones(entries: Mapping[str, str]) -> dict[str, str]:
-    """Return what tells each site's Keystone from others; `entries` by site, without those that are not usable."""
+    """Return the normalized Keystone address of each site. Sites with an unusable clouds.yaml entry are omitted."""
     found = {}
     for site, entry in entries.items():
-        with suppress(InputInvalid):  # told of where the site is used
+        with suppress(InputInvalid):  # reported when the site is used
             found[site] = _keystone(read_access(entry).auth_url)
     return found
 
 
 def _keystone(auth_url: str) -> str:
-    """Return an address without what may differ for one Keystone: version, closing slash, the usual port."""
+    """Normalize a Keystone URL: remove the API version and trailing slash, and add the default port."""
     parts = urlsplit(auth_url)
     path = parts.path.rstrip("/").removesuffix("/v3").removesuffix("/v2.0").rstrip("/")
     return f"{parts.hostname}:{parts.port or (443 if parts.scheme == 'https' else 80)}{path}"
@@ -80,20 +81,21 @@ def refuse_shared_keystone(entries: Mapping[str, str]) -> None:
             names = ", ".join(sharing)
             raise InputInvalid(
                 Text(
-                    f"they are regions of one Keystone ({keystone}): groups, projects and accounts of one site would"
-                    " collide with those of the other; nothing was touched",
+                    f"these sites are regions of one Keystone ({keystone}), so their groups, projects and accounts"
+                    " would collide; nothing was changed",
                     f"它们是同一 Keystone（{keystone}）的多个区域：各中心的组、项目与账户会互相冲突；未做任何修改",
                 ),
+                code="keystone-shared",
                 where=names,
                 fix=Text(
-                    "give each site an OpenStack with a Keystone of its own, or keep one of them in the topology",
+                    "give each site its own Keystone, or keep only one of these sites in the topology",
                     "请为每个中心使用各自拥有 Keystone 的 OpenStack，或在拓扑中只保留其中一个中心",
                 ),
             )
 
 
 def unverified(entries: Mapping[str, str]) -> Text | None:
-    """Return what to say of sites whose certificates are not checked, None when all are."""
+    """Return a warning about the sites whose TLS certificates are not verified, or None if there are none."""
     names = []
     for site, entry in entries.items():
         with suppress(InputInvalid):  # as above
@@ -101,14 +103,14 @@ def unverified(entries: Mapping[str, str]) -> Text | None:
     if not names:
         return None
     return Text(
-        f"the certificates of {', '.join(names)} are not checked (`verify: false` in clouds.yaml): who is in between"
-        " can read passwords and change what is built",
+        f"the TLS certificates of {', '.join(names)} are not verified (`verify: false` in clouds.yaml): a"
+        " man-in-the-middle attacker could read passwords and alter the deployment",
         f"未校验 {'、'.join(names)} 的证书（clouds.yaml 中的 `verify: false`）：中间人可读取密码并篡改所建资源",
     )
 
 
 def read_generations(entries: Mapping[str, str]) -> dict[str, str]:
-    """Return the generation of each site's cloud, "" for one that is never thrown away; `entries` by site."""
+    """Return the generation id of each site's OpenStack, or "" if it has none. `entries` is keyed by site."""
     import openstack.config  # noqa: PLC0415 - as above
     from openstack.exceptions import ConfigException  # noqa: PLC0415 - as above
 
@@ -116,6 +118,6 @@ def read_generations(entries: Mapping[str, str]) -> dict[str, str]:
         known = openstack.config.OpenStackConfig().cloud_config["clouds"]
     except ConfigException:
         known = {}
-    # `former/` has a folder of this name: text that could be a path counts as none
+    # The id is used as a folder name under `former/`, so ignore any value that could be a path.
     told = {site: str((known.get(entry) or {}).get(GENERATION, "")) for site, entry in entries.items()}
     return {site: text if text.isalnum() else "" for site, text in told.items()}

@@ -1,4 +1,4 @@
-"""HTTP connections that are impatient only until they stand; proxies and authorities are those requests would use."""
+"""urllib3 pools with separate connect and idle timeouts, using the same proxies and CAs as `requests`."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
 @cache
 def pools(silence: float) -> Mapping[str, type[HTTPConnectionPool]]:
-    """Return what a PoolManager needs as `pool_classes_by_scheme`.
+    """Return connection pool classes for a PoolManager's `pool_classes_by_scheme`.
 
-    The connect timeout of a request then bounds connecting alone. The handshake and each piece that is sent may take
-    `silence` seconds: something large is sent for as long as it moves.
+    A request's connect timeout then limits only the TCP connect. The TLS handshake and each send may take
+    `idle_timeout` seconds, so a large upload continues for as long as it makes progress.
     """
 
     class Plain(HTTPConnection):
@@ -31,7 +31,7 @@ def pools(silence: float) -> Mapping[str, type[HTTPConnectionPool]]:
             return line
 
         def request(self, *args: Any, **more: Any) -> None:
-            if self.sock is not None:  # urllib3 would send through a standing line with the connect timeout
+            if self.sock is not None:  # urllib3 would apply the connect timeout to sends on an open connection
                 self.timeout = silence
             super().request(*args, **more)
 
@@ -48,7 +48,7 @@ def pools(silence: float) -> Mapping[str, type[HTTPConnectionPool]]:
 
 
 def manager(proxy: str, silence: float, **settings: Any) -> urllib3.PoolManager:
-    """Return a pool of such connections, through a proxy unless it is ""."""
+    """Return a pool manager with these timeouts. It uses `proxy` unless that is empty."""
     made: urllib3.PoolManager
     if proxy:
         account = urlsplit(proxy).netloc.rpartition("@")[0]
@@ -60,8 +60,8 @@ def manager(proxy: str, silence: float, **settings: Any) -> urllib3.PoolManager:
     return made
 
 
-def trusting(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - as requests has it
-    """Return the settings of a pool that checks certificates as requests does with the same `verify`."""
+def trusting(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - same signature as in requests
+    """Return the pool settings that verify certificates as `requests` does for the same `verify` value."""
     if not verify:
         return {"cert_reqs": "CERT_NONE"}
     named = (
@@ -72,12 +72,12 @@ def trusting(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - as 
 
 
 def proxy_of(url: str) -> str:
-    """Return the proxy that the environment names for an address, "" for none."""
+    """Return the proxy that the environment configures for a URL, or "" if there is none."""
     proxy = select_proxy(url, get_environ_proxies(url)) or ""
     return proxy if not proxy or "://" in proxy else f"http://{proxy}"
 
 
 def shown(url: str) -> str:
-    """Return an address without the account that may be in it."""
+    """Return a URL without its user name and password."""
     parts = urlsplit(url)
     return parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()

@@ -18,8 +18,8 @@ from stacks.tenancy import Tenancy
 def build_department(spec: inputs.DepartmentInputs, reach: SiteAccess) -> dict[str, Any]:
     """Build the department and return the shard's outputs.
 
-    `project` id; `networks` zone -> network, subnet and router ids; `servers` one row per server;
-    `private_key` of the department's key pair (secret), None without servers.
+    The outputs are `project` (its id), `networks` (network, subnet and router ids by zone), `servers` (one entry per
+    server) and `private_key` (the secret key of the department's key pair, or None if it has no servers).
     """
     foundation = pulumi.StackReference(names.stack_reference(spec.foundation))
     tenancy = Tenancy(spec, foundation, reach)
@@ -41,7 +41,7 @@ def _networks(
 
 
 def _pool(spec: inputs.DepartmentInputs, foundation: pulumi.StackReference) -> pulumi.Input[str] | None:
-    """Return the name of the network that floating addresses come from: the provider takes no id for it."""
+    """Return the name of the floating IP network. The provider does not accept its id."""
     if spec.edge_network and names.is_id(spec.edge_network):
         return output_of(foundation, "external")[spec.edge_zone]["name"]
     return spec.edge_network

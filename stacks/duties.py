@@ -1,4 +1,4 @@
-"""The duties 管 运 用 as Keystone roles: who may look, who may run, who may consume."""
+"""Maps the duties supervise (管), operate (运) and use (用) to Keystone roles and groups."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from topology.model import Cloud, DutyName, RoleName, Site
 
 @dataclass(frozen=True)
 class DutyRole:
-    """`role` is one of Keystone's own default roles, which every service's policy already knows."""
+    """The Keystone role for a duty. It is one of the default roles, which every service's policy already defines."""
 
     duty: DutyName
     role: RoleName
@@ -17,26 +17,26 @@ class DutyRole:
 
 
 DUTY_ROLES = (
-    DutyRole("supervise", "reader", "the supervising office sees everything of a department and changes nothing"),
-    DutyRole("operate", "manager", "the provider runs what departments own: it moves, stops and repairs servers"),
-    DutyRole("use", "member", "the department's own people use what was given to them"),
+    DutyRole("supervise", "reader", "the supervising office has read-only access to every department"),
+    DutyRole("operate", "manager", "the provider operates the departments' servers: it moves, stops and repairs them"),
+    DutyRole("use", "member", "the department's staff use the resources allocated to it"),
 )
 BUILDER_ROLE: RoleName = "member"
-"""What a department's builder account needs to create servers, volumes and ports in its own project."""
+"""The role that a department's builder account needs to create servers, volumes and ports in its project."""
 
 
 def role_of(duty: DutyName, site: Site) -> str:
-    """Return the role of a duty as the site's Keystone calls it; two duties may share one."""
+    """Return the name of a duty's role in the site's Keystone. Two duties may map to the same role."""
     return role_at(site, next(row.role for row in DUTY_ROLES if row.duty == duty))
 
 
 def role_at(site: Site, role: RoleName) -> str:
-    """Return what the site's Keystone calls a role."""
+    """Return the name that a role has in the site's Keystone."""
     return site.roles.get(role, role)
 
 
 def roles_at(site: Site) -> tuple[str, ...]:
-    """Return the names of all roles that are given at a site, each once."""
+    """Return the distinct names of all roles that govcloud assigns at a site."""
     return tuple(sorted({role_at(site, role) for role in (*(row.role for row in DUTY_ROLES), BUILDER_ROLE)}))
 
 

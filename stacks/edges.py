@@ -1,4 +1,4 @@
-"""The external network of each edge zone at a site: one that is there, or what to make one of."""
+"""Determines the external network of each edge zone at a site: an existing network, or one to create."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from topology.model import Cloud, External
 
 
 def edges_of(cloud: Cloud, addresses: AddressPlan, site: str) -> tuple[tuple[Edge, ...], tuple[ProvidedEdge, ...]]:
-    """Return the external networks to make at a site, and those to look up."""
+    """Return the external networks to create at a site, and the existing ones to look up."""
     vlans = edge_vlans(cloud.name, addresses.edge_zones)
     given = {zone: cloud.sites[site].external.get(zone, External()) for zone in vlans}
     made = tuple(
@@ -26,7 +26,7 @@ def edges_of(cloud: Cloud, addresses: AddressPlan, site: str) -> tuple[tuple[Edg
 
 
 def edge_network(cloud: Cloud, site: str, zone: str) -> str:
-    """Return the name, or the id, of the network that floating addresses of an edge zone come from at a site."""
+    """Return the name or id of the network that provides an edge zone's floating IPs at a site."""
     external = cloud.sites[site].external.get(zone, External())
     return external.network or names.zone_network(cloud.name, zone)
 

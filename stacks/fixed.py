@@ -1,4 +1,4 @@
-"""Planned addresses of service servers."""
+"""Assigns fixed IP addresses to service servers."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from topology.model import Cloud
 def fixed_addresses(
     cloud: Cloud, addresses: AddressPlan, department: str, zone: str, site: str
 ) -> Mapping[tuple[str, int], str]:
-    """Return service and number -> address for a department's service servers in a zone at a site.
+    """Return the address of each service server of a department in a zone at a site, by (service, number).
 
-    Raises InputInvalid when the subnet keeps fewer addresses than there are servers.
+    Raises InputInvalid if the subnet reserves fewer addresses than there are servers.
     """
     subnet = addresses.subnet(zone, site, department)
     kept = fixed_range(subnet)
@@ -24,11 +24,12 @@ def fixed_addresses(
     if len(wanted) > len(kept):
         raise InputInvalid(
             Text(
-                f"{len(wanted)} service servers, but {subnet} keeps {len(kept)} addresses",
+                f"there are {len(wanted)} service servers, but {subnet} reserves only {len(kept)} addresses",
                 f"服务需要 {len(wanted)} 台服务器，但子网 {subnet} 只保留 {len(kept)} 个地址",
             ),
+            code="fixed-addresses-exhausted",
             where=f"{site}.{department}",
-            fix=Text("place fewer servers, or give a service to another department", "请减少服务器或改属其他部门"),
+            fix=Text("place fewer servers, or move a service to another department", "请减少服务器或改属其他部门"),
         )
     given = assign(wanted, len(kept), addresses.ledger.servers)
     return {(one.service, one.number): str(kept.first + given[one.key]) for one in wanted}

@@ -1,4 +1,4 @@
-"""Builds what a site has before its first department: groups, flavors, images, external and zone networks."""
+"""Builds a site's foundation, which all departments share: groups, flavors, images, external and zone networks."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ DIGEST_DIGITS = 12
 
 
 class Foundation(pulumi.ComponentResource):
-    """One site's foundation; `outputs` are the ids by name that its departments read."""
+    """The shared resources of one site. `outputs` holds their ids by name, for the department stacks."""
 
     def __init__(self, spec: inputs.FoundationInputs, topology_dir: Path) -> None:
         super().__init__("govcloud:stacks:Foundation", spec.site)
@@ -56,7 +56,7 @@ class Foundation(pulumi.ComponentResource):
         return made.id
 
     def _image(self, image: inputs.Image, topology_dir: Path) -> pulumi.Output[str]:
-        # An image is what it holds: another content is another image, the path it came from differs between machines.
+        # An image is identified by its content hash. The local path is ignored because it differs between machines.
         options = pulumi.ResourceOptions.merge(
             self._options, pulumi.ResourceOptions(ignore_changes=["local_file_path"])
         )
@@ -75,9 +75,9 @@ class Foundation(pulumi.ComponentResource):
 
     @staticmethod
     def _provided_image(image: str, provider: Provider) -> pulumi.Input[str]:
-        """Return the id of an image that the site has: of several public ones of a name, the newest.
+        """Return the id of an existing image. If several public images have this name, the newest is used.
 
-        An administrator is shown private images too, and any tenant may give its own this name.
+        Only public images count, because an administrator also sees private ones, which any tenant can give this name.
         """
         if names.is_id(image):
             return image
@@ -94,7 +94,7 @@ class Foundation(pulumi.ComponentResource):
             target_tenant="*",
             opts=self._options,
         )
-        # A department that used the group before it is shared would be refused.
+        # Make departments wait for the RBAC policy: Neutron rejects use of the group before it is shared.
         return pulumi.Output.all(made.id, shared.id).apply(lambda ids: str(ids[0]))
 
     def _edge(self, edge: inputs.Edge) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Reads what a site's foundation gives to departments."""
+"""Reads the outputs of a site's foundation stack from a department stack."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ import pulumi
 
 
 def output_of(foundation: pulumi.StackReference, name: str) -> pulumi.Output[Any]:
-    """Return an output of the foundation's stack; in a preview before there is one, it is unknown.
+    """Return an output of the foundation stack. In a preview, an output that does not exist yet is unknown.
 
-    Otherwise a missing output is a KeyError that ends the program, as with `require_output`.
+    Outside a preview, a missing output raises KeyError and fails the program, as `require_output` does.
     """
     preview = pulumi.runtime.is_dry_run()
 

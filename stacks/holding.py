@@ -1,4 +1,4 @@
-"""Lets servers keep their size for now: a change that stops them waits for their turn."""
+"""Defers the resize of servers, so that a rolling restart can apply it to one server at a time."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _INSTANCE = "openstack:compute/instance:Instance"
 
 
 def holding(servers: Collection[str]) -> pulumi.ResourceTransformation:
-    """Return what makes a program leave the flavor of these servers as it is; under either engine."""
+    """Return a Pulumi transformation that ignores flavor changes of these servers. It works with both engines."""
 
     def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
         if args.type_ != _INSTANCE or args.name not in servers:

@@ -1,4 +1,4 @@
-"""What the files of a cloud's images hold, so that a changed file is seen under an unchanged name."""
+"""Hashes a cloud's image files, so that changed content is detected even if the file name is the same."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from topology.model import Cloud
 
 
 def image_contents(cloud: Cloud, folder: Path) -> dict[str, str]:
-    """Return the SHA-256 of each image's file, looked up below the topology's folder; "" where none may be uploaded.
+    """Return the SHA-256 of each image file under the topology's folder, or "" if it is unreadable or private.
 
-    Images that every site has already are left out: their file, if there is one, is not uploaded.
+    Images that every site already provides are omitted, because they are never uploaded.
     """
     uploaded = {name for site in cloud.sites.values() for name in cloud.images.keys() - site.images.keys()}
     files = {name: image.path_in(folder) for name, image in cloud.images.items() if name in uploaded}
@@ -24,30 +24,34 @@ def image_contents(cloud: Cloud, folder: Path) -> dict[str, str]:
 
 
 def require_images(cloud: Cloud, contents: Mapping[str, str], folder: Path) -> None:
-    """Raise InputInvalid when an image's file cannot be read: nobody could tell whether it has changed."""
+    """Raise InputInvalid if an image file is private, or is unreadable so that changes cannot be detected."""
     for name, content in contents.items():
         file = cloud.images[name].path_in(folder)
         if file and _is_private(file, folder):
             raise InputInvalid(
                 Text(
-                    f"image {name} is a link to {file.resolve()}, which not everybody may read; every tenant could",
+                    f"image {name} links to {file.resolve()}, which is not world-readable; uploading it would expose"
+                    " it to every tenant",
                     f"镜像 {name} 链接到 {file.resolve()}，该文件并非人人可读，上传后所有租户均可读取",
                 ),
+                code="image-file-private",
                 where=str(file),
                 fix=Text(
-                    "copy the image here, or chmod o+r what it leads to", "请将镜像复制到此处，或对目标执行 chmod o+r"
+                    "copy the image into the topology's folder, or run chmod o+r on the link target",
+                    "请将镜像复制到此处，或对目标执行 chmod o+r",
                 ),
             )
         if not content:
             raise InputInvalid(
                 Text(f"the file of image {name} cannot be read", f"无法读取镜像 {name} 的文件"),
+                code="image-file-unreadable",
                 where=str(cloud.images[name].path_in(folder)),
-                fix=Text("put it there, or correct images.*.file", "请放置该文件，或修改 images.*.file"),
+                fix=Text("put the file at this path, or correct images.*.file", "请放置该文件，或修改 images.*.file"),
             )
 
 
 def _is_private(file: Path, folder: Path) -> bool:
-    """Tell whether a link leads out of the topology's folder to what is not for everybody: an image is."""
+    """Return whether a file resolves to a path outside the topology's folder that is not world-readable."""
     try:
         real = file.resolve()
         return not real.is_relative_to(folder.resolve()) and not real.stat().st_mode & stat.S_IROTH

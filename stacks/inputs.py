@@ -1,4 +1,4 @@
-"""Everything one shard's program reads, as frozen plain data; whatever is not here cannot change what is built."""
+"""The inputs of a shard's Pulumi program, as frozen plain data. Nothing else affects what the program builds."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from stacks import names
 
 @dataclass(frozen=True)
 class Flavor:
-    """A server size; GiB of memory and disk."""
+    """A Nova flavor to create. Memory and disk are in GiB."""
 
     name: str
     vcpus: int
@@ -20,7 +20,7 @@ class Flavor:
 
 @dataclass(frozen=True)
 class Image:
-    """A boot image; `file` is relative to the folder of the topology, `content` the SHA-256 of what it holds."""
+    """A boot image to upload. `file` is relative to the topology's folder; `content` is the file's SHA-256."""
 
     name: str
     file: str
@@ -32,7 +32,7 @@ class Image:
 
 @dataclass(frozen=True)
 class ProvidedImage:
-    """A boot image that the site's Glance has, by name or id: servers are made from it, nobody changes it."""
+    """An existing Glance image, by name or id. Servers boot from it, and govcloud never changes it."""
 
     name: str
     image: str
@@ -40,7 +40,7 @@ class ProvidedImage:
 
 @dataclass(frozen=True)
 class Net:
-    """A network with one subnet; `first` to `last` may be allocated by OpenStack, the rest is planned."""
+    """A network with one subnet. `first` to `last` is the allocation pool; govcloud assigns the other addresses."""
 
     zone: str
     name: str
@@ -52,7 +52,7 @@ class Net:
 
 @dataclass(frozen=True)
 class Edge:
-    """An external network to make: floating addresses and router gateways come from it; `vlan` None is a flat one."""
+    """An external network to create for floating IPs and router gateways. `vlan` is None for a flat network."""
 
     net: Net
     physical_network: str
@@ -61,7 +61,7 @@ class Edge:
 
 @dataclass(frozen=True)
 class ProvidedEdge:
-    """An external network that the site has, by name or id: it is looked up and never changed."""
+    """An existing external network, by name or id. It is looked up and never changed."""
 
     zone: str
     network: str
@@ -69,7 +69,7 @@ class ProvidedEdge:
 
 @dataclass(frozen=True)
 class Access:
-    """An identity group and the role it gets."""
+    """A role assignment: a Keystone group and its role in a department's project."""
 
     group: str
     role: str
@@ -77,7 +77,7 @@ class Access:
 
 @dataclass(frozen=True)
 class Opening:
-    """One ingress rule; no port means all of the protocol, no prefix means any source."""
+    """One ingress rule. Without `port` it allows all ports of the protocol; without `prefix`, any source."""
 
     protocol: str
     port: int | None
@@ -86,13 +86,15 @@ class Opening:
 
 @dataclass(frozen=True)
 class SecurityGroup:
+    """A security group and its ingress rules."""
+
     name: str
     openings: tuple[Opening, ...]
 
 
 @dataclass(frozen=True)
 class Server:
-    """One server; `address` is planned for services, None where OpenStack allocates."""
+    """One server. `address` is fixed for a service server, and None if OpenStack allocates it."""
 
     name: str
     address: str | None
@@ -100,9 +102,9 @@ class Server:
 
 @dataclass(frozen=True)
 class ServerSet:
-    """The equal servers of one application or service at the site; `volume_gb` 0 is no volume.
+    """The identical servers of one application or service at a site. `volume_gb` is 0 for no volume.
 
-    `floating` gives each a floating address for its users, `entered` one for operators.
+    `floating` gives each server a floating IP for its users; `entered` gives it one for operators' SSH access.
     """
 
     name: str
@@ -122,7 +124,7 @@ class ServerSet:
 
 @dataclass(frozen=True)
 class Quota:
-    """What the department may use at the site; memory in MiB, block storage in GiB."""
+    """A department's quota at a site. Memory is in MiB and block storage in GiB."""
 
     cores: int
     ram_mb: int
@@ -138,7 +140,7 @@ class Quota:
 
 @dataclass(frozen=True)
 class FoundationInputs:
-    """What a site has before its first department; `openstack` is the site's entry in clouds.yaml."""
+    """The inputs of a site's foundation stack. `openstack` is the site's entry in clouds.yaml."""
 
     cloud: str
     site: str
@@ -160,7 +162,7 @@ class FoundationInputs:
 
 @dataclass(frozen=True)
 class DepartmentInputs:
-    """One department at one site; `foundation` is the stack whose outputs it uses."""
+    """The inputs of one department's stack at one site. `foundation` names the stack whose outputs it uses."""
 
     cloud: str
     site: str

@@ -1,4 +1,4 @@
-"""Marks of ownership: what each type of object carries, so that anybody sees at a site which stack it belongs to."""
+"""Adds an ownership mark to each OpenStack object, so that its stack can be identified at the site."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Field = Literal["description", "metadata", "properties"]
 
 @dataclass(frozen=True)
 class Mark:
-    """The input that holds a type's mark, or `field` None and the reason why the object is told by something else."""
+    """The field that holds the mark of a resource type. If `field` is None, `reason` says how it is identified."""
 
     type: str
     field: Field | None
@@ -26,33 +26,33 @@ MARKS = (
     Mark("identity/project:Project", "description"),
     Mark("identity/user:User", "description"),
     Mark("identity/groupV3:GroupV3", "description"),
-    Mark("identity/roleAssignment:RoleAssignment", None, "a link: its project is marked"),
+    Mark("identity/roleAssignment:RoleAssignment", None, "an association: its project is marked"),
     Mark("compute/flavor:Flavor", "description"),
     Mark("compute/instance:Instance", "metadata", "a description needs a later version of the API"),
     Mark("compute/keypair:Keypair", None, "has no field for it: the account that owns it is marked"),
     Mark("compute/serverGroup:ServerGroup", None, "has no field for it: its project is marked"),
-    Mark("compute/volumeAttach:VolumeAttach", None, "a link: its volume and its server are marked"),
+    Mark("compute/volumeAttach:VolumeAttach", None, "an association: its volume and its server are marked"),
     Mark("compute/quotaSetV2:QuotaSetV2", None, "a setting of its project, which is marked"),
     Mark("blockstorage/quoteSetV3:QuoteSetV3", None, "a setting of its project, which is marked"),
-    Mark("blockstorage/volume:Volume", "description", "Cinder adds to the metadata of what is attached"),
+    Mark("blockstorage/volume:Volume", "description", "Cinder changes the metadata of attached volumes"),
     Mark("images/image:Image", "properties", "has no description"),
     Mark("networking/network:Network", "description"),
     Mark("networking/subnet:Subnet", "description"),
     Mark("networking/router:Router", "description"),
-    Mark("networking/routerInterface:RouterInterface", None, "a link: its router is marked"),
+    Mark("networking/routerInterface:RouterInterface", None, "an association: its router is marked"),
     Mark("networking/port:Port", "description"),
-    Mark("networking/floatingIp:FloatingIp", "description", "followed by its server: it has no name"),
-    Mark("networking/floatingIpAssociate:FloatingIpAssociate", None, "a link: its address is marked"),
+    Mark("networking/floatingIp:FloatingIp", "description", "has no name, so its server's name follows the mark"),
+    Mark("networking/floatingIpAssociate:FloatingIpAssociate", None, "an association: its floating IP is marked"),
     Mark("networking/secGroup:SecGroup", "description"),
-    Mark("networking/secGroupRule:SecGroupRule", None, "another description is another rule: its group is marked"),
+    Mark("networking/secGroupRule:SecGroupRule", None, "a new description would replace it: its group is marked"),
     Mark("networking/quotaV2:QuotaV2", None, "a setting of its project, which is marked"),
-    Mark("networking/rbacPolicyV2:RbacPolicyV2", None, "a link: the group that it shares is marked"),
+    Mark("networking/rbacPolicyV2:RbacPolicyV2", None, "an association: the group that it shares is marked"),
 )
 _FIELDS = {f"openstack:{row.type}": row.field for row in MARKS if row.field}
 
 
 def marking(stack: str) -> pulumi.ResourceTransformation:
-    """Return what gives each resource of a program the mark of its stack, in the call that creates it."""
+    """Return a Pulumi transformation that adds the stack's ownership mark to each resource's creation request."""
     mark = names.owner_mark(stack)
 
     def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:

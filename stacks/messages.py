@@ -1,4 +1,4 @@
-"""One clear message per site and cause, however many stacks met it."""
+"""Deduplicates stack errors into one message per site and cause."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from govcloud.text import Text
 
 
 def distinct(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[GovcloudError]:
-    """Yield each failure of a site once, with the number of stacks where there are several; `failed` has sites.
+    """Yield each distinct error among (site, error) pairs once, adding the number of stacks if there are several.
 
-    What is wrong in a file is one failure for all sites. A refusal that several stacks share names them itself.
+    An error in a file is reported once for all sites. A GateRefused that several stacks share already names them.
     """
     refusals: set[int] = set()
     alike: dict[tuple[str, str], list[tuple[str, GovcloudError]]] = {}
@@ -26,13 +26,13 @@ def distinct(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[GovcloudEr
 
 
 def _place(site: str, error: GovcloudError) -> str:
-    """Return where a failure is: in a file that all sites share, or at its site."""
+    """Return the location of an error: the file if it is an input error, otherwise the site."""
     return error.where if isinstance(error, InputInvalid) and error.where else site
 
 
 def _one(place: str, stacks: list[str], error: GovcloudError) -> GovcloudError:
-    """Return what `stacks`, each told by its site, have met."""
+    """Return one error for a group of equal errors. `stacks` holds the site of each affected stack."""
     if len(stacks) == len(set(stacks)) or isinstance(error, SiteUnreachable):
         return error
-    what = Text(f"{error.what.en} ({len(stacks)} stacks)", f"{error.what.zh}(共 {len(stacks)} 个栈)")
-    return type(error)(what, where=place, fix=error.fix)
+    what = Text(f"{error.what.en} ({len(stacks)} stacks)", f"{error.what.zh}（共 {len(stacks)} 个堆栈）")
+    return type(error)(what, code=error.code, where=place, fix=error.fix)

@@ -1,4 +1,4 @@
-"""The names of what is built: derived, unique, within the limits of OpenStack and of host names."""
+"""Derives unique resource names that fit the limits of OpenStack and of host names."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def department_shard(department: str) -> str:
 
 
 def is_id(text: str) -> bool:
-    """Return whether a text is an id, as Neutron and Glance give them, and no name."""
+    """Return whether a text is a Neutron or Glance id (a UUID) rather than a name."""
     return _ID.fullmatch(text) is not None
 
 
 def owner_mark(stack: str) -> str:
-    """Return the text that the objects of a stack carry at their site: `govcloud quanzhou.donghai.health`."""
+    """Return the ownership mark of a stack's objects, such as `govcloud quanzhou.donghai.health`."""
     return f"{PROJECT} {stack}"
 
 

@@ -12,7 +12,7 @@ from stacks.tenancy import Tenancy
 
 
 class ZoneNetwork(pulumi.ComponentResource):
-    """One department's plane in one zone; `routed` is what a floating address must wait for."""
+    """One department's network, subnet and router in one zone. Floating IPs must depend on `routed`."""
 
     def __init__(self, net: inputs.Net, tenancy: Tenancy, edge_id: pulumi.Output[str] | None) -> None:
         super().__init__("govcloud:stacks:ZoneNetwork", net.name)
@@ -40,7 +40,7 @@ class ZoneNetwork(pulumi.ComponentResource):
         return {"network": self.network.id, "subnet": self.subnet.id, "router": router}
 
     def _router(self, net: inputs.Net, tenancy: Tenancy, edge_id: pulumi.Output[str]) -> networking.Router:
-        # Neutron lets only an administrator choose whether a gateway translates addresses.
+        # Use the administrator's provider: Neutron allows only administrators to set `enable_snat`.
         return networking.Router(
             net.name,
             name=net.name,
@@ -58,7 +58,7 @@ class ZoneNetwork(pulumi.ComponentResource):
 def build_security_group(
     group: inputs.SecurityGroup, provider: Provider, parent: pulumi.Resource
 ) -> networking.SecGroup:
-    """Build a security group with its ingress rules; everything may leave, as Neutron's default rules say."""
+    """Build a security group with its ingress rules. Neutron's default rules allow all egress."""
     options = pulumi.ResourceOptions(parent=parent, provider=provider)
     made = networking.SecGroup(group.name, name=group.name, opts=options)
     for opening in group.openings:

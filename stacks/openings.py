@@ -1,4 +1,4 @@
-"""What servers accept from the network: every server, and services by their kind and their openings."""
+"""Computes the ingress rules of servers: common rules, rules of each service kind, and declared `openings`."""
 
 from __future__ import annotations
 
@@ -14,31 +14,31 @@ from topology.model import Opening as Declared
 
 OPERATOR_NEEDS = (
     Ingress("tcp", 22, MANAGEMENT, "operators and Ansible"),
-    Ingress("tcp", 9100, MANAGEMENT, "metrics of the host"),
-    Ingress("icmp", None, MANAGEMENT, "operators see whether a host is there"),
-    Ingress("icmp", None, TENANTS, "path MTU, and the latency of the lines as the hosts measure it"),
+    Ingress("tcp", 9100, MANAGEMENT, "host metrics"),
+    Ingress("icmp", None, MANAGEMENT, "ping from operators"),
+    Ingress("icmp", None, TENANTS, "path MTU discovery, and link latency measurement by the hosts"),
 )
 
 
 def declared(openings: Iterable[Declared]) -> tuple[Ingress, ...]:
-    """Return a template's or service's declared openings as needs."""
+    """Convert the `openings` of a template or service into ingress requirements."""
     return tuple(Ingress(o.protocol, o.port, o.source, "declared in the topology") for o in openings)
 
 
 def of_service(cloud: Cloud, name: str) -> tuple[Ingress, ...]:
-    """Return what the servers of a service accept: what its kind needs, and what it declares."""
+    """Return the ingress that a service's servers accept: what its kind requires plus what it declares."""
     return (*accepted(cloud, name), *declared(cloud.services[name].openings))
 
 
 def shared(cloud: Cloud, site: str) -> tuple[Opening, ...]:
-    """Return what every server of a site accepts: one group holds it, not one per department."""
+    """Return the ingress rules for all servers of a site. All departments share them in one security group."""
     found = {Opening(n.protocol, n.port, p) for n in OPERATOR_NEEDS for p in _wide_prefixes(n.source, cloud, site)}
     return _in_order(found)
 
 
 @dataclass(frozen=True)
 class Place:
-    """Where servers stand that accept something."""
+    """The site, department and zone of the servers that ingress rules apply to."""
 
     site: str
     department: str
@@ -46,7 +46,7 @@ class Place:
 
 
 def resolve(needs: Iterable[Ingress], cloud: Cloud, addresses: AddressPlan, place: Place) -> tuple[Opening, ...]:
-    """Return the ingress rules of servers at a place: without doubles, sorted, sources as prefixes."""
+    """Return the sorted, distinct ingress rules for servers at a location, with sources resolved to prefixes."""
     found = {
         Opening(need.protocol, need.port, prefix)
         for need in needs

@@ -1,4 +1,4 @@
-"""Passwords that an ordinary policy accepts."""
+"""Generates passwords that satisfy common password policies."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ import string
 
 LENGTH = 40
 PLAIN = "-."
-"""Symbols that mean nothing in configuration files, addresses and SQL."""
+"""Symbols that need no escaping in configuration files, URLs or SQL."""
 MARKED = "!@#%*"
-"""Symbols that policies list; for passwords that go through JSON alone."""
+"""Symbols that password policies commonly require. Use them only for passwords that are passed as JSON."""
 
 
 def password(symbols: str = PLAIN) -> str:
-    """Return a new password with small and capital letters, digits and symbols; it begins with a letter."""
+    """Return a random password with lower and upper case letters, digits and symbols. It begins with a letter."""
     classes = (string.ascii_lowercase, string.ascii_uppercase, string.digits, symbols)
     needed = [secrets.choice(each) for each in classes]
     rest = [secrets.choice("".join(classes)) for _ in range(LENGTH - len(needed) - 1)]

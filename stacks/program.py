@@ -25,13 +25,13 @@ PARTS = ("blockstorage", "compute", "identity", "images", "networking")
 
 
 def import_resources() -> None:
-    """Import all that programs use: the package loads a part at the first look into it, and threads race for that."""
+    """Import the provider's modules up front. The package loads them lazily, which is not thread-safe."""
     for part in PARTS:
         getattr(import_module(f"pulumi_openstack.{part}"), "anything", None)
 
 
 def build(cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_dir: Path) -> None:
-    """Build one shard of a cloud: `foundation` or a department at `site`; InputInvalid when there is no such shard."""
+    """Build the shard `foundation` or a department's shard at `site`. Raises InputInvalid if it does not exist."""
     contents = image_contents(cloud, topology_dir) if shard == names.FOUNDATION else {}
     if contents:
         require_images(cloud, contents, topology_dir)
@@ -41,7 +41,7 @@ def build(cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_
 def build_shard(inputs: ShardInputs, topology_dir: Path, reach: SiteAccess | None = None) -> None:
     """Build a shard from its inputs and export its outputs; image files are looked up below `topology_dir`.
 
-    `reach` is read from clouds.yaml unless given.
+    `site_access` is read from clouds.yaml unless given.
     """
     pulumi.runtime.register_stack_transformation(marking(inputs.stack))
     if isinstance(inputs, FoundationInputs):
@@ -55,14 +55,15 @@ def build_shard(inputs: ShardInputs, topology_dir: Path, reach: SiteAccess | Non
 def read_inputs(
     cloud: Cloud, addresses: AddressPlan, site: str, shard: str, contents: Mapping[str, str]
 ) -> ShardInputs:
-    """Return what the program of a shard reads; InputInvalid when the cloud has no such shard."""
+    """Return the inputs of a shard's program. Raises InputInvalid if the cloud has no such shard."""
     if site in cloud.sites and shard == names.FOUNDATION:
         return foundation_inputs(cloud, addresses, site, contents)
     department = next((d for d in cloud.departments if names.department_shard(d) == shard), None)
     if site not in cloud.sites or department is None or site not in cloud.sites_of(department):
         raise InputInvalid(
             Text(f"{cloud.name} has no shard {shard} at site {site}", f"{cloud.name} 在站点 {site} 没有分片 {shard}"),
+            code="shard-not-found",
             where=names.stack_name(cloud.name, site, shard),
-            fix=Text("name a site and a department that lives there", "请指定站点及位于该站点的部门"),
+            fix=Text("specify a site and a department that is placed there", "请指定数据中心及位于该中心的部门"),
         )
     return department_inputs(cloud, addresses, site, department)

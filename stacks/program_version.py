@@ -1,4 +1,4 @@
-"""The version of the program: a digest of its sources, so that a changed program plans every shard anew."""
+"""Computes the Pulumi program's version as a hash of its sources, so that a code change replans every shard."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Numbers by the hash of a name: they stay when others come and go, and differ between clouds."""
+"""Derives VLAN ids from a hash of the zone name, so they are stable as zones change and differ between clouds."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from collections.abc import Iterable, Mapping
 from topology.addressing.server_slots import seat
 
 FIRST_VLAN, LAST_VLAN = 100, 3900
-"""Of the ids that a site's physical network `public` must offer: the lowest are often its own."""
+"""The VLAN range that a site's physical network `public` must offer. Lower ids are often used by the site itself."""
 
 
 def edge_vlans(cloud: str, zones: Iterable[str]) -> Mapping[str, int]:
-    """Return the VLAN of each edge zone: two clouds on one OpenStack rarely meet, and are refused where they do."""
+    """Return the VLAN of each edge zone. Collisions between clouds on one OpenStack are rare, and are rejected."""
     taken: dict[int, str] = {}
     for zone in zones:
         taken[seat(f"{cloud}/{zone}", LAST_VLAN - FIRST_VLAN + 1, taken)] = zone

@@ -1,4 +1,4 @@
-"""Builds the servers of one application or service: spread, ports, volumes, floating addresses."""
+"""Builds the servers of one application or service, with their anti-affinity group, ports, volumes and floating IPs."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from stacks import inputs
 from stacks.network import ZoneNetwork
 
 SPREAD_POLICY = "anti-affinity"
-"""Strict: one host that fails must never take two servers of a set; too few hosts is an error, not a silent risk."""
+"""Strict anti-affinity: one hypervisor failure must not take down two servers of a set. Too few hosts is an error."""
 
 
 @dataclass(frozen=True)
 class Ground:
-    """What a department's servers stand on, by name."""
+    """The resources that a department's servers depend on, by name."""
 
     provider: Provider
     networks: Mapping[str, ZoneNetwork]
@@ -31,7 +31,7 @@ class Ground:
 
 
 class ServerGroup(pulumi.ComponentResource):
-    """The equal servers of one application or service; `outputs` has one row per server."""
+    """The identical servers of one application or service. `outputs` has one entry per server."""
 
     def __init__(self, spec: inputs.DepartmentInputs, servers: inputs.ServerSet, ground: Ground) -> None:
         kind = "Application" if servers.service is None else "Service"
@@ -45,12 +45,12 @@ class ServerGroup(pulumi.ComponentResource):
     def _servers(self) -> list[dict[str, Any]]:
         if not self._set.servers:
             return []
-        # Also for a single server: one that joined a group later would have to be made again.
+        # Create the group even for a single server, because joining a group later would re-create the server.
         apart = compute.ServerGroup(self._set.name, name=self._set.name, policies=SPREAD_POLICY, opts=self._options)
         return [self._server(server, apart) for server in self._set.servers]
 
     def _server(self, server: inputs.Server, apart: compute.ServerGroup) -> dict[str, Any]:
-        # A port of its own keeps its address, and changes its security groups, without the server being made again.
+        # A separate port keeps its address and lets security groups change without re-creating the server.
         port = self._port(server)
         instance = self._instance(server, port, apart)
         outside = self._floating(server, port) if self._set.floating or self._set.entered else None
@@ -88,7 +88,7 @@ class ServerGroup(pulumi.ComponentResource):
         return self._ground.shared_groups[name] if own is None else own.id
 
     def _instance(self, server: inputs.Server, port: networking.Port, apart: compute.ServerGroup) -> compute.Instance:
-        # Another image would rebuild the server and lose its local disk: it is for servers still to be made.
+        # Changing the image would rebuild the server and erase its disk, so a new image applies only to new servers.
         kept = pulumi.ResourceOptions(ignore_changes=["image_id"])
         return compute.Instance(
             server.name,

@@ -1,4 +1,4 @@
-"""Cuts a cloud into shards: one foundation per site, one shard per department and site."""
+"""Splits a cloud into shards: one foundation per site, and one shard per department and site."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ MOST_RESOURCES = 500
 
 @dataclass(frozen=True)
 class Shard:
-    """The unit of deployment; `needs` are stacks to be built first, `typed` is what its program reads."""
+    """The unit of deployment, built as one Pulumi stack.
+
+    `needs` are the stacks that must be built first. `typed` holds the inputs of its program.
+    """
 
     stack: str
     site: str
@@ -52,9 +55,9 @@ class Shard:
 
 
 def plan_shards(cloud: Cloud, addresses: AddressPlan, contents: Mapping[str, str]) -> tuple[Shard, ...]:
-    """Return all shards, a site's foundation before its departments; InputInvalid names one that is too large.
+    """Return all shards, each site's foundation first. Raises InputInvalid if a shard has too many resources.
 
-    `contents` are the SHA-256 of the files of all images by name.
+    `contents` maps each image name to the SHA-256 of its file.
     """
     shards = tuple(shard for site in cloud.sites for shard in _site_shards(cloud, addresses, site, contents))
     for shard in shards:
@@ -73,7 +76,7 @@ def _site_shards(cloud: Cloud, addresses: AddressPlan, site: str, contents: Mapp
 
 
 def count_resources(inputs: ShardInputs) -> int:
-    """Return how many resources of an OpenStack type the program of these inputs registers."""
+    """Return the number of OpenStack resources that the program creates for these inputs."""
     return _count_foundation(inputs) if isinstance(inputs, FoundationInputs) else _count_department(inputs)
 
 
@@ -105,6 +108,7 @@ def _refuse_oversize(shard: Shard) -> None:
                 f"shard {shard.stack} would hold {count} resources, at most {MOST_RESOURCES} are allowed",
                 f"分片 {shard.stack} 将有 {count} 个资源，上限为 {MOST_RESOURCES}",
             ),
+            code="shard-too-large",
             where=shard.stack,
             fix=Text("split the department, or give it fewer servers", "请拆分部门或减少服务器"),
         )

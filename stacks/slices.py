@@ -1,4 +1,4 @@
-"""Cuts from a Cloud and its address plan what one shard's program reads."""
+"""Derives the inputs of each shard's program from a cloud and its address plan."""
 
 from __future__ import annotations
 
@@ -35,9 +35,9 @@ RULES_PER_GROUP = 5
 
 
 def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents: Mapping[str, str]) -> FoundationInputs:
-    """Return what a site has before its first department; departments do not enter.
+    """Return the inputs of a site's foundation stack. They do not depend on the departments.
 
-    `contents` are the SHA-256 of the files of all images by name.
+    `contents` maps each image name to the SHA-256 of its file.
     """
     at = cloud.sites[site]
     edges, provided = edges_of(cloud, addresses, site)
@@ -65,10 +65,10 @@ def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents:
 
 
 def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> DepartmentInputs:
-    """Return one department at one site; other departments do not enter.
+    """Return the inputs of one department's stack at one site. They do not depend on other departments.
 
-    Raises InputInvalid where two of its servers would get one name, a service no address, or a server that wants a
-    floating address has no edge to get it from.
+    Raises InputInvalid if two servers would have the same name, a service has no free address, or a server needs a
+    floating IP and there is no edge zone.
     """
     owner, at = cloud.departments[department], cloud.sites[site]
     edge = next((name for name, zone in cloud.zones.items() if zone.kind == "edge"), None)
@@ -97,7 +97,7 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
 
 
 def zones_of(cloud: Cloud, department: str) -> tuple[str, ...]:
-    """Return the tenant zones a department's applications and services live in; the same at every site."""
+    """Return the tenant zones of a department's applications and services. They are the same at every site."""
     used = {cloud.templates[a.template].zone for a in cloud.departments[department].applications.values()}
     used |= {service_zone(cloud, service) for service in _services(cloud, department).values()}
     return tuple(zone for zone in cloud.zones if zone in used)
@@ -125,7 +125,7 @@ def _net(zone: str, name: str, subnet: IPv4Network) -> Net:
 
 
 def _quota(department: Department, entrances: int) -> Quota:
-    """Return what a department may use: its own quota, and the floating addresses that operators enter by."""
+    """Return a department's quota, increased by the floating IPs that operators need for SSH access."""
     quota = department.quota
     return Quota(
         cores=quota.vcpus,
@@ -164,7 +164,7 @@ def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department
 
 
 def base_group(cloud: str) -> str:
-    """Return the security group that all servers of a cloud are in, shared by its site's foundation."""
+    """Return the name of the security group for all servers of a cloud, which each site's foundation shares."""
     return f"{cloud}.base"
 
 
@@ -231,9 +231,10 @@ def _refuse_unreachable(sets: tuple[ServerSet, ...], edge: str | None, where: st
     if floating and edge is None:
         raise InputInvalid(
             Text(
-                f"{floating[0]} wants floating addresses, but no zone is an edge",
+                f"{floating[0]} needs floating IPs, but the topology has no edge zone",
                 f"{floating[0]} 需要浮动地址，但没有出口区",
             ),
+            code="edge-zone-missing",
             where=where,
             fix=Text("add a zone with kind: edge", "请添加 kind: edge 的网络区"),
         )
@@ -245,6 +246,7 @@ def _refuse_doubles(sets: tuple[ServerSet, ...], where: str) -> None:
     if doubled:
         raise InputInvalid(
             Text(f"two servers would be named {doubled[0]}", f"两台服务器将同名：{doubled[0]}"),
+            code="server-name-duplicate",
             where=where,
             fix=Text("rename the application or the service", "请重命名应用或服务"),
         )

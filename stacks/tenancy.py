@@ -1,4 +1,4 @@
-"""Builds who a department is at a site: project, quotas, the account that builds in it, access by duty."""
+"""Builds a department's tenancy at a site: its project, quotas, builder account and role assignments."""
 
 from __future__ import annotations
 
@@ -12,7 +12,11 @@ from stacks.passwords import MARKED, password
 
 
 class Tenancy(pulumi.ComponentResource):
-    """`site` acts as the site's administrator, `own` as the department's builder, who can do nothing elsewhere."""
+    """A department's project, quotas and accounts at one site.
+
+    The provider `site` acts as the site's administrator. `own` acts as the department's builder account, which has no
+    rights outside the project.
+    """
 
     def __init__(self, spec: inputs.DepartmentInputs, foundation: pulumi.StackReference, reach: SiteAccess) -> None:
         super().__init__("govcloud:stacks:Tenancy", spec.department)
@@ -84,10 +88,10 @@ class Tenancy(pulumi.ComponentResource):
     def _builder(self, spec: inputs.DepartmentInputs, reach: SiteAccess, quotas: list[pulumi.Resource]) -> Provider:
         """Return a provider that acts as the department's own account.
 
-        A provider that names an entry of clouds.yaml ignores `tenant_id` and would build in the administrator's
-        project, so `cloud` is empty even where OS_CLOUD is set; an account of its own also keeps the administrator's
-        password out of every state. The account is told by name and domain: the provider adds its default domain to
-        an id, and then refuses both.
+        A provider that names a clouds.yaml entry ignores `tenant_id` and would build in the administrator's project, so
+        `cloud` is empty even if OS_CLOUD is set. A separate account also keeps the administrator's password out of the
+        state. The account is identified by name and domain, because the provider adds its default domain to a user id
+        and then rejects the combination.
         """
         name = f"{spec.department}-builder"
         once = pulumi.ResourceOptions(ignore_changes=["password"])

@@ -1,4 +1,4 @@
-"""Acts on one stack: record that it is about to be touched, run the engine, record how it ended."""
+"""Applies the plan of one stack: records the start, runs the engine, and records the result."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from stacks.rollout.workspace import Workspace
 
 
 class Building:
-    """Builds the stacks of a confirmed plan; `act` may be called from several threads.
+    """Builds or destroys the stacks of a confirmed plan. `apply_stack` is thread-safe.
 
-    A stack some of whose servers are `held` is not finished: it is to be run again.
+    `held` lists, per stack, the servers whose resize is deferred. Such a stack stays unfinished and must run again.
     """
 
     def __init__(
@@ -93,13 +93,13 @@ class Building:
 
 
 def allowed(stack: StackPlan, plan: PlanReport, options: RunOptions) -> frozenset[str]:
-    """Return the URNs of a stack that may be lost: those named, and those the plan found to hold no data."""
+    """Return the URNs that a stack may replace or delete: those the user allowed and those that hold no data."""
     named = {loss.change.urn for loss in plan.losses if loss.stack == stack.stack and not loss.ask}
     return options.replace | options.delete | named
 
 
 def outputs_hash(outputs: Mapping[str, Any]) -> str:
-    """Return SHA-256 over outputs, secrets masked."""
+    """Return the SHA-256 of stack outputs, with secrets masked."""
     from stacks.engine.values import mask  # noqa: PLC0415 - protobuf, only where something was built
 
     return hashlib.sha256(json.dumps(mask(dict(outputs)), sort_keys=True, default=str).encode()).hexdigest()

@@ -1,4 +1,4 @@
-"""The Pulumi CLI as engine: the same programs through the Automation API, state in files below the cloud's home."""
+"""Engine that runs stack programs with the Pulumi CLI (Automation API), keeping state in the state directory."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ Program = Callable[[], None]
 
 
 class Automation:
-    """Implements stacks.rollout.engines.Engine through the `pulumi` on PATH."""
+    """An `Engine` that uses the `pulumi` executable on PATH."""
 
     name = PULUMI
 
@@ -65,7 +65,7 @@ class Automation:
         return list(deployment.get("resources") or [])
 
     def outputs(self, stack: str) -> dict[str, Any]:
-        """Return the outputs of a stack, secrets opened and still marked."""
+        """Return the outputs of a stack. Secrets are decrypted but remain marked as secret."""
         found = self._stack(stack, _nothing).outputs()
         return {name: wrap(output.value) if output.secret else output.value for name, output in found.items()}
 
@@ -77,30 +77,34 @@ class Automation:
         return told.outcome
 
     def export(self, stack: str) -> dict[str, Any]:
-        """Return the stack as a Pulumi deployment, secrets sealed."""
+        """Return the stack as a Pulumi deployment, with secrets encrypted."""
         found = self._stack(stack, _nothing).export_stack()
         return {"version": found.version, "deployment": found.deployment}
 
     def take(self, stack: str, deployment: Mapping[str, Any]) -> None:
-        """Put a Pulumi deployment in the place of the stack's state."""
+        """Replace the stack's state with a Pulumi deployment."""
         held = self._stack(stack, _nothing)
         with _understood(stack):
             held.import_stack(automation.Deployment(version=3, deployment=dict(deployment["deployment"])))
 
     def forget(self, stack: str) -> None:
-        """Remove the state of a stack that another engine has taken over; its objects stay."""
+        """Remove the state of a stack that another engine has taken over, without deleting its resources."""
         with _understood(stack):
             self._stack(stack, _nothing).workspace.remove_stack(stack, force=True)
 
     def _guard(self, shard: Shard, run: Run) -> None:
-        """The CLI has no such gate of its own: look first, and refuse what would be lost unnamed."""
+        """Run a preview and refuse unapproved loss of stateful resources, because the CLI has no such check."""
         planned = self.preview(shard, Run(refresh=run.refresh, stop=run.stop))
         lost = [c for c in planned.changes if c.op in {Op.DELETE, Op.REPLACE} and is_stateful(c.type)]
         unnamed = [change for change in lost if change.urn not in run.allow]
         if unnamed:
             options = "\n     ".join(f"--{change.op} '{change.urn}'" for change in unnamed)
-            what = Text("it would destroy things that hold data and were not named", "将销毁未点名的有状态资源")
-            raise GateRefused(what, where=shard.stack, fix=Text(f"add:\n     {options}", f"请加上：\n     {options}"))
+            what = Text(
+                "the change would destroy stateful resources that were not explicitly allowed",
+                "变更将销毁未经明确允许的有状态资源",
+            )
+            fix = Text(f"if this is intended, add:\n     {options}", f"如确需如此，请加上：\n     {options}")
+            raise GateRefused(what, code="data-loss-not-allowed", where=shard.stack, fix=fix)
 
     def _program(self, shard: Shard, held: frozenset[str] = frozenset()) -> Program:
         def program() -> None:
@@ -124,7 +128,7 @@ class Automation:
             return automation.create_or_select_stack(stack, names.PROJECT, program, opts=options)
 
     def _variables(self) -> dict[str, str]:
-        """Return what the CLI's processes get beside our environment; the passphrase never enters a command line."""
+        """Return extra environment variables for the CLI. This keeps the passphrase off the command line."""
         return {
             "PULUMI_CONFIG_PASSPHRASE": passphrase(self._home, self._environ).text,
             "PULUMI_SKIP_UPDATE_CHECK": "true",
@@ -133,28 +137,35 @@ class Automation:
 
 
 def pulumi_engine(home: Home, topology_dir: Path = Path(), parallel: int = 4) -> Automation:
-    """Return the engine; OutsideFailed when the CLI is not there."""
+    """Return the Pulumi CLI engine. Raises OutsideFailed if the CLI is not installed."""
     require_pulumi()
     return Automation(home, os.environ, topology_dir, parallel)
 
 
 def _nothing() -> None:
-    """Stand in where the CLI wants a program and runs none."""
+    """Serve as an empty program for CLI operations that require a program but do not run it."""
 
 
 @contextmanager
 def _understood(stack: str, told: Told | None = None) -> Iterator[None]:
-    """Put a failure of the CLI among the outcome's, as the stack's own if no resource failed; without one, raise it."""
+    """Translate Pulumi CLI exceptions into govcloud errors.
+
+    With a collector, a failed command is added to its outcome (as a failure of the stack if no resource failed).
+    Without one, the failure is raised.
+    """
     try:
         yield
     except errors.ConcurrentUpdateError as error:
-        what = Text("another pulumi is at work on this stack", "另一个 pulumi 正在操作该栈")
-        raise GateRefused(what, where=stack) from error
+        what = Text("another pulumi process is updating this stack", "另一个 pulumi 进程正在更新该堆栈")
+        raise GateRefused(what, code="pulumi-stack-locked", where=stack) from error
     except errors.InvalidVersionError as error:
-        raise OutsideFailed(Text(f"pulumi is of the wrong version: {error}", f"pulumi 版本不符：{error}")) from error
+        what = Text(f"this pulumi version is not supported: {error}", f"不支持该 pulumi 版本：{error}")
+        raise OutsideFailed(what, code="pulumi-version-unsupported") from error
     except errors.CommandError as error:
         reason = "; ".join(told.errors if told else ()) or str(error).strip().splitlines()[-1]
         if told is None:
-            raise OutsideFailed(Text(f"pulumi failed: {reason}", f"pulumi 失败：{reason}"), where=stack) from error
+            raise OutsideFailed(
+                Text(f"pulumi failed: {reason}", f"pulumi 失败：{reason}"), code="pulumi-command-failed", where=stack
+            ) from error
         if not told.outcome.failures:
             told.outcome.failures.append(Failed(stack, Op.UPDATE, reason))

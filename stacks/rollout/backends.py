@@ -1,4 +1,4 @@
-"""The real backends of a deployment: engines over the cloud's state, sites through clouds.yaml."""
+"""Creates the production backends of a deployment: the stack engines and the OpenStack readers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from stacks.rollout.world import SiteWorld, read_worlds
 
 
 def backends_of(workspace: Workspace, options: RunOptions, terminal: Terminal) -> Backends:
-    """Return backends that make nothing until they are used."""
+    """Return the backends for a workspace. Engines and connections are created on first use."""
 
     def worlds(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteWorld | GovcloudError]:
         return read_worlds(sites, cloud, options.parallel)
@@ -33,6 +33,8 @@ def backends_of(workspace: Workspace, options: RunOptions, terminal: Terminal) -
 
 
 class _Engines:
+    """Creates each engine on first use and counts the HTTP requests sent to each site."""
+
     def __init__(self, workspace: Workspace, options: RunOptions, terminal: Terminal) -> None:
         self._workspace, self._options, self._terminal = workspace, options, terminal
         self._made: dict[str, Engine] = {}
@@ -58,8 +60,8 @@ class _Engines:
             self._sent[entry] += 1
 
     def _embedded(self) -> Engine:
-        from stacks.engine.openstack.provider import connector  # noqa: PLC0415 - as above
-        from stacks.rollout.embedded import Embedded  # noqa: PLC0415 - the Pulumi SDK, only where something changed
+        from stacks.engine.openstack.provider import connector  # noqa: PLC0415 - slow import
+        from stacks.rollout.embedded import Embedded  # noqa: PLC0415 - slow import of the Pulumi SDK
 
         workspace = self._workspace
         secrets = open_secrets(workspace.home, os.environ, self._terminal.note)
@@ -69,6 +71,6 @@ class _Engines:
         )
 
     def _pulumi(self) -> Engine:
-        from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only where something changed
+        from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - slow import of the Pulumi SDK
 
         return pulumi_engine(self._workspace.home, self._workspace.folder, self._options.parallel)

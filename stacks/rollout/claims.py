@@ -1,4 +1,4 @@
-"""Who holds the places of stacks at a site: their departments' projects, the networks of their foundation."""
+"""Finds existing OpenStack objects that use a stack's names: department projects and foundation networks."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ PROJECT, NETWORK = "openstack:identity/project:Project", "openstack:networking/n
 
 @dataclass(frozen=True)
 class Holder:
-    """An object in the place of a stack's own; `told` is what is written into it, `ours` whether it is the stack's."""
+    """An existing OpenStack object that may use a name that a stack needs.
+
+    `mark_text` is its ownership mark or description; `ours` is whether it belongs to that stack.
+    """
 
     type: str
     name: str
@@ -28,18 +31,21 @@ class Holder:
 
 @dataclass(frozen=True)
 class SiteClaims:
-    """`holders` by stack, none where the place is free; `marked` counts the cloud's objects that were seen."""
+    """The stack names that are already in use at one site.
+
+    `holders` maps a stack to the object using its name. `marked` counts the objects found that belong to this cloud.
+    """
 
     holders: Mapping[str, Holder]
     marked: int = 0
 
 
 ReadClaims = Callable[[Mapping[str, str], Sequence[Shard]], Mapping[str, SiteClaims | GovcloudError]]
-"""Asks sites (name -> entry in clouds.yaml) who holds the places of these stacks."""
+"""Queries sites (name -> clouds.yaml entry) for existing objects that use the names of these stacks."""
 
 
 def read_claims(sites: Mapping[str, str], shards: Sequence[Shard]) -> Mapping[str, SiteClaims | GovcloudError]:
-    """Ask sites who holds the places of these stacks: a call for the departments, one for the foundation."""
+    """Query sites for objects that use these stacks' names: one call for projects and one for networks."""
 
     def look(site: str, connection: Connection) -> SiteClaims:
         mine = [shard for shard in shards if shard.site == site]
@@ -49,7 +55,7 @@ def read_claims(sites: Mapping[str, str], shards: Sequence[Shard]) -> Mapping[st
 
 
 def claims_of(shards: Sequence[Shard], seen: Iterable[Holder]) -> SiteClaims:
-    """Return who holds the places of these stacks of one site, among the objects that were seen there."""
+    """Match the objects found at one site to the stacks whose names they use."""
     places = {place: shard.stack for shard in shards for place in places_of(shard)}
     holders: dict[str, Holder] = {}
     marked = 0
@@ -66,7 +72,7 @@ def claims_of(shards: Sequence[Shard], seen: Iterable[Holder]) -> SiteClaims:
 
 
 def places_of(shard: Shard) -> Iterator[tuple[str, str]]:
-    """Yield type and name of the objects by which a stack is known at its site."""
+    """Yield the type and name of each object that identifies a stack at its site."""
     if isinstance(shard.typed, FoundationInputs):
         yield from ((NETWORK, net.name) for net in shard.typed.zones)
     else:
@@ -81,7 +87,7 @@ def _projects(connection: Connection, shards: Sequence[Shard]) -> Iterator[Holde
     domain = {"domain_id": access.project_domain_id or access.domain_id}
     pages = [_page(connection, {**domain, **({"name": names[0]} if len(names) == 1 else {})})]
     if pages[0].get("truncated"):
-        # Keystone has cut a long list short, and has no second page.
+        # Keystone truncates long lists and has no pagination, so query each name separately.
         pages = [_page(connection, {**domain, "name": name}) for name in names]
     yield from (Holder(PROJECT, raw["name"], told_by(raw)) for page in pages for raw in page["projects"])
 
@@ -94,7 +100,7 @@ def _page(connection: Connection, words: Mapping[str, Any]) -> dict[str, Any]:
 def _networks(connection: Connection, shards: Sequence[Shard]) -> Iterator[Holder]:
     names = [name for shard in shards for type_, name in places_of(shard) if type_ == NETWORK]
     if names:
-        # A department's own network may have the same name; it is not shared.
+        # Filter on `shared`, because a department's private network may have the same name.
         words = {"name": names, "shared": "true", "fields": ["name", "description"]}
         for raw in answered("network", connection.network.get("/networks", params=words))["networks"]:
             yield Holder(NETWORK, raw["name"], told_by(raw))

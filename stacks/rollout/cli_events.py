@@ -1,4 +1,4 @@
-"""The Pulumi CLI's event stream as the engine's own events."""
+"""Converts the Pulumi CLI's event stream into the events of the embedded engine."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ OPS: Mapping[OpType, Op] = MappingProxyType(
         OpType.IMPORT: Op.IMPORT,
     }
 )
-"""What counts; the parts of a replacement (create-replacement, delete-replaced) do not count beside it."""
+"""The operations that are reported. Sub-steps of a replacement (create-replacement, delete-replaced) are omitted."""
 
 
 class Told:
-    """Turns the CLI's events into an outcome as they come; a preview ends with what is about to happen."""
+    """Collects Pulumi CLI events into an `Outcome`. In a preview, it collects the planned changes."""
 
     def __init__(self, listen: Listener, *, preview: bool = False) -> None:
         self.outcome = Outcome()

@@ -1,4 +1,4 @@
-"""Builds a cloud: plan, gate, confirm, ledger, run, report."""
+"""Deploys a cloud: plans, checks the gates, asks for confirmation, writes the ledger, builds, and reports."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from topology.load import read
 
 MakeBackends = Callable[[Workspace, RunOptions, Terminal], Backends]
 Gate = Callable[[Workspace], None]
-"""Looks at the sites before anything is made there; raises GateRefused where the cloud cannot be built."""
+"""Checks the sites before anything is created. Raises GateRefused if the cloud cannot be built there."""
 COUNTED = (Op.CREATE, Op.IMPORT, Op.UPDATE, Op.REPLACE, Op.DELETE)
 _WORDS = {
     Op.CREATE: Text("create", "新建"),
@@ -63,15 +63,16 @@ def deploy(
     turn: Turn = first_of,
     prepare: Callable[[str], None] = lambda _: None,
 ) -> RunReport:
-    """Build everything that changed and return what was done; servers that stop for it do so one by one, by `turn`.
+    """Build every stack that changed and return the run report.
 
-    `prepare` is told the cloud's name after the plan was confirmed, before anything is built.
+    Servers that must restart do so one at a time, in the order that `turn` selects. `prepare` is called with the
+    cloud's name after the plan is confirmed and before anything is built.
 
     Raises:
         TopologyInvalid: the topology has errors.
-        GateRefused: another command is at work; stacks stand without a state here; something that holds data would be
-            lost and was not named; `gate` refused; nobody confirmed; the topology changed in between. Nothing was
-            touched.
+        GateRefused: another command is running; deployed stacks have no local state; stateful resources would be
+            destroyed without explicit permission; `gate` refused; the plan was not confirmed; or the topology changed
+            after planning. Nothing was changed.
     """
     began = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites)
@@ -108,34 +109,35 @@ def deploy(
 
 
 def _complete_ledger(workspace: Workspace) -> None:
-    """Add the servers to a ledger of an earlier version, before a change of the topology can move them."""
+    """Add server addresses to an older-format ledger, before a topology change can reassign them."""
     path = ledger.path_for(workspace.source)
     if path.exists() and os.access(path.parent, os.W_OK) and not (held := ledger.read(path)).servers:
         ledger.write(path, replace(held, servers=workspace.addresses.ledger.servers))
 
 
 def _tell_lost_ledger(workspace: Workspace, terminal: Terminal) -> None:
-    """Say why a plan may move what stands: a copy of a topology without its ledger gives out other addresses."""
+    """Warn if a deployed cloud has no address ledger, because the plan may then assign different addresses."""
     path = ledger.path_for(workspace.source)
     if path.exists() or not workspace.records.read():
         return
     terminal.note(
         Text(
-            f"{path} is missing: what is built may be planned at other addresses. Put its copy back before you go on",
-            f"缺少 {path}：已建资源可能被规划到其他地址。请先恢复该文件再继续",
+            f"{path} is missing, so deployed resources may be assigned different addresses. Restore the file from a"
+            " backup before you continue",
+            f"缺少 {path}：已部署的资源可能被分配到其他地址。请先恢复该文件再继续",
         )
     )
 
 
 def jobs_of(plan: PlanReport, options: RunOptions) -> list[Job]:
-    """Return the stacks to run; unchanged departments of a site whose foundation runs may have to follow it."""
+    """Return the stacks to run, including unchanged departments at sites whose foundation may change its outputs."""
     moving = {s.site for s in plan.acting if s.kind == "foundation" and s.standing is not Standing.GONE}
     chosen = [s for s in plan.stacks if not s.trouble and (s.acts or s.site in moving or (options.refresh and s.moves))]
     return [Job(stack, stage_of(stack)) for stack in chosen]
 
 
 def expected(plan: PlanReport, jobs: list[Job]) -> Mapping[str, tuple[int, int]]:
-    """Return operations and stacks per site."""
+    """Return the expected number of operations and of stacks for each site."""
     stacks = Counter(job.plan.site for job in jobs)
     return {site: (sum(n for op, n in plan.counts(site).items() if op in COUNTED), stacks[site]) for site in stacks}
 
@@ -148,11 +150,11 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
     numbers = [(total[op], _WORDS[op]) for op in COUNTED if total[op]]
     en = ", ".join(f"{word.en} {n}" for n, word in numbers) or "change nothing"
     zh = "，".join(f"{word.zh} {n}" for n, word in numbers) or "没有变更"
-    question = Text(f"{plan.cloud}: {en}. Type yes to go on:", f"{plan.cloud}：{zh}。输入 yes 继续：")
+    question = Text(f"{plan.cloud}: {en}. Type yes to continue:", f"{plan.cloud}：{zh}。输入 yes 继续：")
     with asking():
         sure = terminal.confirm(question, "yes")
     if not sure:
-        raise GateRefused(Text("not confirmed; nothing was touched", "未确认；未做任何修改"))
+        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
 
 
 def _refuse_race(workspace: Workspace) -> None:
@@ -160,9 +162,10 @@ def _refuse_race(workspace: Workspace) -> None:
     if read(workspace.source).digest != workspace.digest or images != workspace.images:
         raise GateRefused(
             Text(
-                "the topology or an image changed after it was planned; nothing was touched",
+                "the topology or an image changed after the plan was made; nothing was deployed",
                 "计划之后拓扑或镜像又有改动；未做任何修改",
             ),
+            code="topology-changed-after-plan",
             where=str(workspace.source),
             fix=Text("run deploy again to see the new plan", "请重新执行 deploy 查看新计划"),
         )
@@ -170,13 +173,13 @@ def _refuse_race(workspace: Workspace) -> None:
 
 def refuse_stopped(stop: Event) -> None:
     if stop.is_set():
-        raise Interrupted(Text("interrupted before anything was touched", "已中断，未做任何修改"))
+        raise Interrupted(Text("interrupted before any change was made", "已中断，未做任何修改"), code="interrupted")
 
 
 def report_of(
     workspace: Workspace, plan: PlanReport, ended: list[Ended], stop: Event, began: float, backends: Backends
 ) -> RunReport:
-    """Return what a run comes to, those stacks included that were not tried because the plan met trouble."""
+    """Return the report of a run. Stacks that were not attempted because planning failed count as failed."""
     troubled = [Ended(s, Verdict.FAILED, error=s.trouble) for s in plan.troubles]
     ran = [*(end for end in ended if not _followed_for_nothing(end)), *troubled]
     names = {end.plan.stack for end in ran}
@@ -193,6 +196,6 @@ def report_of(
 
 
 def _followed_for_nothing(end: Ended) -> bool:
-    """Whether a department was only run because its foundation was, which then gave it nothing new."""
+    """Return whether a department ran only because its foundation did, and nothing in it changed."""
     done = end.plan.standing is Standing.UNCHANGED and end.verdict is Verdict.DONE
     return bool(done and end.outcome and not end.outcome.changes)

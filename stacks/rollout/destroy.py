@@ -1,4 +1,4 @@
-"""Takes a cloud down: department stacks first, then what they stand on, then the state of both."""
+"""Destroys a cloud: first the department stacks, then the foundation stacks they depend on, and their state."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ from stacks.stateful import is_stateful
 
 
 def destroy(source: Path, options: RunOptions, terminal: Terminal, make: MakeBackends = backends_of) -> RunReport:
-    """Delete every stack of the cloud at the chosen sites and return what was done.
+    """Delete every stack of the cloud at the selected sites and return the run report.
+
+    Deployed stacks that have no local state are reported and left in place.
 
     Raises:
-        GateRefused: another command is at work, or nobody confirmed. Nothing was touched.
-
-    What stands without a state here is left as it is, and told.
+        GateRefused: another command is running, or the plan was not confirmed. Nothing was changed.
     """
     began = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites)
@@ -54,12 +54,12 @@ def destroy(source: Path, options: RunOptions, terminal: Terminal, make: MakeBac
 
 
 def plan_destruction(workspace: Workspace, options: RunOptions, backends: Backends) -> PlanReport:
-    """Return a plan in which every stack at the chosen sites goes; one without a state here stays, as trouble."""
+    """Return a plan that deletes every stack at the selected sites. Stacks without local state become errors."""
     records = known_stacks(workspace.home)
     doomed = [r for r in records.values() if not options.sites or r.site in workspace.sites]
     dead = backends.reach(workspace.entries(r.site for r in doomed)) if doomed else {}
     new = find_unrecorded(workspace, records, set(workspace.sites) - dead.keys(), backends.claims)
-    # What has our names and is another's is no part of this cloud.
+    # Name conflicts are not reported: an object with our name and another owner is not part of this cloud.
     troubles = barred(workspace, records, new)
     left = {stack: why for stack, why in troubles.items() if isinstance(why, StateMissing | OutsideFailed)}
     stacks = (
@@ -90,10 +90,11 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
         return
     count, stacks = len(plan.losses), len(plan.stacks)
     question = Text(
-        f"this destroys {count} things in {stacks} stacks for good. Type the cloud's name ({plan.cloud}) to go on:",
-        f"这将永久销毁 {stacks} 个栈中的 {count} 个资源。请输入云的名称（{plan.cloud}）以继续：",
+        f"this permanently destroys {count} resources in {stacks} stacks. Type the cloud's name ({plan.cloud}) to"
+        " continue:",
+        f"这将永久销毁 {stacks} 个堆栈中的 {count} 个资源。请输入云的名称（{plan.cloud}）以继续：",
     )
     with asking():
         sure = terminal.confirm(question, plan.cloud)
     if not sure:
-        raise GateRefused(Text("not confirmed; nothing was touched", "未确认；未做任何修改"))
+        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")

@@ -1,4 +1,4 @@
-"""The world against the topology: what was changed, removed or made by hand, site by site."""
+"""Detects drift: resources that were changed, removed or created outside the topology, per site."""
 
 from __future__ import annotations
 
@@ -34,16 +34,21 @@ from stacks.shards import Shard
 
 
 class Kind(StrEnum):
+    """How a resource differs from the topology."""
+
     CHANGED = "changed"
     MISSING = "missing"
     EXTRA = "extra"
     UNDEPLOYED = "undeployed"
-    """the topology says it, and it was not built yet"""
+    """Declared in the topology but not deployed yet."""
 
 
 @dataclass(frozen=True, order=True)
 class Drifted:
-    """One difference; `what` names the thing, `detail` what of it differs. An addition has an `id`."""
+    """One difference between a site and the topology.
+
+    `what` names the resource and `detail` says how it differs. An undeclared resource also has an `id`.
+    """
 
     site: str
     kind: Kind
@@ -60,7 +65,7 @@ class Drifted:
 
 @dataclass(frozen=True)
 class DriftReport:
-    """`unknown` are failures by site: nothing is said about what could not be read."""
+    """The result of `govcloud drift`. `unknown` lists, by site, the errors that prevented a comparison."""
 
     cloud: str
     sites: tuple[str, ...]
@@ -70,7 +75,7 @@ class DriftReport:
 
     @property
     def exit_code(self) -> int:
-        """130 when stopped; 5 or 6 when a site could not be read; 1 on drift; else 0."""
+        """130 if interrupted, 5 or 6 if a site could not be read, 1 if there is drift, otherwise 0."""
         if self.interrupted:
             return Interrupted.exit_code
         if self.unknown:
@@ -97,7 +102,7 @@ class DriftReport:
 
 
 def drift(source: Path, options: RunOptions, terminal: Terminal, make: MakeBackends = backends_of) -> DriftReport:
-    """Return how the sites differ from the topology; reads, and changes neither world nor state."""
+    """Return how the sites differ from the topology. Changes neither the sites nor the stack state."""
     workspace = open_workspace(source, os.environ, options.sites)
     tell_unverified(workspace, terminal.note)
     with alone(workspace.home, "govcloud drift", terminal.note, needed=False) as (stop, _):
@@ -106,7 +111,7 @@ def drift(source: Path, options: RunOptions, terminal: Terminal, make: MakeBacke
 
 
 def find_drift(workspace: Workspace, options: RunOptions, backends: Backends, stop: Event) -> DriftReport:
-    """Compare every stack that was built with its objects, and every site as a whole with what it must have."""
+    """Compare each deployed stack with its resources, and each site's contents with the topology."""
     records = known_stacks(workspace.home)
     dead = backends.reach(workspace.entries(workspace.sites))
     alive = [site for site in workspace.sites if site not in dead]
@@ -147,7 +152,7 @@ def find_drift(workspace: Workspace, options: RunOptions, backends: Backends, st
 
 
 def _stack_rows(end: Ended, pending: frozenset[str]) -> Iterator[Drifted]:
-    """Yield what differs in a stack; `pending` are the URNs that the next deploy would change anyway."""
+    """Yield the drift within a stack. `pending` holds the URNs that the next deploy would change anyway."""
     if end.outcome is None:
         return
     forgotten = {c.urn for c in end.outcome.changes if c.op is Op.FORGET}
@@ -166,7 +171,7 @@ def _parity_rows(built: tuple[Shard, ...], site: str, world: SiteWorld) -> Itera
     for found in compare(site, expected_summary(built, site), world.summary):
         kind = Kind.EXTRA if not found.expected else Kind.MISSING if not found.actual else Kind.CHANGED
         if kind is Kind.EXTRA and (found.name, found.actual) in grants:
-            continue  # told as an addition, with its id
+            continue  # reported as an undeclared resource, with its id
         detail = f"{found.expected or '-'} -> {found.actual or '-'}"
         yield Drifted(site, kind, f"{found.aspect} {found.name}", detail)
 
@@ -174,9 +179,9 @@ def _parity_rows(built: tuple[Shard, ...], site: str, world: SiteWorld) -> Itera
 def extra_rows(
     workspace: Workspace, site: str, world: SiteWorld, held: frozenset[str], unseen: Collection[str] = ()
 ) -> Iterator[Drifted]:
-    """Yield what is in the departments' projects or bears their mark, and in no stack.
+    """Yield the resources that are in a department's project or carry the cloud's mark, but belong to no stack.
 
-    Of departments `unseen`, whose state is not here, nobody can tell what is too much.
+    Departments in `unseen` have no local state, so their resources cannot be classified and are skipped.
     """
     expected = {shard.department for shard in workspace.shards if shard.site == site}
     for name in sorted(set(world.summary.departments) - expected):
@@ -185,14 +190,14 @@ def extra_rows(
 
 
 def additions(workspace: Workspace, world: SiteWorld, held: frozenset[str]) -> Iterator[Thing]:
-    """Yield what is in no stack and not accepted, without the parts of something that is in no stack itself."""
+    """Yield the resources that are in no stack and are not accepted drift. Children of such resources are omitted."""
     today = datetime.now().astimezone().date()
     known = held | {one.id for one in workspace.cloud.accepted_drift if one.until >= today}
     return (one for one in world.things if one.id not in known and (not one.inside or one.inside in held))
 
 
 def held_ids(site: str, records: Mapping[str, Record], backends: Backends) -> frozenset[str]:
-    """Return the ids of all that the stacks of a site hold."""
+    """Return the ids of all resources that the stacks of a site manage."""
     mine: Sequence[Record] = [record for record in records.values() if record.site == site]
     found = (r.get("id") for record in mine for r in backends.engines(record).resources(record.stack))
     return frozenset(id_ for id_ in found if id_)

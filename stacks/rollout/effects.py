@@ -1,4 +1,4 @@
-"""What planned changes do to servers that stand: which restart, are made anew, or cannot be as they are wanted."""
+"""Predicts how planned changes affect existing servers: restart, resize, replacement, or an impossible change."""
 
 from __future__ import annotations
 
@@ -23,22 +23,24 @@ _MEANINGS = {act.id: act.meaning for act in ACTS}
 
 
 class Effect(StrEnum):
+    """What a planned change does to an existing server."""
+
     RESTARTS = "restarts"
     RESIZES = "resizes"
-    """stopped, given another size, started"""
+    """The server is stopped, given another flavor, and started."""
     REPLACES = "replaces"
     OPENS = "opens"
     CLOSES = "closes"
     REFUSED = "refused"
-    """no cloud can do it; nothing is begun"""
+    """OpenStack cannot make the change, so the deployment does not start."""
 
 
 STOPPING = frozenset({Effect.RESTARTS, Effect.RESIZES})
-"""The server is off for a while and comes back as it was."""
+"""The effects that stop a server temporarily and keep its disks."""
 
 
 class Size(NamedTuple):
-    """GB of a server's own disk and of its volume; 0 for none, and where it is not known. Its fixed address."""
+    """A server's root disk and volume sizes in GB (0 if absent or unknown), and its fixed address."""
 
     disk_gb: int = 0
     volume_gb: int = 0
@@ -46,15 +48,16 @@ class Size(NamedTuple):
 
 
 def distance(old: Size, new: Size) -> int:
-    """Return how far the wanted address lies behind the present one; 0 where one of them is not fixed."""
+    """Return the new address minus the old address, or 0 if either is not fixed."""
     return int(IPv4Address(new.address)) - int(IPv4Address(old.address)) if old.address and new.address else 0
 
 
 @dataclass(frozen=True)
 class Row:
-    """What a changed property of a type does, the first row that fits; without a property any that forces a new object.
+    """A rule that maps a changed property of a resource type to its effect. The first matching rule applies.
 
-    `fits` is asked with the sizes that stand and those that are wanted; `field` is what a topology says it by.
+    An empty `property` matches any change that forces a replacement. `fits` is called with the current and the desired
+    sizes. `field` is the corresponding topology key.
     """
 
     id: str
@@ -90,13 +93,15 @@ ROWS = (
         PORT,
         "fixedIps",
         Effect.REFUSED,
-        Text("a running server keeps its address", "运行中的服务器须保持其地址"),
+        Text("the address of a running server cannot change", "运行中的服务器不能更改地址"),
         lambda old, new: 0 < abs(distance(old, new)) < FIXED_HOSTS - 1,
         "address",
     ),
     Row("resize", INSTANCE, "flavorId", Effect.RESIZES, _MEANINGS["resize"]),
     Row("power", INSTANCE, "powerState", Effect.RESTARTS, Text("stopped or started", "停止或启动")),
-    Row("replace", INSTANCE, "", Effect.REPLACES, Text("made anew: their disks go", "重新创建：原磁盘将删除")),
+    Row(
+        "replace", INSTANCE, "", Effect.REPLACES, Text("re-created: their disks are deleted", "重新创建：原磁盘将删除")
+    ),
 )
 
 
@@ -108,7 +113,10 @@ class Server(NamedTuple):
 
 @dataclass(frozen=True)
 class Touched:
-    """Servers of one owner to which the same happens; `service` is empty where they are an application's."""
+    """Servers of one service or application that a plan affects in the same way.
+
+    `service` is empty for the servers of an application.
+    """
 
     row: Row
     owner: str
@@ -131,9 +139,9 @@ class Touched:
 
 @dataclass(frozen=True)
 class Judged:
-    """What there is to judge of one stack: its changes, what its servers shall be, and the sizes that they have.
+    """The data needed to predict effects in one stack: its changes, desired server sets and current server sizes.
 
-    `disks` are GB by the name of a flavor.
+    `disks` maps a flavor name to its disk size in GB.
     """
 
     stack: str
@@ -145,12 +153,12 @@ class Judged:
 
 
 def concerns(change: Change) -> bool:
-    """Return whether a change may do something to a server that stands."""
+    """Return whether a change may affect an existing server."""
     return any(_is_of(row, change) for row in ROWS)
 
 
 def touched(stacks: Iterable[Judged], pause: Callable[[str], Pause | None]) -> Iterator[Touched]:
-    """Yield what happens to whom, over all sites; `pause` is that of a service for restarts."""
+    """Yield the effects on servers, grouped across sites. `pause` returns a service's downtime during restarts."""
     found: dict[tuple[str, str, str, Size, Size], list[Server]] = {}
     for stack in stacks:
         whose = {server.name: one for one in stack.sets for server in one.servers}
@@ -161,7 +169,7 @@ def touched(stacks: Iterable[Judged], pause: Callable[[str], Pause | None]) -> I
                 was, wanted = stack.was.get(server.name, Size()), Size(stack.disks[owner.flavor], owner.volume_gb)
                 if change.type == PORT:
                     wanted = wanted._replace(address=addresses[server.name])
-                else:  # servers of one size are listed together
+                else:  # ignore the address so that servers of the same size are grouped
                     was = was._replace(address="")
                 if row := next((row for row in ROWS if _is_of(row, change) and row.fits(was, wanted)), None):
                     key = (row.id, owner.service or owner.name, owner.service or "", was, wanted)
@@ -179,7 +187,7 @@ def _is_of(row: Row, change: Change) -> bool:
 
 
 def sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, int]) -> dict[str, Size]:
-    """Return the sizes of the servers in a stack by name; `flavors` are GB of disk by a flavor's id."""
+    """Return the sizes of a stack's servers by name. `flavors` maps a flavor id to its disk size in GB."""
     found: dict[str, Size] = {}
     for resource in resources:
         name, inputs = name_of(resource["urn"]), resource.get("inputs") or {}
@@ -193,6 +201,6 @@ def sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, int]) ->
 
 
 def disks_of(resources: Iterable[Mapping[str, Any]]) -> dict[str, int]:
-    """Return the GB of disk of each flavor of a foundation, by its id."""
+    """Return the disk size in GB of each flavor in a foundation stack, by flavor id."""
     flavors = (resource for resource in resources if resource["type"] == FLAVOR)
     return {str(one.get("id")): int((one.get("inputs") or {}).get("disk") or 0) for one in flavors}

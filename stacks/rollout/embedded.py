@@ -1,4 +1,4 @@
-"""The embedded engine over one cloud: opens states, gives programs their inputs, answers stack references."""
+"""Adapts the embedded engine to one cloud: opens stack states, passes inputs, and resolves stack references."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 class Embedded:
-    """Implements stacks.rollout.engines.Engine; `topology_dir` is where image files are looked up."""
+    """An `Engine` that runs stack programs in this process. Image files are looked up in `topology_dir`."""
 
     name = EMBEDDED
 
@@ -49,8 +49,8 @@ class Embedded:
         import_resources()
 
     def preview(self, shard: Shard, run: Run) -> Outcome:
-        # A foundation looks up roles at its site. The others only compute, and side by side they would take the
-        # interpreter from each other: 135 stacks took 11 s of CPU instead of 8.
+        # Only refreshes and foundations (which look up roles) call the site. Other previews are CPU-bound and run one
+        # at a time, because in parallel they contend for the GIL (11 s of CPU instead of 8 s for 135 stacks).
         asks = run.refresh or isinstance(shard.typed, FoundationInputs)
         with contextlib.nullcontext() if asks else self._computing:
             outcome = self._run(shard.stack, self._program(shard), "preview", run)
@@ -71,9 +71,9 @@ class Embedded:
         return outcome
 
     def recover(self, shard: Shard, run: Run, recall: Recall, accept: Callable[[Iterable[Resource]], None]) -> Outcome:
-        """Build the state of a shard anew from what stands at its site; told to `accept`, then it takes its place.
+        """Rebuild a shard's state from the resources at its site, pass them to `accept`, then store the state.
 
-        Killed, or when a part is unclear, there is no state of it, or the one there was. So there is for nothing found.
+        The previous state, if any, is kept if the process is killed, a resource is ambiguous, or nothing is found.
         """
         staged = self._states.with_name(f"{shard.stack}.recovering")
         shutil.rmtree(staged, ignore_errors=True)
@@ -120,12 +120,12 @@ class Embedded:
         return StackState.open(self._states, stack, self._secrets)
 
     def _outputs(self, reference: str) -> Mapping[str, Any] | None:
-        """Return the outputs of the stack that a program names `organization/<project>/<stack>`."""
+        """Return the outputs of the stack referenced as `organization/<project>/<stack>`."""
         state = self._open(_stack_of(reference))
         return state.outputs() if state.live else None
 
     def _outputs_to_be(self, reference: str) -> Mapping[str, Any] | None:
-        """Return the outputs that a stack will have once what was previewed is done, as far as they are known."""
+        """Return the outputs predicted by a stack's preview, or its current outputs if there is no preview."""
         return self._foreseen.get(_stack_of(reference)) or self._outputs(reference)
 
 
@@ -138,7 +138,7 @@ def _nothing(_: str) -> bool:
 
 
 def remove_state(states: Path, stack: str) -> None:
-    """Remove what is kept of a stack that has nothing left."""
+    """Delete the state files of a stack that manages no resources any more."""
     for path in state_files(states, stack):
         path.unlink(missing_ok=True)
     sync_folder(states)

@@ -1,4 +1,4 @@
-"""What a deployment asks of an engine, and which engine a stack gets."""
+"""The interface of a stack engine, and the selection of the engine for each stack."""
 
 from __future__ import annotations
 
@@ -19,9 +19,10 @@ EMBEDDED, PULUMI, AUTO = "embedded", "pulumi", "auto"
 
 @dataclass(frozen=True)
 class Run:
-    """How to run; `allow` are the URNs that may be replaced or deleted although they hold data.
+    """Options for one engine run.
 
-    `held` are servers that keep their size for now.
+    `allow` holds the URNs that may be replaced or deleted even though they hold data. `held` names the servers whose
+    resize is deferred.
     """
 
     allow: frozenset[str] = frozenset()
@@ -32,10 +33,10 @@ class Run:
 
 
 class Engine(Protocol):
-    """Runs shards. Every method may be called from several threads, for different stacks.
+    """Previews, builds and destroys stacks. Methods may be called concurrently for different stacks.
 
-    Methods raise SiteUnreachable when the site does not answer, GateRefused when something that holds data would be
-    lost unnamed, InputInvalid when the state cannot be read. What failed resource by resource is in the outcome.
+    Methods raise SiteUnreachable if the site does not respond, GateRefused if a stateful resource would be destroyed
+    without permission, and InputInvalid if the state cannot be read. Failures of single resources are in the outcome.
     """
 
     name: str
@@ -44,44 +45,47 @@ class Engine(Protocol):
         """Return what `build` would do; changes nothing."""
 
     def build(self, shard: Shard, run: Run) -> Outcome:
-        """Make the stack what its shard says."""
+        """Create, update and delete resources until the stack matches its shard."""
 
     def resources(self, stack: str) -> list[Mapping[str, Any]]:
-        """Return the resources of a stack as in a Pulumi deployment, secrets sealed; empty when there is none."""
+        """Return a stack's resources in Pulumi deployment format, secrets encrypted; empty if it has no state."""
 
     def destroy(self, stack: str, run: Run) -> Outcome:
         """Delete everything in the stack, then its state."""
 
 
 def engine_name(record: Record | None, asked: str) -> str:
-    """Return the engine of a stack: the one asked for, else the one it was first built with, else embedded."""
+    """Return the engine for a stack: the requested one, else the one that built it, else the embedded engine."""
     if asked != AUTO:
         return asked
     return record.engine if record else EMBEDDED
 
 
 def refuse_other(record: Record | None, name: str) -> None:
-    """Raise GateRefused when a stack was built by another engine: this one would build everything a second time."""
+    """Raise GateRefused if another engine built the stack, because this one would create duplicate resources."""
     if record is None or record.engine == name:
         return
     file = f"{record.stack}.json"
     move = f"govcloud state export {record.stack} > {file}; govcloud state import {record.stack} {file} --engine {name}"
     raise GateRefused(
-        Text(f"this stack was built by the {record.engine} engine", f"该栈由 {record.engine} 引擎建立"),
+        Text(f"this stack was built by the {record.engine} engine", f"该堆栈由 {record.engine} 引擎创建"),
+        code="stack-engine-mismatch",
         where=record.stack,
         fix=Text(f"move its state first: {move}", f"请先迁移状态：{move}"),
     )
 
 
 def require_pulumi() -> str:
-    """Return the path of the pulumi CLI; OutsideFailed when it is not installed."""
+    """Return the path of the pulumi CLI. Raises OutsideFailed if it is not installed."""
     path = shutil.which("pulumi")
     if path is None:
         raise OutsideFailed(
             Text("the pulumi CLI is not on PATH", "PATH 中没有 pulumi 命令"),
+            code="pulumi-not-installed",
             where="--engine pulumi",
             fix=Text(
-                "install pulumi and its openstack plug-in, or move the stacks to the embedded engine by state import",
+                "install pulumi and its openstack plug-in, or move the stacks to the embedded engine with"
+                " `govcloud state import`",
                 "请安装 pulumi 及其 openstack 插件，或通过 state export/import 改用 --engine embedded",
             ),
         )

@@ -1,4 +1,4 @@
-"""Sets aside what is known of stacks whose cloud is no more: nothing of them can be found again."""
+"""Archives the state of stacks whose OpenStack installation was re-created, so that their resources are gone."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ FORMER = "former"
 
 
 def dated(records: Iterable[Record]) -> list[Record]:
-    """Return the records that tell on which generation of a cloud they were built.
+    """Return the records that name the generation of the OpenStack installation they were built on.
 
-    The Pulumi CLI keeps its own state: what it built is left to its refresh.
+    Stacks of the Pulumi CLI are excluded: it keeps its own state and detects lost resources by refreshing.
     """
     return [record for record in records if record.engine == EMBEDDED and record.generation]
 
 
 def void(known: Iterable[Record], now: Mapping[str, str]) -> list[Record]:
-    """Return those of `dated` that were built on another generation than stands at their site `now`."""
+    """Return the records whose generation differs from their site's current generation in `now`."""
     return [record for record in known if now.get(record.site, "") not in {"", record.generation}]
 
 
 def set_aside(workspace: Workspace, note: Callable[[Text], None]) -> None:
-    """Move states and records of former clouds to a folder each, the record last; only the last of them are kept."""
+    """Move obsolete states, then their records, to one folder per generation. Older archives are deleted."""
     home, known = workspace.home, dated(workspace.records.read().values())
     if not known or not (lost := void(known, workspace.generations)):
         return
@@ -42,9 +42,9 @@ def set_aside(workspace: Workspace, note: Callable[[Text], None]) -> None:
     sites = ", ".join(dict.fromkeys(record.site for record in lost))
     note(
         Text(
-            f"the clouds of {sites} are others than those it was built on: all is built again there; what was known of"
-            f" the former ones is in {home.folder / FORMER}",
-            f"{sites} 的云已不是原先构建所在的云：将在其上全部重新构建；原有记录保存在 {home.folder / FORMER}",
+            f"OpenStack at {sites} was re-created since the last deploy, so everything there will be built again;"
+            f" the previous state is archived in {home.folder / FORMER}",
+            f"{sites} 的 OpenStack 在上次部署后已被重建：将在其上全部重新构建；原有状态已归档到 {home.folder / FORMER}",
         )
     )
 

@@ -1,4 +1,4 @@
-"""The address ledger held against the subnets that stand, and read back from them where it is lost."""
+"""Checks the address ledger against the deployed subnets, and rebuilds a lost ledger from them."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SUBNET_SECONDS = 30.0
 
 @dataclass(frozen=True)
 class Subnet:
-    """A subnet of a site; `told` is what is written into it."""
+    """A subnet as Neutron lists it. `mark_text` is its ownership mark or description."""
 
     name: str
     cidr: str
@@ -35,7 +35,7 @@ class Subnet:
 
 @dataclass(frozen=True)
 class Standing:
-    """The subnet that stands of a zone at a site, of a department or of the zone itself."""
+    """A deployed subnet of a zone at a site. `department` is None for the zone's own subnet."""
 
     name: str
     zone: str
@@ -45,7 +45,7 @@ class Standing:
 
 
 ReadSubnets = Callable[[Mapping[str, str]], Mapping[str, Sequence[Subnet] | GovcloudError]]
-"""Asks sites (name -> entry in clouds.yaml) for all their subnets."""
+"""Lists all subnets of the sites (name -> clouds.yaml entry)."""
 
 
 def read_subnets(sites: Mapping[str, str]) -> Mapping[str, Sequence[Subnet] | GovcloudError]:
@@ -58,9 +58,9 @@ def read_subnets(sites: Mapping[str, str]) -> Mapping[str, Sequence[Subnet] | Go
 
 
 def check_addresses(workspace: Workspace, shards: Sequence[Shard], read: ReadSubnets) -> Ledger | None:
-    """Hold the plan against what stands of these shards; return the ledger that gave it where the file is missing.
+    """Check the address plan against these shards' subnets. If the ledger file is missing, return a rebuilt ledger.
 
-    Raises GateRefused when they do not agree, or when a ledger cannot be read back because a site does not answer.
+    Raises GateRefused if plan and subnets disagree, or if a site does not respond.
     """
     if path_for(workspace.source).exists():
         seen = _answered(read(workspace.entries(dict.fromkeys(shard.site for shard in shards))))
@@ -75,19 +75,19 @@ def _answered(answers: Mapping[str, Sequence[Subnet] | GovcloudError]) -> dict[s
     for site, answer in answers.items():
         if isinstance(answer, GovcloudError):
             what = Text(
-                f"without an answer its addresses are not known: {answer.what.en}",
-                f"没有应答则无法得知其地址：{answer.what.zh}",
+                f"cannot read the site's subnets: {answer.what.en}",
+                f"无法读取该数据中心的子网：{answer.what.zh}",
             )
             fix = Text(
-                "put the address ledger's copy back beside the topology, or wait for the site",
+                "restore the address ledger next to the topology, or wait until the site is reachable",
                 "请恢复拓扑旁的地址台账副本，或等待该数据中心恢复",
             )
-            raise GateRefused(what, where=site, fix=fix) from answer
+            raise GateRefused(what, code="site-subnets-unreadable", where=site, fix=fix) from answer
     return {site: answer for site, answer in answers.items() if not isinstance(answer, GovcloudError)}
 
 
 def standing(shards: Iterable[Shard], seen: Mapping[str, Sequence[Subnet]]) -> Iterator[Standing]:
-    """Yield what stands of the tenant zones of these shards."""
+    """Yield the deployed subnets of these shards' tenant zones."""
     for shard in shards:
         nets = shard.typed.zones if isinstance(shard.typed, FoundationInputs) else shard.typed.nets
         for net in nets:
@@ -97,7 +97,7 @@ def standing(shards: Iterable[Shard], seen: Mapping[str, Sequence[Subnet]]) -> I
 
 
 def read_back(cloud: Cloud, found: Sequence[Standing]) -> AddressPlan:
-    """Return the plan under the ledger that gave these subnets; GateRefused where there is no such ledger."""
+    """Return the address plan that reproduces these subnets. Raises GateRefused if no ledger can produce them."""
     sites: dict[str, int] = {}
     departments: dict[str, int] = {}
     for one in found:
@@ -114,20 +114,20 @@ def read_back(cloud: Cloud, found: Sequence[Standing]) -> AddressPlan:
 
 
 def _numbers(zone: Zone, cidr: IPv4Network) -> tuple[int, int]:
-    """Return the block of the site and the slot in it that a subnet of a zone holds."""
+    """Return the site's block number and the slot within that block for a subnet of a zone."""
     place = int(cidr.network_address) - int(zone.addresses.network_address) >> 32 - zone.subnet_prefix
     bits = zone.subnet_prefix - zone.addresses.prefixlen - SITE_BITS
     return place >> bits, place & (1 << bits) - 1
 
 
 def refuse_misfits(plan: AddressPlan, found: Iterable[Standing]) -> None:
-    """Raise GateRefused when a subnet stands elsewhere than the plan has it: then it is another file, or its ledger."""
+    """Raise GateRefused if a deployed subnet differs from the plan, which indicates the wrong topology or ledger."""
     for one in found:
         of = plan.subnet(one.zone, one.site, one.department) if one.department else plan.zone_subnet(one.zone, one.site)
         if of != one.cidr:
             raise _unfit(
                 Text(
-                    f"{one.name} stands at {one.site} as {one.cidr} and is planned as {of}",
+                    f"subnet {one.name} at {one.site} is {one.cidr} but is planned as {of}",
                     f"{one.name} 在 {one.site} 为 {one.cidr}，而规划为 {of}",
                 )
             )
@@ -135,8 +135,8 @@ def refuse_misfits(plan: AddressPlan, found: Iterable[Standing]) -> None:
 
 def _unfit(why: Text) -> GateRefused:
     what = Text(
-        f"the topology and its address ledger are not those that the city was built from: {why.en}",
+        f"the topology and its address ledger do not match the deployed cloud: {why.en}",
         f"拓扑及其地址台账与建设该云时所用的不一致：{why.zh}",
     )
-    fix = Text("put both back from the same copy", "请用同一份副本恢复两者")
-    return GateRefused(what, fix=fix)
+    fix = Text("restore both files from the same backup", "请从同一份备份恢复这两个文件")
+    return GateRefused(what, code="ledger-deployment-mismatch", fix=fix)

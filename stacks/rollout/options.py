@@ -1,4 +1,4 @@
-"""What the user asked of a plan or a deployment."""
+"""Command-line options of a plan or a deployment."""
 
 from __future__ import annotations
 
@@ -7,7 +7,10 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class RunOptions:
-    """`sites` empty means all; `allowed` are the URNs and stack names whose loss the user has named."""
+    """The user's options for a plan, deploy or destroy.
+
+    Empty `sites` means all sites. `replace` and `delete` hold the URNs and stack names that may be destroyed.
+    """
 
     sites: tuple[str, ...] = ()
     engine: str = "auto"

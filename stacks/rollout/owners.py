@@ -1,4 +1,4 @@
-"""Whose an object at a site is: today's mark `govcloud <stack>`, and what versions before it left."""
+"""Determines the owner of an OpenStack object from its mark, `govcloud <stack>`, or from a legacy mark."""
 
 from __future__ import annotations
 
@@ -15,15 +15,17 @@ from stacks.names import owner_mark
 ALWAYS_MARKED = frozenset(
     {"openstack:identity/project:Project", "openstack:identity/groupV3:GroupV3", "openstack:identity/user:User"}
 )
-"""The types that every version has marked: one of them without a mark is not ours."""
+"""The types that every govcloud version marks. An unmarked object of such a type is not ours."""
 FLOATING_ADDRESS = "openstack:networking/floatingIp:FloatingIp"
-"""Has no name: what is written into it ends with that of its server, and was no more than that before."""
+"""A floating IP has no name. Its description ends with its server's name; a legacy one holds only that name."""
 
 
 class Claim(StrEnum):
+    """Who owns an object, from the point of view of one stack."""
+
     OWN = "own"
     OLDER = "older"
-    """as a version before left it; the next deploy marks it in place"""
+    """Created by an earlier govcloud version. The next deploy adds the current mark in place."""
     OTHERS = "others"
     NOBODYS = "nobody's"
 
@@ -34,7 +36,7 @@ class Claim(StrEnum):
 
 @dataclass(frozen=True)
 class Question:
-    """`told` are the words written into an object, asked about for a stack's resource of a type and name."""
+    """The input of an ownership check: an object's mark split into words, and the stack resource it may belong to."""
 
     type: str
     told: Sequence[str]
@@ -48,7 +50,7 @@ class Question:
 
 @dataclass(frozen=True)
 class Row:
-    """The first row that holds decides; `id` and `reason` name it in tests."""
+    """A rule that determines ownership. The first matching rule applies; `id` and `reason` identify it in tests."""
 
     id: str
     reason: str
@@ -58,38 +60,38 @@ class Row:
 
 ROWS = (
     Row("own", "its mark names the stack", Claim.OWN, lambda q: q.told[:2] == [MARK, q.stack]),
-    Row("older", "versions before wrote the cloud's name", Claim.OLDER, lambda q: q.told[:2] == [MARK, q.cloud]),
-    Row("others", "its mark names another", Claim.OTHERS, lambda q: q.told[:1] == [MARK] and len(q.told) > 1),
+    Row("older", "a legacy mark names the cloud", Claim.OLDER, lambda q: q.told[:2] == [MARK, q.cloud]),
+    Row("others", "its mark names another owner", Claim.OTHERS, lambda q: q.told[:1] == [MARK] and len(q.told) > 1),
     Row(
         "older-address",
-        "versions before wrote the server's name into its address",
+        "a legacy floating IP is described by its server's name",
         Claim.OLDER,
         lambda q: q.type == FLOATING_ADDRESS and q.told == [q.name],
     ),
     Row(
         "unmarked",
-        "versions before left this type unmarked",
+        "earlier versions did not mark this type",
         Claim.OLDER,
         lambda q: not q.told and q.type not in ALWAYS_MARKED,
     ),
-    Row("nobodys", "nothing says whose it is", Claim.NOBODYS, lambda _: True),
+    Row("nobodys", "it has no ownership mark", Claim.NOBODYS, lambda _: True),
 )
 
 
 def claim(type_: str, told: str, stack: str, name: str = "") -> Claim:
-    """Return whose an object of a type is that says `told`, seen from the stack that would make it."""
+    """Return who owns an object with this type and mark, from the point of view of the stack that would create it."""
     question = Question(type_, told.split(), stack, name)
     return next(row.claim for row in ROWS if row.holds(question))
 
 
 def owner(told: str) -> str:
-    """Return the stack or the cloud that a mark names, "" where there is no mark."""
+    """Return the stack or cloud that a mark names, or "" if the text is not a mark."""
     mark, _, whose = told.partition(" ")
     return whose.split()[0] if mark == MARK and whose.strip() else ""
 
 
 def told_by(shown: Mapping[str, Any]) -> str:
-    """Return what an object says of its owner; a project's tags say it where somebody has rewritten the rest."""
+    """Return an object's ownership mark from its metadata or description, or from its tags if both were edited."""
     description, tags = str(shown.get("description") or ""), shown.get("tags") or ()
     maps = (shown.get(key) for key in ("allMetadata", "metadata", "properties"))
     marks = [str(held[MARK]) for held in maps if isinstance(held, Mapping) and held.get(MARK)]
@@ -99,9 +101,9 @@ def told_by(shown: Mapping[str, Any]) -> str:
 
 
 def choose(stack: str, type_: str, name: str, found: Sequence[Found]) -> Found | None:
-    """Return which of the objects that stand in the place of a stack's resource is its own, None for none.
+    """Return the object in `found` that belongs to the stack's resource, or None if nothing was found.
 
-    One with today's mark comes before older ones. Raises Broken when several could be it, or it is another's.
+    A current mark takes precedence over a legacy one. Raises Broken if several match or all belong to other owners.
     """
     if type_ == FLOATING_ADDRESS:
         found = [one for one in found if told_by(one.outputs).split()[-1:] == [name]]
@@ -109,8 +111,8 @@ def choose(stack: str, type_: str, name: str, found: Sequence[Found]) -> Found |
     ours = [one for held, one in claims if held is Claim.OWN] or [one for held, one in claims if held is Claim.OLDER]
     if len(ours) > 1:
         ids = ", ".join(sorted(one.id for one in ours))
-        raise Broken(f"several could be it: {ids}; give the right one the description '{owner_mark(stack)}'")
+        raise Broken(f"several objects match: {ids}; set the description of the right one to '{owner_mark(stack)}'")
     if found and not ours:
         whose = owner(told_by(found[0].outputs))
-        raise Broken(f"{found[0].id} has its name and is {f'of {whose}' if whose else 'of an unknown owner'}")
+        raise Broken(f"{found[0].id} has the same name but belongs to {whose or 'an unknown owner'}")
     return ours[0] if ours else None

@@ -1,4 +1,4 @@
-"""Bars stacks that this machine has no state of and whose place at a site is held: nothing is made beside them."""
+"""Blocks stacks that have no local state but whose names are in use at a site, to avoid creating duplicates."""
 
 from __future__ import annotations
 
@@ -19,29 +19,29 @@ MOST_NAMED = 5
 
 @dataclass(frozen=True)
 class Unrecorded:
-    """The stacks that have no record here, and what their sites say of them."""
+    """The stacks that have no local record, with each site's response on whether their names are in use."""
 
     shards: tuple[Shard, ...]
     answers: Mapping[str, SiteClaims | GovcloudError]
 
     @property
     def silent(self) -> dict[str, GovcloudError]:
-        """Why nothing is known, by stack."""
+        """The error for each stack whose site could not be queried."""
         return {s.stack: answer for s in self.shards if isinstance(answer := self.answers[s.site], GovcloudError)}
 
     @property
     def standing(self) -> tuple[Shard, ...]:
-        """Those that stand at their sites."""
+        """The shards that are already deployed at their sites."""
         return tuple(shard for shard, holder in self.held if holder.ours)
 
     @property
     def held(self) -> tuple[tuple[Shard, Holder], ...]:
-        """Those whose place is held, and by what."""
+        """The shards whose name is in use, each with the object that uses it."""
         seen = ((shard, self.answers[shard.site]) for shard in self.shards)
         return tuple((s, a.holders[s.stack]) for s, a in seen if isinstance(a, SiteClaims) and s.stack in a.holders)
 
     def marked(self, site: str) -> int:
-        """Return how many objects of the cloud were seen at a site."""
+        """Return the number of this cloud's objects that were found at a site."""
         answer = self.answers[site]
         return answer.marked if isinstance(answer, SiteClaims) else 0
 
@@ -49,15 +49,16 @@ class Unrecorded:
 def find_unrecorded(
     workspace: Workspace, records: Mapping[str, Record], sites: Collection[str], read: ReadClaims
 ) -> Unrecorded:
-    """Ask the sites about the stacks that have no record here; no call where all have one."""
+    """Query the sites about the stacks that have no local record. Makes no call if every stack has one."""
     new = tuple(shard for shard in workspace.shards if shard.site in sites and shard.stack not in records)
     return Unrecorded(new, read(workspace.entries(dict.fromkeys(shard.site for shard in new)), new) if new else {})
 
 
 def barred(workspace: Workspace, records: Mapping[str, Record], new: Unrecorded) -> dict[str, GovcloudError]:
-    """Return, by stack, why those without a record may not be built.
+    """Return the error for each stack without a local record that must not be built.
 
-    They stand there already, something else has their name, the site could not tell, or so it is with what they need.
+    A stack is blocked if it is already deployed, another owner uses its name, its site could not be queried, or a stack
+    it depends on is blocked.
     """
     found = new.silent
     if new.standing:
@@ -70,23 +71,23 @@ def barred(workspace: Workspace, records: Mapping[str, Record], new: Unrecorded)
 
 
 def state_missing(workspace: Workspace, what: Text) -> StateMissing:
-    """Return a refusal with the two ways to the state that is missing here."""
+    """Return a StateMissing error that explains the two ways to obtain the state."""
     recover = f"govcloud state recover {workspace.source}"
     fix = Text(
-        f"set GOVCLOUD_HOME to the state of the machine that built it, or rebuild it from what stands: {recover}",
+        f"set GOVCLOUD_HOME to the state directory of the machine that deployed it, or rebuild the state: {recover}",
         f"请把 GOVCLOUD_HOME 指向建设它的机器上的状态，或依据现网重建状态：{recover}",
     )
-    return StateMissing(what, where=str(workspace.home.folder), fix=fix)
+    return StateMissing(what, code="state-missing", where=str(workspace.home.folder), fix=fix)
 
 
 def stands_unknown(workspace: Workspace, departments: Mapping[str, int]) -> StateMissing | None:
-    """Return the refusal for sites (name -> number) where departments stand that have no state here, None for none."""
+    """Return an error if any site has deployed departments without local state, given their count per site."""
     there = {site: count for site, count in departments.items() if count}
     if not there:
         return None
     en, zh = (mark.join(f"{site} ({count})" for site, count in there.items()) for mark in (", ", "、"))
     what = Text(
-        f"departments of {workspace.cloud.name} stand that this machine has no state of: {en}",
+        f"{workspace.cloud.name} has deployed departments for which this machine has no state: {en}",
         f"{workspace.cloud.name} 有部门已经建成，而本机没有其状态：{zh}",
     )
     return state_missing(workspace, what)
@@ -97,17 +98,20 @@ def _city(cloud: str, new: Unrecorded) -> Text:
     en = ", ".join(f"{site} ({count} objects marked)" for site, count in counts.items())
     zh = "、".join(f"{site}（已标记 {count} 个对象）" for site, count in counts.items())
     return Text(
-        f"the city {cloud} stands at {en}, this machine has no state of it", f"{cloud} 已建于 {zh}，本机没有其状态"
+        f"the cloud {cloud} is deployed at {en}, but this machine has no state for it",
+        f"{cloud} 已部署于 {zh}，但本机没有其状态",
     )
 
 
 def _stacks(standing: Sequence[Shard]) -> Text:
     some = _some([shard.stack for shard in standing])
-    return Text(f"built already, this machine has no state of it: {some.en}", f"已经建成，本机没有其状态：{some.zh}")
+    return Text(
+        f"already deployed, but this machine has no state for: {some.en}", f"已经部署，但本机没有其状态：{some.zh}"
+    )
 
 
 def _taken(held: Sequence[tuple[Shard, Holder]]) -> dict[str, GovcloudError]:
-    """Return why stacks whose name something else has are not built: one failure for all of one owner at a site."""
+    """Return the error for each stack whose name another owner uses. Stacks share one error per site and owner."""
 
     def alike(pair: tuple[Shard, Holder]) -> tuple[str, str, str]:
         shard, holder = pair
@@ -123,13 +127,15 @@ def _taken(held: Sequence[tuple[Shard, Holder]]) -> dict[str, GovcloudError]:
 
 def _refusal(where: str, type_: str, names: Sequence[str], whose: str) -> GateRefused:
     some, kind = _some(names), Text("project", "项目") if type_ == PROJECT else Text("network", "网络")
-    of = Text(f"of {whose}", f"属于 {whose}") if whose else Text("of an unknown owner", "归属不明")
+    of = Text(f"owned by {whose}", f"属于 {whose}") if whose else Text("owner unknown", "归属不明")
     what = Text(
-        f"the name is taken, nothing is made or adopted: {kind.en} {some.en}, {of.en}",
+        f"the name is already in use, so nothing was created or adopted: {kind.en} {some.en}, {of.en}",
         f"名称已被占用，未新建也未接管：{kind.zh} {some.zh}，{of.zh}",
     )
-    fix = Text("give yours another name, or rename what is there", "请改用其他名称，或重命名现有对象")
-    return GateRefused(what, where=where, fix=fix)
+    fix = Text(
+        "use another name in the topology, or rename the existing object", "请在拓扑中改用其他名称，或重命名现有对象"
+    )
+    return GateRefused(what, code="resource-name-taken", where=where, fix=fix)
 
 
 def _some(names: Sequence[str]) -> Text:

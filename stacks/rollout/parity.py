@@ -1,4 +1,4 @@
-"""Department parity: what each site must have alike, what it has, and the rows where they differ."""
+"""Checks that every site has the departments, quotas, roles, groups, flavors and images that the topology declares."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from stacks.shards import Shard
 
 
 class Aspect(StrEnum):
+    """The category of a difference between a site and the topology."""
+
     DEPARTMENT = "department"
     QUOTA = "quota"
     ACCESS = "access"
@@ -23,7 +25,7 @@ class Aspect(StrEnum):
 class DepartmentSummary:
     """A department at one site; `access` holds (identity group, role) pairs.
 
-    `quota` is keyed by the fields of stacks.inputs.Quota; a site that cannot tell one leaves it out.
+    `quota` is keyed by the fields of stacks.inputs.Quota. A quota that the site does not report is omitted.
     """
 
     quota: Mapping[str, int]
@@ -32,7 +34,7 @@ class DepartmentSummary:
 
 @dataclass(frozen=True)
 class SiteSummary:
-    """What departments meet at one site; flavors map a name to (virtual CPUs, GiB of memory, GiB of disk)."""
+    """The departments and shared resources at one site. `flavors` maps a name to (vCPUs, GiB of RAM, GiB of disk)."""
 
     departments: Mapping[str, DepartmentSummary]
     groups: frozenset[str]
@@ -42,7 +44,10 @@ class SiteSummary:
 
 @dataclass(frozen=True)
 class Difference:
-    """`expected` is empty for a thing that is there by hand, `actual` is empty for one that is missing."""
+    """A difference between a site and the topology.
+
+    `expected` is empty for an undeclared item; `actual` is empty for a missing one.
+    """
 
     site: str
     aspect: Aspect
@@ -66,7 +71,7 @@ def expected_summary(shards: tuple[Shard, ...], site: str) -> SiteSummary:
 
 
 def compare(site: str, expected: SiteSummary, actual: SiteSummary) -> tuple[Difference, ...]:
-    """Return every difference at a site; what the site has beside govcloud's own names is none of our business."""
+    """Return every difference at a site. Groups, flavors and images that govcloud does not manage are ignored."""
     return (
         *_departments(site, expected, actual),
         *_missing(site, Aspect.GROUP, expected.groups, actual.groups),

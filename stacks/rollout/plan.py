@@ -1,4 +1,4 @@
-"""What a deployment would do, decided from shards, records and previews alone."""
+"""The plan of a deployment, derived only from shards, build records and previews."""
 
 from __future__ import annotations
 
@@ -21,20 +21,20 @@ PROJECT_TYPE = "openstack:identity/project:Project"
 
 
 class Standing(StrEnum):
-    """How a stack stands against the topology, before any site is asked."""
+    """The status of a stack relative to the topology, determined without querying any site."""
 
     UNCHANGED = "unchanged"
     NEW = "new"
     CHANGED = "changed"
     UNFINISHED = "unfinished"
-    """the last run of this stack was cut short or failed"""
+    """The last run of this stack was interrupted or failed."""
     GONE = "gone"
-    """built once, no longer in the topology"""
+    """Deployed, but no longer in the topology."""
 
 
 @dataclass(frozen=True)
 class Loss:
-    """Something that a plan would destroy; `ask` is the option that allows it, empty when it needs none."""
+    """A resource that a plan would destroy. `required_option` allows it, and is empty if no option is needed."""
 
     stack: str
     change: Change
@@ -44,9 +44,9 @@ class Loss:
 
 @dataclass(frozen=True)
 class StackPlan:
-    """What would happen to one stack; `trouble` when that could not be learned.
+    """The planned changes of one stack. `error` is set if planning failed.
 
-    `stillborn` are URNs of objects that an interrupted run left unusable: nothing can be lost with them.
+    `unusable_urns` are resources that an interrupted run left unusable; replacing them loses no data.
     """
 
     stack: str
@@ -63,20 +63,20 @@ class StackPlan:
 
     @property
     def moves(self) -> bool:
-        """Whether something at the site would be made, changed or destroyed."""
+        """Whether any OpenStack resource would be created, changed or destroyed."""
         return any(self.counts[op] for op in ACTS)
 
     @property
     def acts(self) -> bool:
-        """Whether running this stack could touch anything."""
+        """Whether the stack must be run, because it is new, changed, unfinished or removed."""
         return self.standing is not Standing.UNCHANGED
 
 
 @dataclass(frozen=True)
 class PlanReport:
-    """The plan of a whole cloud; `digest` is that of the topology's files when it was made.
+    """The plan of a whole cloud.
 
-    `touched` are the servers that stand and that something happens to.
+    `digest` is the hash of the topology files at planning time. `affected_servers` lists effects on existing servers.
     """
 
     cloud: str
@@ -88,7 +88,7 @@ class PlanReport:
 
     @property
     def impossible(self) -> tuple[Touched, ...]:
-        """Return what no cloud can do."""
+        """The planned server changes that OpenStack cannot make."""
         return tuple(one for one in self.touched if one.row.effect is Effect.REFUSED)
 
     @property
@@ -105,24 +105,24 @@ class PlanReport:
 
     @property
     def stateless(self) -> StateMissing | None:
-        """The refusal when stacks stand at their sites and this machine has no state of them."""
+        """The error for deployed stacks that have no local state, if there are any."""
         return next((s.trouble for s in self.stacks if isinstance(s.trouble, StateMissing)), None)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """One failure per site and cause, and the refusals."""
+        """One error per site and cause, followed by the reasons for refusing the plan."""
         told = tuple(distinct((stack.site, stack.trouble) for stack in self.stacks if stack.trouble))
         return (*told, *refusals(self))
 
     @property
     def exit_code(self) -> int:
-        """4 when something cannot be, would be lost unnamed or stands without a state here, else the worst trouble."""
+        """4 for an impossible change, unapproved data loss or missing state; otherwise the highest error code."""
         if self.impossible or self.refused or self.stateless:
             return GateRefused.exit_code
         return max((stack.trouble.exit_code for stack in self.stacks if stack.trouble), default=0)
 
     def counts(self, site: str) -> Counter[Op]:
-        """Return operations of a site by kind; without those that change nothing."""
+        """Return the number of operations of each kind on the OpenStack resources of a site."""
         return sum((s.counts for s in self.stacks if s.site == site), Counter[Op]())
 
     def document(self) -> dict[str, Any]:
@@ -160,12 +160,12 @@ def _loss_document(loss: Loss) -> dict[str, Any]:
 
 
 def is_object(type_: str) -> bool:
-    """Return whether a resource of this type is something at a site, and not a part of the program's structure."""
+    """Return whether a resource type is an OpenStack object, as opposed to a Pulumi provider or component."""
     return type_.partition(":")[0] not in {"pulumi", "govcloud"}
 
 
 def standing(shard: Shard, record: Record | None, program: str, needs: str) -> Standing:
-    """Return how a shard stands; `needs` is a hash of the outputs it would be built on."""
+    """Return the status of a shard's stack. `needs` is the hash of the outputs that it depends on."""
     if record is None:
         return Standing.NEW
     if record.result is not Result.DONE:
@@ -175,14 +175,14 @@ def standing(shard: Shard, record: Record | None, program: str, needs: str) -> S
 
 
 def needs_hash(shard: Shard, records: Mapping[str, Record]) -> str:
-    """Return a hash of the outputs that a shard stands on, as the records know them."""
+    """Return a hash of the recorded outputs of the stacks that a shard depends on."""
     return "|".join(records[stack].outputs if stack in records else "" for stack in shard.needs)
 
 
 def losses(
     stack: StackPlan, stateful: Callable[[str], bool], replace: frozenset[str], delete: frozenset[str]
 ) -> Iterable[Loss]:
-    """Yield everything a stack's plan destroys; what holds data and was not named carries the option to name it."""
+    """Yield every resource that a stack's plan destroys, with the option still required if it holds data."""
     doomed = [c for c in stack.changes if c.op in {Op.DELETE, Op.REPLACE}]
     projects = {c.urn for c in doomed if c.type == PROJECT_TYPE}
     whole = stack.standing is Standing.GONE and (stack.stack in delete or bool(projects & delete))
@@ -198,7 +198,7 @@ def losses(
 
 
 def refusals(report: PlanReport) -> Iterator[GateRefused]:
-    """Yield why a plan must not be carried out: first what cannot be done at all."""
+    """Yield the reasons why a plan must not be applied, impossible changes first."""
     if moved := [one for one in report.impossible if one.row.field == "address"]:
         yield _moved(moved)
     for one in (one for one in report.impossible if one not in moved):
@@ -206,12 +206,14 @@ def refusals(report: PlanReport) -> Iterator[GateRefused]:
         has, wanted = getattr(one.was, field), getattr(one.wanted, field)
         yield GateRefused(
             Text(
-                f"{names}: {field} cannot go from {has} to {wanted}, a disk in use never shrinks; nothing was touched",
+                f"{names}: cannot reduce {field} from {has} to {wanted}: a disk in use cannot shrink; nothing was"
+                " changed",
                 f"{names}：{field} 无法从 {has} 改为 {wanted}：使用中的磁盘不能缩小；未做任何修改",
             ),
+            code="disk-shrink-refused",
             where=one.owner,
             fix=Text(
-                f"write {field}: {has} or more; for less, place further servers under a new service and move the data",
+                f"set {field} to {has} or more; for a smaller disk, declare a new service and migrate the data to it",
                 f"请写 {field}: {has} 或更大；如需更小，请用新服务部署服务器并迁移数据",
             ),
         )
@@ -223,26 +225,28 @@ def _moved(moved: list[Touched]) -> GateRefused:
     listed = ", ".join(f"{one.servers[0].name} {one.was.address} -> {one.wanted.address}" for one in moved)
     return GateRefused(
         Text(
-            f"running servers would get other addresses: {listed}; nothing was touched",
+            f"the addresses of running servers would change: {listed}; nothing was changed",
             f"运行中的服务器将改变地址：{listed}；未做任何修改",
         ),
+        code="server-address-change",
         fix=Text(
-            "restore the address ledger, or write their present addresses under its `servers` (docs/addresses.md)",
+            "restore the address ledger, or add the current addresses under its `servers` key (docs/addresses.md)",
             "请恢复地址台账，或在台账的 `servers` 下写入其现有地址（docs/addresses.md）",
         ),
     )
 
 
 def _unnamed(report: PlanReport) -> GateRefused:
-    """Return the refusal that lists the exact options to pass."""
+    """Return the error for unapproved data loss, listing the exact options that allow it."""
     options = list(dict.fromkeys(loss.ask for loss in report.refused))
     count = len(report.refused)
     listed = "\n     ".join(options)
     return GateRefused(
         Text(
-            f"the plan would destroy {count} thing(s) that hold data and were not named; nothing was touched",
-            f"计划将销毁 {count} 个未点名的有状态资源；未做任何修改",
+            f"the plan would destroy {count} stateful resource(s) without explicit permission; nothing was changed",
+            f"计划将销毁 {count} 个未经明确允许的有状态资源；未做任何修改",
         ),
+        code="data-loss-not-allowed",
         where=report.cloud,
-        fix=Text(f"if that is meant, add:\n     {listed}", f"如确需如此，请加上：\n     {listed}"),
+        fix=Text(f"if this is intended, add:\n     {listed}", f"如确需如此，请加上：\n     {listed}"),
     )

@@ -1,4 +1,4 @@
-"""Which ports a plan opens and closes on servers that stand."""
+"""Determines which firewall ports a plan opens and closes on existing servers."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from stacks.rollout.effects import Effect, Judged, Row, Server, Size, Touched
 
 RULE = "openstack:networking/secGroupRule:SecGroupRule"
 NAME = re.compile(r"(?P<group>.+)-(?P<protocol>tcp|udp|icmp)-(?P<port>\d+|all)-(?P<source>any|[\d._]+)")
-"""How stacks/network.py names a rule; one that is deleted has no inputs in the plan."""
+"""Parses a rule name from stacks/network.py. The name is used because a deleted rule has no inputs in the plan."""
 EFFECTS = {
     Op.CREATE: ("open", Effect.OPENS, Text("opened: {} from {}", "开放 {}，来源 {}")),
     Op.DELETE: ("close", Effect.CLOSES, Text("closed: {} from {}", "关闭 {}，来源 {}")),
@@ -21,7 +21,7 @@ EFFECTS = {
 
 
 class Whom(NamedTuple):
-    """The servers of a group; `service` is empty for an application, and `servers` for all of a site."""
+    """The servers in a security group. `service` is empty for an application; `servers` is empty for a whole site."""
 
     owner: str
     service: str
@@ -33,7 +33,7 @@ def is_rule(change: Change) -> bool:
 
 
 def ports(departments: Iterable[Judged], foundations: Mapping[str, Sequence[Change]]) -> Iterator[Touched]:
-    """Yield what opens and closes for whom, over all sites; `foundations` are the changes of those built, by site."""
+    """Yield the opened and closed ports per owner, across sites. `foundations` holds foundation changes by site."""
     found: dict[tuple[str, str, Op], tuple[dict[Server, None], dict[str, dict[str, None]]]] = {}
     for change, rule, whom in _rules(departments, foundations):
         servers, sources = found.setdefault((whom.owner, whom.service, change.op), ({}, {}))

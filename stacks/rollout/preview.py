@@ -1,4 +1,4 @@
-"""Makes the plan: which stacks changed, and what the engine says it would do to those."""
+"""Creates the plan: finds the stacks that changed and previews each with its engine."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 Engines = Callable[[Record | None], Engine]
 Worlds = Callable[[Mapping[str, str], str], "Mapping[str, SiteWorld | GovcloudError]"]
-"""Reads what sites have of a cloud."""
+"""Reads a cloud's resources from each site."""
 Requests = Callable[[], Mapping[str, int]]
 """Returns the HTTP requests sent to each site so far."""
 
@@ -45,7 +45,7 @@ def _uncounted() -> Mapping[str, int]:
 
 @dataclass(frozen=True)
 class Backends:
-    """What planning and building reach the world with."""
+    """The engines and site readers through which planning and building access OpenStack."""
 
     engines: Engines
     reach: Reach
@@ -55,9 +55,9 @@ class Backends:
 
 
 def make_plan(workspace: Workspace, options: RunOptions, backends: Backends, stop: Event) -> PlanReport:
-    """Return the plan; asks no site and opens no state where nothing changed, unless a refresh is wished.
+    """Return the plan. Unchanged stacks cause no API call or state read unless a refresh is requested.
 
-    A stack that stands at its site and has no state here is planned as trouble, never as something to make.
+    A deployed stack that has no local state is planned as an error, never as a new stack.
     """
     refuse_shared_keystone(workspace.entries(workspace.cloud.sites))
     require_images(workspace.cloud, workspace.images, workspace.folder)
@@ -105,7 +105,7 @@ class _Previews:
 
 
 def deletions(resources: list[Mapping[str, str]]) -> list[Change]:
-    """Return the deletion of every real object among the resources of a stack, last made first."""
+    """Return a deletion for every OpenStack resource of a stack, in reverse order of creation."""
     real = [r for r in resources if r.get("id") and not r["type"].startswith(PROVIDER_PREFIX) and not r.get("external")]
     return [Change(Op.DELETE, r["urn"], r["type"], r["id"]) for r in reversed(real)]
 
@@ -113,7 +113,7 @@ def deletions(resources: list[Mapping[str, str]]) -> list[Change]:
 def _touched(
     stacks: Sequence[StackPlan], workspace: Workspace, held: Callable[[str], Sequence[Mapping[str, Any]]]
 ) -> Iterator[Touched]:
-    """Yield what happens to servers that stand; `held` are the resources of a stack, read only where it matters."""
+    """Yield the effects on existing servers. `held` reads a stack's resources and is called only when needed."""
     disks = cache(lambda stack: disks_of(held(stack)))
     built = [plan for plan in stacks if plan.standing not in {Standing.NEW, Standing.GONE}]
 

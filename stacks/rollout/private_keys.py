@@ -1,4 +1,7 @@
-"""Private keys of servers: Nova tells one once, so a lost state loses it; an operator's own can take its place."""
+"""Restores SSH private keys during state recovery.
+
+Nova returns a private key only once, so it is lost with the state. An operator's key can replace it.
+"""
 
 from __future__ import annotations
 
@@ -19,24 +22,25 @@ KEYGEN_SECONDS = 20
 
 @dataclass(frozen=True)
 class PrivateKey:
-    """A key as its file has it; `public` is its other half, type and data."""
+    """An SSH private key. `text` is the file's content; `public` is the public key's type and data."""
 
     public: str
     text: str = field(repr=False)
 
 
 def read_key(path: Path) -> PrivateKey:
-    """Return the private key in a file. Raises InputInvalid when it is none, or is sealed by a passphrase."""
+    """Return the private key in a file. Raises InputInvalid if it is invalid or protected by a passphrase."""
     text = path.read_text(encoding="ascii", errors="replace")
     words = ["ssh-keygen", "-y", "-P", "", "-f", str(path.absolute())]
     shown = subprocess.run(words, capture_output=True, text=True, timeout=KEYGEN_SECONDS, check=False)
     if shown.returncode:
         reason = " ".join(shown.stderr.split())[:200]
-        what = Text(f"no private key that can be used: {reason}", f"不是可用的私钥：{reason}")
+        what = Text(f"not a usable private key: {reason}", f"不是可用的私钥：{reason}")
         fix = Text(
-            "give a file that `ssh -i` takes without a passphrase", "请提供 `ssh -i` 可直接使用、不带口令的私钥文件"
+            "provide a file that `ssh -i` accepts without a passphrase",
+            "请提供 `ssh -i` 可直接使用、不带口令的私钥文件",
         )
-        raise InputInvalid(what, where=str(path), fix=fix)
+        raise InputInvalid(what, code="private-key-unusable", where=str(path), fix=fix)
     return PrivateKey(_bare(shown.stdout), text)
 
 
@@ -46,9 +50,10 @@ def _bare(public: str) -> str:
 
 
 def recalling(keys: Sequence[PrivateKey]) -> Recall:
-    """Return what gives key pairs their private halves back; where none is among the keys, the pair becomes the first.
+    """Return a callback that restores each key pair's private key from `keys`.
 
-    Servers that exist let in who they let in before; those made later take the new pair.
+    If no key matches, the pair is replaced by the first key. Existing servers keep their authorized keys; only servers
+    created later use the new pair.
     """
 
     def recall(type_: str, outputs: Properties) -> Recalled:
@@ -64,5 +69,5 @@ def recalling(keys: Sequence[PrivateKey]) -> Recall:
 
 
 def lacks_key(resources: Iterable[Mapping[str, Any]]) -> bool:
-    """Return whether a stack has a key pair whose private half is lost."""
+    """Return whether a stack has a key pair whose private key is lost."""
     return any(r["type"] == KEYPAIR and not (r.get("outputs") or {}).get("privateKey") for r in resources)

@@ -1,4 +1,4 @@
-"""How far a run is, per site: counted from engine events, read by whoever shows it."""
+"""Counts the progress of a run per site from engine events, for display."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _QUIET = {Op.SAME, Op.READ}
 
 @dataclass(frozen=True)
 class Tally:
-    """Operations at one site; `total` is 0 when unknown, `stacks` counts finished shards of `all_stacks`."""
+    """Operation counts at one site. `total` is 0 if unknown; `stacks` of `all_stacks` stacks have finished."""
 
     total: int = 0
     done: int = 0
@@ -28,14 +28,14 @@ class Tally:
         return (self.done + self.failed) / seconds if seconds > 0 else 0.0
 
     def time_left(self, seconds: float) -> float | None:
-        """Return the seconds that the rest will take at the rate so far, None when nothing can be said."""
+        """Return the estimated remaining seconds at the average rate so far, or None if there is no estimate."""
         rate = self.rate(seconds)
         left = self.total - self.done - self.failed
         return left / rate if rate > 0 and self.total > 0 and left >= 0 else None
 
 
 class Board:
-    """Tallies of all sites; may be written from several threads and read at any time."""
+    """Thread-safe progress counters for all sites."""
 
     def __init__(self, expected: Mapping[str, tuple[int, int]]) -> None:
         """`expected` gives operations and stacks per site."""

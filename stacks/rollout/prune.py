@@ -1,4 +1,4 @@
-"""Removes what was added by hand inside the cloud's own objects: rules, unused ports, grants, routes, addresses."""
+"""Removes undeclared rules, unused ports, role assignments, routes and addresses from the cloud's own resources."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ def prune(
     terminal: Terminal,
     confirm: Callable[[Text], None] | None,
 ) -> list[Drifted]:
-    """Name the additions, remove them, and return them; without `confirm` they are only named.
+    """List the undeclared resources, remove them, and return them. Without `confirm`, only list them.
 
-    Raises GateRefused when it is not confirmed, and what a site raises that refuses a removal.
+    Raises GateRefused if the removal is not confirmed, or the site's error if a removal fails.
     """
     workspace = open_workspace(source, os.environ, options.sites)
     with alone(workspace.home, "govcloud deploy", terminal.note, needed=bool(confirm)) as (stop, _):
@@ -41,7 +41,7 @@ def prune(
             terminal.note(Text(f"not declared, to be removed: {named}", f"未声明，将被删除：{named}"))
         if found and confirm:
             with asking():
-                confirm(Text(f"remove {len(found)} addition(s)", f"删除 {len(found)} 项未声明的内容"))
+                confirm(Text(f"remove {len(found)} undeclared resource(s)", f"删除 {len(found)} 个未声明的资源"))
             for row, remove in found.items():
                 if isinstance(error := understood(row.site, remove), GovcloudError):
                     error.where = f"{row.site}: {row.what}"
@@ -52,7 +52,10 @@ def prune(
 def _removable(
     workspace: Workspace, backends: Backends, note: Callable[[Text], None]
 ) -> Iterator[tuple[Drifted, Callable[[], object]]]:
-    """Leave out a site with a declared stack that is unrecorded or cut short: its objects would look like additions."""
+    """Yield each removable undeclared resource with the function that removes it.
+
+    A site with an unrecorded or interrupted stack is skipped, because that stack's resources would look undeclared.
+    """
     records = known_stacks(workspace.home)
     ended = {record.stack for record in records.values() if record.result in {Result.DONE, Result.FAILED}}
     unsure = {shard.site for shard in workspace.shards if shard.stack not in ended}
@@ -61,7 +64,7 @@ def _removable(
     for site in workspace.sites:
         world = worlds.get(site)
         if world is None or isinstance(world, GovcloudError):
-            note(Text(f"{site}: not checked for additions this time", f"{site}：本次未检查未声明的内容"))
+            note(Text(f"{site}: skipped the check for undeclared resources", f"{site}：本次未检查未声明的资源"))
             continue
         for thing in additions(workspace, world, held_ids(site, records, backends)):
             if thing.remove:

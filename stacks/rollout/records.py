@@ -1,4 +1,4 @@
-"""What was last built of each stack: lets an unchanged shard be skipped without opening its state."""
+"""Records the last build of each stack, so that an unchanged shard can be skipped without reading its state."""
 
 from __future__ import annotations
 
@@ -15,17 +15,18 @@ from govcloud.home import write_durably
 class Result(StrEnum):
     DONE = "done"
     ACTING = "acting"
-    """written before anything is touched; still there after a kill"""
+    """Written before the first change. It remains if the process is killed."""
     FAILED = "failed"
     UNKNOWN = "unknown"
 
 
 @dataclass(frozen=True)
 class Record:
-    """One stack's last build.
+    """The record of one stack's last build.
 
-    `digest` is the shard's, `program` the version of the code that built it, `outputs` a hash of what it gave,
-    `needs` a hash of the outputs it was built on; `at` is ISO 8601; `generation` is that of the site's cloud.
+    `digest` is the shard's hash and `program` the version of the code that built it. `outputs` is a hash of its outputs
+    and `needs` a hash of the outputs it depended on. `at` is an ISO 8601 time. `generation` identifies the OpenStack
+    installation at the site.
     """
 
     stack: str
@@ -43,20 +44,20 @@ class Record:
 
 
 class Records:
-    """The records of one cloud, a file each."""
+    """Stores the build records of one cloud, one file per stack."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
     def read(self) -> dict[str, Record]:
-        """Return the records by stack; one that cannot be read is left out, so its stack is looked at again."""
+        """Return the records by stack. An unreadable record is omitted, so that its stack is planned again."""
         if not self._folder.is_dir():
             return {}
         found = (_parse(path) for path in sorted(self._folder.glob("*.json")))
         return {record.stack: record for record in found if record}
 
     def begin(self, record: Record) -> None:
-        """Make it durable that the stack is about to be touched."""
+        """Durably record that the stack is about to be changed."""
         self._write(replace(record, result=Result.ACTING))
 
     def finish(self, record: Record) -> None:

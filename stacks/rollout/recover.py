@@ -1,4 +1,4 @@
-"""Rebuilds the state of a cloud from what stands at its sites, for a machine that has none of it."""
+"""Rebuilds a cloud's lost state from the resources deployed at its sites."""
 
 from __future__ import annotations
 
@@ -43,13 +43,13 @@ if TYPE_CHECKING:
     from stacks.rollout.embedded import Embedded
 
 Remember = Callable[[Mapping[str, str]], None]
-"""Told of a stack's service servers, name -> id, before its state counts."""
+"""Called with a stack's service servers (name -> id) before its recovered state is stored."""
 _SERVER = "openstack:compute/instance:Instance"
 
 
 @dataclass(frozen=True)
 class RecoverInputs:
-    """What a recovery uses beside the topology; `keys` are private keys that an operator still has."""
+    """The inputs of a state recovery other than the topology. `keys` are private keys that an operator still has."""
 
     remember: Remember
     keys: Sequence[PrivateKey] = ()
@@ -58,13 +58,14 @@ class RecoverInputs:
 
 
 def recover(source: Path, options: RunOptions, terminal: Terminal, given: RecoverInputs) -> RecoverReport:
-    """Rebuild the state of every stack that stands at the chosen sites and has none here.
+    """Rebuild the state of every stack that is deployed at the selected sites and has no local state.
 
-    Changes nothing there but what only the lost state knew: the passwords of the accounts that build, and with `keys`
-    the key pairs whose private halves are lost.
+    Only secrets that were lost with the state are changed at the sites: the passwords of the build accounts and, if
+    `keys` are given, the key pairs whose private keys are lost.
 
     Raises:
-        GateRefused: another command is at work; nobody confirmed; topology or ledger are not those of what stands.
+        GateRefused: another command is running, the user did not confirm, or the topology or ledger does not match the
+            deployed cloud.
     """
     workspace = open_workspace(source, os.environ, options.sites)
     require_images(workspace.cloud, workspace.images, workspace.folder)
@@ -89,13 +90,13 @@ def recover(source: Path, options: RunOptions, terminal: Terminal, given: Recove
 
 
 def _lost(new: Unrecorded) -> list[Shard]:
-    """Return what stands and has no state here; a foundation also where only its departments were seen."""
+    """Return the deployed shards without local state, including the foundation of any site that has one."""
     sites = {shard.site for shard in new.standing}
     return [s for s in new.shards if s in new.standing or (s.kind == "foundation" and s.site in sites)]
 
 
 def _keyless(workspace: Workspace, records: Mapping[str, Record], backends: Backends) -> list[Shard]:
-    """Return the stacks that are known here and whose servers nobody can enter."""
+    """Return the shards that have local state but no private key for their servers."""
     mine = [(shard, records[shard.stack]) for shard in workspace.shards if shard.stack in records]
     ours = [(shard, record) for shard, record in mine if shard.department and record.engine == EMBEDDED]
     return [shard for shard, record in ours if lacks_key(backends.engines(record).resources(shard.stack))]
@@ -104,20 +105,20 @@ def _keyless(workspace: Workspace, records: Mapping[str, Record], backends: Back
 def _agreed(
     workspace: Workspace, lost: Sequence[Shard], options: RunOptions, terminal: Terminal, given: RecoverInputs
 ) -> Workspace:
-    """Return the cloud under the addresses that it has at its sites, once somebody has agreed to go on."""
+    """Ask for confirmation, restore a missing address ledger, and return the workspace with the deployed addresses."""
     found = check_addresses(workspace, lost, given.subnets)
     accounts = sum(1 for shard in lost if shard.department)
     question = Text(
-        f"{workspace.cloud.name}: rebuild the state of {len(lost)} stacks from what stands. The {accounts} accounts"
-        " that build get new passwords: a machine that has the old state can then build no more. Type yes to go on:",
-        f"{workspace.cloud.name}：将依据现网重建 {len(lost)} 个栈的状态。{accounts} 个建设账号将更换口令："
-        "仍持有旧状态的机器此后无法再建设。输入 yes 继续：",
+        f"{workspace.cloud.name}: rebuild the state of {len(lost)} stacks from the deployed resources. The {accounts}"
+        " build accounts get new passwords, so machines with the old state can no longer deploy. Type yes to continue:",
+        f"{workspace.cloud.name}：将依据现网重建 {len(lost)} 个堆栈的状态。{accounts} 个部署账号将更换口令："
+        "仍持有旧状态的机器此后无法再部署。输入 yes 继续：",
     )
     if not options.yes:
         with asking():
             sure = terminal.confirm(question, "yes")
         if not sure:
-            raise GateRefused(Text("not confirmed; nothing was touched", "未确认；未做任何修改"))
+            raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
     if found is None:
         return workspace
     ledger.write(ledger.path_for(workspace.source), found)
@@ -125,7 +126,7 @@ def _agreed(
 
 
 class _Rebuilding:
-    """Rebuilds stacks one by one; each counts once it is whole."""
+    """Rebuilds the states of stacks. Each state is stored only when it is complete."""
 
     def __init__(
         self, workspace: Workspace, options: RunOptions, backends: Backends, given: RecoverInputs, stop: Event
@@ -166,7 +167,7 @@ class _Rebuilding:
                 self._given.remember({held["inputs"]["name"]: held["id"] for held in of_services})
 
     def _record(self, shard: Shard, outcome: Outcome, planned: Outcome) -> None:
-        """Write down what was rebuilt; where something differs from the topology, the next plan looks at it."""
+        """Record a rebuilt stack. If it differs from the topology, omit the digest so the next plan previews it."""
         same = planned.ok and not any(c.op in ACTS and is_object(c.type) for c in planned.changes)
         with self._lock:
             record = Record(
@@ -187,17 +188,17 @@ class _Rebuilding:
 
 
 def _row(workspace: Workspace, record: Record, backends: Backends) -> StackRow:
-    """Return a stack as it is known now, with what could not be read back."""
+    """Return the summary of a recovered stack, including what could not be recovered."""
     resources = backends.engines(record).resources(record.stack)
-    fix = f"govcloud state recover {workspace.source} --key FILE, with a private key that its servers let in"
-    lost = [f"the private key of its servers was in the lost state alone: {fix}"] if lacks_key(resources) else []
+    fix = f"govcloud state recover {workspace.source} --key FILE, with a private key that its servers accept"
+    lost = [f"the private key of its servers was lost with the state; run {fix}"] if lacks_key(resources) else []
     return row_of(workspace.home, record, lost)
 
 
 def _left(
     workspace: Workspace, known: Mapping[str, Record], backends: Backends, sites: Collection[str]
 ) -> Iterator[Drifted]:
-    """Yield what bears the cloud's mark at these sites and is in no stack."""
+    """Yield the resources at these sites that carry the cloud's mark but belong to no stack."""
     worlds = backends.worlds(workspace.entries(sites), workspace.cloud.name) if sites else {}
     for site, world in worlds.items():
         if isinstance(world, GovcloudError):

@@ -1,4 +1,4 @@
-"""What a recovery came to: the stacks it rebuilt, what it could not, and marked objects that are in no stack."""
+"""The report of a state recovery."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from stacks.rollout.states import StackRow, StatesReport
 
 @dataclass(frozen=True)
 class RecoverReport:
-    """`rows` are the stacks as they are known now, `left` marked objects that no program names; they stay.
+    """The result of `govcloud state recover`.
 
-    `troubles` are failures by site.
+    `rows` are the rebuilt stacks. `unmanaged` are marked resources that belong to no stack; they are left in place.
+    `errors` are failures by site.
     """
 
     cloud: str
@@ -28,7 +29,7 @@ class RecoverReport:
 
     @property
     def exit_code(self) -> int:
-        """130 when stopped; the worst trouble; 1 when something of a stack is lost for good; else 0."""
+        """130 if interrupted, else the highest error code, else 1 if part of a state is unrecoverable, else 0."""
         if self.interrupted:
             return Interrupted.exit_code
         return max((error.exit_code for _, error in self.troubles), default=StatesReport(self.rows).exit_code)
@@ -38,9 +39,10 @@ class RecoverReport:
         found = list(distinct(self.troubles))
         if self.interrupted:
             what = Text(
-                "interrupted; what is rebuilt counts, run again to go on", "已中断；已重建的部分有效，重新执行即可继续"
+                "interrupted; the rebuilt stacks are saved, run the command again to continue",
+                "已中断；已重建的部分已保存，重新执行即可继续",
             )
-            found.append(Interrupted(what, where=self.cloud))
+            found.append(Interrupted(what, code="interrupted", where=self.cloud))
         return tuple(found)
 
     def document(self) -> dict[str, Any]:

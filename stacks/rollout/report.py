@@ -1,4 +1,4 @@
-"""What a run did: per stack, per site, in numbers, and the one exit code it comes to."""
+"""The report of a deploy or destroy: results per stack, totals per site, and the exit code."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from stacks.rollout.run import Ended, Verdict
 
 @dataclass(frozen=True)
 class SiteSum:
-    """One site's part of a run; `unchanged` stacks were not opened; `requests` are HTTP requests, those to plan too."""
+    """The totals of a run at one site. `unchanged` stacks were skipped; `requests` includes planning requests."""
 
     site: str
     done: int
@@ -30,9 +30,10 @@ class SiteSum:
 
 @dataclass(frozen=True)
 class RunReport:
-    """`ended` are the stacks that were to be run, `unchanged` those that were not, as (site, stack).
+    """The result of a deploy or destroy.
 
-    `waiting` are the servers whose turn did not come: they are as they were.
+    `ended` holds the results of the scheduled stacks, and `unchanged` the other stacks as (site, stack). `waiting`
+    names the servers that the rolling restart did not reach; they are unchanged.
     """
 
     cloud: str
@@ -47,7 +48,7 @@ class RunReport:
 
     @property
     def exit_code(self) -> int:
-        """130 when stopped by the user, else the gravest failure, else 0."""
+        """130 if interrupted, otherwise the highest exit code of any failure, otherwise 0."""
         if self.interrupted:
             return Interrupted.exit_code
         return max(
@@ -56,11 +57,14 @@ class RunReport:
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """One failure per site that is dead, one for each other distinct failure, and the interruption."""
+        """One error per unreachable site, one per other distinct failure, and one for an interruption."""
         found = list(distinct((end.plan.site, end.error) for end in self.ended if end.error))
         if self.interrupted:
-            what = Text("interrupted; the state is sound, run again to go on", "已中断；状态完好，重新执行即可继续")
-            found.append(Interrupted(what, where=self.cloud))
+            what = Text(
+                "interrupted; the state is consistent, run the command again to continue",
+                "已中断；状态完好，重新执行即可继续",
+            )
+            found.append(Interrupted(what, code="interrupted", where=self.cloud))
         return tuple(found)
 
     def site(self, name: str) -> SiteSum:
@@ -79,7 +83,7 @@ class RunReport:
 
     @property
     def all_sites(self) -> tuple[str, ...]:
-        """The chosen sites, then those that only have stacks to be removed."""
+        """The selected sites, followed by sites that only have stacks to remove."""
         return tuple(dict.fromkeys([*self.sites, *(end.plan.site for end in self.ended)]))
 
     def document(self) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Servers that a change stops go one by one: of all services one in the whole cloud, of each application one."""
+"""Rolling restarts: at most one service server in the whole cloud, or one per application, is down at a time."""
 
 from __future__ import annotations
 
@@ -15,27 +15,27 @@ from stacks.rollout.plan import PlanReport, StackPlan
 from stacks.rollout.run import Ended, Verdict
 
 Turn = Callable[[str, Sequence[str], Event], str]
-"""Returns which of these servers of a service may stop now, once all others are in step; "" when none is left.
+"""Waits until a service is in sync and returns which of these servers may stop next, or "" if none is left.
 
-Raises GovcloudError when one does not come back, or the service is not well before the first. It ends soon after the
-event is set.
+Raises GovcloudError if a server does not come back, or if the service is unhealthy before the first restart. Returns
+soon after the event is set.
 """
 Run = Callable[[Sequence[StackPlan]], list[Ended]]
 Held = dict[str, frozenset[str]]
-"""The servers of each stack that keep their size for now."""
+"""The servers of each stack whose resize is deferred."""
 AGAIN = Text(
-    "look: `govcloud status`, mend what it names, then run deploy again: it goes on here",
+    "run `govcloud status`, fix the problems it reports, then run deploy again to resume",
     "请查看 `govcloud status` 并修复所列问题，然后重新执行 deploy，将从此处继续",
 )
 
 
 def first_of(_: str, servers: Sequence[str], __: Event) -> str:
-    """Return the first server: where nobody can tell how a service is."""
+    """Return the first server. This is the default order when service health is not available."""
     return servers[0] if servers else ""
 
 
 class Rolling:
-    """The servers of a plan that wait for their turn; `held` gets smaller as they have it."""
+    """Restarts the affected servers of a plan in turn. `held` lists the servers that are still waiting."""
 
     def __init__(self, plan: PlanReport, turn: Turn, note: Callable[[Text], None]) -> None:
         self._turn, self._note = turn, note
@@ -54,7 +54,7 @@ class Rolling:
         return frozenset[str]().union(*self.held.values())
 
     def run(self, ended: Sequence[Ended], act: Run, stop: Event) -> list[Ended]:
-        """Let the servers go whose stacks are built but for them, and return how every stack ended."""
+        """Apply the deferred changes in the stacks that built successfully, and return every stack's final result."""
         sound = {end.plan.stack for end in ended if end.verdict is Verdict.DONE}
         found = list(ended)
         for service, servers in self._services.items():
@@ -73,7 +73,7 @@ class Rolling:
         try:
             while (name := self._turn(service, tuple(left), stop)) and not stop.is_set():
                 count = f"{len(servers) - len(left) + 1}/{len(servers)}"
-                self._note(Text(f"{service} {count}: {name} restarts", f"{service} {count}：{name} 重启"))
+                self._note(Text(f"{service} {count}: restarting {name}", f"{service} {count}：正在重启 {name}"))
                 ended = self._go([left.pop(name)], act)
                 yield from ended
                 if any(end.verdict is not Verdict.DONE for end in ended):
@@ -100,16 +100,17 @@ def _stopped(service: str, left: Sequence[str], why: GovcloudError) -> OutsideFa
     names = ", ".join(left) or "-"
     return OutsideFailed(
         Text(
-            f"stopped, so that no further server goes down: {why.what.en}; still to be changed: {names}",
+            f"the rolling restart was stopped to keep the other servers up: {why.what.en}; not yet changed: {names}",
             f"已停止，以免更多服务器停机：{why.what.zh}；尚未变更：{names}",
         ),
+        code="rolling-restart-stopped",
         where=service,
         fix=why.fix if why.fix.en else AGAIN,
     )
 
 
 def merged(ended: Iterable[Ended]) -> Iterator[Ended]:
-    """Yield one end for each stack: how it ended last, with all that was done."""
+    """Yield one result per stack, combining the changes of all its runs. An earlier failure is preserved."""
     found: dict[str, Ended] = {}
     for end in ended:
         before = found.get(end.plan.stack)

@@ -1,4 +1,4 @@
-"""Runs jobs site by site: sites independent, stages in order, a dead site tried once."""
+"""Runs stack jobs: sites in parallel and stages in order. A site found unreachable is not tried again."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ class Stage(IntEnum):
     """The order of work at one site."""
 
     REMOVED = 0
-    """stacks of departments that left the topology; before the foundation they stand on"""
+    """Stacks of departments removed from the topology. They are deleted before their foundation changes."""
     FOUNDATION = 1
     DEPARTMENTS = 2
     LAST = 3
-    """foundations being destroyed"""
+    """Foundations that are being destroyed."""
 
 
 class Verdict(StrEnum):
@@ -31,7 +31,7 @@ class Verdict(StrEnum):
     FAILED = "failed"
     UNKNOWN = "unknown"
     SKIPPED = "skipped"
-    """not tried: the site is dead, its foundation failed, or the run was stopped"""
+    """Not attempted, because the site is unreachable, its foundation failed, or the run was interrupted."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class Job:
 
 @dataclass(frozen=True)
 class Ended:
-    """How one job ended; `error` says why it did not."""
+    """The result of one stack job. `error` says why it did not succeed."""
 
     plan: StackPlan
     verdict: Verdict
@@ -52,7 +52,7 @@ class Ended:
 
 Act = Callable[[StackPlan, Event], Outcome]
 Alive = Callable[[str], GovcloudError | None]
-"""Returns why a site cannot be worked on, None when it can; asked after a failure."""
+"""Called after a failure. Returns the error that makes a site unusable, or None if the site is usable."""
 
 
 def _always(_: str) -> None:
@@ -60,9 +60,9 @@ def _always(_: str) -> None:
 
 
 def run_jobs(jobs: Sequence[Job], act: Act, workers: int, stop: Event, alive: Alive = _always) -> list[Ended]:
-    """Run all jobs and return how each ended, in the order of the jobs.
+    """Run all jobs and return their results in job order.
 
-    Each site has its own workers, so that a slow or dead site holds nobody up.
+    Each site has its own workers, so that a slow or unreachable site does not delay the others.
     """
     by_site: dict[str, list[Job]] = {}
     for job in jobs:
@@ -76,7 +76,7 @@ def run_jobs(jobs: Sequence[Job], act: Act, workers: int, stop: Event, alive: Al
 
 
 class _SiteRun:
-    """The jobs of one site."""
+    """Runs the jobs of one site, stage by stage."""
 
     def __init__(self, act: Act, workers: int, stop: Event, alive: Alive) -> None:
         self._act, self._workers, self._stop, self._alive = act, workers, stop, alive
@@ -116,7 +116,7 @@ class _SiteRun:
             return Ended(plan, Verdict.UNKNOWN, error=_defect(plan, error))
 
     def _examined(self, end: Ended) -> Ended:
-        """Ask after a failure whether the site is still there: if not, its other stacks are not tried."""
+        """After a failure, check that the site is still reachable. If it is not, its remaining stacks are skipped."""
         if end.verdict not in {Verdict.FAILED, Verdict.UNKNOWN} or self._blocked:
             return end
         dead = end.error if isinstance(end.error, SiteUnreachable) else self._alive(end.plan.site)
@@ -127,9 +127,9 @@ class _SiteRun:
 
 
 def _only_kept(end: Ended) -> bool:
-    """Whether all that failed of a foundation is that something old could not be deleted.
+    """Return whether a foundation failed only because obsolete resources could not be deleted.
 
-    Departments may still use it: they go on to what the foundation is now, and the foundation is run once more.
+    Departments may still use those resources, so the departments are updated first and the foundation is then retried.
     """
     failed = end.outcome.failures if end.outcome else []
     refused = all(f.op is Op.DELETE and not f.unknown for f in failed)
@@ -137,7 +137,7 @@ def _only_kept(end: Ended) -> bool:
 
 
 def judged(plan: StackPlan, outcome: Outcome) -> Ended:
-    """Return how a job ended whose engine came back."""
+    """Convert an engine outcome into a job result."""
     if outcome.ok:
         return Ended(plan, Verdict.DONE, outcome)
     unknown = [failed for failed in outcome.failures if failed.unknown]
@@ -151,9 +151,17 @@ def judged(plan: StackPlan, outcome: Outcome) -> Ended:
         f"{first.op} {short(first.urn)}：{why.zh}{tail.zh}",
     )
     if unknown:
-        return Ended(plan, Verdict.UNKNOWN, outcome, OutcomeUnknown(what, where=plan.stack, fix=fix))
-    kind = InputInvalid if isinstance(first.meaning, InputInvalid) else OutsideFailed
-    return Ended(plan, Verdict.FAILED, outcome, kind(what, where=plan.stack, fix=fix))
+        return Ended(
+            plan,
+            Verdict.UNKNOWN,
+            outcome,
+            OutcomeUnknown(what, code="resource-outcome-unknown", where=plan.stack, fix=fix),
+        )
+    if isinstance(first.meaning, InputInvalid):
+        invalid = InputInvalid(what, code=first.meaning.code, where=plan.stack, fix=fix)
+        return Ended(plan, Verdict.FAILED, outcome, invalid)
+    error = OutsideFailed(what, code="resource-operation-failed", where=plan.stack, fix=fix)
+    return Ended(plan, Verdict.FAILED, outcome, error)
 
 
 def short(urn: str) -> str:
@@ -165,7 +173,9 @@ def short(urn: str) -> str:
 def _defect(plan: StackPlan, error: Exception) -> GovcloudError:
     detail = f"{type(error).__name__}: {error}"
     failure = OutcomeUnknown(
-        Text(f"internal error, this is a defect: {detail}", f"内部错误，这是程序缺陷：{detail}"), where=plan.stack
+        Text(f"internal error (a bug in govcloud): {detail}", f"内部错误，这是程序缺陷：{detail}"),
+        code="stack-internal-error",
+        where=plan.stack,
     )
     failure.__cause__ = error
     return failure
@@ -173,9 +183,14 @@ def _defect(plan: StackPlan, error: Exception) -> GovcloudError:
 
 def _no_foundation(end: Ended) -> GovcloudError:
     why = end.error.what if end.error else Text("it was not run", "未执行")
-    what = Text(f"not tried, the site's foundation failed: {why.en}", f"未执行，该数据中心的基础栈失败：{why.zh}")
-    return OutsideFailed(what, where=end.plan.site)
+    what = Text(
+        f"skipped because the site's foundation stack failed: {why.en}", f"已跳过，该数据中心的基础堆栈失败：{why.zh}"
+    )
+    return OutsideFailed(what, code="foundation-stack-failed", where=end.plan.site)
 
 
 def _still_used() -> GovcloudError:
-    return OutsideFailed(Text("not tried, departments still stand on it", "未执行，仍有部门依赖它"))
+    return OutsideFailed(
+        Text("skipped because departments still depend on this stack", "已跳过，仍有部门依赖该堆栈"),
+        code="foundation-still-used",
+    )

@@ -1,4 +1,4 @@
-"""The secrets of one cloud: one passphrase and one salt for all its stacks."""
+"""Sets up state encryption for a cloud: one passphrase and one salt for all its stacks."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from stacks.engine.secrets import Secrets
 
 
 def open_secrets(home: Home, environ: Mapping[str, str], note: Callable[[Text], None]) -> Secrets:
-    """Return the cloud's secrets; the first time, a salt (and a key file, if no passphrase is set) is made durable.
+    """Return the cloud's secrets cipher. On first use, store a salt and, if no passphrase is set, a key file.
 
     Raises:
         InputInvalid: the passphrase is not the one this cloud was first deployed with.
@@ -20,8 +20,8 @@ def open_secrets(home: Home, environ: Mapping[str, str], note: Callable[[Text], 
     if phrase.made:
         note(
             Text(
-                f"a new key that seals all state was written to {phrase.made}: keep a copy elsewhere",
-                f"已生成封存全部状态的密钥：{phrase.made}，请另存一份副本",
+                f"a new state encryption key was written to {phrase.made}; back it up on another machine",
+                f"已生成状态加密密钥：{phrase.made}，请在其他机器上备份",
             )
         )
     file = home.folder / "salt"

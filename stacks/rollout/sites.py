@@ -1,4 +1,4 @@
-"""Asks the sites of a cloud through clouds.yaml, all at once, each within a time limit."""
+"""Queries the OpenStack APIs of a cloud's sites in parallel, each with a timeout."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ _PORTS = {"http": 80, "https": 443}
 
 
 def connect(entry: str, seconds: float) -> Connection:
-    """Return a connection to an entry of clouds.yaml whose calls end after so many seconds.
+    """Return an unauthenticated connection to a clouds.yaml entry, with an API timeout of `seconds`.
 
-    It is not logged in yet. Raises GovcloudError where nothing takes a connection, and what openstacksdk raises.
+    Raises GovcloudError if the endpoint accepts no TCP connection. Exceptions of openstacksdk are passed on.
     """
-    import openstack.config  # noqa: PLC0415 - half a second, only where a site is asked
+    import openstack.config  # noqa: PLC0415 - the import takes half a second
     from openstack.connection import Connection as SdkConnection  # noqa: PLC0415 - as above
 
     config = openstack.config.OpenStackConfig()
@@ -46,12 +46,12 @@ def connect(entry: str, seconds: float) -> Connection:
 def ask_all(
     sites: Mapping[str, str], question: Callable[[str, Connection], T], seconds: Mapping[str, float]
 ) -> dict[str, T | GovcloudError]:
-    """Return each site's answer, or why there is none; `sites` maps names to entries of clouds.yaml.
+    """Run a query at every site and return each result or error. `sites` maps names to clouds.yaml entries.
 
-    `seconds` are what each may take for one answer. A site that takes no connection is given up soon; one that takes it
-    and is silent to the end counts as unreachable, and its thread is left behind.
+    `seconds` is each site's timeout for one request. A site that accepts no connection fails quickly. One that accepts
+    the connection but never responds counts as unreachable, and its thread is abandoned.
     """
-    import_module("openstack.connection")  # before the clock starts: it takes half a second
+    import_module("openstack.connection")  # takes half a second, so import it before the timeout starts
     given = budget({site: seconds[site] for site in sites})
     answers: SimpleQueue[tuple[str, T | GovcloudError]] = SimpleQueue()
     for site, entry in sites.items():
@@ -68,16 +68,16 @@ def ask_all(
 
 
 def _silent(site: str, seconds: float) -> SiteUnreachable:
-    what = Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答")
+    what = Text(f"no response within {seconds:g} s", f"{seconds:g} 秒内没有响应")
     fix = Text(
-        f"if it always takes long, allow it more: sites.{site}.limits.api in the topology",
+        f"if the site is always slow, increase sites.{site}.limits.api in the topology",
         f"如其一向较慢，请在拓扑中放宽 sites.{site}.limits.api",
     )
-    return SiteUnreachable(what, where=site, fix=fix)
+    return SiteUnreachable(what, code="site-api-timeout", where=site, fix=fix)
 
 
 def failures(sites: Mapping[str, str], seconds: Mapping[str, float]) -> dict[str, GovcloudError]:
-    """Return why each site that cannot be worked on cannot: no answer, or our credentials are refused."""
+    """Log in to each site and return the errors of those that are unreachable or reject the credentials."""
     answers = ask_all(sites, _log_in, seconds)
     return {site: answer for site, answer in answers.items() if isinstance(answer, GovcloudError)}
 
@@ -90,10 +90,10 @@ def _log_in(_: str, connection: Connection) -> bool:
 def _answer(answers: SimpleQueue[tuple[str, T | GovcloudError]], site: str, call: Callable[[], T]) -> None:
     try:
         answers.put((site, understood(site, call)))
-    except Exception as error:  # noqa: BLE001 - one odd answer must not make all others wait
+    except Exception as error:  # noqa: BLE001 - otherwise the caller would wait for the full timeout
         detail = f"{type(error).__name__}: {error}"
-        what = Text(f"the site's answer cannot be read: {detail}", f"该数据中心的应答无法解读：{detail}")
-        answers.put((site, OutsideFailed(what, where=site)))
+        what = Text(f"cannot parse the site's response: {detail}", f"无法解析该数据中心的响应：{detail}")
+        answers.put((site, OutsideFailed(what, code="site-response-invalid", where=site)))
 
 
 def _asked(site: str, entry: str, question: Callable[[str, Connection], T], seconds: float) -> T:
@@ -101,7 +101,7 @@ def _asked(site: str, entry: str, question: Callable[[str, Connection], T], seco
 
 
 def reach(url: str, seconds: float = REACH_SECONDS) -> None:
-    """Return once something takes a connection at this address, or at the proxy to it. Raises GovcloudError."""
+    """Check that the URL's host, or its proxy, accepts a TCP connection. Raises GovcloudError if it does not."""
     proxy = proxy_of(url)
     parts = urlsplit(proxy or url)
     try:
@@ -115,11 +115,11 @@ def reach(url: str, seconds: float = REACH_SECONDS) -> None:
 
 
 def _look_up(name: str, seconds: float) -> None:
-    """Raise TimeoutError for a name whose servers are silent: nothing else limits how long they are asked."""
+    """Raise TimeoutError if DNS does not respond in time. `getaddrinfo` has no timeout of its own."""
     found: SimpleQueue[None] = SimpleQueue()
 
     def ask() -> None:
-        with suppress(OSError):  # connecting will say it
+        with suppress(OSError):  # the connection attempt reports this error
             socket.getaddrinfo(name, None)
         found.put(None)
 
@@ -133,41 +133,44 @@ def _look_up(name: str, seconds: float) -> None:
 def _dark(host: str, seconds: float, error: OSError) -> SiteUnreachable:
     if error.strerror:
         return SiteUnreachable(
-            Text(f"the site is dark: {host}: {error.strerror}", f"该数据中心无响应：{host}：{error.strerror}")
+            Text(f"the site is unreachable: {host}: {error.strerror}", f"该数据中心不可达：{host}：{error.strerror}"),
+            code="site-unreachable",
         )
     return SiteUnreachable(
         Text(
-            f"the site is dark: {host} takes no connection within {seconds:g} s",
-            f"该数据中心无响应：{host} 在 {seconds:g} 秒内无法建立连接",
-        )
+            f"the site is unreachable: connecting to {host} timed out after {seconds:g} s",
+            f"该数据中心不可达：{host} 在 {seconds:g} 秒内无法建立连接",
+        ),
+        code="site-unreachable",
     )
 
 
 def answered(service: str, response: Any) -> Any:
-    """Return what an API says in its response; raises the failure that a status of 400 or more means."""
+    """Return the JSON body of an API response. Raises an error for a status of 400 or higher."""
     if response.status_code >= 400:
         raise refusal(service, response)
     return response.json()
 
 
 def refusal(service: str, response: Any) -> OutsideFailed:
-    """Return what a response of 400 or more means: from 500 on the service is at fault."""
+    """Return the error for an HTTP status of 400 or higher. A 5xx status counts as an unreachable site."""
     status, why = response.status_code, reason(response.content) or response.reason or "-"
     if status >= 500:
         return SiteUnreachable(
-            Text(f"{service} answers {status}: {why}", f"{service} 应答 {status}：{why}"),
+            Text(f"{service} returned HTTP {status}: {why}", f"{service} 返回 HTTP {status}：{why}"),
+            code="site-api-server-error",
             fix=Text(
-                f"try again; if it stays so, the log of {service} at the site says why",
+                f"try again; if the error persists, check the site's {service} log",
                 f"请重试；如仍如此，请查看该中心 {service} 的日志",
             ),
         )
-    what = Text(f"{service} refuses to tell ({status}): {why}", f"{service} 拒绝查询（{status}）：{why}")
-    return OutsideFailed(what, fix=Text("an administrator's account", "请使用管理员账户"))
+    what = Text(f"{service} rejected the query (HTTP {status}): {why}", f"{service} 拒绝查询（HTTP {status}）：{why}")
+    return OutsideFailed(what, code="site-query-rejected", fix=Text("use an administrator account", "请使用管理员账户"))
 
 
 def understood(site: str, call: Callable[[], T]) -> T | GovcloudError:
-    """Return what `call` returns, or the failure that its exception means."""
-    from keystoneauth1 import exceptions as k  # noqa: PLC0415 - only where a site is asked
+    """Return the result of `call`, or the GovcloudError that corresponds to the exception it raises."""
+    from keystoneauth1 import exceptions as k  # noqa: PLC0415 - slow import
     from openstack import exceptions as o  # noqa: PLC0415 - as above
 
     try:
@@ -188,14 +191,19 @@ def _no_entry(site: str, error: Exception) -> InputInvalid:
         "clouds.yaml 中没有可用的条目" + f"：{detail}" * bool(detail),
     )
     fix = Text(
-        "set OS_CLIENT_CONFIG_FILE, or add what `openstack` of the site names",
+        "set OS_CLIENT_CONFIG_FILE, or add the entry that the site's `openstack` key names in the topology",
         "请设置 OS_CLIENT_CONFIG_FILE，或添加中心的 `openstack` 所指的条目",
     )
-    return InputInvalid(what, where=site, fix=fix)
+    return InputInvalid(what, code="clouds-entry-unusable", where=site, fix=fix)
 
 
 def _unnamed(site: str, error: Exception) -> OutsideFailed:
     first = str(error).partition("\n")[0]
     if trouble(error).status:
-        return OutsideFailed(Text(f"the site answered: {first}", f"该数据中心应答：{first}"), where=site)
-    return SiteUnreachable(Text(f"the site does not answer: {first}", f"该数据中心没有应答：{first}"), where=site)
+        return OutsideFailed(
+            Text(f"the site returned an error: {first}", f"该数据中心返回错误：{first}"),
+            code="site-api-error",
+            where=site,
+        )
+    what = Text(f"the site does not respond: {first}", f"该数据中心没有响应：{first}")
+    return SiteUnreachable(what, code="site-unreachable", where=site)

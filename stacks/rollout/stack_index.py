@@ -1,4 +1,4 @@
-"""Every stack that this machine knows of, by its record or by its state alone."""
+"""Lists the stacks known on this machine, from their build records and state files."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from stacks.rollout.records import Record, Records, Result
 
 
 def known_stacks(home: Home) -> dict[str, Record]:
-    """Return the records by stack; a state without a record counts as unfinished, so that it is looked at."""
+    """Return the build records by stack. A state without a record counts as unfinished, so it is planned again."""
     bare = {stack: _bare(stack) for stack in stacks_with_state(home)}
     return {**bare, **Records(home.records).read()}
 
 
 def stacks_with_state(home: Home) -> tuple[str, ...]:
-    """Return the names of the stacks whose state is kept here by the embedded engine."""
+    """Return the names of the stacks that have a local state of the embedded engine."""
     return tuple(sorted(set(_names(home))))
 
 

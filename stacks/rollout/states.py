@@ -1,4 +1,4 @@
-"""The states kept here: list them, check them, move them in and out of Pulumi's format."""
+"""Lists and verifies local stack states, and exports and imports them in Pulumi's format."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _CLOSED = Secrets("")
 
 @dataclass(frozen=True)
 class StackRow:
-    """One stack; `resources` counts objects at the site, None when its state is not kept here or cannot be read."""
+    """The summary of one stack. `resources` counts its OpenStack objects; None if no local state is readable."""
 
     stack: str
     engine: str
@@ -44,7 +44,7 @@ class StackRow:
 
 @dataclass(frozen=True)
 class StatesReport:
-    """Rows of stacks; a row with problems makes the answer no."""
+    """The result of a `govcloud state` command. The exit code is 1 if any stack has problems."""
 
     rows: tuple[StackRow, ...]
     messages: tuple[GovcloudError, ...] = ()
@@ -74,17 +74,17 @@ def listing(source: Path | None) -> StatesReport:
 
 
 def verify(source: Path | None) -> StatesReport:
-    """Return the stacks with what is wrong: unreadable, unfinished, dangling, or sealed by another passphrase."""
+    """Return the stacks with their problems: unreadable state, unfinished work, dangling links, wrong passphrase."""
     return StatesReport(tuple(_verified(home, record) for home in _homes(source) for record in _records(home)))
 
 
 def export_text(stack: str) -> str:
-    """Return one stack as a Pulumi deployment of version 3, secrets sealed, as JSON text."""
+    """Return one stack as the JSON text of a version 3 Pulumi deployment, with secrets encrypted."""
     home = _home_of_stack(stack)
     record = known_stacks(home).get(stack)
     if record is None:
-        fix = Text("see: govcloud state list", "参见：govcloud state list")
-        raise InputInvalid(Text("there is no such stack", "没有这个栈"), where=stack, fix=fix)
+        fix = Text("list the stacks with: govcloud state list", "查看堆栈列表：govcloud state list")
+        raise InputInvalid(Text("there is no such stack", "没有这个堆栈"), code="stack-not-found", where=stack, fix=fix)
     if record.engine == PULUMI:
         from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
@@ -93,11 +93,11 @@ def export_text(stack: str) -> str:
 
 
 def import_file(stack: str, file: Path, terminal: Terminal, *, yes: bool, engine: str = EMBEDDED) -> StatesReport:
-    """Give one stack the deployment in `file` (`-` is stdin) as its state under an engine; the next deploy looks at it.
+    """Import the deployment in `file` (`-` for stdin) as a stack's state. The next deploy previews the stack again.
 
     Raises:
-        InputInvalid: it is no deployment of this stack, or the passphrase does not open its secrets. Nothing changed.
-        GateRefused: another command is at work, or nobody confirmed to replace a state that is there.
+        InputInvalid: the file is not a deployment of this stack, or its secrets cannot be decrypted. Nothing changed.
+        GateRefused: another command is running, or replacing the existing state was not confirmed.
     """
     home = _home_of_stack(stack)
     where = "stdin" if str(file) == "-" else str(file)
@@ -119,13 +119,15 @@ def import_file(stack: str, file: Path, terminal: Terminal, *, yes: bool, engine
 def _confirm(home: Home, stack: str, terminal: Terminal, *, yes: bool) -> None:
     if yes or stack not in known_stacks(home):
         return
-    question = Text(f"{stack} has a state: replace it? Type yes:", f"{stack} 已有状态，是否替换？请输入 yes：")
+    question = Text(
+        f"{stack} already has a state. Type yes to replace it:", f"{stack} 已有状态，是否替换？请输入 yes："
+    )
     if not terminal.confirm(question, "yes"):
-        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何更改"))
+        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何更改"), code="not-confirmed")
 
 
 def _give_pulumi(home: Home, stack: str, data: Any) -> None:
-    """Hand the state over to the CLI; ours goes, so that no stack has two."""
+    """Import the state into the Pulumi CLI and delete the embedded engine's state, so that a stack has only one."""
     from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
     from stacks.rollout.embedded import remove_state  # noqa: PLC0415 - as above
 
@@ -145,16 +147,18 @@ def _deployment(text: str, stack: str, where: str) -> Any:
     try:
         data = json.loads(text)
     except ValueError as error:
-        raise InputInvalid(Text(f"not JSON: {error}", f"不是 JSON：{error}"), where=where) from error
+        raise InputInvalid(
+            Text(f"not valid JSON: {error}", f"不是有效的 JSON：{error}"), code="state-import-not-json", where=where
+        ) from error
     resources = (data.get("deployment") or {}).get("resources") or () if isinstance(data, dict) else ()
     for resource in resources:
         urn = str(resource.get("urn", "")) if isinstance(resource, dict) else ""
         if not urn.startswith(f"urn:pulumi:{stack}::"):
             other = urn.removeprefix("urn:pulumi:").partition("::")[0]
             what = Text(
-                f"this is a deployment of stack '{other}', not of {stack}", f"这是栈“{other}”的部署，不是 {stack}"
+                f"this is a deployment of stack '{other}', not of {stack}", f"这是堆栈“{other}”的部署，不是 {stack}"
             )
-            raise InputInvalid(what, where=where)
+            raise InputInvalid(what, code="state-import-wrong-stack", where=where)
     return data
 
 
@@ -166,8 +170,9 @@ def _homes(source: Path | None) -> tuple[Home, ...]:
 
 def _home_of_stack(stack: str) -> Home:
     if not _NAME.fullmatch(stack):
-        what = Text(f"'{stack}' is not the name of a stack", f"“{stack}”不是栈名")
-        raise WrongUsage(what, fix=Text("<cloud>.<site>.<shard>, see: govcloud state list", "<云>.<数据中心>.<分片>"))
+        what = Text(f"'{stack}' is not a valid stack name", f"“{stack}”不是有效的堆栈名")
+        fix = Text("use <cloud>.<site>.<shard>; see: govcloud state list", "格式为 <云>.<数据中心>.<分片>")
+        raise WrongUsage(what, code="stack-name-invalid", fix=fix)
     return home_of(stack.partition(".")[0], os.environ)
 
 
@@ -180,7 +185,7 @@ def _open(home: Home, stack: str) -> StackState:
 
 
 def row_of(home: Home, record: Record, problems: Iterable[str] = ()) -> StackRow:
-    """Return a stack as it is known here."""
+    """Return the summary of a stack from its build record and local state."""
     try:
         count = _count(_open(home, record.stack)) if record.stack in stacks_with_state(home) else None
     except GovcloudError:
@@ -204,25 +209,25 @@ def _verified(home: Home, record: Record) -> StackRow:
 
 def _secrets(home: Home) -> Secrets:
     def quiet(_: Text) -> None:
-        """Say nothing: a check makes no key."""
+        """Ignore the note: verification never creates a key."""
 
     return open_secrets(home, os.environ, quiet) if (home.folder / "salt").exists() else _CLOSED
 
 
 def _open_intents(state: StackState) -> Iterable[str]:
     for intent in state.intents.values():
-        yield f"{intent.op} {intent.resource['urn']} was begun and not ended: deploy again"
+        yield f"{intent.op} {intent.resource['urn']} started but did not finish; run deploy again"
 
 
 def _dangling(state: StackState) -> Iterable[str]:
     for resource in (*state.live.values(), *state.doomed.values()):
         for urn in sorted(set(dependencies(resource)) - state.live.keys()):
-            yield f"{resource['urn']} names {urn}, which is not in the stack"
+            yield f"{resource['urn']} depends on {urn}, which is not in the stack"
 
 
 def _waiting(state: StackState) -> Iterable[str]:
     for urn, _ in state.doomed:
-        yield f"{urn} was replaced and its old object not deleted: deploy again"
+        yield f"{urn} was replaced but the old resource was not deleted; run deploy again"
 
 
 def _sealed(state: StackState) -> Iterable[str]:

@@ -1,4 +1,4 @@
-"""How all sites of a cloud are: soon where one is dark, and with patience where one is slow."""
+"""Reports the status of every site of a cloud. Unreachable sites fail fast; slow sites get their full timeout."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ Ask = Callable[
 
 @dataclass
 class Seen:
-    """What a site told before the time was over; None is unknown. `services` maps service types to their answer.
+    """What a site reported before the timeout. None means unknown.
 
-    `seconds` is how long the first answer took, the one that lets us in.
+    `services` maps each service type to whether its API responded. `seconds` is the duration of the login request.
     """
 
     seconds: float | None = None
@@ -46,7 +46,7 @@ class Seen:
 
 
 class Question(NamedTuple):
-    """What of a kind is counted, and which part of Seen that fills."""
+    """An API list query whose results are counted into the `SiteObservation` field named by `target_field`."""
 
     service: str
     kind: str
@@ -55,7 +55,7 @@ class Question(NamedTuple):
 
 
 def counted(cloud: str) -> tuple[Question, ...]:
-    """Return what is counted at every site of a cloud."""
+    """Return the count queries to run at every site of a cloud."""
     return (
         Question("identity", "projects", {"tags": f"govcloud,{cloud}"}, "projects"),
         Question("compute", "servers", {"all_tenants": "true"}, "servers"),
@@ -65,9 +65,10 @@ def counted(cloud: str) -> tuple[Question, ...]:
 
 @dataclass(frozen=True)
 class SiteStatus:
-    """`trouble` says why a site does not answer; `stacks` counts standings; `deployed` is ISO 8601, "" for never.
+    """The status of one site.
 
-    `known` counts the departments whose state is here.
+    `error` says why the site did not respond. `stacks` counts stacks by status. `deployed` is the ISO 8601 time of the
+    last deploy, or "" for never. `known` counts the departments that have local state.
     """
 
     site: str
@@ -81,12 +82,12 @@ class SiteStatus:
 
     @property
     def stateless(self) -> int:
-        """How many departments stand there that this machine has no state of."""
+        """The number of departments deployed at the site that have no local state."""
         return max(0, (self.seen.projects or 0) - self.known)
 
     @property
     def slow(self) -> bool:
-        """Whether it answers, and takes its time."""
+        """Whether logging in took longer than `SLOW_SECONDS`."""
         return (self.seen.seconds or 0.0) > SLOW_SECONDS
 
 
@@ -99,7 +100,7 @@ class StatusReport:
 
     @property
     def exit_code(self) -> int:
-        """0 when every site answers, else the code of the worst trouble."""
+        """0 if every site responds, otherwise the highest exit code of the errors."""
         return max((s.trouble.exit_code for s in self.sites if s.trouble), default=0)
 
     @property
@@ -112,7 +113,7 @@ class StatusReport:
 
 
 def status(source: Path, ask: Ask = ask_all) -> StatusReport:
-    """Return what is known here of every site, and what the sites say within their time limits."""
+    """Return the status of every site, from local records and from what the sites report within their timeouts."""
     return status_of(open_workspace(source, os.environ), ask)
 
 
@@ -127,7 +128,7 @@ def status_of(workspace: Workspace, ask: Ask = ask_all) -> StatusReport:
     records = known_stacks(workspace.home)
     with ThreadPoolExecutor(1) as pool:
         asked = pool.submit(ask, workspace.entries(workspace.sites), look, allowed(workspace.cloud))
-        rows = [_known(workspace, site, seen[site], records) for site in workspace.sites]  # meanwhile
+        rows = [_known(workspace, site, seen[site], records) for site in workspace.sites]  # while the queries run
         answers = asked.result()
     troubles = {
         site: answer
@@ -137,11 +138,12 @@ def status_of(workspace: Workspace, ask: Ask = ask_all) -> StatusReport:
     known = tuple(replace(row, trouble=troubles.get(row.site)) for row in rows)
     stateless = stands_unknown(workspace, {s.site: s.stateless for s in known})
     unchecked = unverified(workspace.entries(workspace.sites))
-    return StatusReport(workspace.cloud.name, known, stateless, OutsideFailed(unchecked) if unchecked else None)
+    warning = OutsideFailed(unchecked, code="tls-verification-disabled") if unchecked else None
+    return StatusReport(workspace.cloud.name, known, stateless, warning)
 
 
 def _known(workspace: Workspace, site: str, seen: Seen, records: Mapping[str, Record]) -> SiteStatus:
-    """Return what is known here of a site; `seen` is filled by others."""
+    """Return a site's status from local records. Other threads fill in the observation."""
     shards = [shard for shard in workspace.shards if shard.site == site]
     standings = Counter(standing(s, records.get(s.stack), workspace.program, needs_hash(s, records)) for s in shards)
     standings[Standing.GONE] += sum(1 for record in gone(records, workspace) if record.site == site)
@@ -157,7 +159,7 @@ def _known(workspace: Workspace, site: str, seen: Seen, records: Mapping[str, Re
 
 
 def _look(connection: Connection, cloud: str, seen: Seen) -> None:
-    """Ask one site everything, filling `seen` as answers come."""
+    """Run all status queries at one site, filling in the observation as responses arrive."""
     began = time.monotonic()
     access = connection.session.auth.get_access(connection.session)
     seen.seconds = time.monotonic() - began
@@ -172,7 +174,7 @@ def _look(connection: Connection, cloud: str, seen: Seen) -> None:
         for question in counted(cloud)
         if question.service in urls
     ]
-    # Plain threads: a pool complains aloud when the command ends before a slow site has answered.
+    # Use daemon threads: a pool prints errors if the command exits before a slow site has responded.
     threads = [Thread(target=_unless_it_fails, args=(question,), daemon=True) for question in questions]
     for thread in threads:
         thread.start()
@@ -181,14 +183,14 @@ def _look(connection: Connection, cloud: str, seen: Seen) -> None:
 
 
 def _unless_it_fails(question: Callable[[], None]) -> None:
-    # what fails, however, stays unknown in the answer
+    # Whatever the failure, the value is reported as unknown.
     with suppress(Exception):
         question()
 
 
 def _service(session: Session, service: str, url: str, seen: Seen) -> None:
-    """An API that answers at all, even with a refusal, is there."""
-    from keystoneauth1.exceptions import ClientException  # noqa: PLC0415 - only where a site is asked
+    """Record whether a service's API is up. Any status below 500 counts as up."""
+    from keystoneauth1.exceptions import ClientException  # noqa: PLC0415 - slow import
 
     try:
         answer = session.get(url, authenticated=True, raise_exc=False)
@@ -198,7 +200,7 @@ def _service(session: Session, service: str, url: str, seen: Seen) -> None:
 
 
 def count(session: Session, url: str, question: Question, seen: Seen) -> None:
-    """Count from the plain answers: the SDK would look for versions first, and make an object of each."""
+    """Count resources with raw requests, which avoids the SDK's version discovery and object construction."""
     version = "/v3" if question.service == "identity" and not url.rstrip("/").endswith("/v3") else ""
     url, words, found = f"{url.rstrip('/')}{version}/{question.kind}", question.words, 0
     while url:
@@ -209,7 +211,7 @@ def count(session: Session, url: str, question: Question, seen: Seen) -> None:
 
 
 def _next(page: Mapping[str, Any], kind: str) -> str:
-    """Return the address of the page after this one, as Keystone or as Nova says it; empty for none."""
+    """Return the URL of the next page from Keystone or Nova pagination links, or "" on the last page."""
     links = [link["href"] for link in page.get(f"{kind}_links", ()) if link["rel"] == "next"]
     return str(links[0] if links else (page.get("links") or {}).get("next") or "")
 

@@ -1,4 +1,4 @@
-"""Ctrl-C, a lost terminal and a cancelled job in two steps: first stop starting new work, then stop at once."""
+"""Handles Ctrl-C, hangup and termination: the first signal stops new work, and the second exits immediately."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ from govcloud.interrupts import SIGNALS
 from govcloud.text import Text
 
 ASKED = Text(
-    "stopping: nothing new is started, running operations are finished (Ctrl-C again stops at once)",
+    "stopping: waiting for running operations to finish (press Ctrl-C again to exit immediately)",
     "正在停止：不再开始新操作，等待进行中的操作结束（再按 Ctrl-C 立即停止）",
 )
 
 
 @contextmanager
 def stoppable(note: Callable[[Text], None]) -> Iterator[Event]:
-    """Yield an event that the first signal sets; the second ends the process with 130.
+    """Yield an event that the first signal sets. A second signal exits with code 130.
 
-    The journal is written before each act, so that ending at any moment leaves a sound state. A lost terminal is told
-    by the kernel and again by the shell: that is no second wish.
+    The journal is written before each operation, so the state is consistent after an exit at any moment. A repeated
+    SIGHUP is ignored, because both the kernel and the shell send one when the terminal closes.
     """
     asked = Event()
     if threading.current_thread() is not threading.main_thread():
@@ -49,7 +49,7 @@ def stoppable(note: Callable[[Text], None]) -> Iterator[Event]:
 
 @contextmanager
 def asking() -> Iterator[None]:
-    """Let Ctrl-C end a question at once, with KeyboardInterrupt: nothing runs yet that would have to be finished."""
+    """Make Ctrl-C raise KeyboardInterrupt during a prompt, when no operation is running yet."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -59,7 +59,7 @@ def asking() -> Iterator[None]:
 
 @contextmanager
 def _handled(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]:
-    """Handle the signals in the block; who was started by nohup goes on without a terminal."""
+    """Install a signal handler for the block. SIGHUP stays ignored if the process was started with nohup."""
     heard = [n for n in SIGNALS if n != signal.SIGHUP or signal.getsignal(n) is not signal.SIG_IGN]
     before: dict[signal.Signals, Any] = {number: signal.signal(number, handler) for number in heard}
     try:

@@ -1,4 +1,4 @@
-"""What a plan or a deployment asks of the person at the terminal."""
+"""The user interface that planning and deployment depend on."""
 
 from __future__ import annotations
 
@@ -13,14 +13,16 @@ if TYPE_CHECKING:
 
 
 class Terminal(Protocol):
+    """Shows plans and progress to the operator and asks for confirmation."""
+
     def note(self, text: Text) -> None:
-        """Tell something that is not part of the answer."""
+        """Print an informational message that is not part of the command's result."""
 
     def show(self, plan: PlanReport) -> None:
         """Show the plan that is about to be confirmed."""
 
     def confirm(self, question: Text, expect: str) -> bool:
-        """Return whether the person typed `expect`; GateRefused where there is nobody to ask."""
+        """Return whether the user typed `expect`. Raises GateRefused in a non-interactive session."""
 
     def watch(self, board: Board) -> AbstractContextManager[None]:
-        """Show the board while the block runs."""
+        """Display the progress while the block runs."""

@@ -1,4 +1,4 @@
-"""What every command begins with that plans or changes what a cloud has."""
+"""Locking and preparation shared by all commands that plan or change a cloud."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from stacks.store.sharing import Share, shared
 def at_work(
     workspace: Workspace, command: str, note: Callable[[Text], None], *, needed: bool = True
 ) -> Iterator[Event]:
-    """Keep others from a cloud while `command` works on what its clouds have; yields what Ctrl-C sets."""
+    """Lock the cloud for `command` and archive obsolete state. Yields the event that Ctrl-C sets."""
     tell_unverified(workspace, note)
     with alone(workspace.home, command, note, needed=needed) as (stop, _):
         set_aside(workspace, note)
@@ -31,10 +31,10 @@ def at_work(
 def alone(
     home: Home, command: str, note: Callable[[Text], None], *, needed: bool = True
 ) -> Iterator[tuple[Event, Share]]:
-    """Be the only command at work on a cloud, on this machine and in the store that it is shared in.
+    """Take the cloud's exclusive lock, both on this machine and in the shared state backend.
 
-    Yields what Ctrl-C sets, and what gives the store at once what is here. A command that only reads has not `needed`
-    the store. Raises GateRefused while another one is at work.
+    Yields the event that Ctrl-C sets and a function that uploads the local state immediately. Read-only commands pass
+    `needed=False` to run without the backend. Raises GateRefused if another command holds the lock.
     """
     home.make()
     with hold(home.lock, command), stoppable(note) as stop, shared(home, command, note, stop, needed=needed) as share:
@@ -42,6 +42,6 @@ def alone(
 
 
 def tell_unverified(workspace: Workspace, note: Callable[[Text], None]) -> None:
-    """Say aloud, once for a command, whose certificates nobody checks."""
+    """Warn, once per command, about sites whose TLS certificates are not verified."""
     if told := unverified(workspace.entries(workspace.sites)):
         note(told)

@@ -1,4 +1,4 @@
-"""One cloud on the table: its topology, addresses, shards, home and records, as they were when read."""
+"""Loads a cloud for one command: its topology, addresses, shards, state directory and build records."""
 
 from __future__ import annotations
 
@@ -21,14 +21,15 @@ from topology.load import read
 from topology.model import Cloud
 
 Reach = Callable[[Mapping[str, str]], Mapping[str, GovcloudError]]
-"""Asks sites (name -> entry in clouds.yaml) and returns the failure of each that does not answer."""
+"""Checks sites (name -> clouds.yaml entry) and returns the error of each one that is unusable."""
 
 
 @dataclass(frozen=True)
 class Workspace:
-    """`digest` is that of the topology's files; `shards` are those of the chosen sites, `records` of all.
+    """A snapshot of a cloud's topology and everything derived from it, for one command.
 
-    `images` are the SHA-256 of the files of all images by name, "" for one that cannot be read.
+    `digest` is the hash of the topology files. `shards` covers the selected sites and `records` all sites. `images`
+    maps each image name to the SHA-256 of its file, or "" if the file cannot be read.
     """
 
     cloud: Cloud
@@ -50,7 +51,7 @@ class Workspace:
 
     @cached_property
     def generations(self) -> Mapping[str, str]:
-        """Which generation of its cloud stands at each site, "" where there is but one."""
+        """The generation id of each site's OpenStack installation, or "" if the site does not have generations."""
         return read_generations(self.entries(self.cloud.sites))
 
     @cached_property
@@ -59,11 +60,11 @@ class Workspace:
 
     @property
     def folder(self) -> Path:
-        """The folder that paths in the topology start from."""
+        """The folder that paths in the topology are relative to."""
         return folder_of(self.source)
 
     def alive(self, reach: Reach) -> Callable[[str], GovcloudError | None]:
-        """Return a question: why can this site not be worked on?"""
+        """Return a function that checks one site and returns its error, or None if it is usable."""
         return lambda site: reach(self.entries([site])).get(site)
 
     def entries(self, sites: Iterable[str]) -> dict[str, str]:
@@ -72,11 +73,11 @@ class Workspace:
 
 
 def open_workspace(source: Path, environ: Mapping[str, str], sites: tuple[str, ...] = ()) -> Workspace:
-    """Read a topology and what is known of it here; writes nothing.
+    """Load a topology and locate its local state. Writes nothing.
 
     Raises:
         TopologyInvalid: carries every error of the topology.
-        WrongUsage: a site is named that the topology does not have.
+        WrongUsage: a selected site is not in the topology.
     """
     reading = read(source)
     if reading.cloud is None:
@@ -90,7 +91,7 @@ def open_workspace(source: Path, environ: Mapping[str, str], sites: tuple[str, .
 
 
 def folder_of(source: Path) -> Path:
-    """Return the folder that paths in a topology start from."""
+    """Return the folder that paths in a topology are relative to."""
     return source if source.is_dir() else source.parent
 
 
@@ -99,12 +100,15 @@ def _chosen(cloud: Cloud, sites: tuple[str, ...]) -> tuple[str, ...]:
         if site not in cloud.sites:
             known = ", ".join(cloud.sites)
             what = Text(f"the topology has no site '{site}'", f"拓扑中没有数据中心“{site}”")
-            raise WrongUsage(what, fix=Text(f"its sites are: {known}", f"可选：{known}"))
+            raise WrongUsage(what, code="site-unknown", fix=Text(f"choose one of: {known}", f"可选：{known}"))
     return tuple(site for site in cloud.sites if not sites or site in sites)
 
 
 def gone(records: Mapping[str, Record], workspace: Workspace) -> tuple[Record, ...]:
-    """Return the records of stacks without a shard, at the chosen sites; at removed sites too when all are chosen."""
+    """Return the records of stacks that are no longer in the topology.
+
+    This covers the selected sites and, if all sites are selected, sites that were removed from the topology.
+    """
     live = {shard.stack for shard in workspace.shards}
     every = len(workspace.sites) == len(workspace.cloud.sites)
     return tuple(

@@ -1,4 +1,4 @@
-"""What a site really has, read through openstacksdk: for parity, and to find what was made by hand."""
+"""Lists the resources at a site through openstacksdk, for the parity check and to find undeclared resources."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ _NETWORK_QUOTA = {
 
 @dataclass(frozen=True)
 class Thing:
-    """One object of a department, or one with the cloud's mark in another project; then `project` is empty.
+    """An OpenStack resource in a department's project, or one with the cloud's mark elsewhere (empty `project`).
 
-    `inside` is the id of the object that it is a part of, and `remove` takes it out of that; None where it may hold
-    data or be in use. `made` says when and by whom, as far as OpenStack records it.
+    `parent_id` is the id of the resource that contains it. `remove` deletes it, and is None if it may hold data or be
+    in use. `made` says when and by whom it was created, as far as OpenStack records that.
     """
 
     kind: str
@@ -46,14 +46,14 @@ class Thing:
 
 @dataclass(frozen=True)
 class SiteWorld:
-    """`summary` is for parity; `things` are what is in the departments' projects or has the cloud's mark."""
+    """A cloud's resources at one site: `summary` for the parity check, and `resources` to find undeclared ones."""
 
     summary: SiteSummary
     things: tuple[Thing, ...]
 
 
 def read_world(connection: Connection, cloud: str, workers: int) -> SiteWorld:
-    """Return what a site has of this cloud. Raises what openstacksdk raises."""
+    """Return this cloud's resources at a site. Exceptions of openstacksdk are passed on."""
     with ThreadPoolExecutor(workers, "world") as pool:
         groups = pool.submit(lambda: frozenset(g.name for g in connection.identity.groups()))
         flavors = pool.submit(lambda: dict(_flavors(connection)))
@@ -104,7 +104,7 @@ def _other_quotas(connection: Connection, project: str) -> dict[str, int]:
 
 
 def _has_volumes(connection: Connection) -> bool:
-    """Return whether the site has block storage: one without can hold departments too."""
+    """Return whether the site has block storage, which is optional."""
     return bool(connection.endpoint_for("block-storage"))
 
 
@@ -140,7 +140,7 @@ def _images(connection: Connection, cloud: str, _: Mapping[str, str]) -> Iterato
 
 
 def _rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[Thing]:
-    """Yield what security groups let through, without Neutron's own rules, which let everything out."""
+    """Yield the security group rules, except Neutron's default allow-all egress rules."""
     for rule in connection.network.security_group_rules():
         ports = dict.fromkeys(str(port) for port in (rule.port_range_min, rule.port_range_max) if port is not None)
         told = [rule.protocol, "-".join(ports), rule.remote_ip_prefix or rule.remote_group_id]
@@ -152,7 +152,7 @@ def _rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Itera
 
 
 def _ports(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[Thing]:
-    """Yield the departments' ports without Neutron's own, and what lets a port past its address and its groups."""
+    """Yield the departments' ports (not Neutron's own), their allowed address pairs, and disabled port security."""
     network = connection.network
     for port in network.ports():
         if (project := projects.get(port.project_id)) is None or port.device_owner.startswith("network:"):
@@ -170,7 +170,7 @@ def _ports(connection: Connection, _: str, projects: Mapping[str, str]) -> Itera
 
 
 def _routes(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[Thing]:
-    """Yield subnets, and the routes that they and routers have besides the default one."""
+    """Yield the subnets, and the static routes of subnets and routers."""
     network = connection.network
     subnets = list(network.subnets())
     for one in subnets:
@@ -191,7 +191,7 @@ def _drop(get: Callable[[str], Any], update: Callable[..., Any], id_: str, key: 
 
 
 def _grants(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[Thing]:
-    """Yield the roles of users and groups in the departments' projects, with ids as stacks keep them."""
+    """Yield the role assignments in the departments' projects, with ids in the format that stack states use."""
     for row in connection.identity.role_assignments(include_names=True):
         project = (row.scope or {}).get("project", {}).get("id")
         if project in projects:
@@ -220,7 +220,7 @@ _READERS = (
 
 
 def read_worlds(sites: Mapping[str, str], cloud: str, workers: int) -> Mapping[str, SiteWorld | GovcloudError]:
-    """Return what each site has, or why it could not be read."""
+    """Return each site's inventory, or the error that prevented reading it."""
 
     def look(_: str, connection: Connection) -> SiteWorld:
         return read_world(connection, cloud, workers)

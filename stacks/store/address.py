@@ -1,4 +1,4 @@
-"""From the address of a store to the store; what is imported for it is imported here."""
+"""Opens the shared state backend for a URL, importing its driver on demand."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from stacks.store.store import Store
 
 VARIABLE = "GOVCLOUD_STORE"
 LOCAL = "local"
-"""In the place of an address: work with what this machine has, whatever others do."""
+"""The GOVCLOUD_STORE value that selects local state only, ignoring other operators' changes."""
 
 
 def open_store(addresses: str, environ: Mapping[str, str]) -> Store:
-    """Return the store at an address, or at several with spaces between, which then hold the same.
+    """Return the state backend at a URL, or a replicated backend for several URLs separated by spaces.
 
-    Raises InputInvalid for what is no address, StoreSilent where nothing is there.
+    Raises InputInvalid for an invalid URL, and StoreSilent if the backend is unavailable.
     """
     several = addresses.split()
     if len(several) < 2:
         return _open(addresses, environ)
-    from stacks.store.copies import Copies  # noqa: PLC0415 - only where there are several
+    from stacks.store.copies import Copies  # noqa: PLC0415 - needed only for several URLs
 
     return Copies(VARIABLE, [partial(_open, address, environ) for address in several])
 
@@ -34,13 +34,14 @@ def _open(address: str, environ: Mapping[str, str]) -> Store:
     where, url = shown(address), urlsplit(address)
     if url.password or "password" in parse_qs(url.query):
         raise InputInvalid(
-            Text("the address of a store may hold no password", "存储地址中不得包含口令"),
+            Text("the state backend URL must not contain a password", "状态后端地址中不得包含口令"),
+            code="backend-url-has-password",
             where=re.sub(r"password=[^&]*", "password=...", where),
-            fix=Text("put it into ~/.pgpass or PGPASSWORD", "请写入 ~/.pgpass 或 PGPASSWORD"),
+            fix=Text("put the password in ~/.pgpass or PGPASSWORD", "请写入 ~/.pgpass 或 PGPASSWORD"),
         )
     match url.scheme:
         case "file":
-            from stacks.store.objects import in_folder  # noqa: PLC0415 - a tenth of a second, only where it is used
+            from stacks.store.objects import in_folder  # noqa: PLC0415 - the import takes a tenth of a second
 
             return in_folder(where, url)
         case "s3":
@@ -52,10 +53,11 @@ def _open(address: str, environ: Mapping[str, str]) -> Store:
 
             return Rows(where, address)
     raise InputInvalid(
-        Text(f"this is not the address of a store: {where}", f"这不是存储地址：{where}"),
+        Text(f"not a valid state backend URL: {where}", f"不是有效的状态后端地址：{where}"),
+        code="backend-url-invalid",
         where=VARIABLE,
         fix=Text(
-            "file:///FOLDER, s3://BUCKET/PREFIX or postgresql://HOST/DATABASE",
+            "use file:///FOLDER, s3://BUCKET/PREFIX or postgresql://HOST/DATABASE",
             "file:///目录、s3://桶/前缀 或 postgresql://主机/数据库",
         ),
     )

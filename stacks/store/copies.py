@@ -1,4 +1,4 @@
-"""Shared state at several places: most of them have to take what is new, and any that is left can be read."""
+"""Replicates shared state across several backends. Writes need a majority; reads need any one replica."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from stacks.store.store import CONTENTS, Store, StoreSilent, silent
 
 T = TypeVar("T")
 GRACE = 1.0
-"""Seconds that the slower ones have when enough have answered."""
+"""Seconds to wait for slower replicas after enough have responded."""
 AWAY = 30.0
-"""Seconds for which one that was silent is not asked again."""
+"""Seconds for which an unresponsive replica is not queried again."""
 
 
 class Copies:
-    """Stores that hold the same; one that was away gets what it lacks when it is needed again."""
+    """A state backend replicated over several backends. A replica that missed data is repaired when it is used."""
 
     def __init__(self, where: str, openers: Sequence[Callable[[], Store]]) -> None:
         self._where = where
@@ -36,9 +36,11 @@ class Copies:
         given = self._ask(give, self._most)
         if len(given) < self._most:
             for number in (number for number, mine in given.items() if mine):
-                with suppress(StoreSilent):  # then it stands there as the last word of one that died
+                with suppress(StoreSilent):  # the leftover then looks like the last write of a crashed command
                     self._stores[number]().delete(name)
-            raise silent(self._where, f"{len(given)} of {len(self._stores)} copies answer, {self._most} are needed")
+            raise silent(
+                self._where, f"{len(given)} of {len(self._stores)} replicas responded, {self._most} are needed"
+            )
         return sum(given.values()) >= self._most
 
     def read(self, name: str) -> bytes | None:
@@ -49,12 +51,12 @@ class Copies:
         data, count = counts.most_common(1)[0]
         if count >= self._most:
             for number in (number for number, held in found.items() if held is None):
-                with suppress(StoreSilent):  # it is asked again the next time
+                with suppress(StoreSilent):  # the next read retries the repair
                     self._stores[number]().create(name, data)
         return data
 
     def names(self, prefix: str) -> Sequence[str]:
-        """Return the names that any copy has; of contents those that no copy lacks, so that it is given the others."""
+        """Return the names on any replica. For contents, return only those on all, so the rest are uploaded again."""
         found = [set(names) for names in self._ask(lambda store: store.names(prefix), 1).values()]
         return sorted(set.intersection(*found) if prefix.startswith(CONTENTS) else set.union(*found))
 
@@ -66,13 +68,13 @@ class Copies:
         self._ask(lambda store: store.delete(name), self._most)
 
     def _ask(self, question: Callable[[Store], T], enough: int) -> dict[int, T]:
-        """Return answers by the number of the store; StoreSilent where there is none at all."""
+        """Query the replicas in parallel and return results by index. Raises StoreSilent if none responds."""
         answers: SimpleQueue[tuple[int, T | Exception]] = SimpleQueue()
 
         def ask(number: int) -> None:
             try:
                 answers.put((number, question(self._stores[number]())))
-            except Exception as error:  # noqa: BLE001 - told to who asks
+            except Exception as error:  # noqa: BLE001 - re-raised in the calling thread
                 answers.put((number, error))
 
         asked = [number for number, until in enumerate(self._away) if until < time.monotonic()]
@@ -92,5 +94,5 @@ class Copies:
         for number in set(asked) - found.keys():
             self._away[number] = time.monotonic() + AWAY
         if not found:
-            raise reasons[0] if reasons else silent(self._where, "no copy answers")
+            raise reasons[0] if reasons else silent(self._where, "no replica responded")
         return found

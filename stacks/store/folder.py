@@ -1,4 +1,4 @@
-"""The files of a cloud's folder that its operators share: read whole, written whole, merged with what others did."""
+"""Reads, writes and merges the files of a cloud's state directory that operators share."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from stacks.engine.journal import STATE_SUFFIXES
 from stacks.store.history import TOGETHER
 
 Files = Mapping[str, str]
-"""Names of contents by path in the folder."""
+"""Maps each path in the state directory to the id of its content."""
 Stamp = tuple[int, int, int]
 OWN = frozenset({"lock", "shared.json", "replaced", "installed-packages.txt"})
-"""What belongs to this machine alone, wherever it lies in the folder."""
+"""Names of files and folders that are never shared, at any depth of the state directory."""
 _UNFINISHED = (".new", ".tmp")
 _SEALED = ("salt", "secrets.json")
 _READS = 20
@@ -25,14 +25,17 @@ _NONE: tuple[Stamp | None, str] = (None, "")
 
 @dataclass(frozen=True)
 class Merged:
-    """`take` is what others changed, None for a file they removed; `clash` is what was changed here as well."""
+    """The result of a three-way merge.
+
+    `remote_changes` maps paths to new content ids, or None for a deletion. `conflicts` also changed locally.
+    """
 
     take: Mapping[str, str | None]
     clash: tuple[str, ...] = ()
 
 
 def group_of(path: str) -> tuple[str, ...]:
-    """Return the files that are only right together with this one."""
+    """Return the group of files that must stay consistent with this one, including itself."""
     folder, _, name = path.partition("/")
     if path in _SEALED:
         return _SEALED
@@ -43,7 +46,7 @@ def group_of(path: str) -> tuple[str, ...]:
 
 
 def merge(base: Files, here: Files, there: Files) -> Merged:
-    """Return what has to change here for a machine that last shared `base`; where both sides changed, theirs stands."""
+    """Merge local and remote files against the last synced version `base`. In a conflict, the remote side wins."""
     take: dict[str, str | None] = {}
     clash: list[str] = []
     for group in {group_of(path) for path in {*base, *here, *there}}:
@@ -57,14 +60,17 @@ def merge(base: Files, here: Files, there: Files) -> Merged:
 
 
 class Folder:
-    """`keep` names a content and puts it where others find it; a file is read again only when it has changed."""
+    """The shared files of a state directory. A file is read again only if it has changed."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
         self._known: dict[str, tuple[Stamp | None, str]] = {}
 
     def files(self, keep: Callable[[bytes], str]) -> dict[str, str]:
-        """Return what is in the folder now; files that are only right together are of one moment."""
+        """Return the current content id of each file, reading every group of related files as one snapshot.
+
+        `keep` is called with each changed content, may upload it, and returns its id.
+        """
         stamps = {group: [self._stamp(path) for path in group] for group in {group_of(path) for path in self._paths()}}
         changed = [group for group, now in stamps.items() if now != [self._known.get(path, _NONE)[0] for path in group]]
         with ThreadPoolExecutor(TOGETHER) as pool:
@@ -74,7 +80,7 @@ class Folder:
         return {path: name for path, (stamp, name) in sorted(known.items()) if stamp}
 
     def forget(self, stored: Container[str]) -> None:
-        """Look again at files whose contents are not among those that are `stored`."""
+        """Drop the cache entries of files whose contents are not in `stored`, so that they are read again."""
         self._known = {path: known for path, known in self._known.items() if known[1] in stored}
 
     def _paths(self) -> Iterator[str]:
@@ -92,7 +98,7 @@ class Folder:
             if [self._stamp(path) for path in group] == stamps:
                 names = ["" if content is None else keep(content) for content in data]
                 return dict(zip(group, zip(stamps, names, strict=True), strict=True))
-        # It is being written without a pause: what was whole the last time is told until then.
+        # The files keep changing, so the last consistent snapshot stays in use for now.
         return {}
 
     def _stamp(self, path: str) -> Stamp | None:
@@ -109,14 +115,14 @@ class Folder:
             return None
 
     def set_aside(self, paths: Iterable[str], to: Path) -> None:
-        """Copy files to a folder of this machine."""
+        """Copy files to a local backup folder."""
         for path in paths:
             write_durably(to / path, (self.root / path).read_bytes())
 
     def take(self, changes: Mapping[str, bytes | None]) -> None:
-        """Write what others changed, and remove what they removed; of a stack its checkpoint first, its record last.
+        """Apply remote changes and deletions. A stack's checkpoint is written first and its record last.
 
-        Ended in between, a stack is told to be incomplete, never taken for an older one.
+        If this is interrupted, the stack is then detected as incomplete rather than mistaken for an older version.
         """
         for path in sorted(changes, reverse=True):
             data = changes[path]

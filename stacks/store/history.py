@@ -1,4 +1,4 @@
-"""The numbered versions of a cloud in a store: whoever adds the next one has the last say, and all others notice."""
+"""The numbered versions of a cloud's shared state. Only one writer can create the next number; the others fail."""
 
 from __future__ import annotations
 
@@ -17,9 +17,10 @@ _LOOKS = 5
 
 @dataclass(frozen=True)
 class Version:
-    """`files` maps paths in the cloud's folder to the names of their contents.
+    """One version of a cloud's shared state. `files` maps paths in the state directory to content ids.
 
-    `holder` is the command at work as a user reads it, "" for none, `turn` its random name, `seat` that of its machine.
+    `holder` describes the command that holds the lease, or is "" if none does. `turn` is the random id of that lease,
+    and `seat` identifies the holder's machine.
     """
 
     number: int = 0
@@ -33,24 +34,24 @@ NO_VERSION = Version()
 
 
 class History:
-    """The versions and contents of one cloud."""
+    """The versions and file contents of one cloud in the state backend."""
 
     def __init__(self, store: Store, seal: Seal, cloud: str) -> None:
         self._store, self._seal = store, seal
         self._versions, self._contents = f"versions/{cloud}/", f"{CONTENTS}{cloud}/"
 
     def last(self) -> Version:
-        """Return the newest version, number 0 where there is none."""
+        """Return the newest version, or version 0 if there is none."""
         for _ in range(_LOOKS):
             if not (number := max(self.numbers(), default=0)):
                 return NO_VERSION
             found = self.read(number)
-            # A store may be late with its list.
+            # The backend's listing may be stale, so probe for newer versions.
             while later := self.read(number + 1):
                 found, number = later, later.number
             if found:
                 return found
-        raise silent(self._versions, "its versions change faster than they can be read")
+        raise silent(self._versions, "the versions change faster than they can be read")
 
     def numbers(self) -> list[int]:
         return sorted(int(name.rpartition("/")[2]) for name in self._store.names(self._versions))
@@ -61,38 +62,38 @@ class History:
         return Version(**json.loads(self._seal.open(name, sealed))) if sealed else None
 
     def add(self, version: Version) -> bool:
-        """Add a version after the one it follows; False where somebody else has added one."""
+        """Add the next version. Return False if another writer has already added that number."""
         name = self._name(version.number)
         sealed = self._seal.close(name, json.dumps(asdict(version)).encode())
-        # An answer may be lost on its way, and the library then asks again.
+        # If a response is lost, the client library retries and finds our own write.
         mine = self._store.create(name, sealed) or self._store.read(name) == sealed
-        # The name is free again once later versions have displaced the one that had it.
+        # The number may have been free only because that version was pruned, so check for newer ones.
         return mine and max(self.numbers(), default=0) <= version.number
 
     def age(self, version: Version) -> float:
-        """Return for how many seconds a version has been there, 0 for one that was displaced just now."""
+        """Return the age of a version in seconds, or 0 if it has just been pruned."""
         return self._store.age(self._name(version.number)) or 0.0
 
     def name_of(self, data: bytes) -> str:
-        """Return the name that a content has in the store."""
+        """Return the id under which this content is stored."""
         return self._seal.name_of(data)
 
     def stored(self) -> frozenset[str]:
-        """Return the names of contents that need not be given again."""
+        """Return the ids of the contents that are already uploaded."""
         return frozenset(name.rpartition("/")[2] for name in self._store.names(self._contents))
 
     def keep(self, name: str, data: bytes) -> None:
         self._store.create(self._contents + name, self._seal.close(name, data))
 
     def contents(self, names: Iterable[str]) -> dict[str, bytes]:
-        """Return contents by name; one that is not there, since later versions displaced it, is left out."""
+        """Download contents by id. Contents that have been pruned are omitted."""
         wanted = sorted(set(names))
         with ThreadPoolExecutor(TOGETHER) as pool:
             found = pool.map(lambda name: self._store.read(self._contents + name), wanted)
             return {name: self._seal.open(name, sealed) for name, sealed in zip(wanted, found, strict=True) if sealed}
 
     def drop(self, numbers: Iterable[int]) -> None:
-        """Forget versions, and contents that only they have."""
+        """Delete these versions and the contents that no other version uses."""
         gone = set(numbers)
         with ThreadPoolExecutor(TOGETHER) as pool:
             versions = [version for version in pool.map(self.read, self.numbers()) if version]

@@ -1,4 +1,4 @@
-"""Makes a machine ready to work on the clouds of a store: their state and the topologies that were last deployed."""
+"""Sets up a new operator machine by downloading each cloud's state and last deployed topology from the backend."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ from topology.language.source import sources
 
 FOLDER = "topology"
 _LARGEST = 1024 * 1024
-"""Of a file beside the topology, in bytes: recipes of images travel, images do not."""
+"""The maximum size in bytes of a shared topology file. Image recipes fit; disk images do not."""
 
 
 @dataclass(frozen=True)
 class Joined:
-    """A cloud that this machine now has; `topology` is None where it was never deployed since it is shared."""
+    """A cloud downloaded to this machine. `topology` is None if it has not been deployed since it was first shared."""
 
     cloud: str
     stacks: int
@@ -46,7 +46,7 @@ class JoinReport:
 
 
 def keep_topology(workspace: Workspace) -> None:
-    """Lay what is being deployed into the folder that operators share; without a store there is nobody to read it."""
+    """Copy the topology being deployed into the shared state directory. Does nothing without a state backend."""
     if not store_of(workspace.home):
         return
     kept = workspace.home.folder / FOLDER
@@ -59,7 +59,7 @@ def keep_topology(workspace: Workspace) -> None:
 
 
 def _beside(workspace: Workspace) -> Iterator[tuple[str, bytes]]:
-    """Yield the files of a topology with their names below its folder."""
+    """Yield the relative path and content of each file that belongs to the topology."""
     source, folder = workspace.source, workspace.folder
     approvers = source / "approvers" if source.is_dir() else source.with_suffix(".approvers")
     images = [image.path_in(folder) for image in workspace.cloud.images.values()]
@@ -72,17 +72,18 @@ def _beside(workspace: Workspace) -> Iterator[tuple[str, bytes]]:
 
 
 def join(address: str, folder: Path, environ: Mapping[str, str], note: Note) -> JoinReport:
-    """Bring here every cloud of a store, and its topology into a folder.
+    """Download the state of every cloud in a backend, and write each cloud's topology into `folder`.
 
     Raises:
-        InputInvalid: nothing is shared there, the passphrase is another one, or a file that differs is in the way.
-        GateRefused: the passphrase is not here.
+        InputInvalid: the backend is empty, the passphrase is wrong, or a different file exists at a target path.
+        GateRefused: this machine has no passphrase.
     """
     address = address or environ.get(VARIABLE, "")
     clouds = sorted(name.removeprefix(KEYS) for name in open_store(address, environ).names(KEYS))
     if not clouds:
         raise InputInvalid(
-            Text("nothing is shared there yet", "该存储中尚无共享内容"),
+            Text("the state backend holds no shared state yet", "该状态后端中尚无共享状态"),
+            code="backend-empty",
             where=address,
             fix=Text(
                 f"set {VARIABLE} on the machine that has the state, then run govcloud plan there",
@@ -101,7 +102,11 @@ def _joined(home: Home, address: str, folder: Path, note: Note) -> Joined:
     for name, data in files.items():
         if (to / name).exists() and (to / name).read_bytes() != data:
             raise InputInvalid(
-                Text("another file is in the way; it was left as it is", "已有不同内容的文件；未做改动"),
+                Text(
+                    "a file with different content already exists; it was not overwritten",
+                    "已有不同内容的文件；未做改动",
+                ),
+                code="join-file-conflict",
                 where=str(to / name),
                 fix=Text("choose another folder with --to", "请用 --to 选择其他目录"),
             )

@@ -1,4 +1,4 @@
-"""What a machine knows of the store it shares a cloud with: where it is, and what both had the last time."""
+"""This machine's record of a cloud's state backend: its URL and the last synced version."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ def _new_seat() -> str:
 
 @dataclass(frozen=True)
 class Memory:
-    """`shared` is what store and folder both had, `next` what was being given to the store since.
+    """The local sync record of a cloud. `shared` is the last synced version; `next` is the one being uploaded.
 
-    `seat` tells this folder from those of others; a copy of it on another machine has another.
+    `seat` is a random id of this state directory. `machine_id` adds the host name, so a copy on another host differs.
     """
 
     store: str = ""
@@ -45,7 +45,7 @@ class Memory:
 
 
 def memory_of(folder: Path) -> Memory:
-    """Return what is remembered in a cloud's folder; InputInvalid when it cannot be read."""
+    """Return the sync record in a cloud's state directory. Raises InputInvalid if it is corrupt."""
     path = folder / FILE
     if not path.exists():
         return Memory()
@@ -55,10 +55,11 @@ def memory_of(folder: Path) -> Memory:
         return Memory(**{**kept, **versions})  # type: ignore[arg-type]  # as above
     except (ValueError, KeyError, TypeError) as error:
         raise InputInvalid(
-            Text("what is known of the shared store is damaged", "共享存储的本机记录已损坏"),
+            Text("the local sync record of the state backend is corrupt", "状态后端的本机同步记录已损坏"),
+            code="sync-record-corrupt",
             where=str(path),
             fix=Text(
-                "move it away: what differs from the store is then kept beside",
-                "请移走该文件：与存储不同的内容将另行保存",
+                "move the file away; local files that differ from the backend are then backed up and replaced",
+                "请移走该文件：与状态后端不同的本机文件将先备份再替换",
             ),
         ) from error

@@ -1,4 +1,4 @@
-"""Shared state in a folder or in a bucket of an S3 service, by obstore."""
+"""State backend in a folder or an S3 bucket, using obstore."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
     from obstore.store import ClientConfig, RetryConfig
 
 CLOCK = "clock"
-"""Written to see what time it is at the store."""
+"""The object that is written to read the backend's clock from its modification time."""
 CHECKSUM = "SHA256"
-"""What `?checksum=` may ask for: buckets with object lock take nothing without one."""
+"""The only value of `?checksum=`. Buckets with object lock reject uploads without a checksum."""
 _SECONDS = timedelta(seconds=10)
 _RETRY: RetryConfig = {"max_retries": 2, "retry_timeout": _SECONDS}
 
 
 class Objects:
-    """`bucket` is where versions are asked for, None for a folder."""
+    """A state backend in a folder or S3 bucket. `bucket` lists object versions, and is None for a folder."""
 
     def __init__(self, where: str, store: LocalStore | S3Store, bucket: Bucket | None = None) -> None:
         self._where, self._store, self._bucket = where, store, bucket
@@ -61,13 +61,13 @@ class Objects:
             raise silent(self._where, error) from error
 
     def ever(self, prefix: str) -> Sequence[str]:
-        """Return the names below a prefix, deleted ones included where the bucket keeps versions."""
+        """Return the names under a prefix, including deleted ones if the bucket is versioned."""
         if self._bucket is None:
             return self.names(prefix)
         try:
             return list(self._bucket.ever(prefix))
         except requests.HTTPError:
-            return self.names(prefix)  # a service that keeps no versions may not know the question
+            return self.names(prefix)  # a service without versioning may not support this request
         except requests.RequestException as error:
             raise silent(self._where, type(error).__name__) from error
 
@@ -91,7 +91,7 @@ class Objects:
 
 
 def in_folder(where: str, url: SplitResult) -> Objects:
-    """Return the store in a folder, which has to be there: that of a share that is not mounted must not be made."""
+    """Return the backend in an existing folder. It is never created, as it may be an unmounted network share."""
     folder = Path(unquote(url.path))
     if not folder.is_dir():
         raise silent(where, Text("no such folder; is it mounted?", "没有该目录；是否已挂载？").en)
@@ -99,15 +99,16 @@ def in_folder(where: str, url: SplitResult) -> Objects:
 
 
 def in_bucket(where: str, url: SplitResult, environ: Mapping[str, str]) -> Objects:
-    """Return the store in a bucket: `s3://BUCKET/PREFIX?endpoint=URL&profile=NAME`.
+    """Return the backend in a bucket: `s3://BUCKET/PREFIX?endpoint=URL&profile=NAME`.
 
-    Raises InputInvalid where no server or no keys are named: nothing is looked for elsewhere.
+    Raises InputInvalid if no endpoint or credentials are configured. There is no fallback to AWS defaults.
     """
     given = {name: values[-1] for name, values in parse_qs(url.query).items()}
     endpoint = given.get("endpoint") or environ.get("AWS_ENDPOINT_URL_S3") or environ.get("AWS_ENDPOINT_URL")
     if not endpoint:
         raise InputInvalid(
-            Text("nothing says which server has this bucket", "未指明该存储桶在哪台服务器上"),
+            Text("no S3 endpoint is configured for this bucket", "未配置该存储桶的 S3 端点"),
+            code="backend-endpoint-missing",
             where=where,
             fix=Text(
                 "set AWS_ENDPOINT_URL, or add ?endpoint=https://...",
@@ -121,7 +122,11 @@ def in_bucket(where: str, url: SplitResult, environ: Mapping[str, str]) -> Objec
         "timeout": _SECONDS,
     }
     if given.get("checksum", CHECKSUM) != CHECKSUM:
-        raise InputInvalid(Text(f"the only checksum is {CHECKSUM}", f"校验算法只能是 {CHECKSUM}"), where=where)
+        raise InputInvalid(
+            Text(f"the only supported checksum is {CHECKSUM}", f"校验算法只能是 {CHECKSUM}"),
+            code="backend-checksum-unsupported",
+            where=where,
+        )
     prefix = unquote(url.path).strip("/")
     region = given.get("region") or environ.get("AWS_REGION") or "us-east-1"
     store = S3Store(
@@ -139,7 +144,7 @@ def in_bucket(where: str, url: SplitResult, environ: Mapping[str, str]) -> Objec
 
 
 def _keys(where: str, profile: str, environ: Mapping[str, str]) -> tuple[str, str]:
-    """Return the keys of a profile in AWS's own file, else those of the environment."""
+    """Return the access key id and secret from the named AWS profile, else the environment, else `default`."""
     names = ("aws_access_key_id", "aws_secret_access_key")
     found: Mapping[str, str] = {name: environ.get(name.upper(), "") for name in names}
     file = Path(environ.get("AWS_SHARED_CREDENTIALS_FILE") or Path.home() / ".aws" / "credentials")
@@ -153,7 +158,8 @@ def _keys(where: str, profile: str, environ: Mapping[str, str]) -> tuple[str, st
     key, secret = (found.get(name, "") for name in names)
     if not key or not secret:
         raise InputInvalid(
-            Text("there are no keys for this bucket", "没有访问该存储桶的密钥"),
+            Text("no credentials are configured for this bucket", "未配置访问该存储桶的密钥"),
+            code="backend-credentials-missing",
             where=where,
             fix=Text(
                 f"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write a profile into {file}",

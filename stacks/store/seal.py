@@ -1,4 +1,4 @@
-"""Seals what leaves this machine for a store, under a key that only the cloud's passphrase opens."""
+"""Encrypts everything uploaded to the state backend, with a key protected by the cloud's passphrase."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _PROBE = "probe"
 
 
 class Seal:
-    """`name_of` tells nobody without the key what a content is; a sealed content opens under its own name only."""
+    """Encrypts contents with AES-GCM, each bound to its name. Content ids are keyed hashes that reveal nothing."""
 
     def __init__(self, key: bytes) -> None:
         self._cipher, self._naming = AESGCM(key[:_BYTES]), key[_BYTES:]
@@ -46,9 +46,9 @@ class Seal:
 
 
 def open_seal(store: Store, home: Home, environ: Mapping[str, str], note: Callable[[Text], None]) -> Seal:
-    """Return the seal of a cloud; the first machine that shares it makes one.
+    """Return the cipher of a cloud. The first machine that shares the cloud generates its key.
 
-    Raises InputInvalid where the passphrase is not the one that the cloud is sealed with, GateRefused for none.
+    Raises InputInvalid if the passphrase is wrong, and GateRefused if there is none.
     """
     name = KEYS + home.cloud
     kept = store.read(name)
@@ -68,13 +68,17 @@ def open_seal(store: Store, home: Home, environ: Mapping[str, str], note: Callab
 
 
 def _refuse_overwriting(store: Store) -> None:
-    """Raise InputInvalid for a store that gives a name twice: nobody could be kept out by it."""
+    """Raise InputInvalid if the backend lets a name be created twice, because it then cannot provide locking."""
     if store.create(_PROBE, b"1") and store.create(_PROBE, b"2"):
         raise InputInvalid(
-            Text("this store overwrites what is there: it cannot keep others out", "该存储会覆盖已有内容，无法互斥"),
+            Text(
+                "this state backend does not support conditional writes, so it cannot provide locking",
+                "该状态后端不支持条件写入，无法实现互斥",
+            ),
+            code="backend-locking-unsupported",
             where=_PROBE,
             fix=Text(
-                "it has to honour If-None-Match: update it, or share in a folder or a PostgreSQL",
+                "upgrade it to a version that honours If-None-Match, or use a folder or PostgreSQL as the backend",
                 "它须支持 If-None-Match：请升级，或改用目录或 PostgreSQL 共享",
             ),
         )
@@ -82,7 +86,11 @@ def _refuse_overwriting(store: Store) -> None:
 
 def _damaged(name: str) -> InputInvalid:
     return InputInvalid(
-        Text("what the store has under this name is not what was put there", "存储中该名称下的内容已被改动或损坏"),
+        Text("this object in the state backend is corrupt or was tampered with", "状态后端中的该对象已损坏或被篡改"),
+        code="backend-object-corrupt",
         where=name,
-        fix=Text("restore the store from its copy; nothing was changed here", "请用副本恢复存储；本机未做更改"),
+        fix=Text(
+            "restore the state backend from a backup; the local state is unchanged",
+            "请从备份恢复状态后端；本机状态未做更改",
+        ),
     )

@@ -1,4 +1,4 @@
-"""Lets commands work on a cloud that several machines share; without a store it is this machine's alone."""
+"""Synchronizes a cloud's state directory with the state backend around a command. Without one, state stays local."""
 
 from __future__ import annotations
 
@@ -24,27 +24,27 @@ from stacks.store.store import StoreSilent, silent
 from stacks.store.turn import Copy, Note, Turn
 
 LOOK_SECONDS = 3.0
-"""How long a command that only reads waits for a store."""
+"""How long a read-only command waits for the state backend."""
 AGAIN_SECONDS, SILENT_SECONDS = 4.0, 60.0
-"""How long a command goes by what it saw in a store, and by a store's silence."""
+"""How long to wait before polling the backend again: after any attempt, and additionally after a failure."""
 _LOOKED: dict[Path, float] = {}
 
 Share = Callable[[], None]
-"""Gives the store at once what is in the folder now."""
+"""Uploads the current contents of the state directory immediately."""
 
 
 def store_of(home: Home) -> str:
-    """Return the address of a cloud's store, "" for none: the one named now, else the one it was last shared in."""
+    """Return a cloud's state backend URL: from GOVCLOUD_STORE, else the one last used, else ""."""
     named, known = os.environ.get(VARIABLE, "").strip(), memory_of(home.folder).store
     return "" if LOCAL in {named, known} else named or known
 
 
 @contextmanager
 def shared(home: Home, command: str, note: Note, stop: Event, *, needed: bool = True) -> Iterator[Share]:
-    """Hold a cloud in its store while the block runs, its folder the same here and there.
+    """Hold the cloud's lease in the state backend during the block, keeping local and remote state in sync.
 
     Raises:
-        GateRefused: another machine is at work, or the store is silent and the command `needed` it.
+        GateRefused: another machine holds the lease, or the backend is unavailable and `needed` is true.
     """
     if not (address := store_of(home)):
         yield _nothing
@@ -65,7 +65,7 @@ def shared(home: Home, command: str, note: Note, stop: Event, *, needed: bool = 
 
 
 def bring(home: Home, address: str, note: Note) -> None:
-    """Bring here what others changed in a store, and remember the store."""
+    """Download remote changes from a state backend and remember its URL."""
     home.make()
     with hold(home.lock, LOOKING):
         _looked(home, address, note)()
@@ -74,11 +74,11 @@ def bring(home: Home, address: str, note: Note) -> None:
 
 
 def look(home: Home, note: Note) -> None:
-    """Bring here what others changed, for a command that only reads; a silent store holds it up for a moment only."""
+    """Download remote changes for a read-only command. An unavailable backend causes only a short delay."""
     if _LOOKED.get(home.folder, 0.0) > time.monotonic() or not (address := store_of(home)):
         return
     home.make()
-    with suppress(GateRefused), hold(home.lock, LOOKING):  # who is at work here keeps it up to date
+    with suppress(GateRefused), hold(home.lock, LOOKING):  # a local command that holds the lock syncs already
         _LOOKED[home.folder] = time.monotonic() + AGAIN_SECONDS
         try:
             _in_time(partial(_looked, home, address, note))()
@@ -88,7 +88,7 @@ def look(home: Home, note: Note) -> None:
 
 
 def _in_time(question: Callable[[], Callable[[], None]]) -> Callable[[], None]:
-    """Return the answer to a question; StoreSilent where there is none in time."""
+    """Return the result of a call. Raises StoreSilent if it does not finish in time."""
     answers: SimpleQueue[Callable[[], None]] = SimpleQueue()
 
     def ask() -> None:
@@ -101,11 +101,11 @@ def _in_time(question: Callable[[], Callable[[], None]]) -> Callable[[], None]:
     try:
         return answers.get(timeout=LOOK_SECONDS)
     except Empty:
-        raise silent("", f"{LOOK_SECONDS:.0f} s") from None
+        raise silent("", f"timed out after {LOOK_SECONDS:.0f} s") from None
 
 
 def _looked(home: Home, address: str, note: Note) -> Callable[[], None]:
-    """Fetch what is new in a store; return what writes it here."""
+    """Fetch remote changes and return a function that writes them to the state directory."""
     copy = _copy(home, address, note)
     last = copy.history.last()
     known = {(version.number, version.turn) for version in (copy.memory.shared, copy.memory.next)}
@@ -127,7 +127,7 @@ def _copy(home: Home, address: str, note: Note) -> Copy:
 
 
 def _nothing() -> None:
-    """There is nobody to share with, or nothing new."""
+    """Do nothing: there is no backend, or nothing to sync."""
 
 
 def _fail(error: Exception) -> None:
@@ -135,15 +135,16 @@ def _fail(error: Exception) -> None:
 
 
 def _goes_on(error: StoreSilent) -> Text:
-    return Text(f"{error.say('en')}; going on with what this machine has", f"{error.say('zh')}；使用本机已有内容继续")
+    return Text(f"{error.say('en')}; continuing with the local state", f"{error.say('zh')}；使用本机状态继续")
 
 
 def _refusal(error: StoreSilent) -> GateRefused:
     return GateRefused(
-        Text(f"{error.what.en}: others may be at work", f"{error.what.zh}：他人可能正在操作"),
+        Text(f"{error.what.en}; another operator may be changing this cloud", f"{error.what.zh}；他人可能正在操作该云"),
+        code="backend-lock-unavailable",
         where=error.where,
         fix=Text(
-            f"repeat it when the store answers; or make sure that nobody else is at work, then set {VARIABLE}={LOCAL}",
-            f"请待存储应答后重试；或确认无人操作后设置 {VARIABLE}={LOCAL}",
+            f"retry when the backend is available, or make sure that nobody else is working and set {VARIABLE}={LOCAL}",
+            f"请待状态后端恢复后重试；或确认无人操作后设置 {VARIABLE}={LOCAL}",
         ),
     )

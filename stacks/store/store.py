@@ -1,4 +1,4 @@
-"""What a place that operators share has to be able to do."""
+"""The interface of a state backend, through which operators share a cloud's state."""
 
 from __future__ import annotations
 
@@ -10,34 +10,34 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
 CONTENTS = "contents/"
-"""What the names of contents begin with: unlike versions, they can be given again."""
+"""The name prefix of file contents. Unlike versions, contents can safely be uploaded again."""
 
 
 class StoreSilent(OutsideFailed):
-    """A store does not answer, or takes nothing."""
+    """The state backend does not respond or rejects requests."""
+
+    code = "backend-unavailable"
 
 
 class Store(Protocol):
-    """Named contents that never change once they are there; each call raises StoreSilent where it gets no answer."""
+    """A store of named, immutable objects. Every method raises StoreSilent if the backend is unavailable."""
 
     def create(self, name: str, data: bytes) -> bool:
-        """Keep the data under a new name; False, and nothing changed, where the name is taken."""
+        """Store data under a new name. If the name exists, change nothing and return False."""
 
     def read(self, name: str) -> bytes | None: ...
 
     def names(self, prefix: str) -> Sequence[str]: ...
 
     def age(self, name: str) -> float | None:
-        """Return for how many seconds a name has been there, by the store's own clock; None where it is not."""
+        """Return an object's age in seconds by the backend's clock, or None if it does not exist."""
 
     def delete(self, name: str) -> None: ...
 
 
 def silent(where: str, reason: object) -> StoreSilent:
-    """Return the failure of a store, its reason cut to one line."""
-    # obstore says what it asked, what went wrong, and then all that once more.
+    """Return a StoreSilent error with the reason shortened to one line."""
+    # obstore's message holds the request, the cause, and then a debug dump of both. Keep only the cause.
     words = re.split(r"<\?xml|Debug source", str(reason).rpartition(" - ")[2])[0]
     said = " ".join(words.split())[:200] or type(reason).__name__
-    return StoreSilent(
-        Text(f"the store of shared state does not answer: {said}", f"共享状态的存储没有应答：{said}"), where=where
-    )
+    return StoreSilent(Text(f"the state backend is unavailable: {said}", f"状态后端不可用：{said}"), where=where)

@@ -1,4 +1,4 @@
-"""Shared state in a table of a PostgreSQL, by psycopg."""
+"""State backend in a PostgreSQL table, using psycopg."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _TABLE = """CREATE TABLE IF NOT EXISTS govcloud_store
 
 
 class Rows:
-    """One connection, made at need and anew after it broke; safe for many threads."""
+    """A thread-safe PostgreSQL state backend. It opens one connection on demand and reconnects if that breaks."""
 
     def __init__(self, where: str, url: str) -> None:
         self._where, self._url, self._lock = where, url, RLock()

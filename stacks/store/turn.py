@@ -1,4 +1,4 @@
-"""One machine's turn at a cloud that several share: others wait, and its folder goes to the store as it changes."""
+"""The lease that gives one machine exclusive use of a shared cloud, and the upload of its changes while it is held."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from stacks.store.memory import Memory
 from stacks.store.store import silent
 
 LEASE = 30.0
-"""Seconds after which others may take the place of one that was not heard of."""
+"""Seconds without renewal after which another machine may take over the lease."""
 EVERY = 2.0
-"""Seconds from one look at the folder to the next."""
+"""Seconds between checks of the state directory for changes."""
 KEPT = 20
-"""How many versions a store keeps, one for each turn."""
+"""The number of versions that the backend retains, one per lease."""
 _BEHIND = 10
 
 Note = Callable[[Text], None]
@@ -31,14 +31,14 @@ Note = Callable[[Text], None]
 
 @dataclass(frozen=True)
 class News:
-    """What others changed, None for a file they removed; `clash` was changed here as well."""
+    """Downloaded remote changes by path, with None for a deletion. `conflicts` also changed locally."""
 
     changes: Mapping[str, bytes | None]
     clash: tuple[str, ...]
 
 
 class Copy:
-    """A cloud's folder on this machine, and what is known of the one in the store."""
+    """A cloud's local state directory, together with its remote history and its sync record."""
 
     def __init__(self, history: History, folder: Path, memory: Memory, note: Note) -> None:
         self.history, self.memory, self.note = history, memory, note
@@ -57,11 +57,11 @@ class Copy:
         self._folder.forget(self._stored)
         contents = self.history.contents(name for name in found.take.values() if name)
         if missing := [path for path, name in found.take.items() if name and name not in contents]:
-            raise silent(missing[0], "a newer version is displacing this one")
+            raise silent(missing[0], "this version is being replaced by a newer one")
         return News({path: contents[name] if name else None for path, name in found.take.items()}, found.clash)
 
     def take(self, news: News) -> None:
-        """Write what others changed; where both sides did, theirs stands and ours is kept beside it."""
+        """Apply remote changes. In a conflict, the remote file wins and the local file is backed up."""
         if news.clash:
             aside = self._folder.root / "replaced" / f"{datetime.now(UTC):%Y%m%dT%H%M%S}"
             self._folder.set_aside(news.clash, aside)
@@ -69,7 +69,7 @@ class Copy:
         self._folder.take(news.changes)
 
     def _base(self, last: Version) -> Version:
-        """Return the version that both had; one that was being given when its giver died counts if it arrived."""
+        """Return the last synced version. An upload that was interrupted counts if it reached the backend."""
         given = self.memory.next
         if given.number > self.memory.shared.number and given.number <= last.number:
             there = last if last.number == given.number else self.history.read(given.number)
@@ -82,7 +82,7 @@ class Copy:
         memory.save(self._folder.root)
 
     def files(self) -> Mapping[str, str]:
-        """Return what is in the folder; its contents are in the store then."""
+        """Upload any new contents and return the content id of each local file."""
         return self._folder.files(self._keep)
 
     def _keep(self, data: bytes) -> str:
@@ -94,7 +94,7 @@ class Copy:
 
 
 class Turn:
-    """Holds a cloud in the store from `begin` to `end`; `stop` is set when others may be at work on it."""
+    """A lease on a cloud's shared state, held from `acquire` to `release`. `stop` is set if it may have been lost."""
 
     def __init__(self, copy: Copy, holder: str, stop: Event) -> None:
         self._copy, self._stop = copy, stop
@@ -105,8 +105,8 @@ class Turn:
         self._thread = Thread(target=self._keep_up, daemon=True)
 
     def begin(self) -> None:
-        """Take the cloud and bring here what others changed. Raises GateRefused while another machine is at work."""
-        self._copy.remember(self._copy.memory)  # what is left in the store by a killed one is known as this machine's
+        """Acquire the lease and apply remote changes. Raises GateRefused if another machine holds it."""
+        self._copy.remember(self._copy.memory)  # save the machine id first, to recognize our own lease after a crash
         last = self._copy.history.last()
         if last.holder and last.seat != self._me.seat:
             age = self._copy.history.age(last)
@@ -129,14 +129,14 @@ class Turn:
         self._thread.start()
 
     def _refuse_overtaken(self) -> None:
-        """Raise GateRefused where a store that looks and writes in two steps let in another one as well."""
+        """Raise GateRefused if a backend without atomic writes also granted the lease to another machine."""
         there = self._copy.history.read(self._last.number)
         if there and there.turn != self._me.turn:
             self._mine.clear()
             raise _busy(there, LEASE)
 
     def share(self) -> None:
-        """Give the store what is here now; tells where that fails, and goes on."""
+        """Upload local changes and renew the lease. A failure is reported as a warning."""
         with self._lock:
             try:
                 files = self._copy.files()
@@ -146,7 +146,7 @@ class Turn:
                 self._trouble(error)
 
     def end(self) -> None:
-        """Give the store the last of it and let others on."""
+        """Upload the final changes and release the lease."""
         self._over.set()
         self._thread.join()
         with self._lock:
@@ -157,7 +157,7 @@ class Turn:
             except (GovcloudError, OSError) as error:
                 self._copy.note(_left_here(error))
                 return
-            with suppress(GovcloudError):  # the next turn tidies up
+            with suppress(GovcloudError):  # the next lease holder prunes instead
                 older = self._copy.history.numbers()[: -KEPT - len(self._mine)]
                 self._copy.history.drop([*older, *self._mine[:-1]])
 
@@ -166,7 +166,7 @@ class Turn:
             self.share()
 
     def _give(self, files: Mapping[str, str], holder: str) -> None:
-        """Add a version; what is given is written down before, so that a killed command knows what was its own."""
+        """Add a version. It is recorded locally first, so that the next command recognizes it after a crash."""
         memory = self._copy.memory
         self._copy.remember(replace(memory, next=replace(self._me, number=self._last.number + 1, files=files)))
         if not self._add(files, holder):
@@ -181,7 +181,7 @@ class Turn:
             del self._mine[:_BEHIND]
 
     def _add(self, files: Mapping[str, str], holder: str) -> bool:
-        """Add the next version; one of this turn whose answer was lost is followed, another's is not."""
+        """Add the next version, skipping our own writes whose response was lost. Return False on a conflict."""
         began = time.monotonic()
         new = replace(self._me, number=self._last.number + 1, files=files, holder=holder)
         while not self._copy.history.add(new):
@@ -210,10 +210,11 @@ def _reason(error: GovcloudError | OSError) -> Text:
 def _busy(last: Version, left: float) -> GateRefused:
     who = last.holder or "?"
     return GateRefused(
-        Text(f"another command is at work on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
+        Text(f"another command is running on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
+        code="backend-lease-held",
         where=last.seat.partition("@")[2],
         fix=Text(
-            f"wait for it to end, then run again; if it died, its place is free in {left:.0f} s",
+            f"wait for it to finish and try again; if it crashed, its lease expires in {left:.0f} s",
             f"请等待其结束后重试；若其已中断，{left:.0f} 秒后即可接手",
         ),
     )
@@ -221,8 +222,8 @@ def _busy(last: Version, left: float) -> GateRefused:
 
 def _died(last: Version, age: float) -> Text:
     return Text(
-        f"taking the place of a command that was last heard of {age:.0f} s ago: {last.holder}. What it did in its last"
-        " seconds may be missing here: govcloud drift finds it",
+        f"taking over the expired lease of {last.holder}, last renewed {age:.0f} s ago. Its final changes may be"
+        " missing from the state; run `govcloud drift` to find them",
         f"接手 {age:.0f} 秒前失联的命令：{last.holder}。其最后几秒的操作可能未保存：可用 govcloud drift 查找",
     )
 
@@ -230,39 +231,39 @@ def _died(last: Version, age: float) -> Text:
 def _clashed(paths: tuple[str, ...], aside: Path) -> Text:
     some = ", ".join(paths[:3]) + (", …" if len(paths) > 3 else "")
     return Text(
-        f"{some}: changed here and by others; theirs stands, what was here is in {aside}",
+        f"{some}: changed both locally and remotely; using the remote version, the local one is saved in {aside}",
         f"{some}：本机与他人均有改动；以他人的为准，本机原内容保存在 {aside}",
     )
 
 
 def _set_back(base: Version, last: Version) -> Text:
     return Text(
-        f"the store is older than what is here ({last.number}, here {base.number}): it gets what is here",
-        f"存储比本机副本旧（版本 {last.number}，本机 {base.number}）：以本机内容补齐",
+        f"remote state (v{last.number}) is older than local state (v{base.number}); uploading local state",
+        f"远端状态（版本 {last.number}）比本机状态（版本 {base.number}）旧；正在上传本机状态",
     )
 
 
 def _displaced(last: Version) -> Text:
     return Text(
-        f"another machine has taken this cloud over, nothing new is started here: {last.holder or last.seat}",
+        f"another machine took over the lease, so no new operations will start here: {last.holder or last.seat}",
         f"另一台机器已接手该云，本机不再开始新操作：{last.holder or last.seat}",
     )
 
 
 def _goes_on(error: GovcloudError | OSError) -> Text:
     why = _reason(error)
-    return Text(f"{why.en}; going on, what changes is kept here", f"{why.zh}；继续执行，改动保存在本机")
+    return Text(f"{why.en}; continuing, changes are saved locally", f"{why.zh}；继续执行，改动保存在本机")
 
 
 def _left_here(error: GovcloudError | OSError) -> Text:
     why = _reason(error)
     return Text(
-        f"{why.en}; the last changes are on this machine only: its next command gives them to the store",
-        f"{why.zh}；最后的改动仅在本机：下一条命令会补交给存储",
+        f"{why.en}; the latest changes are only on this machine, and its next command will upload them",
+        f"{why.zh}；最新的改动仅在本机，下一条命令会将其上传",
     )
 
 
 _UNHEARD = Text(
-    f"the store has not answered for {LEASE:.0f} s and others may take over: nothing new is started",
-    f"存储已 {LEASE:.0f} 秒没有应答，他人可能接手：不再开始新操作",
+    f"the state backend has not responded for {LEASE:.0f} s, so the lease has expired; no new operations will start",
+    f"状态后端已 {LEASE:.0f} 秒没有响应，租约已过期；不再开始新操作",
 )

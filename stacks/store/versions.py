@@ -1,4 +1,4 @@
-"""Every name that a bucket has ever had, where it keeps versions: what was deleted there is told as well."""
+"""Lists all object names in a versioned S3 bucket, including those of deleted objects."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ _NEXT = {"key-marker": "NextKeyMarker", "version-id-marker": "NextVersionIdMarke
 
 @dataclass(frozen=True)
 class Bucket:
-    """`url` is the endpoint with the bucket's name, `keys` are an id and its secret, `folder` is where names begin."""
+    """An S3 bucket whose object versions can be listed.
+
+    `url` is the endpoint plus the bucket name, `keys` are the access key id and secret, and `folder` is the key prefix.
+    """
 
     url: str
     region: str
@@ -29,7 +32,7 @@ class Bucket:
     folder: str = ""
 
     def ever(self, prefix: str) -> Iterator[str]:
-        """Yield the names below a prefix. Raises requests.RequestException."""
+        """Yield the names under a prefix, including deleted ones. Raises requests.RequestException."""
         query: dict[str, str] = {"versions": "", "prefix": f"{self.folder}/{prefix}".lstrip("/")}
         while True:
             answer = requests.get(self.signed(query, datetime.now(UTC)), timeout=SECONDS)
@@ -42,7 +45,7 @@ class Bucket:
             query |= {ours: unescape(one[1]) for ours, one in found.items() if one}
 
     def signed(self, query: Mapping[str, str], at: datetime, expires: str = EXPIRES) -> str:
-        """Return the URL that asks it, signed for a short time: AWS Signature Version 4, in the query."""
+        """Return a short-lived presigned URL (AWS Signature Version 4) for a query."""
         parts, day, moment = urlsplit(self.url), f"{at:%Y%m%d}", f"{at:%Y%m%dT%H%M%SZ}"
         scope = f"{day}/{self.region}/s3/aws4_request"
         told = {
