@@ -1,4 +1,4 @@
-"""The process that runs Ansible: told one job on stdin, tells events on stdout, ends when its parent does."""
+"""The child process that runs Ansible: reads a job from stdin, writes events to stdout, exits with its parent."""
 
 from __future__ import annotations
 
@@ -22,25 +22,25 @@ POLL_SECONDS = 1
 
 
 def main() -> None:
-    """Run the job and tell how it ended.
+    """Run the job and report its result.
 
-    Its parts: `folder` private, in memory; `playbook`, `inventory` and `secrets` are paths; `limit` lists hosts.
+    The job has a private in-memory `folder`, the paths `playbook`, `inventory` and `secrets`, and the hosts in `limit`.
     """
     told = os.fdopen(os.dup(1), "w", encoding="utf-8")
-    os.dup2(2, 1)  # what a library prints must not stand between the events
+    os.dup2(2, 1)  # keep anything that libraries print out of the event stream
     job = json.loads(sys.stdin.readline())
     stopped = Flag()
     Thread(target=_await_parent, args=(stopped,), daemon=True).start()
     ended = run(job, told, stopped)
     if stopped.is_set():
-        # Ansible's workers outlive it, and nobody else clears up after a parent that was killed.
+        # Ansible's workers outlive it, and a killed parent cannot clean them up.
         clear(Path(job["folder"]))
     told.write(line(ended))
     told.flush()
 
 
 def run(job: Mapping[str, Any], told: TextIO, stopped: Flag) -> RunEnded:
-    """Run Ansible through ansible-runner, which writes no event to a file; events go out as they come."""
+    """Run Ansible through ansible-runner, streaming each event to the parent without writing it to disk."""
     beside: deque[str] = deque(maxlen=KEPT_LINES)
     ear = Ear()
 
@@ -69,7 +69,7 @@ def run(job: Mapping[str, Any], told: TextIO, stopped: Flag) -> RunEnded:
 
 
 def _await_parent(stopped: Flag) -> None:
-    """Stop the run when the parent says so, or is gone."""
+    """Stop the run when the parent requests it or exits."""
     sys.stdin.readline()
     stopped.set()
 

@@ -1,4 +1,4 @@
-"""Configures the hosts of a cloud: who, with which secrets, can they be entered, run, remember."""
+"""Configures a cloud's hosts: selects them, prepares secrets, checks SSH, runs Ansible, and records the results."""
 
 from __future__ import annotations
 
@@ -41,30 +41,32 @@ from topology.load import load_cloud
 
 
 class Terminal(Protocol):
+    """Shows the progress of host configuration to the operator and asks for confirmation."""
+
     def note(self, text: Text) -> None:
-        """Tell something that is not part of the answer."""
+        """Print an informational message that is not part of the command's result."""
 
     def confirm(self, question: Text, expect: str) -> bool:
-        """Return whether the person typed `expect`."""
+        """Return whether the user typed `expect`."""
 
     def watch_plays(self, board: PlayBoard) -> AbstractContextManager[None]:
-        """Show the board while the block runs."""
+        """Display the progress of the plays while the block runs."""
 
 
 @dataclass(frozen=True)
 class World:
-    """What a run reaches beyond this process; the defaults are the real things."""
+    """The external dependencies of a configuration run. The defaults are the production implementations."""
 
     ways: Ways = field(default_factory=Ways)
     execute: Execute = run_plays
 
 
 def configure(source: Path, options: Options, terminal: Terminal, world: World | None = None) -> ConfigureReport:
-    """Configure every host that something changed for, and return what was done.
+    """Configure every host whose inputs changed, and return the report.
 
     Raises:
-        TopologyInvalid, InputInvalid: the topology, the passphrase or the secrets file; no bundle is there.
-        GateRefused: another command is at work; the secrets of a running cloud are missing; nobody confirmed.
+        TopologyInvalid, InputInvalid: the topology, passphrase or secrets file is invalid, or the bundle is missing.
+        GateRefused: another command is running, a running cloud's secrets are missing, or the user did not confirm.
     """
     home = home_of(load_cloud(source).name, os.environ)
     with alone(home, "govcloud deploy", terminal.note) as (stop, share):
@@ -74,7 +76,7 @@ def configure(source: Path, options: Options, terminal: Terminal, world: World |
 def configure_held(
     source: Path, options: Options, terminal: Terminal, stop: Flag, share: Share, world: World | None = None
 ) -> ConfigureReport:
-    """The same for a caller that holds the cloud's lock; each stage of a renewal is one pass over the hosts."""
+    """Configure the hosts while the caller holds the cloud's lock. Each secret rotation stage is one pass."""
     began = time.monotonic()
     while True:
         opened = open_inventory(source, os.environ, terminal.note, find_bundle)  # a stage may change the SSH key
@@ -88,7 +90,7 @@ def configure_held(
 
 
 class _Configuring:
-    """One run; `board` shows its plays once they are known."""
+    """One configuration pass over the hosts. `board` shows its plays once they are known."""
 
     def __init__(
         self, opened: Opened, options: Options, terminal: Terminal, world: World, stop: Flag, share: Share
@@ -101,7 +103,7 @@ class _Configuring:
         self.board = PlayBoard((), ())
 
     def run(self, source: Path) -> tuple[HostEnd, ...]:
-        """Configure and return how every host of the choice ended."""
+        """Configure the selected hosts and return the result of each."""
         entries = self._store.read()
         credentials = self._credentials(entries) if self._opened.built.servers else None
         chosen = select(self._opened, credentials, self._plays, entries, self._options)
@@ -118,7 +120,7 @@ class _Configuring:
         return ends_of(self._opened, chosen, ran)
 
     def next_stage(self, *, asked: bool) -> bool:
-        """Store the next stage of a renewal once every host has the present one; tell whether hosts are to get it."""
+        """Advance a secret rotation once every host has its current stage. Return whether another pass is needed."""
         kept, now = self._kept, datetime.now(UTC)
         if kept is None or kept.renewal is None:
             return False
@@ -134,7 +136,7 @@ class _Configuring:
         return vault_of(self._opened, os.environ, self._terminal.note)
 
     def _credentials(self, entries: Mapping[str, Entry]) -> Credentials:
-        """Return the secrets of the cloud, made or renewed where they have to be; durable before they are used."""
+        """Return the cloud's secrets, generating or rotating them as needed. They are stored before use."""
         register, now = self._opened.register, datetime.now(UTC)
         self._kept = self._vault.read(entries)
         credentials = renewal.due(register, self._kept, now)
@@ -145,7 +147,7 @@ class _Configuring:
         self._keep(credentials)
         if credentials.renewal:
             stage = credentials.renewal.stage
-            self._terminal.note(Text(f"renewal of secrets, stage: {stage}", f"密钥轮换，阶段：{stage}"))
+            self._terminal.note(Text(f"rotating secrets, stage: {stage}", f"密钥轮换，阶段：{stage}"))
         return credentials
 
     def _keep(self, credentials: Credentials) -> None:
@@ -164,16 +166,18 @@ class _Configuring:
             return
         count, cloud = len(chosen.changed), self._opened.cloud.name
         question = Text(
-            f"{cloud}: configure {count} host(s). Type yes to go on:",
+            f"{cloud}: configure {count} host(s). Type yes to continue:",
             f"{cloud}：将配置 {count} 台主机。输入 yes 继续：",
         )
         with asking():
             sure = self._terminal.confirm(question, "yes")
         if not sure:
-            raise GateRefused(Text("not confirmed; no host was touched", "未确认；未改动任何主机"))
+            raise GateRefused(
+                Text("not confirmed; no host was changed", "未确认；未改动任何主机"), code="not-confirmed"
+            )
 
     def _play(self, hosts: Sequence[str], chosen: Selection, credentials: Credentials) -> set[str]:
-        """Run the plays on hosts that let us in; return those that are done."""
+        """Run the plays on hosts that accept SSH, and return the hosts that completed them."""
         groups = groups_of(self._opened.inventory.groups)
         counts = [(play, sum(play.concerns(groups[host]) for host in hosts)) for play in self._plays]
         plays = [(play, count) for play, count in counts if count]
@@ -206,16 +210,17 @@ class _Configuring:
 
 
 def _refuse_other_changes(chosen: Selection, entries: Mapping[str, Entry]) -> None:
-    """A renewal may run unattended, and must not bring hosts settings that nobody has deployed."""
+    """Refuse to rotate secrets while settings are undeployed, because an unattended rotation would apply them."""
     waiting = [
         h for h, new in chosen.digests.items() if h not in entries or "settings" in changed_parts(entries[h], new)
     ]
     if waiting:
         raise GateRefused(
             Text(
-                f"{len(waiting)} host(s) have changes that are not deployed; no secret was renewed",
+                f"{len(waiting)} host(s) have changes that are not deployed; no secret was rotated",
                 f"{len(waiting)} 台主机有尚未部署的变更；未轮换任何密钥",
             ),
+            code="undeployed-host-changes",
             where=waiting[0],
             fix=Text("run `govcloud deploy PATH` first", "请先执行 `govcloud deploy PATH`"),
         )

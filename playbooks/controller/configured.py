@@ -1,4 +1,4 @@
-"""Which hosts are configured, and with what: lets a host that nothing changed for be left alone."""
+"""Records which hosts are configured and from which inputs, so that unchanged hosts can be skipped."""
 
 from __future__ import annotations
 
@@ -15,21 +15,26 @@ from govcloud.home import write_durably
 from inventories.opening import Opened
 
 CONFIGURED = "configured.json"
-"""The file in the cloud's folder."""
+"""The name of the record file in the cloud's state directory."""
 PARTS = ("settings", "secrets", "bundle")
-"""What a host is made from."""
+"""The inputs of a host's configuration, each hashed separately."""
 
 
 class Standing(StrEnum):
+    """The result of a host's last configuration run."""
+
     DONE = "done"
     ACTING = "acting"
-    """written before a host is touched; still there after a kill"""
+    """Written before a host is changed. It remains if the process is killed."""
     FAILED = "failed"
 
 
 @dataclass(frozen=True)
 class Entry:
-    """One host's last configuration; `digest` covers all it was made from, `server` is Nova's id, `at` ISO 8601."""
+    """The record of a host's last configuration.
+
+    `digest` is the hash of its inputs, `server` its Nova id, and `at` an ISO 8601 time.
+    """
 
     host: str
     server: str
@@ -39,13 +44,13 @@ class Entry:
 
 
 class ConfiguredHosts:
-    """The file of all hosts of a cloud."""
+    """The file that holds the configuration records of all hosts of a cloud."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
     def read(self) -> dict[str, Entry]:
-        """Return the entries by host; a file that cannot be read is empty, so every host is looked at again."""
+        """Return the records by host. An unreadable file counts as empty, so every host is configured again."""
         try:
             rows = json.loads(self.path.read_text(encoding="utf-8"))
             entries = [Entry(**{**row, "standing": Standing(row["standing"])}) for row in rows]
@@ -54,25 +59,25 @@ class ConfiguredHosts:
         return {entry.host: entry for entry in entries}
 
     def put(self, entries: Iterable[Entry]) -> None:
-        """Make these entries durable beside the others."""
+        """Durably add or replace these records."""
         rows = {**self.read(), **{entry.host: entry for entry in entries}}
         write_durably(self.path, json.dumps([asdict(row) for row in rows.values()], indent=1).encode())
 
 
 def host_digest(variables: Mapping[str, Any], plays: Iterable[str], certificate: str, bundle: str) -> str:
-    """Return a hash for each of PARTS, joined by dots."""
+    """Return the hashes of a host's settings, secrets and bundle, joined by dots."""
     settings = json.dumps([variables, list(plays)], sort_keys=True, ensure_ascii=False)
     return ".".join(sha256(part.encode()).hexdigest()[:20] for part in (settings, certificate, bundle))
 
 
 def changed_parts(entry: Entry, digest: str) -> tuple[str, ...]:
-    """Return which of PARTS differ from what a host was last given."""
+    """Return which of settings, secrets and bundle changed since the host was last configured."""
     pairs = zip_longest(PARTS, entry.digest.split("."), digest.split("."))
     return tuple(part for part, old, new in pairs if old != new)
 
 
 def complete_services(opened: Opened) -> tuple[str, ...]:
-    """Return the services all of whose hosts are configured, as the servers they are now."""
+    """Return the services whose hosts are all configured and have not been re-created since."""
     entries = ConfiguredHosts(opened.home.folder / CONFIGURED).read()
     done = {
         host

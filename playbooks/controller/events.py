@@ -1,4 +1,4 @@
-"""What a run of Ansible tells, as typed events: read from ansible-runner's, sent as lines, read back."""
+"""Typed events of an Ansible run: translated from ansible-runner's events and sent to the parent as JSON lines."""
 
 from __future__ import annotations
 
@@ -12,15 +12,17 @@ from typing import Any, get_args
 LONGEST_REASON = 2000
 HIDDEN = "the task handles a secret: its result is hidden"
 _PROGRESS = re.compile(r"progress on (\S+): (.*)")
-"""The line that the action `govcloud_run` displays for a job."""
+"""Matches the progress line that the action `govcloud_run` prints for a job."""
 
 
 class Outcome(StrEnum):
+    """The result of one Ansible task on one host."""
+
     OK = "ok"
     CHANGED = "changed"
     FAILED = "failed"
     IGNORED = "ignored"
-    """failed, and the role goes on"""
+    """The task failed, but has `ignore_errors`."""
     UNREACHABLE = "unreachable"
     SKIPPED = "skipped"
 
@@ -37,7 +39,7 @@ class TaskBegan:
 
 @dataclass(frozen=True)
 class HostTask:
-    """How a task ended on a host; `reason` says why it failed, at most 2,000 characters."""
+    """The result of a task on a host. `reason` says why it failed, in at most 2,000 characters."""
 
     host: str
     task: str
@@ -55,7 +57,7 @@ class HostProgress:
 
 @dataclass(frozen=True)
 class RunEnded:
-    """`status` is ansible-runner's; `text` is what Ansible printed beside plays and tasks, its end."""
+    """The end of an Ansible run. `status` is from ansible-runner; `text` is the tail of Ansible's other output."""
 
     status: str
     code: int
@@ -73,7 +75,7 @@ _OUTCOMES = {
 
 
 def of_runner(told: Mapping[str, Any]) -> Event | None:
-    """Return what an event of ansible-runner means here, None for those that add nothing."""
+    """Translate an ansible-runner event. Return None for events that are not needed."""
     kind, data = told.get("event"), told.get("event_data") or {}
     if kind == "playbook_on_play_start":
         return PlayBegan(str(data.get("name") or data.get("play") or ""))
@@ -87,13 +89,13 @@ def of_runner(told: Mapping[str, Any]) -> Event | None:
 
 
 class Ear:
-    """Understands the events of one run: whether a hidden loop changed something is told by its items alone."""
+    """Translates the events of one run. It tracks loop items, as only they show whether a `no_log` loop changed."""
 
     def __init__(self) -> None:
         self._changed: set[tuple[str, str]] = set()
 
     def hear(self, told: Mapping[str, Any]) -> Event | None:
-        """Return what an event means, None for those that add nothing by themselves."""
+        """Return the typed event for an ansible-runner event, or None if there is nothing to report yet."""
         data = told.get("event_data") or {}
         of = str(data.get("host")), str(data.get("task_uuid"))
         if told.get("event") == "runner_item_on_ok" and _shows_change(told):
@@ -110,7 +112,7 @@ def line(event: Event) -> str:
 
 
 def parse(text: str) -> Event:
-    """Return the event of a line; ValueError for any other text."""
+    """Parse one JSON line into an event. Raises ValueError for any other text."""
     try:
         data = json.loads(text)
         kind = _KINDS[data.pop("kind")]
@@ -133,13 +135,13 @@ def _judged(outcome: Outcome, told: Mapping[str, Any]) -> tuple[Outcome, str]:
 
 
 def _shows_change(told: Mapping[str, Any]) -> bool:
-    """Tell whether a hidden task changed something: ansible-runner tells no more of it than the line Ansible shows."""
+    """Return whether a `no_log` task changed something. For such a task only Ansible's output line shows this."""
     hidden = "censored" in ((told.get("event_data") or {}).get("res") or {})
     return hidden and "changed: [" in str(told.get("stdout") or "")
 
 
 def _reason(result: Mapping[str, Any]) -> str:
-    """Return why a task failed: its message, what it wrote to stderr, those of the items of a loop that failed."""
+    """Return why a task failed: its message, its stderr, and the reasons of any failed loop items."""
     if "censored" in result:
         return HIDDEN
     said = _text(result.get("stderr")) or _text(result.get("module_stderr")) or _text(result.get("stdout"))

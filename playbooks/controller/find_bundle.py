@@ -1,4 +1,4 @@
-"""Finds the packages that were gathered for a cloud on this machine."""
+"""Locates a cloud's offline package bundle on this machine, and records the packages installed on its hosts."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ DEFAULT_CACHE = "/var/cache/govcloud"
 
 
 def cache_folder(environ: Mapping[str, str]) -> Path:
-    """Return GOVCLOUD_CACHE, else the machine's usual place."""
+    """Return the cache folder: GOVCLOUD_CACHE, or /var/cache/govcloud by default."""
     return Path(environ.get("GOVCLOUD_CACHE") or DEFAULT_CACHE).absolute()
 
 
 def find_bundle(cloud: Cloud, folder: Path) -> Path | None:
-    """Return the bundle that `govcloud bundle` made for a cloud as it is now, whose topology lies in `folder`."""
+    """Return the bundle that matches the cloud's current topology in `folder`, or None if it has not been built."""
     found = read_recipe(cloud, folder).folder(cache_folder(os.environ))
     return found if found.is_dir() else None
 
 
 def note_installed(home: Home, installed: Iterable[tuple[str, str, str]]) -> None:
-    """Write down what hosts have, for the next bundle; names that were noted before stay, as a host may be away."""
+    """Record the hosts' packages for the next bundle. Earlier entries are kept, because a host may be unreachable."""
     rows = set(installed)
     seen = {row[:2] for row in rows}
     rows |= {row for row in read_installed(home) if row[:2] not in seen}
@@ -44,15 +44,16 @@ def read_installed(home: Home) -> list[tuple[str, str, str]]:
 
 
 def no_bundle(source: Path) -> InputInvalid:
-    """Return the failure of a run that has no packages to give to the hosts."""
+    """Return the error for a run that has no package bundle."""
     return InputInvalid(
         Text(
-            "the packages for the hosts are not here: hosts have no way to the internet",
-            "本机没有主机所需的软件包：主机不能访问互联网",
+            "the package bundle is not on this machine, and the hosts cannot download packages from the internet",
+            "本机没有离线软件包，而主机不能访问互联网",
         ),
+        code="bundle-missing",
         where=str(source),
         fix=Text(
-            f"run `govcloud bundle {source}` on a connected machine, once",
+            f"run `govcloud bundle {source}` once on a machine with internet access",
             f"请在联网机器上执行一次 `govcloud bundle {source}`",
         ),
     )

@@ -1,4 +1,4 @@
-"""Ends what an earlier run left behind: processes that carry its mark, and its folder."""
+"""Cleans up after earlier Ansible runs: kills their remaining processes and removes their folders."""
 
 from __future__ import annotations
 
@@ -11,24 +11,24 @@ from pathlib import Path
 from inventories.runtime import sweep
 
 MARK = "RUN_FOLDER_OF_ANSIBLE"
-"""The variable that every process of a run has in its environment: the run's folder."""
+"""The environment variable that identifies the processes of a run. Its value is the run's folder."""
 PREFIX = "run-"
 SECONDS = 5.0
 LOOKS = 2
-"""How often in a row nothing is found before it counts: /proc shows nothing of a process amid execve."""
+"""The number of consecutive empty scans required, because /proc shows nothing for a process during execve."""
 
 
 def clear_leftovers(folder: Path) -> None:
-    """End the processes of every run below a cloud's runtime folder and remove what they used.
+    """Kill the processes and remove the files of every run under a cloud's runtime folder.
 
-    The caller holds the cloud's lock, so that no run is anybody's any more.
+    The caller must hold the cloud's lock, which guarantees that none of these runs is still in use.
     """
     for left in folder.glob(f"{PREFIX}*"):
         clear(left)
 
 
 def clear(run: Path) -> None:
-    """End the processes of one run and remove its folder."""
+    """Kill the processes of one run and remove its folder."""
     until, empty = time.monotonic() + SECONDS, 0
     while empty < LOOKS and time.monotonic() < until:
         found = tuple(marked(run))
@@ -40,14 +40,14 @@ def clear(run: Path) -> None:
 
 
 def marked(run: Path) -> Iterator[int]:
-    """Yield the processes of a run, this one never."""
+    """Yield the process ids of a run, excluding the current process."""
     for entry in Path("/proc").iterdir():
         if entry.name.isdigit() and int(entry.name) != os.getpid() and _belongs(entry, run):
             yield int(entry.name)
 
 
 def _belongs(process: Path, run: Path) -> bool:
-    """Return whether a process has the mark, or is an ssh master: that one writes its title over its environment."""
+    """Return whether a process belongs to a run. An ssh master overwrites its environment, so check argv too."""
     if f"{MARK}={run}".encode() in _read(process / "environ").split(b"\0"):
         return True
     return f"{run}/".encode() in _read(process / "cmdline")

@@ -1,4 +1,4 @@
-"""Gets to know new servers and finds out which hosts let us in."""
+"""Collects the SSH host keys of new servers and checks which hosts accept an SSH login."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from playbooks.controller.configured import Entry
 from playbooks.controller.readiness import Enter, reach
 
 BOOT_SECONDS = 300.0
-"""How long a new server may take to let us in, where neither the topology nor its site's other servers say more."""
+"""The minimum timeout for a new server to accept SSH, if the topology sets no `limits.boot`."""
 REACH_SECONDS = 20.0
-"""How long one may take that was configured before."""
+"""The timeout for a previously configured server to accept SSH."""
 
 
 @dataclass(frozen=True)
 class Ways:
-    """How the world is reached; None is the real way."""
+    """The functions that read server consoles and probe hosts over SSH. None selects the production implementation."""
 
     consoles: Connect | None = None
     enter: Enter | None = None
@@ -43,9 +43,9 @@ def enter_all(
     refresh: bool,
     note: Callable[[Text], None],
 ) -> dict[str, GovcloudError]:
-    """Return why each host that cannot be entered cannot.
+    """Check the SSH login to each host and return the errors by host.
 
-    The keys of servers that were not there before are read from their consoles first; with `refresh` those of all.
+    The host keys of new servers are first read from their console logs; with `refresh`, those of all servers are.
     """
     everyone = tuple(hosts)
     barred = _barred({host: opened.doors[host] for host in everyone})
@@ -63,7 +63,7 @@ def enter_all(
     shown: dict[str, list[Shown]] = {}
     for host in wanted if refresh else strange:
         shown.setdefault(sites[host].openstack, []).append(Shown(host, *wanted[host], known=host not in strange))
-    # What the topology says holds; what it leaves open follows from how long the site takes.
+    # An explicit `limits.boot` applies as it is. Otherwise the timeout grows with the boot time observed here.
     limits = {
         site.openstack: float(site.limits.boot) for site in sites.values() if "boot" in site.limits.model_fields_set
     }
@@ -83,15 +83,15 @@ def enter_all(
 
 
 def _explained(error: GovcloudError, stop: Stop | None) -> GovcloudError:
-    """Return why a host cannot be entered in the words of its console, where that knows more than ssh."""
+    """Add the boot problem found in a host's console log, if any, to its login error."""
     if stop is None:
         return error
-    what = Text(f"{error.what.en}: by its console {stop.what.en}", f"{error.what.zh}：控制台显示{stop.what.zh}")
-    return OutsideFailed(what, where=error.where, fix=stop.fix)
+    what = Text(f"{error.what.en}; its console log shows: {stop.what.en}", f"{error.what.zh}：控制台显示{stop.what.zh}")
+    return OutsideFailed(what, code=error.code, where=error.where, fix=stop.fix)
 
 
 def _barred(doors: Mapping[str, Door]) -> dict[str, GovcloudError]:
-    """Pass the jump hosts, once for all; return why each host behind one that lets nobody through cannot be entered."""
+    """Connect to each jump host once, and return an error for every host behind one that fails."""
     behind: dict[Jump, list[str]] = {}
     for host, door in doors.items():
         if door.way and door.way.jump:
@@ -99,7 +99,7 @@ def _barred(doors: Mapping[str, Door]) -> dict[str, GovcloudError]:
     with ThreadPoolExecutor(len(behind) or 1, "jump") as pool:
         refusals = zip(behind, pool.map(_refusal, behind), strict=True)
         return {
-            host: OutsideFailed(refusal.what, where=host, fix=refusal.fix)
+            host: OutsideFailed(refusal.what, code=refusal.code, where=host, fix=refusal.fix)
             for jump, refusal in refusals
             if refusal
             for host in behind[jump]

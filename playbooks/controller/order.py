@@ -1,4 +1,4 @@
-"""The plays in their order, which hosts each concerns, and what it consists of."""
+"""Reads the plays of site.yml in order, with the groups that each targets and a hash of its sources."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ import yaml
 
 HOME = Path(__file__).resolve().parents[1]
 SHARED = "files"
-"""What several roles use; lies beside the plays."""
+"""The folder next to the playbooks that holds files used by several roles."""
 _IMPORT = ("ansible.builtin.import_playbook", "import_playbook")
 _PLAIN = re.compile(r"^[a-z0-9_]+$")
 
 
 @dataclass(frozen=True)
 class Play:
-    """One play of a file; `groups` are those it is for, `digest` covers its text and its roles' files.
+    """One Ansible play. `groups` are its target groups; `digest` is the hash of its text and its roles' files.
 
-    `inline` is the play as JSON when it is written in site.yml itself.
+    `inline` holds the play as JSON if it is defined directly in site.yml.
     """
 
     name: str
@@ -35,7 +35,7 @@ class Play:
 
     @property
     def source(self) -> Path | str:
-        """What the runner is given for this play: its playbook, or the play itself."""
+        """The value passed to the runner for this play: its playbook's path, or the inline play."""
         return self.inline or self.file
 
     def concerns(self, host_groups: Sequence[str]) -> bool:
@@ -43,7 +43,7 @@ class Play:
 
 
 def read_plays(site: Path = HOME / "site.yml") -> tuple[Play, ...]:
-    """Return every play that `site.yml` contains or imports, in its order; a missing file is left out."""
+    """Return every play that `site.yml` contains or imports, in order. Missing imported files are skipped."""
     return tuple(play for entry in _load(site) for play in _plays(site, entry))
 
 
@@ -73,7 +73,7 @@ def _play(file: Path, entry: Mapping[str, Any], inline: str = "") -> Play:
 
 
 def _pattern(hosts: Any) -> tuple[str, ...]:
-    """Return the groups of a pattern; one that is more than a list of groups counts as all hosts."""
+    """Return the groups in a host pattern. A pattern that is not a plain list of groups counts as `all`."""
     names = re.split(r"[:,]", hosts) if isinstance(hosts, str) else [str(host) for host in hosts]
     plain = tuple(name.strip() for name in names)
     return plain if all(_PLAIN.match(name) for name in plain) else ("all",)
@@ -84,7 +84,7 @@ def _role(entry: Any) -> str:
 
 
 def _with_needed(folder: Path, roles: Sequence[str]) -> tuple[str, ...]:
-    """Return the roles and those that their meta/main.yml says they need, each once."""
+    """Return the roles and their transitive dependencies from meta/main.yml, without duplicates."""
     found: dict[str, None] = {}
     waiting = list(roles)
     while waiting:

@@ -1,4 +1,4 @@
-"""Judges how each host of a run ended, from what was heard of it."""
+"""Derives the result of each host from the events of a configuration run."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from playbooks.controller.selection import Selection
 
 @dataclass(frozen=True)
 class Ran:
-    """What happened: why hosts were barred, what was counted of the others, who is done; `secrets` must not be told."""
+    """The raw results of a configuration run: login errors, task counts, and the hosts that completed.
+
+    `secrets` are redacted from failure messages.
+    """
 
     barred: Mapping[str, GovcloudError]
     tallies: Mapping[str, HostTally]
@@ -26,7 +29,7 @@ class Ran:
 
 
 def ends_of(opened: Opened, chosen: Selection, ran: Ran) -> tuple[HostEnd, ...]:
-    """Return the end of every host of the choice, in the order of the file."""
+    """Return the result of every selected host, in topology order."""
     found = (_end(host.name, host.site, chosen, ran) for host in opened.register.hosts)
     return tuple(end for end in found if end)
 
@@ -53,9 +56,9 @@ def _ran(host: str, site: str, ran: Ran) -> HostEnd:
 def _failure(tally: HostTally, secrets: tuple[str, ...]) -> GovcloudError:
     reason = bounded(tally.reason, secrets) or str(tally.outcome)
     what = Text(f"{tally.play}, task '{tally.task}': {reason}", f"{tally.play}，任务“{tally.task}”：{reason}")
-    return OutsideFailed(what, where=tally.host, fix=next_step(tally.reason))
+    return OutsideFailed(what, code="ansible-task-failed", where=tally.host, fix=next_step(tally.reason))
 
 
 def _unfinished(host: str) -> GovcloudError:
-    what = Text("not finished: Ansible stopped before its turn", "未完成：Ansible 在轮到它之前停止")
-    return OutsideFailed(what, where=host, fix=AGAIN)
+    what = Text("Ansible stopped before it finished configuring this host", "Ansible 在完成该主机的配置之前停止")
+    return OutsideFailed(what, code="host-configuration-incomplete", where=host, fix=AGAIN)

@@ -1,4 +1,4 @@
-"""Runs all plays over hosts, goes on with the others where one failed, and remembers each host that is done."""
+"""Runs all plays on the hosts, continues with the other hosts after a failure, and records each completed host."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from playbooks.controller.runner import Run, run_plays
 HOME = Path(__file__).resolve().parents[1]
 LAST = HOME / "configured.yml"
 LAST_TASK = "Every play that concerns this host is done"
-"""A host gets to this task only when nothing before has failed on it: the proof that it is configured."""
+"""The name of the final task. A host reaches it only if no earlier task failed, which proves it is configured."""
 Execute = Callable[[Run, Path, Callable[[Event], None], Flag], RunEnded]
 
 
 @dataclass
 class Passes:
-    """One run of everything. `remember` is told each host that is done; `folder` is the cloud's runtime folder."""
+    """Runs a sequence of plays. `on_host_done` is called for each completed host; `folder` is the runtime folder."""
 
     plays: Sequence[Play]
     inventory: dict[str, Any]
@@ -39,8 +39,8 @@ class Passes:
     def run(self, hosts: Sequence[str], stop: Flag) -> None:
         """Run every play on `hosts`.
 
-        Ansible gives up the whole run where every host of a play has failed: then the plays behind it run for the hosts
-        that have not. Raises OutsideFailed when Ansible cannot even begin.
+        Ansible aborts the whole run if all hosts of one play fail. In that case it is started again, with the remaining
+        plays and the hosts that have not failed. Raises OutsideFailed if Ansible does not start.
         """
         files = list(dict.fromkeys(play.source for play in self.plays))
         left = list(hosts)
@@ -57,7 +57,7 @@ class Passes:
         self.board.end()
 
     def _behind(self, files: Sequence[Path | str]) -> list[Path | str]:
-        """Return the files behind the one whose play began last."""
+        """Return the playbooks that follow the one containing the most recently started play."""
         reached = self.plays[self.board.position].source
         return list(files[files.index(reached) + 1 :])
 
@@ -73,6 +73,7 @@ class Passes:
 def _never_began(ended: RunEnded) -> OutsideFailed:
     reason = bounded(ended.text, ()) or f"{ended.status}, code {ended.code}"
     return OutsideFailed(
-        Text(f"Ansible did not begin: {reason}", f"Ansible 未能开始：{reason}"),
+        Text(f"Ansible failed to start: {reason}", f"Ansible 未能启动：{reason}"),
+        code="ansible-start-failed",
         fix=Text("run it again with --debug and report what it prints", "请加 --debug 重新执行并反馈输出内容"),
     )

@@ -1,4 +1,4 @@
-"""How far a run is, by play and by host: fed with events, read by whoever shows it."""
+"""Tracks the progress of an Ansible run per play and per host, for display."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _COUNTED = {Outcome.OK: "ok", Outcome.CHANGED: "changed", Outcome.IGNORED: "ok"}
 
 @dataclass(frozen=True)
 class PlayTally:
-    """One play; `hosts` are those it concerns, `now` its running task; counts are of tasks on hosts.
+    """The progress of one play. `hosts` counts its targets, `now` is the running task, and counts are per host task.
 
     `progress` holds the latest report of each host on which a long task is running.
     """
@@ -31,7 +31,7 @@ class PlayTally:
 
 @dataclass(frozen=True)
 class HostTally:
-    """One host; `task` and `reason` are those of its failure."""
+    """The task counts of one host. If it failed, `play`, `task` and `reason` describe the failure."""
 
     host: str
     ok: int = 0
@@ -47,10 +47,10 @@ class HostTally:
 
 
 class PlayBoard:
-    """Tallies of all plays and hosts; may be written by one thread and read by others at any time."""
+    """The progress of all plays and hosts. One thread updates it while others read it."""
 
     def __init__(self, plays: Sequence[tuple[str, int]], hosts: Sequence[str]) -> None:
-        """`plays` gives the name of each play and how many hosts it concerns."""
+        """`plays` gives the name of each play and the number of hosts that it targets."""
         self._plays = [PlayTally(name, count) for name, count in plays]
         self._hosts = {host: HostTally(host) for host in hosts}
         self._at = -1
@@ -69,13 +69,13 @@ class PlayBoard:
                 self._count(event)
 
     def end(self) -> None:
-        """Note that nothing runs any more."""
+        """Mark the run as finished."""
         with self._lock:
             self._change_play(state="done", now="", progress=())
 
     @property
     def position(self) -> int:
-        """The number of the play that began last, counted from 0; -1 before the first."""
+        """The zero-based index of the most recently started play, or -1 before the first."""
         return self._at
 
     def plays(self) -> tuple[PlayTally, ...]:
@@ -87,7 +87,7 @@ class PlayBoard:
             return dict(self._hosts)
 
     def _next_play(self, name: str) -> None:
-        """Go on to the next play of that name, if it concerns anybody here."""
+        """Advance to the next play with this name, if it targets any selected host."""
         self._change_play(state="done", now="")
         later = range(self._at + 1, len(self._plays))
         found = next((index for index in later if self._plays[index].name == name), None)

@@ -1,4 +1,4 @@
-"""Enters every host once before it is configured: does it let us in, has it room, does its clock run right."""
+"""Checks each host before it is configured: SSH login, free disk space and clock skew."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ LOOK = "date +%s; df -Pk / /var | awk 'NR > 1 {print $4}'"
 _BOOTING = re.compile(r"timed out|No route|refused|closed|reset|unreachable")
 _REFUSED = "Permission denied"
 LOGIN_SECONDS = 20.0
-"""How long a host may refuse the key: it listens some seconds before cloud-init has put the key in its place."""
+"""How long a host may reject the key, because sshd starts a few seconds before cloud-init installs it."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What a host said: exit code and both outputs; `began` and `ended` are seconds since the epoch."""
+    """The exit code, stdout and stderr of an SSH probe. `started_at` and `ended_at` are seconds since the epoch."""
 
     code: int
     out: str
@@ -41,15 +41,15 @@ class Answer:
 
 
 Enter = Callable[[str, Door], Answer]
-"""Runs LOOK on the host at an address."""
+"""Runs `PROBE_COMMAND` on the host at an address."""
 
 
 def reach(
     hosts: Mapping[str, tuple[str, Door]], patience: Mapping[str, float], stop: Event, enter: Enter | None = None
 ) -> dict[str, GovcloudError]:
-    """Return why each host that cannot be worked on cannot.
+    """Probe the hosts and return the error of each one that is not ready.
 
-    `hosts` gives address and door, `patience` the seconds a host may take to let us in: one that boots takes some.
+    `hosts` maps each name to its address and SSH target. `timeouts` gives the seconds each may take to accept SSH.
     """
     if not hosts:
         return {}
@@ -67,14 +67,15 @@ def _judge(host: str, where: tuple[str, Door], patience: float, stop: Event, ent
     while time.monotonic() < began + _wait(answer, patience) and not stop.wait(PAUSE_SECONDS):
         answer = enter(*where)
     if answer.code:
-        # Behind a jump host ssh does not know whom it speaks with.
+        # Behind a jump host, ssh does not know the peer's address and prints a placeholder.
         reason = bounded(_last(answer.err).replace("UNKNOWN port 65535", where[0]), ())
-        return _failure(host, Text(f"cannot be entered: {reason}", f"无法登录：{reason}"), answer.err)
+        what = Text(f"SSH login failed: {reason}", f"无法登录：{reason}")
+        return OutsideFailed(what, code="host-login-failed", where=host, fix=next_step(answer.err))
     return _unfit(host, answer)
 
 
 def _wait(answer: Answer, patience: float) -> float:
-    """Return how many seconds in all a host that answers so is given."""
+    """Return for how many seconds in total to retry a host that gave this result."""
     if answer.code == 0:
         return 0.0
     if _REFUSED in answer.err:
@@ -83,34 +84,31 @@ def _wait(answer: Answer, patience: float) -> float:
 
 
 def _unfit(host: str, answer: Answer) -> GovcloudError | None:
-    """Return what makes a host that let us in unfit to be configured."""
+    """Return an error if the probe's output is invalid or shows too little disk space or too much clock skew."""
     try:
         clock, *free = (int(word) for word in answer.out.split())
     except ValueError:
         said = bounded(answer.out, ())
-        return _failure(host, Text(f"it answers something else: {said}", f"应答异常：{said}"), "")
+        what = Text(f"unexpected output from the readiness check: {said}", f"就绪检查的输出异常：{said}")
+        return OutsideFailed(what, code="host-readiness-output-invalid", where=host, fix=next_step(""))
     if free and min(free) // 1024 < LEAST_FREE_MIB:
         room = min(free) // 1024
         what = Text(
             f"its disk is full: {room} MiB free, {LEAST_FREE_MIB} are needed",
             f"磁盘已满：剩余 {room} MiB，至少需要 {LEAST_FREE_MIB} MiB",
         )
-        return _failure(host, what, "disk full")
-    # It was read between the two moments; only what lies outside of them is wrong.
+        return OutsideFailed(what, code="host-disk-full", where=host, fix=next_step("disk full"))
+    # The clock was read at some point during the probe, so only a time outside that interval counts as skew.
     skew = max(answer.began - 1 - clock, clock - answer.ended, 0)
     if skew > MOST_SKEW_SECONDS:
         way = Text("ahead", "快") if clock > answer.ended else Text("behind", "慢")
         what = Text(f"its clock is {skew:.0f} s {way.en}", f"其时钟{way.zh}了 {skew:.0f} 秒")
-        return _failure(host, what, "clock")
+        return OutsideFailed(what, code="host-clock-skewed", where=host, fix=next_step("clock"))
     return None
 
 
-def _failure(host: str, what: Text, sign: str) -> GovcloudError:
-    return OutsideFailed(what, where=host, fix=next_step(sign))
-
-
 def _last(text: str) -> str:
-    """Return the line of ssh's words that says why, which is the last that is not about itself."""
+    """Return the line of ssh's stderr that gives the reason: the last one that is not part of a warning banner."""
     lines = [line.strip() for line in text.splitlines() if line.strip() and not line.startswith("@@@")]
     return lines[-1] if lines else "no answer"
 
@@ -133,7 +131,7 @@ def _ssh(address: str, door: Door) -> Answer:
 
 
 def command(address: str, door: Door, line: str = LOOK) -> Sequence[str]:
-    """Return the ssh command that runs a line on a host, by whatever way it is entered; no shell of ours reads it."""
+    """Return the ssh argv that runs a command on a host, directly or by its route. No local shell is involved."""
     own = ("-o", "BatchMode=yes", "-o", f"ConnectTimeout={CONNECT_SECONDS}", "-o", "ControlPath=none")
     entered = door.way.address if door.way else address
     options = (*own, *ssh_options(door, address), "-i", str(door.key), "-l", door.user)

@@ -1,4 +1,4 @@
-"""What configuring did: per host and per play, and the one exit code it comes to."""
+"""The report of a configuration run: results per host and per play, and the exit code."""
 
 from __future__ import annotations
 
@@ -14,16 +14,18 @@ from playbooks.controller.progress import PlayTally
 
 
 class Verdict(StrEnum):
+    """The result of configuring one host."""
+
     CONFIGURED = "configured"
     UNCHANGED = "unchanged"
-    """left alone: nothing it is made from has changed"""
+    """Skipped, because none of its inputs changed."""
     FAILED = "failed"
     NOT_TRIED = "not tried"
 
 
 @dataclass(frozen=True)
 class HostEnd:
-    """How one host ended; `changed` counts tasks, `error` says why it is not configured."""
+    """The result of one host. `changed` counts tasks that changed it; `error` says why it is not configured."""
 
     host: str
     site: str
@@ -42,21 +44,21 @@ class ConfigureReport:
 
     @property
     def exit_code(self) -> int:
-        """130 when stopped by the user, else the gravest failure, else 0."""
+        """130 if interrupted, otherwise the highest exit code of any failure, otherwise 0."""
         if self.interrupted:
             return Interrupted.exit_code
         return max((end.error.exit_code for end in self.hosts if end.error), default=0)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """One failure for all hosts that share it, and the interruption."""
+        """Each distinct failure once, with all its hosts, and one error for an interruption."""
         found = list(_shared([end.error for end in self.hosts if end.error]))
         if self.interrupted:
             what = Text(
-                "interrupted, tasks under way were cut short; run again to go on",
+                "interrupted; running tasks were aborted, run the command again to continue",
                 "已中断，进行中的任务被截断；重新执行即可继续",
             )
-            found.append(Interrupted(what, where=self.cloud))
+            found.append(Interrupted(what, code="interrupted", where=self.cloud))
         return tuple(found)
 
     def count(self, verdict: Verdict) -> int:
@@ -64,7 +66,7 @@ class ConfigureReport:
 
     @property
     def changed(self) -> int:
-        """Tasks that changed something, over all hosts."""
+        """The number of tasks that changed something, summed over all hosts."""
         return sum(end.changed for end in self.hosts)
 
     def document(self) -> dict[str, Any]:
@@ -81,12 +83,12 @@ class ConfigureReport:
 
 
 def _shared(errors: Sequence[GovcloudError]) -> Iterator[GovcloudError]:
-    """Yield each different failure once, with all hosts that met it."""
-    met: dict[tuple[type[GovcloudError], Text, Text], list[str]] = {}
+    """Yield each distinct failure once, listing all the hosts that it affected."""
+    met: dict[tuple[type[GovcloudError], str, Text, Text], list[str]] = {}
     for error in errors:
-        met.setdefault((type(error), error.what, error.fix), []).append(error.where)
-    for (kind, what, fix), hosts in met.items():
-        yield kind(what, where=", ".join(hosts), fix=fix)
+        met.setdefault((type(error), error.code, error.what, error.fix), []).append(error.where)
+    for (kind, code, what, fix), hosts in met.items():
+        yield kind(what, code=code, where=", ".join(hosts), fix=fix)
 
 
 def _host_document(end: HostEnd) -> dict[str, Any]:

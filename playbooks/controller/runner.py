@@ -1,4 +1,4 @@
-"""Runs playbooks in a child process with an allow-listed environment, all its files in memory and gone at the end."""
+"""Runs playbooks in a child process with an allow-listed environment and temporary in-memory files."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ from playbooks.controller.leftovers import MARK, PREFIX, clear
 HOME = Path(__file__).resolve().parents[1]
 FORKS = 20
 STALL_SECONDS = 900.0
-"""A run that reports nothing for so long is stopped. Longer tasks are jobs of `govcloud_run`, which report progress."""
+"""A run with no event for this long is stopped. Longer tasks run as `govcloud_run` jobs, which report progress."""
 STOP_SECONDS = 20.0
 _LENT = ("HOME", "LANG", "LC_ALL", "TZ", "SSH_AUTH_SOCK")
-"""All that the child gets of our environment beside a PATH: whatever it has, ansible-runner writes to a file."""
+"""The only variables that the child inherits, because ansible-runner writes its whole environment to a file."""
 _TICK = 0.2
 
 
 @dataclass(frozen=True)
 class Run:
-    """What to run on whom; `inventory` and `secrets` are documents for Ansible.
+    """The plays, inventory, secret variables and host limit of one Ansible run.
 
     Each of `plays` is the path of a playbook, or one play as JSON.
     """
@@ -47,22 +47,23 @@ class Run:
 
 
 def run_plays(run: Run, folder: Path, hear: Callable[[Event], None], stop: Flag) -> RunEnded:
-    """Run and return how it ended; each event is told as it comes. `folder` is the cloud's runtime folder.
+    """Run the plays, pass each event to `on_event`, and return the result. `folder` is the cloud's runtime folder.
 
-    Raises OutsideFailed when Ansible cannot be started at all, or tells nothing for 15 minutes.
+    Raises OutsideFailed if the child process exits early or sends no event for 15 minutes.
     """
     with _laid_out(run, folder) as place, _started(place) as child:
         ended = _listen(child, run, place, hear, stop)
     if ended is None:
         raise OutsideFailed(
-            Text("the process that runs Ansible ended before its time", "执行 Ansible 的进程提前结束"),
-            fix=Text("run the command again: it goes on where this one stopped", "请重新执行命令，将从中断处继续"),
+            Text("the process that runs Ansible exited unexpectedly", "执行 Ansible 的进程意外退出"),
+            code="ansible-process-died",
+            fix=Text("run the command again to resume", "请重新执行命令，将从中断处继续"),
         )
     return ended
 
 
 def environment(place: Path, ours: Mapping[str, str]) -> dict[str, str]:
-    """Return all that the child knows of the world."""
+    """Return the complete environment of the child process."""
     lent = {name: ours[name] for name in _LENT if name in ours}
     path = os.pathsep.join(
         (str(Path(sys.executable).parent), "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin")
@@ -80,7 +81,7 @@ def environment(place: Path, ours: Mapping[str, str]) -> dict[str, str]:
         "ANSIBLE_SSH_CONTROL_PATH_DIR": str(place / "cp"),
         # One connection per host for the whole run; compression would cost the controller more than it saves.
         "ANSIBLE_SSH_ARGS": "-o ControlMaster=auto -o ControlPersist=600s -o ConnectTimeout=10",
-        # ansible-runner switches this off where it is not said.
+        # ansible-runner disables host key checking unless it is set explicitly.
         "ANSIBLE_HOST_KEY_CHECKING": "True",
         "ANSIBLE_NOCOLOR": "True",
         "PYTHONDONTWRITEBYTECODE": "1",
@@ -89,7 +90,7 @@ def environment(place: Path, ours: Mapping[str, str]) -> dict[str, str]:
 
 @contextmanager
 def _laid_out(run: Run, folder: Path) -> Iterator[Path]:
-    """Lay everything the run needs into a folder of its own; afterwards nothing of it is left."""
+    """Write the run's files to a private folder. Afterwards, remove it and kill any remaining processes."""
     place = folder / f"{PREFIX}{os.getpid()}-{secrets.token_hex(4)}"
     place.mkdir(mode=0o700)
     try:
@@ -104,7 +105,7 @@ def _laid_out(run: Run, folder: Path) -> Iterator[Path]:
 
 @contextmanager
 def _started(place: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """Start the child in a session of its own: Ctrl-C reaches us alone, and we tell it to stop."""
+    """Start the child in its own session, so that Ctrl-C reaches only this process, which then stops the child."""
     with (place / "stderr").open("wb") as stderr:
         child = subprocess.Popen(
             [sys.executable, "-I", "-m", "playbooks.controller.child"],
@@ -128,7 +129,7 @@ def _started(place: Path) -> Iterator[subprocess.Popen[bytes]]:
 def _listen(
     child: subprocess.Popen[bytes], run: Run, place: Path, hear: Callable[[Event], None], stop: Flag
 ) -> RunEnded | None:
-    """Tell the child its job and hear it out; None when it ends without having said how."""
+    """Send the job to the child and relay its events. Return None if it exits without reporting a result."""
     job = {
         "folder": str(place),
         "playbook": str(place / "plays.yml"),
@@ -166,7 +167,7 @@ def _listen(
 
 
 def _pump(stream: IO[bytes] | None, lines: SimpleQueue[bytes]) -> None:
-    """Hand on every line, then an empty one for the end."""
+    """Put every line of the stream in the queue, followed by an empty one to mark the end."""
     for text in stream or ():
         lines.put(text)
     lines.put(b"")
@@ -185,9 +186,10 @@ def _stalled(task: str) -> OutsideFailed:
     minutes = int(STALL_SECONDS // 60)
     return OutsideFailed(
         Text(
-            f"nothing was heard of Ansible for {minutes} minutes; it was stopped",
+            f"Ansible reported no progress for {minutes} minutes and was stopped",
             f"Ansible 已 {minutes} 分钟没有进展，已停止",
         ),
+        code="ansible-stalled",
         where=task,
         fix=Text(
             "the task may still be running on its hosts: check them and end it there, then run the command again",

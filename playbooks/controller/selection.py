@@ -1,4 +1,4 @@
-"""Which hosts a run configures: those it is limited to, of these the ones that something changed for."""
+"""Selects the hosts to configure: those within the limit whose inputs have changed."""
 
 from __future__ import annotations
 
@@ -18,12 +18,13 @@ from playbooks.controller.order import Play, groups_of
 
 @dataclass(frozen=True)
 class Options:
-    """What the user asked: `limit` names hosts, services, sites, groups; `refresh` spares no unchanged host.
+    """The options of a configuration run.
 
-    `move_data` takes what lies on root disks to the volumes of the hosts that have one.
-    Hosts of `again` are configured the next time, too: they are to get another size by then.
-    Hosts of `skip` are left out. With `secrets_only`, other changes that wait for a deployment are refused.
-    `renew` names the secrets to replace, `stages` how many stages of a renewal may be rolled out.
+    `limit` names hosts, services, sites or groups. `refresh` also configures unchanged hosts.
+    `move_data` moves data from the root disk to the volume on hosts that have one.
+    Hosts in `again` are also configured on the next run, because they will have been resized by then.
+    Hosts in `skip` are excluded. `secrets_only` refuses to run if other changes are waiting to be deployed.
+    `renew` names the secrets to rotate, and `stages` is the number of rotation stages that may be rolled out.
     """
 
     limit: tuple[str, ...] = ()
@@ -40,9 +41,9 @@ class Options:
 
 @dataclass(frozen=True)
 class Selection:
-    """`changed` are the hosts to configure, `unchanged` those to leave alone, `missing` why others cannot be.
+    """The selected hosts: `changed` are configured, `unchanged` are skipped, and `missing` have no server yet.
 
-    `digests` are by host, over all that it is made from.
+    `digests` maps each host to the hash of its inputs.
     """
 
     changed: tuple[str, ...]
@@ -58,9 +59,9 @@ def select(
     entries: Mapping[str, Entry],
     options: Options,
 ) -> Selection:
-    """Return who is to be configured; `credentials` may be None where nothing is built yet.
+    """Return the hosts to configure. `credentials` may be None if no server is built yet.
 
-    Raises WrongUsage for a limit that names no host and no group.
+    Raises WrongUsage if a limit matches no host or group.
     """
     chosen = chosen_hosts(opened, options)
     missing = {host: _not_built(host) for host in chosen if host not in opened.built.servers}
@@ -74,14 +75,18 @@ def select(
 
 def chosen_hosts(opened: Opened, options: Options) -> tuple[str, ...]:
     known = _names(opened)
-    # A group is written as Ansible wants it, or with the hyphens that names have everywhere else.
+    # Accept a group name with Ansible's underscores or with the hyphens used everywhere else.
     limit = [name if name in known else name.replace("-", "_") for name in options.limit]
     for name in limit:
         if name not in known:
             raise WrongUsage(
                 Text(f"the cloud has no host, service or group {name}", f"该云没有主机、服务或主机组 {name}"),
+                code="limit-target-unknown",
                 where="--limit",
-                fix=Text("`govcloud inventory PATH --list` names them all", "用 `govcloud inventory PATH --list` 查看"),
+                fix=Text(
+                    "list the valid names with `govcloud inventory PATH --list`",
+                    "用 `govcloud inventory PATH --list` 查看",
+                ),
             )
     wanted = {host for name in limit for host in known[name]}
     return tuple(
@@ -93,7 +98,7 @@ def chosen_hosts(opened: Opened, options: Options) -> tuple[str, ...]:
 
 
 def _names(opened: Opened) -> Mapping[str, Sequence[str]]:
-    """Return what a limit can name and the hosts it means: groups, services and sites, hosts."""
+    """Map each name that `--limit` accepts (group, site, service or host) to its hosts."""
     hosts = opened.register.hosts
     services = {h.service: [o.name for o in opened.register.of(h.service)] for h in hosts}
     sites = {site: [host.name for host in hosts if host.site == site] for site in opened.cloud.sites}
@@ -115,10 +120,10 @@ def _digests(opened: Opened, credentials: Credentials, plays: Sequence[Play]) ->
 
 
 def _bundle(opened: Opened) -> str:
-    """Return what stands for the content of the bundle that the repositories serve; empty without one."""
+    """Return a hash of the bundle that the repositories serve, or "" if there is none."""
     variables = opened.inventory.variables.values()
     found = (Path(str(each["repository_bundle"])) for each in variables if "repository_bundle" in each)
-    # Made again, a bundle keeps its folder's name.
+    # A refreshed bundle keeps its folder name, so hash its checksum file.
     return next((digest(path / SUMS) if (path / SUMS).exists() else path.name for path in found), "")
 
 
@@ -130,7 +135,8 @@ def _same(entry: Entry | None, opened: Opened, host: str, digest: str) -> bool:
 
 def _not_built(host: str) -> GovcloudError:
     return OutsideFailed(
-        Text("its server is not built", "其服务器尚未创建"),
+        Text("this host's server has not been created yet", "该主机的服务器尚未创建"),
+        code="server-not-built",
         where=host,
         fix=Text("deploy its site first: `govcloud deploy PATH`", "请先部署其所在数据中心：`govcloud deploy PATH`"),
     )

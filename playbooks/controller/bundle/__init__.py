@@ -1,1 +1,1 @@
-"""What hosts without internet install, gathered on a connected machine."""
+"""Builds the offline package bundle for hosts without internet access, on a machine that has it."""

@@ -1,4 +1,4 @@
-"""Debian's packages through the machine's own apt: its sources, keys and proxies, a state of our own."""
+"""Downloads Debian packages with this machine's apt sources, keys and proxies, using a separate apt state."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ETC = Path("/etc/apt")
 _INSTALLS = re.compile(r"^Inst (\S+)(?: \[[^]]*\])? \((\S+) ", re.MULTILINE)
 _SUITE = re.compile(rf"(?<= )(?:{'|'.join(RELEASES)})\b")
 _COMPLAINT = re.compile(r"^[EW]: (.+)$", re.MULTILINE)
-# Packages of other makers on the machine's list must never get into the cloud.
+# Pin to Debian, so that third-party repositories configured on this machine never reach the cloud.
 _PREFERENCES = "".join(
     f"Package: *\nPin: release o=Debian,n={{suite}}{part}\nPin-Priority: 500\n\n"
     for part in ("", "-updates", "-security")
@@ -44,13 +44,13 @@ Acquire::http::Timeout "60";
 Acquire::https::Timeout "60";
 """
 _PROXIES = ("http_proxy", "https_proxy", "no_proxy")
-# What the machine says of other things (languages, its own hooks, parts of the index) is its own affair.
+# Inherit only the machine's Acquire settings, such as proxies, but not its languages, hooks or index targets.
 _LENT = re.compile(r"^Acquire::(?!Languages|IndexTargets|Retries).*;$", re.MULTILINE)
 
 
 @dataclass(frozen=True)
 class Apt:
-    """An apt with the sources and keys in `etc`, whose state lies in `root`; nothing of the machine is changed."""
+    """An isolated apt that uses the sources and keys in `etc` and keeps its state in `root`, not in the system."""
 
     root: Path
     suite: str
@@ -58,7 +58,7 @@ class Apt:
     etc: Path = ETC
 
     def prepare(self) -> str:
-        """Write the settings, fetch the lists of packages; return what apt complained about.
+        """Write the apt settings, update the package lists, and return apt's errors and warnings.
 
         Raises:
             InputInvalid: the machine has no apt, or none of its sources has the suite.
@@ -77,7 +77,7 @@ class Apt:
         return complaints
 
     def _sources(self) -> str:
-        """Return settings for the machine's sources with our suite in the place of its own, where that is another."""
+        """Return settings that use the machine's sources with the suite replaced, or "" if they already include it."""
         files = (*self.etc.glob("sources.list"), *self.etc.glob("sources.list.d/*.*"))
         texts = {file.name: file.read_text(encoding="utf-8", errors="replace") for file in files}
         if any(self.suite in _SUITE.findall(text) for text in texts.values()):
@@ -96,11 +96,11 @@ class Apt:
         return self._apt("apt-cache", "dumpavail").stdout
 
     def pretend_installed(self, stanzas: Iterable[Stanza]) -> None:
-        """Let apt plan for a host that has exactly these packages."""
+        """Make apt resolve dependencies as if exactly these packages were installed."""
         (self.root / "status").write_text("\n".join(s.installed() for s in stanzas), encoding="utf-8")
 
     def required(self) -> list[str]:
-        """Return the packages that every Debian has: essential, required, and apt itself."""
+        """Return the packages that every Debian system has: essential ones, required ones, and apt itself."""
         every = self._available.split("\n\n")
         always = (part for part in every if "\nEssential: yes\n" in part or "\nPriority: required\n" in part)
         return sorted({"apt", *(stanza.name for stanza in parse("\n\n".join(always)))})
@@ -109,7 +109,7 @@ class Apt:
         """Return what installing `packages` would add, as (name, version).
 
         Raises:
-            OutsideFailed: apt cannot: a package is unknown or its dependencies cannot be met.
+            OutsideFailed: a package is unknown or its dependencies cannot be met.
         """
         simulated = self._apt("apt-get", "-q", "-s", "install", *packages)
         if simulated.returncode:
@@ -117,7 +117,7 @@ class Apt:
         return [(name.partition(":")[0], version) for name, version in _INSTALLS.findall(simulated.stdout)]
 
     def stanzas(self, wanted: Iterable[tuple[str, str]]) -> list[Stanza]:
-        """Return what the index says of packages given as (name, version)."""
+        """Return the index entries of packages given as (name, version)."""
         names = [f"{name}={version}" for name, version in sorted(set(wanted))]
         return list(parse(self._apt("apt-cache", "show", *names).stdout)) if names else []
 
@@ -148,38 +148,43 @@ def _run(
     except FileNotFoundError as error:
         what = Text(f"{words[0]} is missing on this machine", f"本机没有 {words[0]}")
         fix = Text(
-            "run this on Debian 12, or bring a bundle folder here", "请在 Debian 12 上运行，或把软件包目录拷贝到此处"
+            "run this on Debian 12, or copy a bundle folder to this machine",
+            "请在 Debian 12 上运行，或把软件包目录拷贝到此处",
         )
-        raise InputInvalid(what, fix=fix) from error
+        raise InputInvalid(what, code="apt-not-installed", fix=fix) from error
     except subprocess.TimeoutExpired as error:
-        what = Text(f"{words[0]} did not end in {SECONDS} s", f"{words[0]} 在 {SECONDS} 秒内没有结束")
-        fix = Text("check the network, then run this again: what came is kept", "请检查网络后重试；已下载的会保留")
-        raise OutsideFailed(what, fix=fix) from error
+        what = Text(f"{words[0]} timed out after {SECONDS} s", f"{words[0]} 在 {SECONDS} 秒内没有结束")
+        fix = Text(
+            "check the network, then run this again; completed downloads are kept", "请检查网络后重试；已下载的会保留"
+        )
+        raise OutsideFailed(what, code="apt-timed-out", fix=fix) from error
 
 
 def _no_suite(suite: str, complaints: str) -> InputInvalid:
-    what = Text(f"no source of this machine's apt offers Debian {suite}", f"本机 apt 源中没有 Debian {suite}")
+    what = Text(f"none of this machine's apt sources provides Debian {suite}", f"本机 apt 源中没有 Debian {suite}")
     said = f" ({complaints})" if complaints else ""
     fix = Text(
         f"add a Debian {suite} mirror to /etc/apt/sources.list.d, then run this again{said}",
         f"请在 /etc/apt/sources.list.d 中加入 Debian {suite} 镜像后重试{said}",
     )
-    return InputInvalid(what, where="/etc/apt", fix=fix)
+    return InputInvalid(what, code="apt-suite-missing", where="/etc/apt", fix=fix)
 
 
 def _unplannable(role: str, said: str) -> OutsideFailed:
     what = Text(f"role {role}: apt cannot install its packages: {said}", f"角色 {role}：apt 无法安装其软件包：{said}")
     fix = Text(
-        "check the names there, and that the machine's sources are complete (main, updates, security)",
+        "check the package names in this file, and that the apt sources include main, updates and security",
         "请检查其中的名称，以及本机软件源是否完整（main、updates、security）",
     )
-    return OutsideFailed(what, where=f"playbooks/roles/{role}/packages.yml", fix=fix)
+    return OutsideFailed(what, code="apt-resolution-failed", where=f"playbooks/roles/{role}/packages.yml", fix=fix)
 
 
 def _unfetched(complaints: list[str]) -> OutsideFailed:
     said = "; ".join(complaints[:5])
     fix = Text(
-        "check the mirror in /etc/apt, then run this again: what came is kept",
+        "check the mirror in /etc/apt, then run this again; completed downloads are kept",
         "请检查 /etc/apt 中的镜像后重试；已下载的会保留",
     )
-    return OutsideFailed(Text(f"could not fetch: {said}", f"无法下载：{said}"), where="apt", fix=fix)
+    return OutsideFailed(
+        Text(f"download failed: {said}", f"无法下载：{said}"), code="apt-download-failed", where="apt", fix=fix
+    )

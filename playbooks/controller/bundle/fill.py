@@ -1,4 +1,4 @@
-"""Fills the folder that the cloud's repositories serve, once; a folder that is there is only checked."""
+"""Builds the package bundle that the cloud's repositories serve. An existing bundle is only verified."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from playbooks.controller.bundle.versions import index_of, is_newer, newest
 from playbooks.controller.bundle.wheels import Pip, wheel_pins
 
 BATCH_BYTES = 12_000_000
-TOOLS = "tools"  # of the filling, never part of the bundle
+TOOLS = "tools"  # holds the apt and pip state during the build; never part of the bundle
 Installed = tuple[str, str, str]
 """The release of a host, and the name and version of a package on it."""
 Listen = Callable[[Text], None]
@@ -31,7 +31,7 @@ Listen = Callable[[Text], None]
 
 @dataclass(frozen=True)
 class Bundle:
-    """A whole bundle; `fetched` is how many files this run had to fetch, `size` is in bytes."""
+    """A complete package bundle. `fetched` is the number of files that this run downloaded; `size` is in bytes."""
 
     folder: Path
     fetched: int
@@ -62,14 +62,14 @@ def bundle(
     etc: Path = ETC,
     installed: Collection[Installed] = (),
 ) -> Bundle:
-    """Return the bundle of `recipe` below `cache`, fetched now if it is not there.
+    """Return the bundle for `recipe` under `cache`, building it if it is missing or `refresh` is set.
 
-    It covers what is `installed` on hosts too. The versions that it supersedes stay in it, to undo a patch with.
+    It also covers the packages `installed` on hosts. Superseded versions are kept so that a patch can be rolled back.
 
     Raises:
-        InputInvalid: the bundle that is there is damaged.
-        OutsideFailed: something could not be fetched; what came is kept for the next run.
-        GateRefused: another process fills it.
+        InputInvalid: the existing bundle is corrupt.
+        OutsideFailed: a download failed; completed downloads are kept for the next run.
+        GateRefused: another process is building the bundle.
     """
     folder = recipe.folder(cache)
     cache.mkdir(parents=True, exist_ok=True)
@@ -92,28 +92,31 @@ def bundle(
 
 
 def check(folder: Path) -> dict[str, str]:
-    """Return {file: SHA-256} of a bundle, every file of which was read.
+    """Verify every file of a bundle and return {file: SHA-256}.
 
     Raises:
-        InputInvalid: a file is missing, changed, or does not belong there.
+        InputInvalid: a file is missing, modified, or not in the checksum list.
     """
     listed = sums.read(folder)
     damaged = sums.damage(listed, sums.take(folder)) if listed else [sums.NAME]
     if damaged:
         names = ", ".join(damaged[:5]) + (" ..." if len(damaged) > 5 else "")
         what = Text(
-            f"the bundle is damaged, {len(damaged)} file(s): {names}",
+            f"the bundle is corrupt; {len(damaged)} file(s) do not match its checksum list: {names}",
             f"软件包目录已损坏，{len(damaged)} 个文件：{names}",
         )
         fix = Text(
-            "run govcloud bundle --refresh, or copy it here again", "请执行 govcloud bundle --refresh，或重新拷贝"
+            "run govcloud bundle --refresh, or copy the bundle to this machine again",
+            "请执行 govcloud bundle --refresh，或重新拷贝",
         )
-        raise InputInvalid(what, where=str(folder), fix=fix)
+        raise InputInvalid(what, code="bundle-corrupt", where=str(folder), fix=fix)
     return listed
 
 
 @dataclass(frozen=True)
 class _Filling:
+    """Builds the bundle of one Debian release in the staging folder `stage`."""
+
     recipe: Recipe
     stage: Path
     listen: Listen
@@ -123,7 +126,7 @@ class _Filling:
     installed: set[tuple[str, str]]
 
     def fill(self) -> int:
-        """Fill the stage and return how many files had to be fetched."""
+        """Populate the staging folder and return the number of files downloaded."""
         for name in ("debs", "wheels", "requirements", TOOLS):
             (self.stage / name).mkdir(parents=True, exist_ok=True)
         by_role, stanzas = self._planned()
@@ -136,7 +139,7 @@ class _Filling:
         return fetched
 
     def _planned(self) -> tuple[dict[str, list[str]], list[Stanza]]:
-        """Return the packages by role as `name=version`, and what the index says of all of them."""
+        """Return the packages of each role as `name=version`, and the index entries of all packages."""
         self.listen(Text("reading the machine's package sources", "正在读取本机软件源"))
         apt = self._apt
         complaints = apt.prepare()
@@ -152,7 +155,7 @@ class _Filling:
         return {role: [f"{n}={v}" for n, v in plan] for role, plan in plans.items()}, list(stanzas.values())
 
     def _others(self, names: list[str]) -> list[tuple[str, str]]:
-        """Plan what else hosts have; in halves where it does not go together, as hosts differ from each other."""
+        """Resolve the other packages installed on hosts. Split the list on a conflict, since hosts differ."""
         try:
             return self._apt.plan("base", names) if names else []
         except OutsideFailed as error:
@@ -162,7 +165,7 @@ class _Filling:
             return self._others(names[::2]) + self._others(names[1::2])
 
     def _superseded(self, stanzas: list[Stanza]) -> list[Stanza]:
-        """Take over the older versions that hosts have, and the last one before each new version."""
+        """Return the older versions to keep: those installed on hosts, and the predecessor of each new version."""
         now = newest(stanzas)
         older = [old for old in self.before if old.name in now and is_newer(now[old.name].version, old.version)]
         last = newest(older)
@@ -213,7 +216,7 @@ class _Filling:
         return len({path.name for path in folder.iterdir()} - before)
 
     def _there(self, name: str, hashes: set[str]) -> bool:
-        """Return whether the stage has the file, taken from another bundle of this machine if one has it."""
+        """Return whether the file is staged with a valid hash, hard-linking it from another local bundle if needed."""
         path = self.stage / name
         for found in (path, *self.cache.glob(f"bundle-*/{name}"), *self.cache.glob(f"bundle-*/*/{name}")):
             if found.is_file() and sums.digest(found) in hashes:
@@ -225,7 +228,7 @@ class _Filling:
 
 
 def batches(stanzas: list[Stanza]) -> Iterator[list[Stanza]]:
-    """Yield packages in parts of some megabytes, so that progress shows and a broken run keeps what came."""
+    """Yield packages in batches of about 12 MB, so that progress is visible and a failed run keeps its downloads."""
     batch: list[Stanza] = []
     for stanza in stanzas:
         batch.append(stanza)
@@ -253,17 +256,21 @@ def _swap(stage: Path, folder: Path) -> None:
 
 @contextmanager
 def _held(path: Path, how: int) -> Iterator[None]:
-    """Hold the lock: many may look at a bundle, one alone fills it."""
+    """Hold the bundle's file lock: shared for reading, exclusive for building."""
     with path.open("a") as file:
         try:
             fcntl.flock(file, how | fcntl.LOCK_NB)
         except BlockingIOError:
-            what = Text("another process fills this bundle", "另一个进程正在填充该软件包目录")
-            fix = Text("wait until it has ended, then repeat", "请等它结束后重试")
-            raise GateRefused(what, where=str(path), fix=fix) from None
+            what = Text("another process is using or building this bundle", "另一个进程正在使用或构建该软件包目录")
+            fix = Text("wait for it to finish, then try again", "请等它结束后重试")
+            raise GateRefused(what, code="bundle-locked", where=str(path), fix=fix) from None
         yield
 
 
 def _wrong(name: str) -> OutsideFailed:
-    what = Text(f"package {name} did not come whole", f"软件包 {name} 下载不完整")
-    return OutsideFailed(what, fix=Text("run this again: what came is kept", "请重试；已下载的会保留"))
+    what = Text(f"the downloaded package {name} does not match its checksum", f"下载的软件包 {name} 校验和不符")
+    return OutsideFailed(
+        what,
+        code="package-checksum-mismatch",
+        fix=Text("run this again; completed downloads are kept", "请重试；已下载的会保留"),
+    )

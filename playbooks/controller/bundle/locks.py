@@ -12,7 +12,7 @@ _HASH = re.compile(r"^--hash=sha256:([0-9a-f]{64})$")
 
 @dataclass(frozen=True)
 class Pin:
-    """One version of one package, and the files (SHA-256) that are it."""
+    """One pinned version of a package, with the SHA-256 hashes of its distribution files."""
 
     name: str
     version: str
@@ -24,12 +24,12 @@ class Pin:
 
 
 def canonical(name: str) -> str:
-    """Return a package's name in the one spelling that counts."""
+    """Return the normalized form of a package name (PEP 503)."""
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
 def pins(text: str) -> Iterator[Pin]:
-    """Yield the pins of a lock; ValueError on a line that is none."""
+    """Yield the pins in a lock file. Raises ValueError for a line that is not a pin with hashes."""
     for line in text.replace("\\\n", " ").splitlines():
         words = line.partition("#")[0].split()
         if not words:

@@ -1,4 +1,4 @@
-"""What a bundle is made from: the packages of the roles, the locks, and what the images of a cloud bring already."""
+"""Determines a bundle's contents from the roles' package lists, the lock files, and the cloud's base images."""
 
 from __future__ import annotations
 
@@ -18,16 +18,17 @@ from topology.language.releases import RELEASES
 from topology.model import Cloud
 
 HOME = Path(__file__).resolve().parents[2]
-FORMAT = 4  # of the folder; a new one makes every bundle a new one
-# Of an image that is no recipe only this much is known: it boots, and Ansible works on it.
+FORMAT = 4  # version of the folder layout; changing it invalidates every existing bundle
+# The packages assumed for an image without a recipe: just enough to boot and to run Ansible.
 LEAST = frozenset({"openssh-server", "python3", "sudo", "systemd-sysv"})
 
 
 @dataclass(frozen=True)
 class Recipe:
-    """`debian` and `locks` are by role; `base` is what every image brings besides Debian's required packages.
+    """The specification of a package bundle for one Debian release.
 
-    `newer` are the recipes of further releases, each for a subfolder that is named as its suite.
+    `debian` and `locks` are keyed by role. `base` lists what every image has beyond Debian's required packages. `newer`
+    holds the recipes of later releases, each built in a subfolder named after its suite.
     """
 
     suite: str
@@ -41,7 +42,7 @@ class Recipe:
 
     @property
     def fingerprint(self) -> str:
-        """Return the name of what this recipe makes, twelve hexadecimal digits."""
+        """A hash of the recipe, twelve hexadecimal digits long, which names its bundle."""
         parts = [
             FORMAT,
             self.suite,
@@ -104,7 +105,7 @@ def _roles(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
 
 
 def _brought(cloud: Cloud, folder: Path, suite: str) -> frozenset[str]:
-    """Return what every image of a release has."""
+    """Return the packages that all images of a release contain."""
     found = [_packages(image.path_in(folder)) for image in cloud.images.values() if image.release == suite]
     return frozenset.intersection(*found) if found else LEAST
 
@@ -116,7 +117,7 @@ def _packages(image: Path | None) -> frozenset[str]:
 
 
 def _lock(path: Path, needs: list[str]) -> tuple[Pin, ...]:
-    """Return a role's pins, which must be what the role needs."""
+    """Return the pins in a role's lock file, after checking that they satisfy its requirements."""
     try:
         found = tuple(pins(path.read_text(encoding="utf-8")))
     except ValueError as error:
@@ -126,18 +127,20 @@ def _lock(path: Path, needs: list[str]) -> tuple[Pin, ...]:
         version = versions.get(canonical(need.name))
         if version is None or not need.specifier.contains(version, prereleases=True):
             has = version or "nothing"
-            raise _unusable(path, f"{need} is asked for, the lock has {has}", f"需要 {need}，锁定文件中为 {has}")
+            raise _unusable(
+                path, f"{need} is required, but the lock file has {has}", f"需要 {need}，锁定文件中为 {has}"
+            )
     return found
 
 
 def _agree(locks: dict[str, tuple[Pin, ...]], home: Path) -> None:
-    """Refuse two versions of one package: the roles share a folder of wheels."""
+    """Reject lock files that pin different versions of a package, because all roles share one wheel folder."""
     first: dict[str, tuple[str, str]] = {}
     for role, found in locks.items():
         for pin in found:
             other, version = first.setdefault(pin.name, (role, pin.version))
             if version != pin.version:
-                why = f"{other} has {pin.name} {version}, {role} {pin.version}"
+                why = f"{other} pins {pin.name} {version}, but {role} pins {pin.version}"
                 raise _unusable(home, why, why)
 
 
@@ -153,7 +156,12 @@ def _mapping(path: Path) -> dict[str, Any]:
 
 def _unusable(path: Path, why: str, reason: str) -> InputInvalid:
     fix = Text(
-        "mend it; docs/bundle.md says how a lock is renewed",
+        "correct the file; docs/bundle.md explains how to regenerate a lock file",
         "请修正；更新锁定文件的方法见 docs/bundle.md",
     )
-    return InputInvalid(Text(f"cannot be used: {why}", f"无法使用：{reason}"), where=str(path), fix=fix)
+    return InputInvalid(
+        Text(f"invalid bundle input: {why}", f"软件包配置无效：{reason}"),
+        code="bundle-input-invalid",
+        where=str(path),
+        fix=fix,
+    )

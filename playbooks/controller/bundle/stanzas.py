@@ -1,4 +1,4 @@
-"""Debian's package metadata as text: what apt says of a package, and the index files of a flat repository."""
+"""Parses the stanzas of a Debian package index, and generates the index files of a flat repository."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class Stanza:
 
     @property
     def fetched(self) -> str:
-        """Return the name under which `apt-get download` leaves the file; the colon of an epoch is %3a there."""
+        """The file name that `apt-get download` uses, in which the colon of an epoch is written as %3a."""
         return f"{self.name}_{self.version.replace(':', '%3a')}_{self.field('Architecture')}.deb"
 
     @property
@@ -51,7 +51,7 @@ class Stanza:
         return name or self.name, version.strip("()") or self.version
 
     def installed(self) -> str:
-        """Return the stanza as the dpkg of a host that has the package writes it."""
+        """Return the stanza as an entry of the dpkg status file for an installed package."""
         first, _, rest = self.text.partition("\n")
         return f"{first}\n{_STATUS}\n{rest}".rstrip() + "\n"
 
@@ -69,7 +69,7 @@ def parse(text: str) -> Iterator[Stanza]:
 def index_files(stanzas: list[Stanza], suite: str, architecture: str) -> Mapping[str, bytes]:
     """Return the files {name: content} that make a folder of .deb files a repository for apt."""
     packages = "\n".join(s.listed() for s in sorted(stanzas, key=lambda s: (s.name, s.version))).encode()
-    # The same packages must give the same bytes on every machine: no date of making.
+    # Omit the Date field, so that the same packages produce identical bytes on every machine.
     lists = {"Packages": packages, "Packages.xz": lzma.compress(packages, preset=6)}
     sums = "".join(f" {hashlib.sha256(data).hexdigest()} {len(data)} {name}\n" for name, data in lists.items())
     release = (

@@ -16,20 +16,20 @@ def digest(path: Path) -> str:
 
 
 def take(folder: Path) -> dict[str, str]:
-    """Return {path within `folder`: SHA-256} of all files but the list itself."""
+    """Return {relative path: SHA-256} for every file in `folder` except the checksum file."""
     files = (path for path in sorted(folder.rglob("*")) if path.is_file())
     return {str(path.relative_to(folder)): digest(path) for path in files if path != folder / NAME}
 
 
 def write(folder: Path) -> dict[str, str]:
-    """Write the list of a folder's files and return it."""
+    """Write the checksum file of a folder and return its entries."""
     sums = take(folder)
     (folder / NAME).write_text("".join(f"{value}  {name}\n" for name, value in sums.items()), encoding="utf-8")
     return sums
 
 
 def read(folder: Path) -> dict[str, str]:
-    """Return the list a folder came with, {} when there is none."""
+    """Return the entries of a folder's checksum file, or {} if it has none."""
     try:
         lines = (folder / NAME).read_text(encoding="utf-8").splitlines()
     except (FileNotFoundError, UnicodeDecodeError):
@@ -38,5 +38,5 @@ def read(folder: Path) -> dict[str, str]:
 
 
 def damage(listed: Mapping[str, str], found: Mapping[str, str]) -> list[str]:
-    """Return the files that are missing, changed, or not on the list."""
+    """Return the files that are missing, modified, or not in the checksum list."""
     return sorted(name for name in listed.keys() | found.keys() if listed.get(name) != found.get(name))

@@ -1,4 +1,4 @@
-"""What is newer in a refreshed bundle, and the advisories that Debian's changelogs name for it."""
+"""Lists the packages updated by a bundle refresh, with the security advisories named in their Debian changelogs."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _ADVISORY = re.compile(r"\b(?:CVE-\d{4}-\d{4,}|D[SL]A-\d+)\b")
 
 @dataclass(frozen=True)
 class Update:
-    """One source package; `advisories` is None where none of its packages has a changelog."""
+    """The update of one source package. `advisories` is None if none of its binary packages has a changelog."""
 
     release: str
     source: str
@@ -44,13 +44,13 @@ def updates(suite: str, before: Iterable[Stanza], after: Iterable[Stanza], debs:
 
 
 def advisories(text: str, since: str) -> tuple[str, ...]:
-    """Return what the entries of a changelog name that are newer than a version."""
+    """Return the CVE, DSA and DLA ids in the changelog entries that are newer than version `since`."""
     end = next((entry.start() for entry in _ENTRY.finditer(text) if not is_newer(entry[1], since)), len(text))
     return tuple(sorted(set(_ADVISORY.findall(text[:end]))))
 
 
 def changelog(deb: Path) -> str:
-    """Return Debian's changelog in a package; empty where it only links to that of another."""
+    """Return the Debian changelog in a package, or "" if it only links to another package's changelog."""
     with TemporaryFile() as unpacked:
         subprocess.run(["dpkg-deb", "--fsys-tarfile", deb], stdout=unpacked, timeout=SECONDS, check=True)
         unpacked.seek(0)

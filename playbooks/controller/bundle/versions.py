@@ -1,4 +1,4 @@
-"""Debian's order of versions, and which installed packages are behind a bundle."""
+"""Compares Debian versions, and finds installed packages for which a bundle has a newer version."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _RUNS = re.compile(r"(\D*)(\d*)")
 
 
 def is_newer(version: str, than: str) -> bool:
-    """Compare as deb-version(7) describes it; an operator's machine need not have dpkg."""
+    """Return whether `version` is newer by deb-version(7). This avoids dpkg, which an operator's machine may lack."""
     for ours, theirs in zip(_parts(version), _parts(than), strict=True):
         for one, other in zip_longest(_RUNS.findall(ours), _RUNS.findall(theirs), fillvalue=("", "")):
             if _rank(*one) != _rank(*other):
@@ -28,12 +28,12 @@ def _parts(version: str) -> tuple[str, str, str]:
 
 
 def _rank(text: str, digits: str) -> tuple[list[int], int]:
-    """A tilde sorts before the end of a text, that before letters, and letters before all else."""
+    """Return a sort key in which a tilde sorts first, then the end of the text, then letters, then all else."""
     return [*(-1 if char == "~" else ord(char) + 256 * (not char.isalpha()) for char in text), 0], int(digits or 0)
 
 
 def index_of(bundle: Path, suite: str) -> list[Stanza]:
-    """Return the packages that a bundle has for a release; none where it is missing or damaged."""
+    """Return the packages that a bundle has for a release, or [] if its index is missing or unreadable."""
     for folder in (bundle / suite, bundle):
         try:
             if f"\nCodename: {suite}\n" in (folder / "Release").read_text(encoding="utf-8"):
