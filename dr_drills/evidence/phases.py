@@ -10,7 +10,7 @@ from topology.planning.steps import Action
 
 @dataclass(frozen=True)
 class Phase:
-    """`resumes`: a run that died in it goes on with it; else it goes on with healing."""
+    """A phase of a drill. A run interrupted in it resumes there if `resumes` is set, and otherwise skips to healing."""
 
     id: str
     title: Text
@@ -25,12 +25,12 @@ PHASES: tuple[Phase, ...] = (
     Phase("decide", Text("decide", "决策"), resumes=True),
     Phase("fence", Text("fence", "隔离"), resumes=True),
     Phase("promote", Text("promote", "提升"), resumes=True),
-    Phase("route", Text("route", "切换入口"), resumes=True),
+    Phase("route", Text("route", "切换流量"), resumes=True),
     Phase("verify", Text("verify", "验证"), resumes=True),
     Phase("restore", Text("restore", "恢复保护"), resumes=True),
     Phase("hold", Text("hold", "稳定观察"), resumes=True),
     Phase("heal", Text("heal", "撤除故障"), resumes=True),
-    Phase("rejoin", Text("rejoin", "归队"), resumes=True),
+    Phase("rejoin", Text("rejoin", "重新加入"), resumes=True),
     Phase("count", Text("count", "清点"), resumes=True),
 )
 TITLES = {phase.id: phase.title for phase in PHASES}

@@ -1,4 +1,4 @@
-"""Writes a run's events: intent before the act, outcome after it; whoever listens hears them once they are on disk."""
+"""Writes a run's events (the intent before each action, the outcome after) and notifies a listener of each."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from dr_drills.evidence.journal.file import Journal
 
 
 class Log:
-    """Knows which phase is open; `seconds` is the journal's clock."""
+    """Writes events to a journal and tracks the current phase. `seconds` is the journal's monotonic clock."""
 
     def __init__(self, journal: Journal, tell: Callable[[Event], None], seconds: Callable[[], float]) -> None:
         self._journal, self._tell, self._seconds = journal, tell, seconds
@@ -22,11 +22,11 @@ class Log:
         return self._journal.events
 
     def undo(self) -> None:
-        """Write from now on what is undone, as far as the disk takes it."""
+        """Switch to rollback mode, in which a full disk no longer stops the run."""
         self._journal.undoing = True
 
     def write(self, kind: EventKind, row: str, **data: Any) -> Event:
-        """Write one event and tell of it, and of what the journal had to say before it."""
+        """Write an event and notify the listener of it, and of any status event that the journal inserted first."""
         known = len(self._journal.events)
         event = self._journal.append(kind, row, **data)
         for fresh in self._journal.events[known:]:
@@ -34,7 +34,7 @@ class Log:
         return event
 
     def enter(self, phase: str) -> None:
-        """Be in a phase: ends the one that was open, as passed."""
+        """Start a phase, first ending the current one with the verdict pass."""
         if phase != self._phase:
             self.leave()
             self.write(EventKind.PHASE_BEGAN, phase, phase=phase)
@@ -49,7 +49,7 @@ class Log:
 
     @contextmanager
     def phase(self, phase: str) -> Iterator[None]:
-        """Be in a phase for the length of the block; what fails in it leaves it unknown."""
+        """Run the block as a phase. If it raises, the phase ends with the verdict unknown."""
         self.enter(phase)
         try:
             yield

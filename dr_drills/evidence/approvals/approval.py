@@ -1,4 +1,4 @@
-"""Approvals as files, and what makes one count for a run."""
+"""Approval files, and the checks that decide whether an approval is valid for a run."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ LARGEST = 64 << 10
 
 @dataclass(frozen=True)
 class Approval:
-    """A statement's text and the signature of it."""
+    """The content of an approval file: the text of a signed statement and its SSH signature."""
 
     statement: str
     signature: str
@@ -33,18 +33,20 @@ class Approval:
 
     @property
     def said(self) -> Statement:
-        """Return what was signed. Raises InputInvalid when it is no approval."""
+        """Return the parsed statement. Raises InputInvalid if the text is not an approval statement."""
         try:
             return Statement.parse(self.statement)
         except ValueError as error:
-            raise InputInvalid(Text(f"this is no approval: {error}", f"不是批准文件：{error}")) from error
+            what = Text(f"the approval is malformed: {error}", f"批准文件格式错误：{error}")
+            raise InputInvalid(what, code="approval-malformed") from error
 
 
 @dataclass(frozen=True)
 class Agreement:
-    """An approval whose signature was checked: `key` is the fingerprint, `names` and `keys` are all that he has.
+    """An approval whose signature has been verified.
 
-    `approvers` is what the run keeps of the list that he is on.
+    `key` is the fingerprint of the signing key, `names` and `keys` are all names and keys of the signer, and
+    `approvers` is what the journal records about the approvers list.
     """
 
     approval: Approval
@@ -58,7 +60,7 @@ class Agreement:
         return self.approval.said.who
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values, as an event has it."""
+        """Return the JSON form that is stored in the journal's approval event."""
         said = self.approval.said
         facts = {"who": said.who, "key": self.key, "names": list(self.names), "signed_at": said.signed_at}
         return {**facts, "approvers": dict(self.approvers), "plan_sha256": said.plan_sha256, **vars(self.approval)}
@@ -66,8 +68,10 @@ class Agreement:
 
 @dataclass(frozen=True)
 class Due:
-    """What a run needs an approval of: its plan now, by somebody who is none of `operators` and signed with no key of
-    theirs; `used` are the statements that other runs had.
+    """What an approval must match to be valid for a run.
+
+    It must name the current cloud, plan and topology. Its signer must not be one of `operators` or hold any of
+    `own_keys`. `used` holds the statements that other runs have already used.
     """
 
     cloud: str
@@ -79,12 +83,12 @@ class Due:
 
 
 def approve(statement: Statement, key: Path) -> Approval:
-    """Return the approval of a person who holds a key. Raises InputInvalid when it does not sign."""
+    """Sign a statement with a private key and return the approval. Raises InputInvalid if signing fails."""
     return Approval(statement.text, sign(statement.text, key))
 
 
 def read_approval(path: Path) -> Approval:
-    """Return the approval in a file. Raises InputInvalid when there is none."""
+    """Read an approval file. Raises InputInvalid if it is malformed."""
     with path.open("rb") as file:
         raw = file.read(LARGEST)
     try:
@@ -92,14 +96,15 @@ def read_approval(path: Path) -> Approval:
         return Approval(str(found["statement"]), str(found["signature"]))
     except (ValueError, TypeError, KeyError, RecursionError) as error:
         raise InputInvalid(
-            Text("this is no approval", "不是批准文件"),
+            Text("the file is not a valid approval", "该文件不是有效的批准文件"),
+            code="approval-malformed",
             where=str(path),
-            fix=Text("it is made by `govcloud drill approve`", "应由 `govcloud drill approve` 生成"),
+            fix=Text("create one with `govcloud drill approve`", "请用 `govcloud drill approve` 生成"),
         ) from error
 
 
 def find_approval(path: Path, plan: str) -> Approval | None:
-    """Return the approval in a file, or the latest one of a plan in a folder of them; None when that has none."""
+    """Read an approval file or, given a directory, return its newest approval of the plan (None if it has none)."""
     if not path.is_dir():
         return read_approval(path)
     found = (_of_plan(file, plan) for file in path.iterdir() if file.is_file())
@@ -107,7 +112,7 @@ def find_approval(path: Path, plan: str) -> Approval | None:
 
 
 def _of_plan(file: Path, plan: str) -> Approval | None:
-    """Return the approval in a file if it is one of the plan: other files in a folder are nobody's fault."""
+    """Return the file's approval if it is for the plan, else None. Unrelated files in a directory are not errors."""
     try:
         found = read_approval(file)
         signed = found.said.plan_sha256
@@ -117,20 +122,21 @@ def _of_plan(file: Path, plan: str) -> Approval | None:
 
 
 def agreement(approval: Approval, approvers: Approvers) -> Agreement:
-    """Return an approval once its signature is checked. Raises GateRefused for a forged one or a stranger's."""
+    """Verify an approval's signature. Raises GateRefused if it is forged or the signer is not an approver."""
     key, names, keys = signer(approval, approval.said.who, approvers)
     return Agreement(approval, key, tuple(sorted(names)), keys, approvers.document())
 
 
 def signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str, frozenset[str], frozenset[str]]:
-    """Return the key that signed for `who`, and every name and key that he has. Raises as `agreement`."""
+    """Verify that `who` signed; return the signing key and all names and keys of the signer. Raises GateRefused."""
     key = signed_by(signed.statement, signed.signature)
     if key is None:
         raise GateRefused(
             Text(
-                "the approval is forged or damaged: its signature is not of its text",
+                "the approval is forged or damaged: the signature does not match the statement",
                 "批准是伪造或损坏的：签名与内容不符",
             ),
+            code="approval-signature-invalid",
             where=who,
         )
     approvers.refuse(who, key, datetime.now(UTC))
@@ -140,34 +146,38 @@ def signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str, froze
 
 
 def refuse(found: Agreement, due: Due, now: datetime | None) -> None:
-    """Raise GateRefused when an approval is not one for this run; `now` is None where its age counts no more."""
+    """Raise GateRefused if an approval is not valid for this run. Pass `now=None` to skip the expiry check."""
     said = found.approval.said
     ages = now is not None and not -SKEW <= now - said.at <= VALID
     rows = (
-        (said.cloud != due.cloud, Text(f"it is for the cloud {said.cloud}", f"针对的是 {said.cloud}")),
-        (said.plan_sha256 != due.plan_sha256, Text("it is stale: of another plan", "已过期：针对另一份计划")),
-        (said.topology_sha256 != due.topology_sha256, Text("it is stale: of another topology", "已过期：拓扑已变化")),
+        (said.cloud != due.cloud, Text(f"it was issued for cloud {said.cloud}", f"它针对的是云 {said.cloud}")),
+        (said.plan_sha256 != due.plan_sha256, Text("it was signed for a different plan", "已失效：针对另一份计划")),
+        (
+            said.topology_sha256 != due.topology_sha256,
+            Text("the topology has changed since it was signed", "已失效：拓扑已变化"),
+        ),
         (
             bool({said.who, *found.names} & due.operators),
-            Text("its signer is the operator: a second person is needed", "签名人就是操作员：需要第二人"),
+            Text("the signer is the operator; a second person must approve", "签名人就是操作员，须由第二人批准"),
         ),
         (
             bool({found.key, *found.keys} & due.own_keys),
-            Text("it was signed with a key of the operator's own", "使用了操作员自己的密钥签名"),
+            Text("it was signed with one of the operator's own keys", "使用了操作员自己的密钥签名"),
         ),
         (
             ages,
             Text(
-                f"it is stale: signed at {said.signed_at}, good for 24 h",
+                f"it was signed at {said.signed_at} and is only valid for 24 hours from then",
                 f"已过期：签于 {said.signed_at}，有效 24 小时",
             ),
         ),
-        (said.text in due.used, Text("it was used by another run", "已被另一次演练使用")),
+        (said.text in due.used, Text("another run has already used it", "已被另一次演练使用")),
     )
     for refused, why in rows:
         if refused:
             raise GateRefused(
-                Text(f"the approval does not count: {why.en}", f"批准无效：{why.zh}"),
+                Text(f"approval rejected: {why.en}", f"批准无效：{why.zh}"),
+                code="approval-rejected",
                 where=said.who,
                 fix=Text(
                     f"govcloud drill approve TOPOLOGY --plan {due.plan_sha256} --as NAME --key FILE",

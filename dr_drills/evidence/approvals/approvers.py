@@ -1,4 +1,4 @@
-"""Who may approve: the people of a list, each with his keys and the day until which they count; pure."""
+"""Parses the approvers list (OpenSSH allowed_signers format): who may approve, with which key, until when."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ MOMENTS = {8: "%Y%m%d", 12: "%Y%m%d%H%M", 14: "%Y%m%d%H%M%S"}
 
 @dataclass(frozen=True)
 class Entry:
-    """One line: the names that a key counts for, its fingerprint, and until when; None for always."""
+    """One line of the approvers list: names, key fingerprint and expiry time (None if the key never expires)."""
 
     names: tuple[str, ...]
     key: str
@@ -33,9 +33,10 @@ class Entry:
 
 @dataclass(frozen=True)
 class Approvers:
-    """The text of a list; `party` supervises and has signed it with `key`, "" where nobody vouches for the list.
+    """A cloud's approvers list.
 
-    `parties` are those whose people may be on a signed list: who operates does not agree with himself.
+    `party` is the supervising party that signed the list with `key`; both are empty for an unsigned list. `parties`
+    are the organisations whose staff may appear on a signed list, so that the operating party cannot approve itself.
     """
 
     text: bytes
@@ -55,16 +56,16 @@ class Approvers:
 
     @property
     def worth(self) -> Text:
-        """Return what the list proves of who is on it."""
+        """Return a note on how far the list can be trusted: who signed it, or that it is unsigned."""
         if self.party:
-            return Text(f"approvers: as {self.party} signed them", f"批准人名单：由 {self.party} 签署")
+            return Text(f"approvers list signed by {self.party}", f"批准人名单：由 {self.party} 签署")
         return Text(
-            f"nobody vouches for {self.where}: who runs the drill may have written it (docs/report.md#who-may-approve)",
-            f"{self.where} 无人担保：可能由演练操作员自行写入（见 docs/report.md#who-may-approve）",
+            f"{self.where} is unsigned, so the drill operator could have written it (docs/report.md#who-may-approve)",
+            f"{self.where} 未经签署：可能由演练操作员自行写入（见 docs/report.md#who-may-approve）",
         )
 
     def holder(self, key: str, who: str) -> tuple[frozenset[str], frozenset[str]]:
-        """Return every name and key of who signed with a key: lines that share a name or a key are one person's."""
+        """Return all names and keys of a signer. Entries that share a name or a key belong to the same person."""
         names, keys, known = {who, person(who)}, {key}, 0
         while len(names) + len(keys) > known:
             known = len(names) + len(keys)
@@ -74,22 +75,22 @@ class Approvers:
         return frozenset(names), frozenset(keys)
 
     def refuse(self, who: str, key: str, now: datetime) -> None:
-        """Raise GateRefused when a key does not count for a name; what OpenSSH refuses as well is told better here."""
+        """Raise GateRefused if the key is not valid for the name. Overlaps OpenSSH's checks to give clearer errors."""
         ends = [one.until for one in self.entries if one.key == key and who in one.names]
         last = max((end for end in ends if end), default=None)
         over = f"{last:%Y-%m-%d}" if last and last <= now and None not in ends else ""
         signed = bool(self.party)
         rows = (
             (signed and not ends, stranger(who)),
-            (bool(over), Text(f"{who}'s key counted until {over}", f"{who} 的密钥有效期至 {over}")),
+            (bool(over), Text(f"{who}'s key expired on {over}", f"{who} 的密钥已于 {over} 过期")),
             (
                 signed and None in ends,
-                Text(f"{who} is listed without a last day (valid-before)", f"{who} 未注明有效期（valid-before）"),
+                Text(f"{who} is listed without an expiry date (valid-before)", f"{who} 未注明有效期（valid-before）"),
             ),
             (
                 signed and who.partition("@")[2] not in self.parties,
                 Text(
-                    f"{who} is of no party that supervises or uses the cloud (NAME@PARTY)",
+                    f"{who} does not belong to a party that supervises or uses the cloud (expected NAME@PARTY)",
                     f"{who} 不属于监督方或使用方（姓名@单位）",
                 ),
             ),
@@ -100,24 +101,24 @@ class Approvers:
     def refusal(self, why: Text) -> GateRefused:
         names = ", ".join(dict.fromkeys(name for one in self.entries for name in one.names)) or "-"
         fix = Text(
-            f"the approvers file says whose keys count, and until when: {names}",
+            f"check the keys and expiry dates in the approvers file; it lists: {names}",
             f"有效密钥及其期限见批准人文件：{names}",
         )
-        return GateRefused(why, where=self.where, fix=fix)
+        return GateRefused(why, code="approver-not-authorized", where=self.where, fix=fix)
 
     def document(self) -> dict[str, Any]:
-        """Return it as an event has it: a signed one whole, so that it can be checked without the file."""
+        """Return the JSON form for the journal. A signed list is included in full so it can be verified later."""
         facts = {"sha256": self.sha256, "party": self.party, "key": self.key}
         text = self.text.decode("utf-8", "replace")
         return {**facts, "list": text, "signature": self.signature} if self.party else facts
 
 
 def stranger(who: str) -> Text:
-    return Text(f"the key that signed is not one of {who}'s", f"签名所用的密钥不属于 {who}")
+    return Text(f"the signing key is not listed for {who}", f"签名所用的密钥不属于 {who}")
 
 
 def person(name: str) -> str:
-    """Return who a name stands for, whatever party is named behind it."""
+    """Return the NAME part of NAME@PARTY."""
     return name.partition("@")[0]
 
 
@@ -129,9 +130,9 @@ def _entries(text: str) -> Iterator[Entry]:
 
 
 def _moment(digits: str, zone: str) -> datetime:
-    """Return a moment as OpenSSH reads it: in the machine's own time unless it ends with Z."""
+    """Parse a valid-before timestamp as OpenSSH does: local time unless it ends with Z."""
     try:
-        found = datetime.strptime(digits, MOMENTS[len(digits)])  # noqa: DTZ007 - its zone is given in the next line
+        found = datetime.strptime(digits, MOMENTS[len(digits)])  # noqa: DTZ007 - the next line sets the time zone
         return found.replace(tzinfo=UTC) if zone else found.astimezone()
     except ValueError:
         return datetime.min.replace(tzinfo=UTC)

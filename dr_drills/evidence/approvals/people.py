@@ -1,4 +1,4 @@
-"""Who runs a command, by every name and key he has: none of them makes a second person."""
+"""Identifies the operator by all account names and SSH keys, so that none can be passed off as a second person."""
 
 from __future__ import annotations
 
@@ -15,27 +15,28 @@ from govcloud.text import Text
 
 ROOT = "root"
 LOGIN = Path("/proc/self/loginuid")
-"""The account that somebody logged in by, whatever he became since; the kernel keeps it."""
+"""The kernel's record of the original login account; su and sudo do not change it."""
 
 
 def operators() -> frozenset[str]:
-    """Return every name of who runs this command."""
+    """Return every account name of the operator who runs this command."""
     return frozenset(_names())
 
 
 def operator_name() -> str:
-    """Return who runs this command; "root" for an administrator who does not say who he is."""
+    """Return the operator's name, or "root" if no personal account can be determined."""
     return next((name for name in _names() if name != ROOT), ROOT)
 
 
 def refuse_nameless() -> None:
-    """Raise GateRefused for root without a name: nobody could tell him from the second person."""
+    """Raise GateRefused for an anonymous root user, who could not be distinguished from the approver."""
     if operators() <= {ROOT}:
         raise GateRefused(
             Text(
-                "root is not a person: a run that needs a second one has to know the first",
-                "root 不是具体的人：需要第二人批准的操作必须知道操作员是谁",
+                "this run needs a second person's approval, so the operator must be a named user, not root",
+                "需要第二人批准的操作必须由具名用户执行，不能只以 root 身份执行",
             ),
+            code="operator-anonymous",
             where=ROOT,
             fix=Text(
                 "log in as yourself and use sudo; at the console: LOGNAME=YOUR.NAME govcloud ...",
@@ -45,12 +46,12 @@ def refuse_nameless() -> None:
 
 
 def own_keys() -> frozenset[str]:
-    """Return the fingerprints of the public keys that lie with any of his accounts."""
+    """Return the fingerprints of the public keys in ~/.ssh of all the operator's accounts."""
     return frozenset(found for line in _public_keys() if (found := fingerprint(line)))
 
 
 def _names() -> Iterator[str]:
-    """Yield his names, those first that he cannot choose."""
+    """Yield the operator's account names, starting with those that are hardest to fake."""
     yield from filter(None, (os.environ.get("SUDO_USER", ""), _logged_in()))
     yield getpass.getuser()
     yield pwd.getpwuid(os.getuid()).pw_name

@@ -1,4 +1,4 @@
-"""Finds the list of approvers of a cloud, and checks that the supervising party signed it where it has a key."""
+"""Loads a cloud's approvers list and, if the topology has a supervising party's key, verifies its signature."""
 
 from __future__ import annotations
 
@@ -15,13 +15,14 @@ from topology.model import Cloud
 SUFFIX = ".approvers"
 NAME = "approvers"
 SIGNATURE = ".sig"
-"""What `ssh-keygen -Y sign` adds to the name of the file that it signs."""
+"""The suffix that `ssh-keygen -Y sign` appends to the name of the signed file."""
 
 
 def approvers_of(topology: Path, cloud: Cloud, home: Path, who: str) -> Approvers:
-    """Return the list that counts for a cloud, for an approval of `who`.
+    """Load the cloud's approvers list. `who` is the approver to name in error messages.
 
-    Raises GateRefused where there is none, or none that a supervising party signed where the topology names its key.
+    Raises GateRefused if there is no list, or if the topology has a supervising party's key and the list is not signed
+    with it.
     """
     path, keys = approvers_file(topology, home), _supervisors(cloud)
     text = path.read_bytes()
@@ -37,7 +38,7 @@ def approvers_of(topology: Path, cloud: Cloud, home: Path, who: str) -> Approver
 
 
 def pinned(topology: Path, cloud: Cloud, home: Path) -> str:
-    """Return the digest of the list that a supervising party signed, "" where there is none."""
+    """Return the SHA-256 of the approvers list if a supervising party signed it, else ""."""
     try:
         return approvers_of(topology, cloud, home, "").sha256 if _supervisors(cloud) else ""
     except GateRefused:
@@ -45,20 +46,21 @@ def pinned(topology: Path, cloud: Cloud, home: Path) -> str:
 
 
 def space_of(cloud: str) -> str:
-    """Return what a list is signed for (`ssh-keygen -n`): that of one cloud counts for no other."""
+    """Return the signature namespace (`ssh-keygen -n`), which stops a list from being reused for another cloud."""
     return f"approvers@{cloud}"
 
 
 def approvers_file(topology: Path, home: Path) -> Path:
-    """Return the file that says whose keys count: with the topology, where changes are reviewed, else in its home.
+    """Find the approvers file: next to the topology, where changes are reviewed, else in the state directory.
 
-    Raises GateRefused when there is none, or when others than its owner may write it.
+    Raises GateRefused if it is missing, or writable by group or others.
     """
     own = topology / NAME if topology.is_dir() else topology.with_suffix(SUFFIX)
     path = next((one for one in (own, home / NAME) if one.is_file()), None)
     if path is None:
         raise GateRefused(
-            Text("nobody's keys count yet: there is no approvers file", "尚无批准人文件：没有任何人的密钥有效"),
+            Text("there is no approvers file, so nobody can approve yet", "尚无批准人文件，因此无人可以批准"),
+            code="approvers-file-missing",
             where=str(own),
             fix=Text(
                 "write one line per person: NAME ssh-ed25519 AAAA... (see ssh-keygen, ALLOWED SIGNERS)",
@@ -67,7 +69,8 @@ def approvers_file(topology: Path, home: Path) -> Path:
         )
     if path.stat().st_mode & (stat.S_IWGRP | stat.S_IWOTH):
         raise GateRefused(
-            Text("others than its owner may write the approvers file", "批准人文件可被所有者以外的用户写入"),
+            Text("the approvers file is writable by group or others", "批准人文件可被所有者以外的用户写入"),
+            code="approvers-file-writable",
             where=str(path),
             fix=Text(f"chmod go-w {path}", f"请执行 chmod go-w {path}"),
         )
@@ -75,22 +78,26 @@ def approvers_file(topology: Path, home: Path) -> Path:
 
 
 def _supervisors(cloud: Cloud) -> Mapping[str, str]:
-    """Return the supervising parties by the fingerprints of their keys; one that is none still counts as one."""
+    """Return the supervising parties by key fingerprint. A malformed key is kept, so a signature is still required."""
     parties = cloud.duties.supervise.items()
     return {fingerprint(key) or key: name for name, party in parties for key in party.keys}
 
 
 def _unsigned(path: Path, space: str, parties: str, key: str | None, who: str) -> GateRefused:
-    """Return why a list does not count; `key` signed it, "" for none, None where the signature is of another text."""
+    """Build the error for a list that lacks a supervising party's signature.
+
+    `key` is the fingerprint of the key that did sign it: "" if it is unsigned, None if the signature does not match.
+    """
     why = {
         "": Text(f"{parties} has not signed the list of approvers", f"{parties} 尚未签署批准人名单"),
-        None: Text(f"the list of approvers is not the one that {parties} signed", f"批准人名单并非 {parties} 所签署的"),
+        None: Text(f"the approvers list differs from the one {parties} signed", f"批准人名单并非 {parties} 所签署的"),
     }.get(key, Text(f"{key} signed the list of approvers, not {parties}", f"批准人名单由 {key} 签署，而非 {parties}"))
     return GateRefused(
         Text(f"{who} may not approve: {why.en}", f"{who} 无权批准：{why.zh}"),
+        code="approvers-list-unsigned",
         where=str(path),
         fix=Text(
-            f"{parties} signs it: ssh-keygen -Y sign -n {space} -f KEY {path}",
+            f"ask {parties} to sign it: ssh-keygen -Y sign -n {space} -f KEY {path}",
             f"由 {parties} 签署：ssh-keygen -Y sign -n {space} -f 密钥 {path}",
         ),
     )

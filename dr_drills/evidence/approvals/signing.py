@@ -1,4 +1,4 @@
-"""Signs and checks statements with OpenSSH's keys, by ssh-keygen: on disk, in an agent, or on a token."""
+"""Signs and verifies statements with `ssh-keygen -Y`. The key may be on disk, in an agent or on a hardware token."""
 
 from __future__ import annotations
 
@@ -16,26 +16,27 @@ from govcloud.text import Text
 
 NAMESPACE = "govcloud-drill-approval"
 SIGN_S = 120.0
-"""A person may have to type a passphrase, or touch a token."""
+"""Long enough for a person to type a passphrase or touch a hardware token."""
 CHECK_S = 10.0
 KEY = re.compile(r" key (SHA256:\S+)")
 
 
 def sign(text: str, key: Path) -> str:
-    """Return the signature of a text by a key, armoured. Raises InputInvalid when the key cannot sign."""
+    """Return the ASCII-armoured SSH signature of a text. Raises InputInvalid if signing fails."""
     done = _keygen(["-Y", "sign", "-q", "-f", str(key), "-n", NAMESPACE], text, SIGN_S)
     if done.returncode or not done.stdout:
         reason = done.stderr.strip().splitlines()[-1:] or ["-"]
         raise InputInvalid(
-            Text(f"the key does not sign: {reason[0]}", f"密钥无法签名：{reason[0]}"),
+            Text(f"cannot sign with this key: {reason[0]}", f"密钥无法签名：{reason[0]}"),
+            code="signing-key-unusable",
             where=str(key),
-            fix=Text("name a private key of OpenSSH: --key ~/.ssh/id_ed25519", "请给出 OpenSSH 私钥文件"),
+            fix=Text("pass an OpenSSH private key: --key ~/.ssh/id_ed25519", "请指定 OpenSSH 私钥文件"),
         )
     return done.stdout
 
 
 def signed_by(text: str, signature: str, space: str = NAMESPACE) -> str | None:
-    """Return the fingerprint of the key that signed a text, None when none did; says nothing of whose it is."""
+    """Return the signing key's fingerprint, or None if the signature is invalid. Does not check who owns the key."""
     with _as_files(signature) as (signed, _):
         done = _keygen(["-Y", "check-novalidate", "-n", space, "-s", str(signed)], text, CHECK_S)
     found = KEY.search(done.stdout)
@@ -43,14 +44,14 @@ def signed_by(text: str, signature: str, space: str = NAMESPACE) -> str | None:
 
 
 def verified(text: str, signature: str, who: str, approvers: bytes) -> bool:
-    """Tell whether OpenSSH takes a text as signed by `who`, with a key that a file of approvers gives him."""
+    """Return whether OpenSSH accepts the signature as made by `who` with a key in the approvers list."""
     with _as_files(signature, approvers) as (signed, allowed):
         words = ["-Y", "verify", "-f", str(allowed), "-I", who, "-n", NAMESPACE, "-s", str(signed)]
         return _keygen(words, text, CHECK_S).returncode == 0
 
 
 def fingerprint(public: str) -> str | None:
-    """Return the fingerprint of a line of a public key; None when it is none."""
+    """Return the SHA-256 fingerprint of an OpenSSH public key line, or None if the line is malformed."""
     parts = public.split()
     try:
         return "SHA256:" + b64encode(sha256(b64decode(parts[1], validate=True)).digest()).decode().rstrip("=")
@@ -74,6 +75,7 @@ def _keygen(words: Sequence[str], text: str, seconds: float) -> subprocess.Compl
         )
     except (OSError, subprocess.SubprocessError) as error:
         raise OutsideFailed(
-            Text(f"ssh-keygen: {error}", f"ssh-keygen：{error}"),
+            Text(f"cannot run ssh-keygen: {error}", f"无法运行 ssh-keygen：{error}"),
+            code="ssh-keygen-unavailable",
             fix=Text("install OpenSSH 8.2 or newer", "请安装 OpenSSH 8.2 或更新版本"),
         ) from error

@@ -1,4 +1,4 @@
-"""What a second person signs: who agrees to which plan of which topology, and when."""
+"""The statement that an approver signs: who approves which plan for which topology, and when."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ DIGEST = re.compile(r"[0-9a-f]{64}")
 
 @dataclass(frozen=True)
 class Statement:
-    """`signed_at` is UTC, ISO 8601; `nonce` lets one approval be told from another of the same plan."""
+    """The signed content of an approval. `signed_at` is ISO 8601 UTC; `nonce` makes each approval unique."""
 
     cloud: str
     plan_sha256: str
@@ -32,21 +32,26 @@ class Statement:
 
     @classmethod
     def new(cls, cloud: str, plan_sha256: str, topology_sha256: str, who: str) -> Self:
-        """Return the statement of a person now. Raises InputInvalid for what is no name or no digest."""
+        """Create a statement dated now. Raises InputInvalid for a malformed approver name or plan digest."""
         if not NAME.fullmatch(who):
-            raise InputInvalid(Text("this is no name of a person", "不是有效的人员名称"), where=who)
+            what = Text(
+                "invalid approver name: use up to 64 letters, digits or _.@-",
+                "批准人姓名无效：最多 64 个字母、数字或 _.@-",
+            )
+            raise InputInvalid(what, code="approver-name-invalid", where=who)
         if not DIGEST.fullmatch(plan_sha256):
             raise InputInvalid(
-                Text("this is no digest of a plan", "不是计划的摘要"),
+                Text("invalid plan digest: expected 64 hexadecimal digits", "计划摘要无效：应为 64 位十六进制数"),
+                code="plan-digest-invalid",
                 where=plan_sha256,
-                fix=Text("it is what `govcloud drill plan` ends with", "见 `govcloud drill plan` 输出的末行"),
+                fix=Text("copy it from the last line of `govcloud drill plan`", "见 `govcloud drill plan` 输出的末行"),
             )
         at = datetime.now(UTC).isoformat(timespec="seconds")
         return cls(cloud, plan_sha256, topology_sha256, who, at, secrets.token_hex(16))
 
     @property
     def text(self) -> str:
-        """Return the only text that stands for it: what is signed."""
+        """Return the canonical JSON text, which is what gets signed."""
         return canonical(asdict(self)).decode()
 
     @property
@@ -55,12 +60,12 @@ class Statement:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Return the statement of a text. Raises ValueError for any other text."""
+        """Parse a statement. Raises ValueError unless the text is a valid statement in canonical form."""
         try:
             found = cls(**json.loads(text))
             moment = found.at
         except (TypeError, AttributeError) as error:
-            raise ValueError("not the fields of an approval") from error
+            raise ValueError("missing or unexpected fields") from error
         if found.text != text or found.what != WHAT or moment.tzinfo is None or not NAME.fullmatch(found.who):
-            raise ValueError("not as an approval is written")
+            raise ValueError("the statement is not in the expected format")
         return found

@@ -1,4 +1,7 @@
-"""Goes on with a run where the sites' store has no majority: from what one member remembers, if two persons sign."""
+"""Break-glass resume: continues a run from a single etcd member's data when etcd has lost quorum.
+
+Two people must sign for it.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ SIGNATURES = 2
 
 
 class Signed(Protocol):
-    """A signature that was verified: who made it, with which key, and over which digest, in hexadecimal."""
+    """A verified signature: the signer, the signing key and the signed digest in hexadecimal."""
 
     @property
     def who(self) -> str: ...
@@ -38,7 +41,7 @@ class Signed(Protocol):
 
 @dataclass(frozen=True)
 class Seen:
-    """What the member at an address remembers of a run; `revision` is the last one that it has."""
+    """A run's events as one etcd member has them; `revision` is that member's latest revision."""
 
     address: str
     revision: int
@@ -46,43 +49,47 @@ class Seen:
 
 
 def last_seen(quorum: Quorum, run: str) -> Seen:
-    """Return what the member that has seen most remembers, without asking for a majority. Raises NoAnswer."""
+    """Read a run from the most up-to-date reachable etcd member, without needing quorum. Raises NoAnswer."""
     found = [
         Seen(address, revision, sound(lines_in(rows), f"{address}:{events_under(run)}"))
         for address, revision, rows in _remembered(quorum, events_under(run))
     ]
     if not found:
-        raise NoAnswer(Text(f"no member of {quorum.name} answers", f"{quorum.name} 没有成员应答"))
+        what = Text(
+            f"no member of etcd cluster {quorum.name} is reachable", f"etcd 集群 {quorum.name} 的所有成员均不可达"
+        )
+        raise NoAnswer(what, code="journal-etcd-unavailable")
     return max(found, key=lambda seen: seen.revision)
 
 
 def open_runs(quorum: Quorum) -> tuple[str, ...]:
-    """Return the runs that are not over as those members remember them that answer; none when none does."""
+    """Return the unfinished runs known to any reachable etcd member; empty if no member is reachable."""
     return tuple(dict.fromkeys(run for _, _, heads in _remembered(quorum, HEADS) for run in open_heads(heads)))
 
 
 def _remembered(quorum: Quorum, prefix: str) -> Iterator[tuple[str, int, tuple[Row, ...]]]:
-    """Yield the address of each member that answers, its revision and what it remembers under keys that begin so."""
+    """Yield each reachable member's address, revision and local key-value pairs under a prefix."""
     for address in quorum.addresses:
         with suppress(NoAnswer):
             yield address, *quorum.remembered(address, prefix)
 
 
 def digest_to_sign(run: str, last: Event | None) -> str:
-    """Return what two persons sign: that this run goes on from this event without the sites' store."""
+    """Return the digest that two people sign to let this run continue from this event without the shared etcd."""
     return sha256(canonical({"break-glass": run, "after": last.digest if last else ""})).hexdigest()
 
 
 def break_glass(
     folder: Path, quorum: Quorum, signed: Sequence[Signed], facts: Mapping[str, JSON], clock: Clock | None = None
 ) -> Journal:
-    """Begin a journal here from the last revision seen, or go on with the one here where it is longer.
+    """Open a local journal from the newest events that an etcd member has, or from the local file if that is longer.
 
-    It stands alone: nothing of it is in the sites' store until the run is resumed with a majority again.
+    The journal is local only: nothing is replicated to etcd until the run is resumed with quorum restored.
 
     Raises:
-        GateRefused: a majority answers, nobody has seen the run, or two persons have not signed `digest_to_sign`.
-        NoAnswer: no member answers. InputInvalid: what is kept is not as it was written.
+        GateRefused: etcd has quorum, the run is unknown, or fewer than two people signed `digest_to_sign`.
+        NoAnswer: no etcd member is reachable.
+        InputInvalid: the stored journal is corrupt or was modified.
     """
     run = folder.name
     _refuse_majority(quorum)
@@ -110,23 +117,35 @@ def _refuse_majority(quorum: Quorum) -> None:
     except NoAnswer:
         return
     raise GateRefused(
-        Text("a majority of the store answers: nothing is to be broken", "仲裁多数仍应答：无需应急接管"),
+        Text("etcd has quorum, so --break-glass is not needed", "etcd 仍有多数派，无需应急接管"),
+        code="break-glass-unnecessary",
         where=quorum.name,
-        fix=Text("govcloud drill resume, without --break-glass", "请用 govcloud drill resume，不带 --break-glass"),
+        fix=Text("run `govcloud drill resume` without --break-glass", "请用 govcloud drill resume，不带 --break-glass"),
     )
 
 
 def _signers(run: str, joined: Joined, signed: Sequence[Signed], where: str) -> tuple[str, ...]:
     if joined.last is None:
-        raise GateRefused(Text(f"nobody here has seen the run {run}", f"此处没有演练 {run} 的记录"), where=where)
+        what = Text(
+            f"run {run} was not found locally or on any reachable etcd member",
+            f"本地和可达的 etcd 成员上均没有演练 {run} 的记录",
+        )
+        raise GateRefused(what, code="break-glass-run-unknown", where=where)
     digest = digest_to_sign(run, joined.last)
     true = [one for one in signed if one.digest == digest and one.who]
     names = tuple(dict.fromkeys(one.who for one in true))
     if min(len(names), len({one.key for one in true})) < SIGNATURES:
         have = ", ".join(names) or "-"
         raise GateRefused(
-            Text(f"two persons must sign to go on without a majority; signed: {have}", f"需两人签署；已签署：{have}"),
+            Text(
+                f"two people must sign to continue without etcd quorum; signed so far: {have}",
+                f"etcd 失去多数派时须两人签署才能继续；已签署：{have}",
+            ),
+            code="break-glass-signatures-missing",
             where=f"{run} {joined.last.seq}",
-            fix=Text(f"after the city is fenced, each signs {digest}", f"确认城市侧已隔离后，各自签署 {digest}"),
+            fix=Text(
+                f"fence the active sites, then have each person sign {digest}",
+                f"确认生产中心已隔离后，各自签署 {digest}",
+            ),
         )
     return names

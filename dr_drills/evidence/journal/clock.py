@@ -1,4 +1,4 @@
-"""The controller's two clocks: one for durations, one for people."""
+"""The controller's clocks: monotonic time for durations and UTC for timestamps."""
 
 from __future__ import annotations
 
@@ -10,16 +10,18 @@ from pathlib import Path
 
 
 def utc() -> str:
-    """Return now, UTC, ISO 8601 with ms."""
+    """Return the current UTC time in ISO 8601 with milliseconds."""
     return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def boot_id() -> str:
-    """Return the id of this boot: monotonic seconds of two boots cannot be compared."""
+    """Return the kernel's boot id. Monotonic times are only comparable within one boot."""
     return Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
 
 
 @dataclass(frozen=True)
 class Clock:
+    """The time sources of a journal: monotonic seconds and a UTC timestamp. Replaceable in tests."""
+
     seconds: Callable[[], float] = time.monotonic
     now: Callable[[], str] = utc

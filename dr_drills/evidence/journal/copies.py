@@ -1,4 +1,4 @@
-"""Lays the head of a journal down at other sites, from a thread of its own: nobody waits for a site that is cut off."""
+"""Copies a journal's head to other sites in background threads, so an unreachable site never blocks the run."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ PAUSE_S = 0.3
 
 
 class Copies:
-    """The newest head goes to each place; one that cannot be written to hinders no other."""
+    """Sends the newest journal head to each destination. A failing destination does not delay the others."""
 
     def __init__(self, places: Sequence[Destination]) -> None:
         self._places = tuple(places)
@@ -30,13 +30,13 @@ class Copies:
             thread.start()
 
     def put(self, head: Head) -> None:
-        """Have the head laid down everywhere, in place of any older one."""
+        """Queue a head for all destinations, replacing any older one that is still pending."""
         with self._turn:
             self._head = head
             self._turn.notify_all()
 
     def settle(self, wait_s: float) -> tuple[str, ...]:
-        """Wait that long for every place to be tried, and return the names of those that have the newest head."""
+        """Wait up to `wait_s` for all destinations to be tried; return the names of those with the newest head."""
         with self._turn:
             head = self._head
             if head is None:
@@ -64,7 +64,7 @@ class Copies:
             failed = put_head(place, head)
             with self._turn:
                 failures = failures + 1 if failed else 0
-                if 0 < failures < ATTEMPTS:  # a busy store misses one call and takes the next
+                if 0 < failures < ATTEMPTS:  # a busy destination often accepts the retry
                     self._turn.wait(PAUSE_S)
                     continue
                 tried, failures = head.seq, 0
@@ -79,7 +79,7 @@ def _from(seqs: Mapping[str, int], seq: int) -> tuple[str, ...]:
 
 
 def put_head(place: Destination, head: Head) -> GovcloudError | None:
-    """Lay a head down at a place; return why it could not be."""
+    """Write a head to one destination. Return the error, or None on success."""
     try:
         place.put(f"{head.run}.head.json", json.dumps(head.document(), indent=1))
     except GovcloudError as error:

@@ -1,4 +1,7 @@
-"""Heads of journals where who runs a drill can add and not change: each has a name of its own that says all of it."""
+"""Append-only archives of journal heads, which the drill operator can add to but not modify.
+
+Each head is a new object whose name contains the run, the sequence number and the digest.
+"""
 
 from __future__ import annotations
 
@@ -24,23 +27,24 @@ LEAF = re.compile(r"(\d{8,})-([0-9a-f]{64})$")
 
 
 class Place(Protocol):
-    """What is asked of a place: to take new names, and to list all that it remembers."""
+    """Storage that can create an object under a new name and list every name it has ever held."""
 
     def create(self, name: str, data: bytes) -> bool: ...
     def ever(self, prefix: str) -> Sequence[str]: ...
 
 
 class Folder:
-    """A folder of the supervising party; a file is made once, in no folder of its own, and never opened again.
+    """Append-only storage in a directory of the supervising party.
 
-    So `chattr +a` on the folder, at the machine that serves it, is enough to keep what is there.
+    Files are created once, without subdirectories, and never reopened. `chattr +a` on the directory at the file server
+    is therefore enough to protect them.
     """
 
     def __init__(self, path: Path) -> None:
         self._path = path
 
     def create(self, name: str, data: bytes) -> bool:
-        """Keep the data under a new name; False where it is taken."""
+        """Create a file with the data. Return False if the name already exists."""
         try:
             new = os.open(self._path / _flat(name), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o444)
         except FileExistsError:
@@ -56,7 +60,7 @@ class Folder:
 
 
 class Deposit:
-    """A place for the heads of a cloud's runs, opened when the first one goes there; a Destination."""
+    """A HeadDestination that archives the journal heads of a cloud's runs. The storage is opened on first use."""
 
     def __init__(self, address: str, cloud: str) -> None:
         self._address, self._cloud, self.name = address, cloud, shown(address)
@@ -66,7 +70,7 @@ class Deposit:
         self._place.create(f"{_under(self._cloud, head.run)}{head.seq:08d}-{head.digest}", text.encode())
 
     def heads(self, run: str) -> Iterator[Head]:
-        """Yield every head that was ever laid down of a run, the first one first."""
+        """Yield every head ever archived for a run, oldest first."""
         found = filter(None, map(LEAF.search, self._place.ever(_under(self._cloud, run))))
         yield from (Head(run, int(seq), digest, "") for seq, digest in sorted(one.groups() for one in found))
 
@@ -77,12 +81,13 @@ class Deposit:
             return cast("Place", open_store(self._address, os.environ))
         folder = Path(unquote(url.path))
         if not folder.is_dir():
-            raise StoreSilent(Text("no such folder; is it mounted?", "没有该目录；是否已挂载？"), where=self.name)
+            what = Text("the evidence directory does not exist; is it mounted?", "证据目录不存在；是否已挂载？")
+            raise StoreSilent(what, code="evidence-directory-missing", where=self.name)
         return Folder(folder)
 
 
 def deposits(cloud: Cloud, home: Home) -> tuple[Deposit, ...]:
-    """Return where the heads of a cloud's runs go: to who supervises it, and into the store that operators share."""
+    """Return a cloud's head archives: the supervising parties' evidence locations and the shared state backend."""
     named = [party.evidence for party in cloud.duties.supervise.values() if party.evidence]
     return tuple(Deposit(address, cloud.name) for address in dict.fromkeys((*named, *store_of(home).split())))
 

@@ -1,4 +1,4 @@
-"""What other sites keep of a run: the sites' shared store, whether it can be reached or not, and copies of the head."""
+"""Off-site copies of a run: the full journal in the etcd cluster that the sites share, and copies of its head."""
 
 from __future__ import annotations
 
@@ -33,9 +33,10 @@ NO_REASON = Text("", "")
 
 @dataclass(frozen=True)
 class Elsewhere:
-    """`quorum` is the store that the sites share, None for none; `copies` are places for the head alone.
+    """Where a journal is replicated to.
 
-    A controller that is silent for `ttl_s` gives its lock away.
+    `quorum` is the shared etcd cluster that receives all events, or None. `copies` are destinations that receive only
+    the head. A controller loses its lock if it does not renew the lease within `ttl_s`.
     """
 
     quorum: Quorum | None = None
@@ -49,17 +50,17 @@ class Elsewhere:
 
     @classmethod
     def of(cls, stores: Sequence[Quorum], places: Sequence[Destination] = ()) -> Elsewhere:
-        """Return the first store as the shared one, and the others as places for heads, like `places`."""
+        """Use the first etcd cluster for the full journal, and the other clusters and `places` for heads only."""
         copies = (*(HeadsAt(store) for store in stores[1:]), *places)
         return cls(stores[0] if stores else None, copies, stores=tuple(stores))
 
     def heads_only(self) -> Elsewhere:
-        """Return the same places for a run that no other controller goes on with."""
+        """Return the same targets, all receiving heads only, for a run that no other controller will resume."""
         shared = (HeadsAt(self.quorum),) if self.quorum else ()
         return replace(self, quorum=None, copies=(*shared, *self.copies))
 
     def document(self) -> list[dict[str, Any]]:
-        """Return every store that keeps a head, for whoever verifies the run later."""
+        """Return the etcd clusters that hold a head, as JSON, so that the run can be verified later."""
         return [store.document() for store in self.stores]
 
 
@@ -68,7 +69,7 @@ NOWHERE = Elsewhere()
 
 @dataclass(frozen=True)
 class Met:
-    """What was found in the shared store; `shared` is None where there is none or it cannot be used."""
+    """The result of synchronising a journal with the shared etcd. `shared` is None if there is no usable one."""
 
     shared: SharedStore | None
     joined: Joined
@@ -78,7 +79,7 @@ class Met:
     copies: tuple[Destination, ...] = ()
 
     def document(self, elsewhere: Elsewhere) -> dict[str, Any] | None:
-        """Return what the journal says of it, None where there is no shared store."""
+        """Return the shared etcd's status as the journal records it, or None if there is no shared etcd."""
         if elsewhere.quorum is None:
             return None
         return {**elsewhere.quorum.document(), "reach": str(self.reach), "why": self.reason.en}
@@ -89,9 +90,9 @@ class Met:
 
 
 def meet(elsewhere: Elsewhere, run: str, here: Sequence[Event]) -> Met:
-    """Take the shared store's lock and join what it keeps of the run with what is here.
+    """Take the drill lock in the shared etcd and merge its events for the run with the local ones.
 
-    A store that does not answer hinders nobody: the run goes on here and catches up. Raises Held.
+    If etcd is unreachable, the run continues locally and etcd catches up later. Raises Held.
     """
     alone = Joined(tuple(here), (), len(here))
     if elsewhere.quorum is None:
@@ -104,7 +105,7 @@ def meet(elsewhere: Elsewhere, run: str, here: Sequence[Event]) -> Met:
     except NoAnswer as error:
         return Met(shared, alone, 0, Reach.AWAY, error.what, elsewhere.copies)
     except InputInvalid as error:
-        # A store that somebody tampered with must not keep anybody from healing.
+        # A tampered journal in etcd must not prevent anyone from healing the faults.
         shared.close()
         return Met(None, alone, 0, Reach.AWAY, error.what, elsewhere.copies)
     except BaseException:
@@ -114,7 +115,7 @@ def meet(elsewhere: Elsewhere, run: str, here: Sequence[Event]) -> Met:
 
 
 def _agree(shared: SharedStore, joined: Joined) -> int:
-    """Make the store keep a beginning of the joined events, and return how many of them it has."""
+    """Make the events in etcd a prefix of the merged events, and return how many events etcd now has."""
     head = shared.head()
     if joined.events and not head_is_of(head, joined.events):
         shared.cut(joined.same)
@@ -124,20 +125,20 @@ def _agree(shared: SharedStore, joined: Joined) -> int:
 
 
 def run_of(head: Row) -> str:
-    """Return the run whose head a store keeps under a key."""
+    """Return the run id from the etcd key of a head."""
     return head.key.rpartition("/")[2]
 
 
 def open_heads(heads: Iterable[Row]) -> tuple[str, ...]:
-    """Return the runs that are not over, by their heads; a head that is kept without its events names no kind."""
+    """Return the runs whose head is not a run-ended event. Head-only copies have no `kind` and are skipped."""
     ended = f'"kind": "{EventKind.RUN_ENDED}"'
     return tuple(run_of(row) for row in heads if '"kind": ' in row.text and ended not in row.text)
 
 
 def fetch(quorum: Quorum, folder: Path, name: str = "") -> tuple[str, ...]:
-    """Lay runs of the shared store down where they are not, so that they can be resumed there; return their names.
+    """Download runs from the shared etcd so that they can be resumed on this machine; return their names.
 
-    All that are not over, or the one that is named; a journal that is there is never touched. Raises NoAnswer.
+    Fetches the named run, or all unfinished runs. Never overwrites a local journal. Raises NoAnswer.
     """
     found = []
     heads = quorum.below(HEADS)

@@ -1,4 +1,4 @@
-"""One event of a run's journal: a line of canonical JSON that names the digest of the line before it."""
+"""Journal events. Each is one line of canonical JSON with the digest of the previous line, forming a hash chain."""
 
 from __future__ import annotations
 
@@ -12,10 +12,12 @@ from typing import Any
 JSON = Any
 """What json.loads returns: None, bool, int, float, str, list or dict of these."""
 FIRST = "0" * 64
-"""The digest that the first event continues."""
+"""The value of `previous` in the first event of a journal."""
 
 
 class EventKind(StrEnum):
+    """The type of a journal event. An intent is written before its action, the result after it."""
+
     RUN_BEGAN = "run-began"
     GATE = "gate"
     PHASE_BEGAN = "phase-began"
@@ -32,8 +34,8 @@ class EventKind(StrEnum):
     RUN_ENDED = "run-ended"
     TORN_TAIL = "torn-tail"
     RESUMED = "resumed"
-    # What an auditor must know of who could have written where: the sites' shared store was lost or caught up, or two
-    # persons had a run go on without it.
+    # These show an auditor who could have written where: the shared etcd became unreachable or caught up again, or two
+    # people authorised the run to continue without it.
     STORE_LOST = "store-lost"
     STORE_BACK = "store-back"
     BREAK_GLASS = "break-glass"
@@ -41,10 +43,11 @@ class EventKind(StrEnum):
 
 @dataclass(frozen=True)
 class Event:
-    """`at` is UTC, ISO 8601 with ms, for people; `clock_s` is the controller's monotonic clock, for durations.
+    """One entry of a run's journal.
 
-    `seq` counts from 0, `row` is the id of the table row that made the event, `previous` the digest of the event
-    before, `digest` the SHA-256 over the canonical JSON of all other fields.
+    `seq` counts from 0. `at` is the UTC timestamp (ISO 8601 with milliseconds); `clock_s` is the controller's monotonic
+    clock, used for durations. `row` is the id of the gate, phase, fault or step concerned. `previous` is the digest of
+    the preceding event, and `digest` the SHA-256 of the canonical JSON of all other fields.
     """
 
     seq: int
@@ -57,20 +60,20 @@ class Event:
     digest: str
 
     def line(self) -> bytes:
-        """Return the event as it stands in the journal, with the end of its line."""
+        """Return the event as a journal line, including the newline."""
         return canonical({name: getattr(self, name) for name in NAMES}) + b"\n"
 
     @property
     def true_digest(self) -> str:
-        """Return the digest that the fields deserve."""
+        """Return the digest recomputed from the other fields."""
         return digest_of({name: getattr(self, name) for name in NAMES if name != "digest"})
 
 
 def struck(events: Iterable[Event]) -> Event | None:
-    """Return the event that outages count from: the first fault that was meant, else the first step that may interrupt.
+    """Return the event from which outages are measured: the first fault intent, else the first disruptive step.
 
-    A step says in its event whether clients are served on. Where all do, that is counted from the first one; where none
-    was needed, from when the clients were watched to the end. None when the run did not come that far.
+    If no step is disruptive (all have `serves` set), use the first step; if there are no steps, the start of the hold
+    phase. Return None if the run did not get that far.
     """
     found: dict[int, Event] = {}
     for event in events:
@@ -88,14 +91,14 @@ _TYPES = {**dict.fromkeys(NAMES, str), "seq": int, "clock_s": float, "data": dic
 
 
 def lines_of(events: Iterable[Event]) -> bytes:
-    """Return events as they stand in a journal."""
+    """Return events as journal lines."""
     return b"".join(event.line() for event in events)
 
 
 def canonical(value: JSON) -> bytes:
-    """Return the only bytes that stand for `value`: sorted keys, no spaces, UTF-8; ValueError for NaN and infinity."""
+    """Encode a value as canonical JSON: sorted keys, no spaces, UTF-8. Raises ValueError for NaN and infinity."""
     text = json.dumps(value, ensure_ascii=False, sort_keys=True, separators=(",", ":"), allow_nan=False)
-    # Half a surrogate pair has no bytes of its own; its escape is JSON and reads as the same text again.
+    # A lone surrogate cannot be encoded in UTF-8. Its backslash escape is valid JSON and decodes to the same text.
     return text.encode("utf-8", "backslashreplace")
 
 
@@ -118,14 +121,14 @@ def next_event(last: Event | None, at: str, clock_s: float, kind: EventKind, row
 
 
 def parse(line: bytes) -> Event:
-    """Return the event of a line without its end; ValueError when it is none, whoever wrote it."""
+    """Parse an untrusted journal line without its newline. Raises ValueError if it is not an event."""
     try:
         found = json.loads(line.decode("utf-8"))
         canonical(found)
     except RecursionError as error:
-        raise ValueError("nested too deep") from error
+        raise ValueError("the JSON is nested too deeply") from error
     if not isinstance(found, dict) or set(found) != set(NAMES):
-        raise ValueError("not the fields of an event")
+        raise ValueError("missing or unexpected event fields")
     if any(type(found[name]) is not kind for name, kind in _TYPES.items()):
-        raise ValueError("a field of the wrong type")
+        raise ValueError("an event field has the wrong type")
     return Event(**found)

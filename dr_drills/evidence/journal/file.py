@@ -1,4 +1,4 @@
-"""The journal of one run: chained lines, each on the disk before what it announces is done; one writer."""
+"""A run's write-ahead journal: hash-chained events from one writer, each synced to disk before its action starts."""
 
 from __future__ import annotations
 
@@ -36,14 +36,14 @@ WAITS_S: Mapping[EventKind, float] = {
     EventKind.FAULT_INTENT: INTENT_WAIT_S,
     EventKind.STEP_INTENT: INTENT_WAIT_S,
 }
-"""How long an event waits for the shared store before what it announces is done; a heal never does."""
+"""How long to wait for an event to reach the shared etcd before its action starts. Healing never waits."""
 _HEADS_AT = frozenset({EventKind.PHASE_ENDED, EventKind.RUN_ENDED})
 
 
 class Journal:
-    """Made by `begin` or `resume`; its locks are free when it is closed or its process dies.
+    """The open journal of one run. Create it with `begin` or `resume`; closing it or exiting releases its locks.
 
-    `undoing` is set when nothing is left to do but to undo what was done: no full disk hinders that.
+    Set `undoing` once only rollback remains. From then on a full disk no longer stops the run.
     """
 
     def __init__(self, store: FileStore, met: Met, clock: Clock) -> None:
@@ -64,10 +64,10 @@ class Journal:
         clock: Clock | None = None,
         elsewhere: Elsewhere = NOWHERE,
     ) -> Self:
-        """Make the folder and its journal with a first event of {run, boot_id, store, stores, **facts}.
+        """Create the run directory and its journal. The first event holds {run, boot_id, store, stores, **facts}.
 
         Raises:
-            GateRefused: there is a journal already (evidence is never written over), or another controller holds it.
+            GateRefused: the journal already exists (evidence is never overwritten), or another controller has the lock.
         """
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         store = FileStore(folder, f"drill {run}")
@@ -85,21 +85,21 @@ class Journal:
     def resume(
         cls, folder: Path, facts: Mapping[str, JSON], clock: Clock | None = None, elsewhere: Elsewhere = NOWHERE
     ) -> Self:
-        """Go on with a journal: cut a torn last line off and say so, then say who goes on, {boot_id, store, **facts}.
+        """Reopen a journal, drop and record any incomplete last line, and append a resumed event.
 
-        What the sites' store has more of the run is taken from there; see `joining.join`. `from_store` says that the
-        last words known are the store's.
+        That event holds {boot_id, store, **facts}. Events that only the shared etcd has are merged in (see
+        `merge_events`); `from_store` marks that the latest known events came from etcd.
 
         Raises:
-            GateRefused: another controller holds it.
-            InputInvalid: there is none, or it is not as it was written; the message names the line.
+            GateRefused: another controller holds the lock.
+            InputInvalid: the journal is missing, corrupt or modified; the message names the line.
         """
         if not (folder / JOURNAL).is_file():
             raise _none(folder)
         store = FileStore(folder, f"drill {folder.name}")
         try:
             events, torn = for_resuming(folder)
-            # Whoever wrote events here left their head beside them; a journal that was fetched has none.
+            # A journal written on this machine has a head file next to it; one fetched from etcd does not.
             fetched = not (folder / HEAD).is_file()
             met = meet(elsewhere, folder.name, events)
             aside = settle(store, met.joined, events, torn=bool(torn))
@@ -117,15 +117,15 @@ class Journal:
 
     @property
     def head(self) -> Head:
-        """Return the last event as others can keep it."""
+        """Return the journal's head: the sequence number and digest of its last event."""
         return head_of(self._events)
 
     def append(self, kind: EventKind, row: str, /, **data: JSON) -> Event:
-        """Write an event; it is on the disk when this returns, and in the sites' store if that answers in time.
+        """Append an event. On return it is on disk, and also in the shared etcd if that responded in time.
 
         Raises:
-            OutsideFailed: the disk is full; never when `undoing`.
-            Superseded: another controller has the run; what the event announces must not be done.
+            OutsideFailed: the disk is full (not raised while `undoing`).
+            Superseded: another controller has taken over the run; the caller must not perform the event's action.
         """
         with interruptions(0), self._turn:
             self._refuse()
@@ -137,7 +137,7 @@ class Journal:
         return event
 
     def tell_resumed(self, aside: Sequence[Event], torn: bytes, facts: Mapping[str, JSON]) -> None:
-        """Write what was cut off, who goes on, and which faults of events that were set aside may be in force."""
+        """Record any dropped incomplete line, the resumed event, and discarded faults that may still be active."""
         if torn:
             shown, digest = torn[:TORN_SHOWN].decode("utf-8", "replace"), hashlib.sha256(torn).hexdigest()
             self.append(EventKind.TORN_TAIL, "", bytes=len(torn), sha256=digest, begins_with=shown)
@@ -146,7 +146,7 @@ class Journal:
             self.append(EventKind.FAULT_INTENT, event.row, **{**event.data, "set_aside": event.seq})
 
     def settle(self, wait_s: float = END_WAIT_S) -> tuple[str, ...]:
-        """Wait that long at most for other sites, and return the names of those that keep the newest head."""
+        """Wait up to `wait_s` for replication; return the names of the targets that have the newest head."""
         kept = (self._relay.name,) if self._relay and self._relay.settle(wait_s) else ()
         return kept + self._copies.settle(wait_s)
 
@@ -190,7 +190,7 @@ class Journal:
             raise self._relay.refusal
 
     def _tell_reach(self) -> None:
-        """Say once that the shared store was lost, and once that it has caught up."""
+        """Record one event when the shared etcd becomes unreachable, and one when it has caught up."""
         relay = self._relay
         if relay is None or not self._events or relay.reach is self._said:
             return
@@ -203,10 +203,10 @@ class Journal:
 
 
 def read_events(path: Path) -> tuple[Event, ...]:
-    """Return the events of a journal or of a run's folder; a torn last line is left out.
+    """Read the events from a journal file or run directory, ignoring an incomplete last line.
 
     Raises:
-        InputInvalid: a line is damaged, or does not continue the one before it.
+        InputInvalid: a line is corrupt or breaks the hash chain.
     """
     file = path / JOURNAL if path.is_dir() else path
     raw = file.read_bytes()
@@ -217,7 +217,7 @@ def read_events(path: Path) -> tuple[Event, ...]:
 
 
 def for_resuming(folder: Path) -> tuple[tuple[Event, ...], bytes]:
-    """Return the events of a run's folder and its torn last line. Raises InputInvalid when nobody may go on."""
+    """Return a run's events and its incomplete last line. Raises InputInvalid if the journal is empty or corrupt."""
     raw = (folder / JOURNAL).read_bytes()
     wrong = next(_real(check(raw, read_head(folder / HEAD))), None)
     if wrong:
@@ -228,7 +228,10 @@ def for_resuming(folder: Path) -> tuple[tuple[Event, ...], bytes]:
 
 
 def settle(store: FileStore, joined: Joined, here: Sequence[Event], *, torn: bool) -> dict[str, JSON]:
-    """Make the file what the run goes on from, keep what is set aside beside it, and return what to say of that."""
+    """Rewrite the journal file with the merged events, and save discarded events in a separate file.
+
+    Return the details to record in the resumed event.
+    """
     said: dict[str, JSON] = {}
     if joined.aside:
         name = f"aside-{joined.aside[-1].digest[:12]}.jsonl"
@@ -236,7 +239,7 @@ def settle(store: FileStore, joined: Joined, here: Sequence[Event], *, torn: boo
         said = {"set_aside": {"file": name, "events": len(joined.aside), "after": joined.same - 1}}
     if torn or joined.events != tuple(here):
         if joined.same:
-            # Dying between the two leaves a head that either text has.
+            # Move the head to the common prefix first, so that after a crash it matches both the old and the new file.
             put_text(store.folder / HEAD, head_of(joined.events[: joined.same]).document())
         else:
             (store.folder / HEAD).unlink(missing_ok=True)
@@ -245,7 +248,7 @@ def settle(store: FileStore, joined: Joined, here: Sequence[Event], *, torn: boo
 
 
 def _fresh(store: FileStore, elsewhere: Elsewhere, run: str) -> Met:
-    """Meet the shared store for a run that nobody has begun. Raises GateRefused."""
+    """Synchronise with the shared etcd for a new run. Raises GateRefused if the run already has a journal."""
     if store.exists:
         raise _already(str(store.folder))
     met = meet(elsewhere, run, ())
@@ -256,25 +259,31 @@ def _fresh(store: FileStore, elsewhere: Elsewhere, run: str) -> Met:
 
 
 def _real(findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield what death or a lost head cannot explain; a crash may well tear the last line."""
+    """Yield the findings that indicate corruption: all but a missing head (V08) and a line cut by a crash (V09)."""
     return (finding for finding in findings if finding.rule not in {"V08", "V09"})
 
 
 def _already(where: str) -> GateRefused:
     return GateRefused(
-        Text("this run has a journal already; evidence is never written over", "该演练已有日志；证据绝不覆盖"),
+        Text("this run already has a journal, and evidence is never overwritten", "该演练已有日志，证据不允许覆盖"),
+        code="journal-already-exists",
         where=where,
-        fix=Text("resume or heal the run, or begin another", "请继续或恢复该演练，或开始新的演练"),
+        fix=Text("resume or heal the run, or start a new one", "请继续该演练或撤除其故障，或开始新的演练"),
     )
 
 
 def _none(folder: Path) -> InputInvalid:
-    return InputInvalid(Text("no run has its journal here", "此处没有演练日志"), where=str(folder))
+    return InputInvalid(
+        Text("no drill journal found in this directory", "该目录中没有演练日志"),
+        code="journal-missing",
+        where=str(folder),
+    )
 
 
 def _damaged(file: Path, finding: Finding) -> InputInvalid:
     return InputInvalid(
         finding.message,
+        code="journal-corrupt",
         where=f"{file}:{finding.line}",
-        fix=Text("see all of it: govcloud report verify", "查看全部问题：govcloud report verify"),
+        fix=Text("run `govcloud report verify` to list all problems", "查看全部问题：govcloud report verify"),
     )

@@ -1,4 +1,4 @@
-"""The head of a journal where it is kept: beside it, and elsewhere."""
+"""Reads and writes journal heads (the last event's sequence number and digest), locally and off-site."""
 
 from __future__ import annotations
 
@@ -15,28 +15,28 @@ from govcloud.text import Text
 
 
 class Destination(Protocol):
-    """A place at another site that keeps small texts."""
+    """An off-site location that stores journal heads."""
 
     @property
     def name(self) -> str: ...
 
     def put(self, name: str, text: str) -> None:
-        """Keep the text under a name, whole or not at all. Raises GovcloudError or OSError."""
+        """Store the text atomically under a name. Raises GovcloudError or OSError."""
 
 
 def head_of(events: Sequence[Event]) -> Head:
-    """Return the head of events that begin a run."""
+    """Return the head of a journal, given its events from the first one on."""
     last = events[-1]
     return Head(str(events[0].data.get("run", "")), last.seq, last.digest, last.at)
 
 
 def put_text(path: Path, document: Mapping[str, JSON]) -> None:
-    """Write a document as `put_whole` does."""
+    """Write a JSON document to a file atomically."""
     put_whole(path, json.dumps(document, ensure_ascii=False, indent=1) + "\n")
 
 
 def read_head(path: Path) -> Head | None:
-    """Return a head, None where there is no file. Raises InputInvalid when it is no head."""
+    """Read a head file; return None if it does not exist. Raises InputInvalid if it is malformed."""
     try:
         return parse_head(path.read_text(encoding="utf-8"), str(path))
     except FileNotFoundError:
@@ -46,7 +46,7 @@ def read_head(path: Path) -> Head | None:
 
 
 def parse_head(text: str, where: str) -> Head:
-    """Return the head that a text is. Raises InputInvalid when it is none."""
+    """Parse a head from JSON text. Raises InputInvalid if it is malformed."""
     try:
         found = json.loads(text)
         return Head(str(found["run"]), int(found["seq"]), str(found["digest"]), str(found["at"]))
@@ -55,11 +55,13 @@ def parse_head(text: str, where: str) -> Head:
 
 
 def _no_head(where: str) -> InputInvalid:
-    return InputInvalid(Text("not the head of a journal", "不是日志的链头"), where=where)
+    return InputInvalid(
+        Text("not a valid journal head", "不是有效的日志链头"), code="journal-head-malformed", where=where
+    )
 
 
 def put_whole(path: Path, text: str) -> None:
-    """Write a text; a reader sees the old one or the new one, whole, also after a crash."""
+    """Write a file atomically: readers see either the old or the new content, even after a crash."""
     fresh = path.with_name(f".{path.name}.{os.getpid()}")
     with os.fdopen(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(text)

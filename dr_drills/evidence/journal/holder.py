@@ -1,4 +1,4 @@
-"""Who holds the lock of a cloud's drills: named for people, and known to be dead where that can be known."""
+"""Identifies the process that holds a cloud's drill lock, for error messages and for detecting a dead holder."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from dr_drills.evidence.journal.clock import boot_id, utc
 
 @dataclass(frozen=True)
 class Holder:
-    """A controller's process; `started` is when, in ticks since its machine's boot; `token` is its own for one lock."""
+    """The controller process that holds the drill lock.
+
+    `pids` is its PID namespace, `started` its start time in clock ticks since boot, and `token` is unique per lock.
+    """
 
     command: str
     user: str
@@ -38,7 +41,7 @@ class Holder:
 
     @classmethod
     def parse(cls, text: str) -> Holder | None:
-        """Return the holder of a lock's text, None when it names none."""
+        """Parse the value of the lock key; return None if it is malformed."""
         try:
             return cls(**json.loads(text))
         except (ValueError, TypeError):
@@ -49,14 +52,14 @@ class Holder:
 
     @property
     def is_dead(self) -> bool:
-        """Tell whether the process is known to have ended: it ran on this very machine, and is not there."""
+        """Return whether the process is known to be dead: it ran on this machine and no longer exists."""
         if (self.boot_id, self.pids) != (boot_id(), _pids()):
             return False
         return _started(self.pid) != self.started
 
 
 def _pids() -> str:
-    """Return the space in which process ids count here."""
+    """Return the id of this process's PID namespace."""
     return str(Path("/proc/self/ns/pid").readlink())
 
 
@@ -66,5 +69,5 @@ def _started(pid: int) -> str:
     except OSError:
         return ""
     state, *rest = stat.rpartition(")")[2].split()
-    # A zombie writes nothing any more; its entry stays until its parent looks.
+    # Treat a zombie as dead: it cannot write, but stays in /proc until its parent reaps it.
     return "" if state in {"Z", "X"} else rest[18]

@@ -1,4 +1,4 @@
-"""Which events a run goes on from when two places keep some of it; pure."""
+"""Merges the local and the etcd copy of a journal to decide which events a resumed run continues from."""
 
 from __future__ import annotations
 
@@ -10,7 +10,11 @@ from dr_drills.evidence.journal.event import Event, EventKind
 
 @dataclass(frozen=True)
 class Joined:
-    """`aside` are events that are no part of the run any more, and stay evidence; both places have the first `same`."""
+    """The result of merging two copies of a journal.
+
+    `aside` holds the discarded events of the losing copy, which are kept as evidence. `same` is the length of the
+    common prefix.
+    """
 
     events: tuple[Event, ...]
     aside: tuple[Event, ...]
@@ -22,10 +26,10 @@ class Joined:
 
 
 def join(here: Sequence[Event], there: Sequence[Event]) -> Joined:
-    """Return the events to go on from: what is longer where one continues the other.
+    """Merge the local and the etcd events. If one is a prefix of the other, the longer one wins.
 
-    Where both went on, what the sites share wins, for a controller that was cut off wrote the rest; unless two persons
-    had the run go on here without them.
+    If they diverged, etcd wins, because the local events came from a controller that was cut off. The exception is a
+    local break-glass event: two people authorised that branch, so it wins.
     """
     same = next((n for n, (a, b) in enumerate(zip(here, there, strict=False)) if a != b), min(len(here), len(there)))
     if same == len(there):
@@ -38,5 +42,5 @@ def join(here: Sequence[Event], there: Sequence[Event]) -> Joined:
 
 
 def carried_over(aside: Sequence[Event]) -> tuple[Event, ...]:
-    """Return the faults that were meant in what is set aside: whoever goes on must heal them, too."""
+    """Return the fault intents among discarded events. The resuming controller must heal those faults too."""
     return tuple(event for event in aside if event.kind == EventKind.FAULT_INTENT)

@@ -1,4 +1,4 @@
-"""The store of a journal that is always written: a file of this machine, locked, each line on the disk."""
+"""Local journal storage, which every run has: a locked file that is synced to disk after each write."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from stacks.engine.journal import no_room, sync_folder
 
 JOURNAL, LOCK = "journal.jsonl", "lock"
 RESERVE, RESERVED = "reserve", 64 << 10
-"""A file in the run's folder whose room is for what must still be written when the disk is full: what is undone."""
+"""A preallocated file in the run directory. It is deleted when the disk is full, so rollback can still be recorded."""
 
 
 class FileStore:
-    """Holds the folder's lock until it is closed or its process dies. Raises GateRefused when another has it."""
+    """The local journal file. Locks the run directory until closed; raises GateRefused if it is already locked."""
 
     def __init__(self, folder: Path, command: str) -> None:
         self.folder, self.path, self.name = folder, folder / JOURNAL, str(folder / JOURNAL)
@@ -41,9 +41,9 @@ class FileStore:
         return self.path.read_bytes() if self.exists else b""
 
     def write(self, events: Sequence[Event]) -> None:
-        """Keep events; `full` says that it was by the reserve.
+        """Append events. Sets `full` if the reserve file had to be deleted to make space.
 
-        Raises OutsideFailed when the disk does not take them, also for all that follow.
+        Raises OutsideFailed if the write fails; every later write then fails too.
         """
         try:
             self._append(lines_of(events))
@@ -51,7 +51,7 @@ class FileStore:
             raise no_room(self.path, error) from error
 
     def replace(self, events: Sequence[Event]) -> None:
-        """Keep these events and nothing else, at once."""
+        """Atomically replace the file's content with these events."""
         self._shut()
         put_whole(self.path, lines_of(events).decode())
         sync_folder(self.folder)
@@ -82,7 +82,7 @@ class FileStore:
                 done += os.write(fd, raw[done:])
             os.fsync(fd)
         except OSError:
-            # Half a line before a good one would read as damage.
+            # Remove the partial line: followed by a complete one, it would look like corruption.
             os.ftruncate(fd, size)
             raise
 

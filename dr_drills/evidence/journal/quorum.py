@@ -1,4 +1,4 @@
-"""A consensus store as drills keep texts in it: members asked in turn, texts by key, changes as transactions."""
+"""A small etcd client for the drill journal: reads, transactions, and failover between members."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PAGE = 200
 
 @dataclass(frozen=True)
 class Row:
-    """One key; `created` and `changed` are revisions, `lease` is its id, empty for none."""
+    """An etcd key-value pair. `created` and `changed` are revisions; `lease` is the lease id, or empty."""
 
     key: str
     text: str
@@ -30,7 +30,7 @@ class Row:
 
 
 class Quorum:
-    """The members of one store by their addresses; each call is limited to CALL_SECONDS per member."""
+    """A client for one etcd cluster. Each request times out after `seconds` per member."""
 
     def __init__(self, name: str, addresses: tuple[str, ...], keys: Keys, seconds: float = CALL_SECONDS) -> None:
         self.name, self.addresses, self.keys = name, addresses, keys
@@ -38,8 +38,8 @@ class Quorum:
         self._first = 0
 
     def call(self, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the answer of the first member that gives one, the last to answer is asked first. Raises NoAnswer."""
-        first, reason = self._first, Text("it has no members", "没有成员")
+        """Send a request to each member until one responds, starting with the last that did. Raises NoAnswer."""
+        first, reason = self._first, Text("no members are configured", "未配置成员")
         for turn in range(len(self.addresses)):
             number = (first + turn) % len(self.addresses)
             try:
@@ -49,21 +49,22 @@ class Quorum:
             else:
                 self._first = number
                 return said
-        raise NoAnswer(Text(f"the store {self.name}: {reason.en}", f"仲裁服务 {self.name}：{reason.zh}"))
+        what = Text(f"etcd cluster {self.name}: {reason.en}", f"etcd 集群 {self.name}：{reason.zh}")
+        raise NoAnswer(what, code="journal-etcd-unavailable")
 
     def transact(self, compare: list[dict[str, Any]], do: list[Any], otherwise: list[Any] | None = None) -> Answered:
-        """Do all or nothing, as long as everything compares equal. Raises NoAnswer when what happened is open."""
+        """Run `do` atomically if all comparisons hold, else `otherwise`. Raises NoAnswer if the outcome is unknown."""
         said = self.call("kv/txn", {"compare": compare, "success": do, "failure": otherwise or []})
         reads = [answer["response_range"] for answer in said.get("responses") or () if "response_range" in answer]
         rows = tuple(row for read in reads for row in rows_of(read))
         return Answered(bool(said.get("succeeded")), int(said["header"]["revision"]), rows)
 
     def row(self, key: str) -> Row | None:
-        """Return what a majority holds under a key. Raises NoAnswer."""
+        """Read one key with a linearizable read; return None if it does not exist. Raises NoAnswer."""
         return next(rows_of(self.call("kv/range", {"key": coded(key)})), None)
 
     def below(self, prefix: str) -> tuple[Row, ...]:
-        """Return what a majority holds under all keys that begin so, by key, at one revision. Raises NoAnswer."""
+        """Read all keys under a prefix, sorted by key, at one revision. Needs quorum. Raises NoAnswer."""
         found: list[Row] = []
         revision = "0"
         while True:
@@ -74,7 +75,7 @@ class Quorum:
                 return tuple(found)
 
     def remembered(self, address: str, prefix: str) -> tuple[int, tuple[Row, ...]]:
-        """Return what one member remembers under keys that begin so, without a majority, and its revision."""
+        """Return one member's revision and its keys under a prefix, with a serializable read that needs no quorum."""
         found: list[Row] = []
         while True:
             question = ranged(prefix, found[-1].key + "\0" if found else prefix, "0")
@@ -89,7 +90,7 @@ class Quorum:
 
 @dataclass(frozen=True)
 class Answered:
-    """What a transaction came to; `rows` are what it read."""
+    """The result of an etcd transaction: whether its comparisons held, its revision and the keys it read."""
 
     done: bool
     revision: int
@@ -97,13 +98,13 @@ class Answered:
 
 
 def ranged(prefix: str, start: str, revision: str) -> dict[str, Any]:
-    """Return the question for a page of the keys that begin so."""
+    """Build the range request for one page of the keys under a prefix."""
     after = prefix[:-1] + chr(ord(prefix[-1]) + 1)
     return {"key": coded(start), "range_end": coded(after), "limit": str(PAGE), "revision": revision}
 
 
 def rows_of(said: Mapping[str, Any]) -> Iterator[Row]:
-    """Yield the rows of an answer to a range."""
+    """Yield the key-value pairs of a range response."""
     for row in said.get("kvs") or ():
         yield Row(
             b64decode(row["key"]).decode(),
@@ -115,22 +116,22 @@ def rows_of(said: Mapping[str, Any]) -> Iterator[Row]:
 
 
 def created_at(key: str, revision: int) -> dict[str, Any]:
-    """Return the comparison that holds while a key is the one that was made at a revision; 0: there is none."""
+    """Build a comparison that holds if the key was created at `revision`; 0 means that the key does not exist."""
     return {"target": "CREATE", "result": "EQUAL", "key": coded(key), "create_revision": str(revision)}
 
 
 def putting(key: str, text: str, lease: str = "0") -> dict[str, Any]:
-    """Return the part of a transaction that writes a key."""
+    """Build a transaction operation that writes a key."""
     return {"requestPut": {"key": coded(key), "value": coded(text), "lease": lease}}
 
 
 def reading(key: str) -> dict[str, Any]:
-    """Return the part of a transaction that reads a key."""
+    """Build a transaction operation that reads a key."""
     return {"requestRange": {"key": coded(key)}}
 
 
 def quorums(fleet: Fleet, keys: Keys) -> tuple[Quorum, ...]:
-    """Return the stores of a cloud: the one that its sites share first, then those that a single site has."""
+    """Return clients for a cloud's etcd clusters: the one shared between sites first, then the single-site ones."""
     found = fleet.stores()
     shared = sorted(found, key=lambda name: len({place.site for place in found[name]}), reverse=True)
     return tuple(Quorum(name, tuple(str(p.own["etcd_address"]) for p in found[name]), keys) for name in shared)

@@ -1,4 +1,4 @@
-"""Carries a journal's events into the shared store from a thread of its own; its writer hardly ever waits."""
+"""Replicates journal events to the shared etcd in a background thread, so that the writer rarely has to wait."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ JOIN_S = 1.0
 
 
 class Reach(StrEnum):
-    """How the shared store stands to the run."""
+    """The state of a journal's replication to the shared etcd."""
 
     KEEPS = "keeps"
     AWAY = "away"
@@ -27,7 +27,7 @@ class Reach(StrEnum):
 
 
 class Relay:
-    """`events` are what the journal has, the first `kept` of them are in the store already."""
+    """Replicates events to etcd and renews the drill lock. The first `kept` of the initial `events` are in etcd."""
 
     def __init__(self, store: SharedStore, events: Sequence[Event], kept: int, reach: Reach, reason: Text) -> None:
         self._store, self._events, self._kept = store, list(events), kept
@@ -45,19 +45,19 @@ class Relay:
 
     @property
     def missing(self) -> int:
-        """Return how many events the store is not known to have."""
+        """Return the number of events that etcd has not yet confirmed."""
         return len(self._events) - self._kept
 
     def offer(self, event: Event, wait_s: float) -> None:
-        """Hand over an event; wait that long for the store to have it, not at all while the store is away."""
+        """Queue an event and wait up to `wait_s` for etcd to confirm it. Does not wait while etcd is unreachable."""
         with self._turn:
             self._events.append(event)
             self._turn.notify_all()
             if wait_s and self.reach is Reach.KEEPS and not self._turn.wait_for(self._is_settled, wait_s):
-                self._lose(Text(f"it took longer than {wait_s:g} s", f"超过 {wait_s:g} 秒未应答"))
+                self._lose(Text(f"no response within {wait_s:g} s", f"超过 {wait_s:g} 秒未响应"))
 
     def settle(self, wait_s: float) -> bool:
-        """Wait that long for the store to have everything; tell whether it has."""
+        """Wait up to `wait_s` for etcd to have all events, and return whether it does."""
         with self._turn:
             return (
                 self._turn.wait_for(lambda: not self.missing or self.reach is Reach.SUPERSEDED, wait_s)
@@ -65,7 +65,7 @@ class Relay:
             )
 
     def close(self, wait_s: float) -> None:
-        """Carry the rest, for that long at most, and give the lock back; a store that is away lets it run out."""
+        """Flush for up to `wait_s`, then release the lock. If etcd is unreachable, the lock expires by itself."""
         self.settle(wait_s)
         with self._turn:
             self._closing_s = time.monotonic()
@@ -110,7 +110,7 @@ class Relay:
             self._turn.notify_all()
 
     def _regain(self) -> None:
-        """Take the lock again; what was written meanwhile must be the beginning of what is here."""
+        """Reacquire the lock, and check that the events now in etcd are a prefix of the local ones."""
         began = time.monotonic()
         try:
             self._store.take()
@@ -125,9 +125,12 @@ class Relay:
             self._kept = head.seq + 1 if head else 0
 
     def _other(self, who: object) -> GovcloudError:
-        """Return what another controller means here; where two persons broke the glass, it does not outrank them."""
+        """Build the error for a competing controller. After a break-glass resume, it does not supersede this one."""
         if any(event.kind == EventKind.BREAK_GLASS for event in self._events):
-            return NoAnswer(Text(f"another controller has the store: {who}", f"另一个控制端占用仲裁服务：{who}"))
+            what = Text(
+                f"another controller holds the drill lock in etcd: {who}", f"另一个控制端持有 etcd 中的演练锁：{who}"
+            )
+            return NoAnswer(what, code="break-glass-lock-contended")
         return Superseded(who, self._store.name)
 
     def _has_work(self) -> bool:

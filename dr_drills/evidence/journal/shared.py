@@ -1,4 +1,4 @@
-"""The store of a journal that the sites share: one lock per cloud, compared by every write."""
+"""Journal storage in the etcd cluster that the sites share. Every write checks the cloud's single drill lock."""
 
 from __future__ import annotations
 
@@ -21,18 +21,20 @@ PREFIX = "/govcloud/drills/"
 LOCK = PREFIX + "lock"
 TTL_S = 15
 PATIENCE_S = 3.0
-"""How much longer than a lease whoever resumes waits for the lock of a controller that may be dead."""
+"""Extra time, beyond the lease TTL, that a resuming controller waits for a possibly dead holder's lock to expire."""
 POLL_S = 0.5
 MOST_EVENTS, MOST_BYTES = 60, 400_000
-"""Of one transaction; etcd takes 128 operations and 1.5 MB."""
+"""Limits for one transaction; etcd allows 128 operations and 1.5 MB."""
 
 
 class LockLost(NoAnswer):
-    """The lease ran out, and nobody has the lock."""
+    """The drill lock's lease expired, and no other controller has taken the lock."""
+
+    code = "drill-lock-expired"
 
 
 class SharedStore:
-    """One run in a consensus store; nothing is written unless this controller holds the lock."""
+    """One run's journal in etcd. Writes succeed only while this controller holds the drill lock."""
 
     def __init__(self, quorum: Quorum, run: str, command: str, ttl_s: int) -> None:
         self.quorum, self.name, self.run, self.ttl_s = quorum, quorum.name, run, ttl_s
@@ -41,15 +43,15 @@ class SharedStore:
 
     @property
     def holds(self) -> bool:
-        """Tell whether the lock was taken, and is not known to be lost."""
+        """Return whether this controller acquired the lock and is not known to have lost it."""
         return self._fence > 0
 
     def take(self, patience_s: float = 0.0) -> None:
-        """Take the lock; wait for one whose holder does not renew it.
+        """Acquire the drill lock. If its holder has stopped renewing it, wait up to `timeout_s` for it to expire.
 
         Raises:
-            Held: another controller holds it; the message names it.
-            NoAnswer: the store has no majority, or does not answer.
+            Held: another controller holds the lock; the message names it.
+            NoAnswer: etcd is unreachable or has no quorum.
         """
         until, left = time.monotonic() + patience_s, self.ttl_s + 1
         while (other := self._try()) is not None:
@@ -60,38 +62,39 @@ class SharedStore:
             time.sleep(POLL_S)
 
     def keep(self) -> None:
-        """Renew the lease. Raises LockLost when it has run out, NoAnswer."""
+        """Renew the lock's lease. Raises LockLost if it has expired, or NoAnswer."""
         said = self.quorum.call("lease/keepalive", {"ID": self._lease})
         if int((said.get("result") or {}).get("TTL") or 0) <= 0:
             self._fence = 0
-            raise LockLost(Text("the lease has run out", "租约已到期"))
+            raise LockLost(Text("the drill lock's lease has expired", "演练锁的租约已到期"))
 
     def head(self) -> Head | None:
-        """Return the head of what is kept of the run. Raises NoAnswer, InputInvalid for what is no head."""
+        """Return the run's head in etcd, or None. Raises NoAnswer, or InputInvalid if the head is malformed."""
         return head_under(self.quorum, self.run)
 
     def lines(self) -> bytes:
         return lines_in(self.quorum.below(events_under(self.run)))
 
     def write(self, events: Sequence[Event]) -> None:
-        """Keep events and the new head, each part whole; writing the same again changes nothing.
+        """Write events in atomic batches, each with the new head. Idempotent.
 
         Raises:
             Superseded: another controller holds the lock.
-            LockLost: nobody does. NoAnswer: what happened is open.
+            LockLost: the lock has expired.
+            NoAnswer: the outcome is unknown.
         """
         for part in parts(events):
             puts = [putting(event_key(self.run, event.seq), event.line().decode()[:-1]) for event in part]
             self._fenced([*puts, putting(head_key(self.run), head_text(self.run, part[-1]))])
 
     def cut(self, seq: int) -> None:
-        """Drop what is kept from an event on: two persons decided that another one follows. Raises as `write`."""
+        """Delete the events from `seq` on, which a break-glass resume has replaced. Raises the same as `write`."""
         key = event_key(self.run, seq)
         page = ranged(events_under(self.run), key, "0")
         self._fenced([{"requestDeleteRange": {"key": page["key"], "range_end": page["range_end"]}}])
 
     def close(self) -> None:
-        """Give the lock back; where that fails, it runs out."""
+        """Release the lock. If that fails, it expires with its lease."""
         if self._lease:
             lease, self._lease, self._fence = self._lease, "", 0
             _revoke(self.quorum, lease)
@@ -103,10 +106,10 @@ class SharedStore:
         self._fence = 0
         if answer.rows:
             raise Superseded(Holder.parse(answer.rows[0].text) or "?", self.name)
-        raise LockLost(Text("the lock has run out", "锁已到期"))
+        raise LockLost(Text("the drill lock has expired", "演练锁已到期"))
 
     def _try(self) -> Row | None:
-        """Take the lock and return None, or return the one that is there."""
+        """Try once to acquire the lock. Return None on success, else the existing lock key."""
         lease = str(self.quorum.call("lease/grant", {"TTL": str(self.ttl_s)})["ID"])
         mine = putting(LOCK, self._me.text(), lease)
         answer = self.quorum.transact([created_at(LOCK, 0)], [mine], [reading(LOCK)])
@@ -117,7 +120,7 @@ class SharedStore:
         there = answer.rows[0]
         holder = Holder.parse(there.text)
         if holder == self._me:
-            # An earlier try took it, and its answer was lost.
+            # An earlier attempt acquired the lock, but its response was lost.
             self._fence, self._lease = there.created, there.lease
             return None
         if holder and holder.is_dead:
@@ -143,32 +146,32 @@ def head_key(run: str) -> str:
 
 
 def head_text(run: str, last: Event) -> str:
-    """Return the head of a run as it is kept, with the kind of its last event."""
+    """Return a run's head as JSON for etcd, including the kind of the last event."""
     return json.dumps({"run": run, "seq": last.seq, "digest": last.digest, "at": last.at, "kind": str(last.kind)})
 
 
 def head_under(quorum: Quorum, run: str) -> Head | None:
-    """Return the head that a store keeps of a run, None for none. Raises NoAnswer, InputInvalid."""
+    """Read a run's head from etcd; return None if there is none. Raises NoAnswer or InputInvalid."""
     row = quorum.row(head_key(run))
     return parse_head(row.text, f"{quorum.name}:{row.key}") if row else None
 
 
 def lines_in(rows: Iterable[Row]) -> bytes:
-    """Return the lines of a journal that are kept in rows, one each."""
+    """Join etcd values, one event each, into journal lines."""
     return b"".join(row.text.encode() + b"\n" for row in rows)
 
 
 def sound(raw: bytes, where: str) -> tuple[Event, ...]:
-    """Return the events of lines that were kept. Raises InputInvalid when they are not as they were written."""
+    """Parse journal lines read from etcd. Raises InputInvalid if any is corrupt or breaks the hash chain."""
     events = sound_events(raw)
     if len(events) != raw.count(b"\n"):
-        what = Text("what is kept of the run is not as it was written", "所保存的演练日志已非原样")
-        raise InputInvalid(what, where=f"{where}:{len(events) + 1}")
+        what = Text("the run's journal in etcd is corrupt or was modified", "etcd 中的演练日志已损坏或被改动")
+        raise InputInvalid(what, code="journal-corrupt", where=f"{where}:{len(events) + 1}")
     return events
 
 
 def parts(events: Sequence[Event]) -> Iterator[list[Event]]:
-    """Yield events in parts that one transaction takes."""
+    """Split events into batches that each fit in one transaction."""
     part: list[Event] = []
     size = 0
     for event in events:
@@ -183,7 +186,7 @@ def parts(events: Sequence[Event]) -> Iterator[list[Event]]:
 
 
 class HeadsAt:
-    """A store that keeps heads alone, such as the one that a DR site has for itself; a Destination."""
+    """A HeadDestination in an etcd cluster that stores only heads, such as the DR site's own cluster."""
 
     def __init__(self, quorum: Quorum) -> None:
         self._quorum, self.name = quorum, quorum.name
@@ -197,11 +200,11 @@ def _revoke(quorum: Quorum, lease: str) -> None:
     try:
         quorum.call("lease/revoke", {"ID": lease})
     except GovcloudError:
-        return  # it runs out
+        return  # the lease expires by itself
 
 
 def head_is_of(head: Head | None, events: Sequence[Event]) -> bool:
-    """Tell whether what is kept is the beginning of these events."""
+    """Return whether the head matches one of these events, so that the stored journal is a prefix of them."""
     if head is None:
         return True
     run = head_of(events).run

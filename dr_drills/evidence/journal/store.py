@@ -1,4 +1,4 @@
-"""What a journal needs of a place that keeps it, and how such a place refuses."""
+"""The interface of journal storage, and the errors raised when another controller has the lock."""
 
 from __future__ import annotations
 
@@ -11,39 +11,46 @@ from govcloud.text import Text
 
 
 class Store(Protocol):
-    """Keeps the chained lines of one run for one writer at a time."""
+    """Storage for the hash-chained events of one run, with one writer at a time."""
 
     @property
     def name(self) -> str: ...
 
     def lines(self) -> bytes:
-        """Return all lines that are kept of the run, in their order; empty for none."""
+        """Return all stored lines of the run in order; empty if there are none."""
 
     def write(self, events: Sequence[Event]) -> None:
-        """Keep events behind those that are there; durable when this returns. Raises GovcloudError when it is not."""
+        """Append events durably. Raises GovcloudError on failure."""
 
     def close(self) -> None:
-        """Let another writer in."""
+        """Release the writer's lock."""
 
 
 class Held(GateRefused):
-    """Another controller holds the lock; `holder` says who."""
+    """Another controller, named by `holder`, holds the drill lock."""
+
+    code = "drill-lock-held"
 
     def __init__(self, holder: object, where: str) -> None:
         super().__init__(
-            Text(f"another controller is at work on this cloud: {holder}", f"另一个控制端正在操作该云：{holder}"),
+            Text(f"another controller holds this cloud's drill lock: {holder}", f"另一个控制端正在操作该云：{holder}"),
             where=where,
-            fix=Text("wait for it to end, or for its lease to run out", "请等待其结束或租约到期"),
+            fix=Text("wait for it to finish or for its lease to expire", "请等待其结束或租约到期"),
         )
         self.holder = holder
 
 
 class Superseded(GateRefused):
-    """Another controller has the run now: this one must not change anything any more, nor heal."""
+    """Another controller has taken over the run. This one must make no further changes, not even to heal faults."""
+
+    code = "controller-superseded"
 
     def __init__(self, holder: object, where: str) -> None:
         super().__init__(
             Text(f"another controller has taken over: {holder}", f"另一个控制端已接管：{holder}"),
             where=where,
-            fix=Text("it goes on and heals; nothing more was done here", "由其继续并撤除故障；此处不再操作"),
+            fix=Text(
+                "that controller continues the run and heals the faults; this one has stopped",
+                "由该控制端继续演练并撤除故障；本控制端已停止操作",
+            ),
         )

@@ -1,4 +1,4 @@
-"""The controller's side of the failover agents' keys in etcd: their records, and their permit to act during a drill."""
+"""The failover agents' keys in etcd: reads their failover records, and permits them to act during a drill."""
 
 from __future__ import annotations
 

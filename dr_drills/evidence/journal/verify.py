@@ -1,4 +1,4 @@
-"""Whether a journal is the one that was written: nothing changed, left out, moved, added or replaced."""
+"""Verifies a journal's integrity: detects events that were changed, removed, reordered, added or replaced."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from health.verdicts import Verdict
 
 @dataclass(frozen=True)
 class Head:
-    """The last event as it was known elsewhere: what a shortened or replaced journal cannot match."""
+    """The sequence number and digest of a journal's last event. An off-site copy exposes truncation or replacement."""
 
     run: str
     seq: int
@@ -26,7 +26,7 @@ class Head:
 
 @dataclass(frozen=True)
 class Finding:
-    """`line` counts from 1; 0 is the journal as a whole."""
+    """An integrity problem in a journal. `line` counts from 1; 0 means the whole journal."""
 
     rule: str
     verdict: Verdict
@@ -45,32 +45,32 @@ class Finding:
 REASONS: dict[str, Text] = {
     "V01": Text("Every line is an event.", "每一行都是一个事件。"),
     "V02": Text("No event was changed after it was written.", "事件写入后未被改动。"),
-    "V03": Text("Events stand in the order in which they were written.", "事件按写入顺序排列。"),
-    "V04": Text("No event is missing, none stands there twice.", "事件没有缺失，也没有重复。"),
-    "V05": Text("Every event continues the one before it.", "每个事件都承接前一个事件。"),
-    "V06": Text("The journal is as long as its head says.", "日志长度与链头一致。"),
-    "V07": Text("It is the journal that the head was taken of.", "日志与链头属于同一次演练。"),
-    "V08": Text("A head that was kept elsewhere vouches for it.", "有异地留存的链头为其作证。"),
-    "V09": Text("The last line is whole.", "最后一行完整。"),
+    "V03": Text("Events are in the order in which they were written.", "事件按写入顺序排列。"),
+    "V04": Text("No event is missing or duplicated.", "事件没有缺失，也没有重复。"),
+    "V05": Text("Every event contains the digest of the previous event.", "每个事件都包含前一个事件的摘要。"),
+    "V06": Text("The journal contains all events up to its recorded head.", "日志长度与链头一致。"),
+    "V07": Text("The recorded head belongs to this journal.", "日志与链头属于同一次演练。"),
+    "V08": Text("An off-site copy of the head confirms the journal.", "有异地留存的链头可供核验。"),
+    "V09": Text("The last line is complete.", "最后一行完整。"),
 }
 
 
 def check(raw: bytes, head: Head | None) -> tuple[Finding, ...]:
-    """Return what speaks against a journal, in the order of its lines; empty when it is whole and as it was written.
+    """Return a journal's integrity problems in line order; empty if it is intact.
 
-    With a head that was taken after the last event, every change of the bytes is found. Without one, a journal that
-    was shortened at a line's end, or written anew from its start, looks whole: V08 says so, as unknown.
+    With a head recorded after the last event, any change is detected. Without a head, a journal that was truncated at
+    a line boundary or completely rewritten looks intact, so V08 is reported with the verdict unknown.
     """
     lines, torn = split(raw)
     events = [_read(line) for line in lines]
     found = [*_damage(lines, events), *_order(events), *_links(events), *_against(events, head)]
     if torn:
-        found.append(_finding("V09", len(lines) + 1, "is torn: it has no end", "残缺：没有行尾"))
+        found.append(_finding("V09", len(lines) + 1, "is incomplete: it has no newline", "不完整：没有换行符"))
     return tuple(sorted(found, key=lambda finding: (finding.line, finding.rule)))
 
 
 def sound_events(raw: bytes) -> tuple[Event, ...]:
-    """Return the events before the first line that is damaged or does not continue the one before it."""
+    """Return the events up to the first line that is corrupt or breaks the hash chain."""
     lines, _ = split(raw)
     events: list[Event] = []
     for line in lines:
@@ -84,7 +84,7 @@ def sound_events(raw: bytes) -> tuple[Event, ...]:
 
 
 def split(raw: bytes) -> tuple[list[bytes], bytes]:
-    """Return the lines that have an end, without it, and what stands after the last of them."""
+    """Return the complete lines without their newlines, and any bytes after the last newline."""
     *lines, torn = raw.split(b"\n")
     return lines, torn
 
@@ -101,24 +101,24 @@ def _damage(lines: Sequence[bytes], events: Sequence[Event | None]) -> Iterator[
         if event is None:
             yield _finding("V01", number, "cannot be read as an event", "无法读作事件")
         elif event.line() != line + b"\n" or event.digest != event.true_digest:
-            yield _finding("V02", number, "was changed: its digest is of other words", "内容被改动：摘要与内容不符")
+            yield _finding("V02", number, "was changed: the digest does not match", "内容被改动：摘要与内容不符")
 
 
 def _order(events: Sequence[Event | None]) -> Iterator[Finding]:
-    """Yield one finding for numbers that are out of order, and one for each that is missing or there twice."""
+    """Yield findings for sequence numbers that are out of order, missing or duplicated."""
     numbers = [event.seq if event else None for event in events]
     seen: set[int] = set()
     last = -1
     for line, number in enumerate(numbers, 1):
         if number is None:
-            # A line that cannot be read stands for the number that is due.
+            # Assume that an unreadable line had the expected sequence number.
             last += 1
             continue
         if number in seen:
-            yield _finding("V04", line, f"is event {number} a second time", f"第 {number} 号事件重复出现")
+            yield _finding("V04", line, f"is a duplicate of event {number}", f"第 {number} 号事件重复出现")
         elif number < last:
             yield _finding(
-                "V03", line, f"is event {number}, moved behind {last}", f"第 {number} 号事件被移到 {last} 号之后"
+                "V03", line, f"is event {number}, moved after event {last}", f"第 {number} 号事件被移到 {last} 号之后"
             )
         elif number > last + 1:
             yield from _gap(line, last + 1, number, {n for n in numbers if n is not None})
@@ -130,10 +130,15 @@ def _gap(line: int, due: int, number: int, there: set[int]) -> Iterator[Finding]
     missing = [n for n in range(due, min(number, due + 1000)) if n not in there]
     if missing:
         yield _finding(
-            "V04", line, f"is event {number}: {missing[0]} is missing", f"为第 {number} 号事件：缺少第 {missing[0]} 号"
+            "V04",
+            line,
+            f"is event {number}, but event {missing[0]} is missing",
+            f"为第 {number} 号事件：缺少第 {missing[0]} 号",
         )
     else:
-        yield _finding("V03", line, f"is event {number}, moved before {due}", f"第 {number} 号事件被移到 {due} 号之前")
+        yield _finding(
+            "V03", line, f"is event {number}, moved before event {due}", f"第 {number} 号事件被移到 {due} 号之前"
+        )
 
 
 def _links(events: Sequence[Event | None]) -> Iterator[Finding]:
@@ -145,11 +150,11 @@ def _links(events: Sequence[Event | None]) -> Iterator[Finding]:
                 yield _finding(
                     "V05",
                     line,
-                    "does not continue the line before it: one of the two was replaced",
-                    "不承接前一行：两行之一被替换",
+                    "breaks the hash chain: it or the previous line was replaced",
+                    "哈希链断裂：本行或前一行被替换",
                 )
             if line == 1 and event.kind != EventKind.RUN_BEGAN:
-                yield _finding("V05", 1, "does not begin a run", "不是演练的开始")
+                yield _finding("V05", 1, "is not a run-began event", "不是演练开始事件")
         before = event
 
 
@@ -160,8 +165,8 @@ def _against(events: Sequence[Event | None], head: Head | None) -> Iterator[Find
             Verdict.UNKNOWN,
             0,
             Text(
-                "nothing from elsewhere vouches for it: a dropped tail or a journal written anew would not be noticed",
-                "没有异地留存的链头为其作证：无法发现尾部被删或整份日志被重写",
+                "no off-site copy of the head was found, so a truncated or rewritten journal would go undetected",
+                "没有异地留存的链头可供核验：无法发现尾部被删或整份日志被重写",
             ),
         )
         return
@@ -170,7 +175,7 @@ def _against(events: Sequence[Event | None], head: Head | None) -> Iterator[Find
         yield _finding(
             "V06",
             len(events) + 1,
-            f"is missing: the head is event {head.seq}, {dropped} dropped from the end",
+            f"is missing: the head is event {head.seq}, so {dropped} event(s) were removed from the end",
             f"缺失：链头为第 {head.seq} 号事件，尾部缺少 {dropped} 个事件",
         )
     else:
@@ -181,13 +186,13 @@ def _same(events: Sequence[Event | None], head: Head) -> Iterator[Finding]:
     first, last = events[0], events[head.seq]
     if first is not None and first.data.get("run") != head.run:
         yield _finding(
-            "V07", 1, f"begins another run than the head's ({head.run})", f"与链头不是同一次演练（{head.run}）"
+            "V07", 1, f"belongs to a different run than the head ({head.run})", f"与链头不是同一次演练（{head.run}）"
         )
     if last is not None and last.digest != head.digest:
         yield _finding(
             "V07",
             head.seq + 1,
-            "has another digest than the head: the journal was replaced",
+            "does not match the head's digest: the journal was replaced",
             "摘要与链头不符：日志被替换",
         )
 

@@ -1,4 +1,4 @@
-"""The report of a run as one JSON document, purely from its events."""
+"""Builds a drill's JSON report from its journal events. No I/O."""
 
 from __future__ import annotations
 
@@ -39,10 +39,11 @@ def report_of(
     attempts: Sequence[Attempt] = (),
     copies: Iterable[str] = (),
 ) -> dict[str, Any]:
-    """Return the report; pure. `events` are the sound ones, `findings` what speaks against the journal they are from,
-    `copies` names the places that keep the journal's head. Times (`t`, `*_t`) are seconds since the run began.
+    """Build a drill report.
 
-    A run without its end, with a fault that is not known to be healed, or whose journal is damaged, is never "pass".
+    `events` are the journal's intact events, `findings` its integrity problems, and `copies` the locations that hold
+    its head. Times (`t`, `*_t`) are seconds since the run began. The verdict is never "pass" if the run is unfinished,
+    a fault is not confirmed as healed, or the journal is corrupt.
     """
     record = Record(tuple(events))
     verdict, reasons = judged(Case(record, findings, attempts))
@@ -73,7 +74,7 @@ def report_of(
 
 
 def verdict_of(events: Sequence[Event], attempts: Sequence[Attempt]) -> tuple[str, list[dict[str, str]]]:
-    """Return the verdict for the event that ends a run, and {rule, en, zh} of each rule that does not pass; pure."""
+    """Return the verdict to record in the run-ended event, and {rule, en, zh} for each rule that did not pass."""
     verdict, rows = judged(Case(Record(tuple(events)), (), attempts), ended=False)
     left = [{name: row[name] for name in ("rule", "en", "zh")} for row in rows if row["verdict"] != "pass"]
     return str(verdict), left
@@ -89,7 +90,7 @@ def _span(record: Record) -> dict[str, Any]:
 
 
 def chain_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iterable[str]) -> dict[str, Any]:
-    """Return what a report says of its journal."""
+    """Build the report's section on journal integrity."""
     return {
         "events": len(events),
         "head": head_of(events).document() if events else None,
@@ -111,7 +112,7 @@ def _told(record: Record, event: Event) -> Mapping[str, Any]:
 
 
 def _what(data: Mapping[str, Any]) -> str:
-    """Return the names in an event's data on one line: what it is about, not all that it holds."""
+    """Return a one-line summary of an event: the phase, fault, step, person or target that it names."""
     target = data.get("target")
     named = [data.get(name) for name in ("phase", "fault", "step", "rule", "who", "by", "answer", "verdict")]
     named += [target.get("name") or " ".join(map(str, target.values())) if isinstance(target, Mapping) else target]

@@ -9,9 +9,10 @@ from dr_drills.evidence.journal.event import JSON
 
 
 def bound_longest_outage(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]]) -> tuple[float, float, int]:
-    """Return the bounds in seconds, and the number of interruptions; the service must have come back.
+    """Return the longest outage's lower and upper bound in seconds, and the number of outages.
 
-    A client's pause raises only the upper bound. Measurements without `observed` did not tell pauses from failures.
+    The service must have recovered. A pause in a client's own attempts raises only the upper bound. Measurements that
+    lack the `observed` key do not distinguish such pauses from failures.
     """
 
     def list_bounds(spans: Sequence[Mapping[str, JSON]]) -> list[tuple[float, float]]:
@@ -24,6 +25,6 @@ def bound_longest_outage(whole: Mapping[str, JSON], early: Sequence[Mapping[str,
 
 
 def _bound_span(span: Mapping[str, JSON]) -> tuple[float, float]:
-    """Return the bounds of an interruption before or after the main outage, counted from its own beginning."""
+    """Return the bounds of an interruption before or after the main outage, measured from its own start."""
     began, back = float(span["began_s"]), span["back_s"]
     return (math.inf, math.inf) if back is None else (float(span["low_s"]) - began, float(back) - began)

@@ -1,4 +1,4 @@
-"""The map of the centres: where each is drawn, what lies between them, and what a run broke."""
+"""Lays out the report's site map: the sites, the WAN links between them, and which of them a drill's faults hit."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ WIDTH = 760
 BOX_W, BOX_H = 190, 66
 PAD, GAP_Y, TOP = 22, 96, 34
 PARALLEL = 84
-"""Between the middles of two lines of the same two centres."""
+"""The distance in pixels between parallel links that join the same two sites."""
 BREAKS = frozenset({"cut", "power"})
 SLOWS = ("slow", "lossy")
-"""How the names of faults begin that leave a line up, but worse."""
+"""Name prefixes of the faults that degrade a link without cutting it."""
 
 
 class Hit(NamedTuple):
-    """A fault that a run injected."""
+    """An injected fault, with the kind and name of its target."""
 
     fault: str
     kind: str
@@ -30,7 +30,7 @@ class Hit(NamedTuple):
 
 @dataclass(frozen=True)
 class Box:
-    """`state` is well, hit (a part of it) or lost."""
+    """A site's box on the map. `state` is "well" (unaffected), "hit" (partly affected) or "lost"."""
 
     name: str
     role: str
@@ -46,7 +46,7 @@ class Box:
 
 @dataclass(frozen=True)
 class Line:
-    """`x`, `y` are for the label; `state` is well, slow or lost."""
+    """A WAN link on the map. `state` is "well" (unaffected), "slow" or "lost"; `x` and `y` position its label."""
 
     name: str
     carrier: str
@@ -67,7 +67,7 @@ class Line:
 
 @dataclass(frozen=True)
 class Frame:
-    """A city; `state` as that of a box."""
+    """The frame drawn around the sites of one city. `state` has the same values as for a SiteBox."""
 
     name: str
     x: float
@@ -79,6 +79,8 @@ class Frame:
 
 @dataclass(frozen=True)
 class Picture:
+    """The laid-out site map: its size in pixels, city frames, links and site boxes."""
+
     width: float
     height: float
     cities: tuple[Frame, ...]
@@ -87,7 +89,7 @@ class Picture:
 
 
 def layout_of(cloud: Cloud) -> dict[str, Any]:
-    """Return the sites and links of a cloud as a report has them."""
+    """Return a cloud's sites and links in the JSON form that reports use."""
     return {
         "sites": {
             name: {"role": str(site.role), "city": site.city, "title": site.title.model_dump()}
@@ -100,7 +102,7 @@ def layout_of(cloud: Cloud) -> dict[str, Any]:
 
 
 def picture(document: Mapping[str, Any]) -> Picture:
-    """Return the map of a report's sites and links; cities with active sites come first."""
+    """Lay out the map of a report's sites and links. Cities with active sites come first."""
     sites: Mapping[str, Mapping[str, Any]] = document.get("sites") or {}
     links: Mapping[str, Mapping[str, Any]] = document.get("links") or {}
     broken = tuple(_broken(document))
@@ -185,7 +187,7 @@ def _line_state(name: str, link: Mapping[str, Any], dark: set[str], broken: tupl
 
 
 def _between(one: Box, other: Box, aside: float) -> tuple[float, float, float, float]:
-    """Return the ends of a line from edge to edge, moved aside from the straight one between the middles."""
+    """Return the end points of a line between the edges of two boxes, offset sideways from their centre line."""
     (ax, ay), (bx, by) = one.middle, other.middle
     length = hypot(bx - ax, by - ay) or 1.0
     ox, oy = -(by - ay) / length * aside, (bx - ax) / length * aside
@@ -195,6 +197,6 @@ def _between(one: Box, other: Box, aside: float) -> tuple[float, float, float, f
 
 
 def _edge(dx: float, dy: float) -> float:
-    """Return which share of the way leads out of a box, with a little air."""
+    """Return the fraction of the vector (dx, dy) that leads from a box's centre to just outside its edge."""
     shares = [(BOX_W / 2 + 4) / abs(dx) if dx else 1.0, (BOX_H / 2 + 4) / abs(dy) if dy else 1.0]
     return min(shares)

@@ -1,4 +1,4 @@
-"""The reports of past drills and restores that a cloud's home keeps, as evidence for predictions and assessments."""
+"""Reads past drill and restore reports from the state directory, for time estimates and compliance assessments."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ REPORT = "report.json"
 
 
 def kept_reports(home: Home) -> tuple[Mapping[str, JSON], ...]:
-    """Return the reports that can be read, the oldest name first; one that is damaged is no evidence."""
+    """Return the saved drill reports sorted by run name, skipping unreadable ones."""
     return tuple(_readable(sorted((home.folder / FOLDER).glob(f"*/{REPORT}"))))
 
 
 def kept_rehearsals(home: Home) -> tuple[Mapping[str, JSON], ...]:
-    """Return the reports of rehearsed restores in the same way."""
+    """Return the saved restore rehearsal reports sorted by run name, skipping unreadable ones."""
     found = _readable(sorted((home.folder / RESTORES).glob(f"*-rehearsal-*/{REPORT}")))
     return tuple(one for one in found if one.get("restore") == "rehearsal")
 
@@ -39,12 +39,12 @@ def _readable(paths: Iterable[Path]) -> Iterator[Mapping[str, Any]]:
 
 
 def measured(documents: Iterable[Mapping[str, JSON]]) -> dict[str, Measured]:
-    """Return what steps took, by the id of their rule."""
+    """Return the median duration of past steps, by rule id."""
     return {rule: Measured(found.seconds, found.n) for rule, found in learn(documents).items()}
 
 
 def drilled(documents: Iterable[Mapping[str, JSON]]) -> tuple[Drilled, ...]:
-    """Return the drills that came to their end."""
+    """Return a summary of each drill that finished."""
     return tuple(
         Drilled(
             str(one["run"]),

@@ -1,4 +1,4 @@
-"""Attempts of the outside clients as stretches of one outcome, and the silences between them."""
+"""Condenses each test client's attempts into timeline segments with one outcome, and finds gaps between attempts."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from dr_drills.evidence.journal.event import JSON
 from dr_drills.workloads.attempts import Attempt
 
 SILENCE_S = 1.0
-"""Longer than this without an attempt, and a client did not see what happened."""
+"""A client that makes no attempt for longer than this may have missed an outage."""
 
 
 def by_client(attempts: Iterable[Attempt]) -> dict[str, tuple[Attempt, ...]]:
-    """Return the attempts of each client in the order in which they began."""
+    """Group attempts by client, each group sorted by start time."""
     found: dict[str, list[Attempt]] = {}
     for attempt in attempts:
         found.setdefault(attempt.client, []).append(attempt)
@@ -21,7 +21,10 @@ def by_client(attempts: Iterable[Attempt]) -> dict[str, tuple[Attempt, ...]]:
 
 
 def stretches(tried: Sequence[Attempt], zero_s: float) -> list[list[JSON]]:
-    """Return [from_t, to_t, outcome, attempts] of runs of one outcome; a silence ends a run. Seconds since `zero_s`."""
+    """Merge consecutive attempts with the same outcome into [from_t, to_t, outcome, count] segments.
+
+    A gap longer than MAX_ATTEMPT_GAP_S starts a new segment. Times are seconds since `zero_s`.
+    """
     rows: list[list[JSON]] = []
     before = 0.0
     for one in tried:
@@ -35,13 +38,13 @@ def stretches(tried: Sequence[Attempt], zero_s: float) -> list[list[JSON]]:
 
 
 def longest_silence(tried: Sequence[Attempt], low_s: float, high_s: float) -> float:
-    """Return the most seconds between two attempts' beginnings from `low_s` to `high_s`, both ends counted."""
+    """Return the longest time between `low_s` and `high_s` in which no attempt was started."""
     marks = [low_s, *(one.began_s for one in tried if low_s <= one.began_s <= high_s), high_s]
     return max((later - earlier for earlier, later in pairwise(marks)), default=0.0)
 
 
 def lanes(attempts: Iterable[Attempt], outages: Iterable[Mapping[str, JSON]], zero_s: float) -> list[dict[str, JSON]]:
-    """Return {client, service, kind, attempts, stretches} for every client that tried."""
+    """Return one timeline lane, {client, service, kind, attempts, stretches}, for each client that made attempts."""
     told = {str(row.get("client")): row for row in outages}
     return [
         {

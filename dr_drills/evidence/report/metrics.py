@@ -1,4 +1,4 @@
-"""The last drill of each scenario and the last rehearsed restore of each database, in Prometheus' text format."""
+"""Prometheus metrics for the latest drill of each scenario and the latest restore rehearsal of each database."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ REHEARSALS: Metrics = {
 
 
 def metrics_of(home: Home) -> str:
-    # Prometheus gives each target the label `service` already.
+    # Use the label `database`, because Prometheus already adds `service` to every target.
     rehearsals = ({**report, "database": report["service"]} for report in kept_rehearsals(home))
     drills = metric_lines("drill", "scenario", DRILLS, kept_reports(home))
     return "".join((*drills, *metric_lines("restore_rehearsal", "database", REHEARSALS, rehearsals)))
 
 
 def metric_lines(prefix: str, label: str, metrics: Metrics, reports: Iterable[Report]) -> Iterator[str]:
-    """Yield the lines of the last run that ended, for each value of a label; what it did not measure has none."""
+    """Yield metric lines for the latest finished run of each label value, omitting values it did not measure."""
     ended = sorted((one for one in reports if one.get("ended") and one.get(label)), key=lambda one: str(one["ended"]))
     last = {one[label]: one for one in ended}
     for name, read in metrics.items():

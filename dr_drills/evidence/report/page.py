@@ -1,4 +1,4 @@
-"""The report as one self-contained page: no script, nothing loaded, Chinese and English."""
+"""Renders a report as one self-contained HTML page in Chinese and English, without scripts or external resources."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ PAGES = Environment(
 
 
 def render(document: Mapping[str, Any]) -> str:
-    """Return the HTML of a report; the same document always gives the same page."""
+    """Render a report as HTML. The output is deterministic, so that it can be verified later."""
     shown = {
         "d": document,
         "verdict": words.VERDICTS[document["verdict"]],
@@ -42,18 +42,18 @@ def render(document: Mapping[str, Any]) -> str:
 
 
 def style_hash(css: str | None = None) -> str:
-    """Return what a page's policy calls its one style sheet, that of reports unless another is given."""
+    """Return the Content-Security-Policy hash of a style sheet; by default, of the report's own."""
     css = PAGES.get_template("style.css").render() if css is None else css
     return "sha256-" + base64.b64encode(hashlib.sha256(css.encode()).digest()).decode()
 
 
 def number(value: Any, digits: int = 1) -> str:
-    """Return a number for a table, a dash for what is not known."""
+    """Format a number for a table; None becomes a dash."""
     return "–" if value is None else f"{value:.{digits}f}" if isinstance(value, float) else str(value)
 
 
 def bounds(outage: Mapping[str, Any]) -> str:
-    """Return between which seconds the truth lies; open above when service was not seen to come back."""
+    """Format an outage's lower and upper bound; only the lower one if the service was not seen to recover."""
     low, high = outage.get("low_s"), outage.get("high_s")
     if outage.get("seconds") is None:
         return "–" if low is None else f"> {number(low, 2)} s"
@@ -61,28 +61,28 @@ def bounds(outage: Mapping[str, Any]) -> str:
 
 
 def capitalized(text: str) -> str:
-    """Return a text whose first letter is large."""
+    """Capitalise the first letter and leave the rest unchanged."""
     return text[:1].upper() + text[1:]
 
 
 def beijing(at: str | None) -> str:
-    """Return the time of Beijing for an ISO 8601 time, to the second."""
+    """Format an ISO 8601 time as Beijing time, to the second."""
     return datetime.fromisoformat(at).astimezone(BEIJING).strftime("%Y-%m-%d %H:%M:%S") if at else "–"
 
 
 def scaled(step: Mapping[str, Any], width: float = 150.0) -> dict[str, float | None]:
-    """Return the widths of a step's measured time and budget, and where its prediction stands, within `width`."""
+    """Scale a step's predicted, measured and budgeted times to pixels, so that the largest equals `width`."""
     most = max((step[name] or 0.0 for name in ("predicted_s", "measured_s", "budget_s")), default=0.0) or 1.0
     return {name: None if step[name] is None else round(step[name] / most * width, 1) for name in _STEP_TIMES}
 
 
 def spoken(table: Mapping[str, Text], name: Any) -> Text:
-    """Return the words for a name, the name itself when it has none."""
+    """Return the bilingual label for a name, or the name itself if the table has none."""
     return table.get(str(name), Text(str(name), str(name)))
 
 
 def _told(document: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """Return the reasons that decide: those that do not pass, failures first."""
+    """Return the rule results that did not pass, failures first."""
     order = {"fail": 0, "unknown": 1}
     return sorted((r for r in document["reasons"] if r["verdict"] in order), key=lambda row: order[row["verdict"]])
 

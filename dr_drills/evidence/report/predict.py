@@ -1,4 +1,4 @@
-"""Predictions of steps from the reports of past runs."""
+"""Predicts step durations from the reports of past runs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from dr_drills.evidence.journal.event import JSON
 
 
 class Prediction(NamedTuple):
-    """The median of `n` runs of a step that were proven done, in seconds, with the shortest and the longest."""
+    """The median, shortest and longest duration of a step, in seconds, over `n` successful executions."""
 
     seconds: float
     n: int
@@ -19,7 +19,7 @@ class Prediction(NamedTuple):
 
 
 def learn(documents: Iterable[Mapping[str, JSON]]) -> dict[str, Prediction]:
-    """Return a prediction for every rule id of which a step was ever proven done, whatever became of the run."""
+    """Return a prediction for each rule id that has a successful step, even if that step's run later failed."""
     taken: dict[str, list[float]] = {}
     for document in documents:
         for step in document.get("steps") or ():

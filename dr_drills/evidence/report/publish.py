@@ -1,4 +1,4 @@
-"""Gives the metrics of drills and rehearsed restores to the monitoring servers."""
+"""Publishes drill and restore rehearsal metrics to the node exporter on the monitoring servers."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ SECONDS = 10.0
 
 
 def publish(home: Home, hosts: SshHosts, monitors: Iterable[str], note: Callable[[Text], None]) -> None:
-    """A server that does not answer is named, and gets them after the next run."""
+    """Write the metrics file on each monitoring server. Unreachable ones are reported, and updated by the next run."""
     if names := list(monitors):
         words = ("sh", "-c", WRITE, "sh", FILE, metrics_of(home))
         for host, said in ask({host: partial(hosts.run, host, words, SECONDS) for host in names}, SECONDS + 1).items():
             if isinstance(said, Unknown):
                 why = said.reason
-                note(Text(f"{host} did not get the result: {why.en}", f"{host} 未收到本次结果：{why.zh}"))
+                note(Text(f"cannot publish the metrics to {host}: {why.en}", f"无法向 {host} 发布本次指标：{why.zh}"))

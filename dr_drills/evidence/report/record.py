@@ -1,4 +1,4 @@
-"""What the events of a run say, by subject: phases, faults and their healing, steps, approvals, measurements."""
+"""Groups a run's events by subject: phases, faults and their healing, steps, approvals and measurements."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from dr_drills.evidence.journal.event import JSON, Event, EventKind, struck
 
 Row = dict[str, JSON]
 DECISIONS = frozenset({"two-observers", "by-cluster", "by-person"})
-"""Ids of the rows of gates that decide; the health gate is another."""
+"""Ids of the gates that record a failover decision, as opposed to the health gate."""
 _FAULT_KINDS = frozenset({EventKind.FAULT_INTENT, EventKind.FAULT_INJECTED, EventKind.HEAL_INTENT, EventKind.HEALED})
 
 
 @dataclass(frozen=True)
 class Record:
-    """The events of one run, in order; times (`*_t`) are seconds since it began, None for what did not happen."""
+    """A read-only view of one run's events. Times (`*_t`) are seconds since it began, or None if not reached."""
 
     events: tuple[Event, ...]
 
     @cached_property
     def facts(self) -> Mapping[str, JSON]:
-        """Return what was written when the run began; empty when that is not there."""
+        """Return the data of the run-began event; empty if that event is missing."""
         first = self.events[0] if self.events else None
         return first.data if first and first.kind == EventKind.RUN_BEGAN else {}
 
@@ -56,7 +56,7 @@ class Record:
 
     @cached_property
     def fault_t(self) -> float | None:
-        """Return when that happened which outages count from."""
+        """Return the time from which outages are measured."""
         found = struck(self.events)
         return self.time(found) if found else None
 
@@ -78,7 +78,7 @@ class Record:
     def faults(self) -> tuple[Row, ...]:
         """Return {fault, target, meaning, intent_t, injected_t, healed_t, healed} for each fault.
 
-        `healed` is true, false when healing failed, None when nothing is written of it.
+        `healed` is True if healing succeeded, False if it failed, and None if no result was recorded.
         """
         rows: dict[tuple[str, ...], Row] = {}
         for event in self.of(*_FAULT_KINDS):
@@ -94,7 +94,7 @@ class Record:
 
     @cached_property
     def steps(self) -> tuple[Row, ...]:
-        """Return {step, rule, target, reason, predicted_s, budget_s, measured_s, answer, began_t, doubted} of each."""
+        """Return {step, rule, target, reason, predicted_s, budget_s, measured_s, answer, began_t, doubted} per step."""
         rows = {str(step.get("id", "")): _step_row(step) for step in self.facts.get("steps", ())}
         for event in self.of(EventKind.STEP_INTENT, EventKind.STEP_DONE, EventKind.STEP_DOUBT):
             row = rows.setdefault(str(event.data.get("step", "")), _step_row(event.data))
@@ -108,15 +108,15 @@ class Record:
 
     @cached_property
     def saved(self) -> tuple[Row, ...]:
-        """Return {service, copies, en, zh} for each service whose writes beyond the fork were counted."""
+        """Return {service, copies, en, zh} per service whose writes after the timeline fork were counted."""
         events = {event.data["service"]: event.data for event in self.of(EventKind.STEP_DONE) if "saved" in event.data}
         return tuple({"service": name, "copies": data["saved"], **data["detail"]} for name, data in events.items())
 
     @cached_property
     def decisions(self) -> tuple[Row, ...]:
-        """Return {rule, passed, t, seconds, who, sites, observers, reason} of each decision to carry plans out.
+        """Return {rule, passed, t, seconds, who, sites, observers, reason} for each failover decision.
 
-        `seconds` is from the fault until it was decided, None where nobody waited for observers.
+        `seconds` runs from the fault to the decision; it is None if the decision did not wait for observers.
         """
         return tuple(
             {
@@ -132,7 +132,7 @@ class Record:
 
     @cached_property
     def approvals(self) -> tuple[Row, ...]:
-        """Return {who, at, t} and what else each approval says."""
+        """Return the data of each approval event, with {who, at, t} added."""
         return tuple(
             {**e.data, "who": e.data.get("who") or e.data.get("by"), "at": e.at, "t": self.time(e)}
             for e in self.of(EventKind.APPROVAL)
@@ -167,7 +167,7 @@ def _step_row(data: Mapping[str, Any]) -> Row:
 
 
 def _times(events: Sequence[Event]) -> Iterator[float]:
-    """Yield the seconds since the first event; across a reboot, where the clock begins anew, by the wall clock."""
+    """Yield each event's seconds since the first. A reboot resets the monotonic clock, so the wall clock bridges it."""
     boot, base, last, wall = None, 0.0, 0.0, ""
     for event in events:
         told = event.data.get("boot_id") if event.kind in {EventKind.RUN_BEGAN, EventKind.RESUMED} else None

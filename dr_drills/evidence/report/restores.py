@@ -1,4 +1,4 @@
-"""The report of a restore or of its rehearsal, purely from the events of its journal."""
+"""Builds the report of a restore or a restore rehearsal from its journal events. No I/O."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from health.verdicts import Verdict, worst
 
 FORMAT = 1
 REASONS = {
-    "B01": Text("The run came to its end without an error.", "执行完毕且没有错误。"),
-    "B02": Text("Every restored table is as it was.", "恢复出的每个表都与当时一致。"),
-    "B03": Text("Every change that was begun is done.", "已开始的变更均已完成。"),
-    "B04": Text("The journal is whole and unchanged.", "日志完整且未被改动。"),
+    "B01": Text("The run finished without errors.", "执行完毕且没有错误。"),
+    "B02": Text("Every restored table matches the original.", "恢复出的每个表都与原表一致。"),
+    "B03": Text("Every change that was started has completed.", "已开始的变更均已完成。"),
+    "B04": Text("The journal is complete and unmodified.", "日志完整且未被改动。"),
 }
 FAILURES = frozenset({AnswerNo.exit_code, InputInvalid.exit_code, OutsideFailed.exit_code})
-"""A run that was refused or interrupted has shown nothing about the backups."""
+"""Exit codes that fail the verdict. A refused or interrupted run says nothing about the backups, so it is unknown."""
 Said = tuple[str, Verdict, Text]
 
 
@@ -29,14 +29,14 @@ def is_restore(events: Sequence[Event]) -> bool:
 
 
 def state_of(events: Sequence[Event]) -> dict[str, Any]:
-    """Return what a run had done at its last event."""
+    """Return the latest progress recorded in a run's events, with defaults for anything missing."""
     nothing: dict[str, Any] = {"seconds": None, "plan_sha256": None, "approval": None, "copies": [], "changes": []}
     told: dict[str, Any] = next((event.data["state"] for event in reversed(events) if "state" in event.data), {})
     return {**nothing, "exit_code": OutcomeUnknown.exit_code, "errors": [], **told}
 
 
 def report_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iterable[str]) -> dict[str, Any]:
-    """`findings` speak against the journal, `copies` are the places that keep its head."""
+    """Build a restore report. `findings` are the journal's integrity problems, `copies` the locations of its head."""
     first, last, state = events[0], events[-1], state_of(events)
     ended = last.at if last.kind == EventKind.RUN_ENDED else None
     said = [_ending(state, ended), *_tables(state, first.data["restore"]), *_changes(state), _journal(findings)]
@@ -57,15 +57,19 @@ def report_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iter
 
 def _ending(state: Mapping[str, Any], ended: str | None) -> Said:
     if not ended:
-        return "B01", Verdict.UNKNOWN, Text("it has no end: it was killed, or goes on", "没有结束：已被终止或仍在进行")
+        return (
+            "B01",
+            Verdict.UNKNOWN,
+            Text("the run has not finished: it was killed or is still running", "没有结束：已被终止或仍在进行"),
+        )
     if errors := state["errors"]:
         verdict = Verdict.FAIL if state["exit_code"] in FAILURES else Verdict.UNKNOWN
         return "B01", verdict, Text("; ".join(one["en"] for one in errors), "；".join(one["zh"] for one in errors))
-    return "B01", Verdict.PASS, Text(f"it took {state['seconds']:g} s", f"用时 {state['seconds']:g} 秒")
+    return "B01", Verdict.PASS, Text(f"finished in {state['seconds']:g} s", f"用时 {state['seconds']:g} 秒")
 
 
 def _tables(state: Mapping[str, Any], kind: str) -> Iterator[Said]:
-    """Only a rehearsal knows how tables were; a restore compares with tables that have changed since."""
+    """Check table checksums, for rehearsals only: a real restore compares with live tables that have changed since."""
     if kind == "rehearsal":
         tables = [table for copy in state["copies"] for table in copy["tables"]]
         same, places = sum(one["state"] == "same" for one in tables), len({c["repository"] for c in state["copies"]})
@@ -78,9 +82,13 @@ def _changes(state: Mapping[str, Any]) -> Iterator[Said]:
     if begun := [change["state"] for change in state["changes"] if change["state"] != "not-done"]:
         done = begun.count("done")
         verdict = Verdict.PASS if done == len(begun) else Verdict.UNKNOWN
-        yield "B03", verdict, Text(f"{done} of {len(begun)} are done", f"{len(begun)} 项中已完成 {done} 项")
+        yield "B03", verdict, Text(f"{done} of {len(begun)} changes completed", f"{len(begun)} 项中已完成 {done} 项")
 
 
 def _journal(findings: Sequence[Finding]) -> Said:
     first = min(findings, key=lambda finding: finding.verdict is not Verdict.FAIL, default=None)
-    return ("B04", first.verdict, first.message) if first else ("B04", Verdict.PASS, Text("it is", "是"))
+    return (
+        ("B04", first.verdict, first.message)
+        if first
+        else ("B04", Verdict.PASS, Text("no problems found", "未发现问题"))
+    )

@@ -1,4 +1,4 @@
-"""The rules of a verdict, as rows: what must hold of a run, and what its record says about that."""
+"""The rules that decide a drill's verdict. Each checks one requirement against the recorded run."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from govcloud.text import Text
 from health.verdicts import Verdict, worst
 
 RESOLUTION_S, RESOLUTION_SHARE = 0.5, 0.02
-"""A coarser measurement than this, or than this share of the promise, says too little of an outage."""
+"""An outage measurement is too coarse if its resolution exceeds both this many seconds and this share of the RTO."""
 SECOND_PERSON = "second-person"
 FAST, BY_PERSON = "release-lease", "by-person"
 
 
 @dataclass(frozen=True)
 class Case:
-    """What is judged: the record of a run, what speaks against its journal, and the clients' attempts."""
+    """The input to the verdict rules: the run's events, its journal's integrity problems, and the clients' attempts."""
 
     record: Record
     findings: Sequence[Finding] = ()
@@ -45,22 +45,24 @@ class Case:
 
     @property
     def tolerates_pauses(self) -> bool:
-        """Whether the bounds of the outage include the clients' pauses, and decide the RTO in spite of them.
+        """Whether the outage bounds account for pauses in the clients' attempts and still decide the RTO rule.
 
-        Runs measured without `observed` keep the verdict they were given, so that their reports still verify.
+        Always false for runs measured without `observed`, so that their saved reports still verify.
         """
         is_bounded = "observed" in self.whole and self.expect.get("outage") != "none"
         return is_bounded and _within_rto(self).verdict is not Verdict.UNKNOWN
 
 
 class Said(NamedTuple):
+    """The result of one verdict rule, with the evidence for it."""
+
     verdict: Verdict
     message: Text
 
 
 @dataclass(frozen=True)
 class VerdictRule:
-    """`judge` is pure; what it cannot know it calls unknown."""
+    """One requirement of the verdict. `judge` is pure, and returns unknown if the evidence is insufficient."""
 
     id: str
     reason: Text
@@ -68,9 +70,9 @@ class VerdictRule:
 
 
 def judged(case: Case, *, ended: bool = True) -> tuple[Verdict, list[dict[str, Any]]]:
-    """Return the verdict and {rule, verdict, reason, en, zh} of each rule: a failure fails, an unknown is no pass.
+    """Return the overall verdict, which is the worst of all rules, and {rule, verdict, reason, en, zh} for each rule.
 
-    With `ended` False the run is judged as it stands, before the event that ends it can be written.
+    Pass `ended=False` to evaluate a run before its run-ended event is written.
     """
     rules = (*RULES, OBJECTS_KEPT) if case.record.measured.get("objects") else RULES
     rows = [(rule, rule.judge(case)) for rule in rules if ended or rule.judge is not _came_to_its_end]
@@ -104,21 +106,21 @@ def _within_rto(case: Case) -> Said:
     if case.expect.get("outage") == "none":
         return _unnoticed(whole)
     if limit is None:
-        return _unknown("the run names no limit for the outage", "演练未给出中断时间上限")
+        return _unknown("the run has no RTO to compare the outage with", "演练未给出中断时间上限")
     return _compared(whole, case.record.measured.get("early") or (), float(limit))
 
 
 def _compared(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]], limit: float) -> Said:
     if whole.get("seconds") is None:
-        return _failed("the service did not come back while it was watched", "观测期内服务未恢复")
+        return _failed("the service did not recover during the observation period", "观测期内服务未恢复")
     if not whole.get("held"):
-        return _unknown("it came back but was not seen to stay", "服务恢复后未能确认其持续稳定")
+        return _unknown("the service recovered, but was not observed to stay up", "服务恢复后未能确认其持续稳定")
     low, high, count = bound_longest_outage(whole, early)
-    en, zh = f"{low:.2f} to {high:.2f} s, at most {limit:g} s", f"{low:.2f} 至 {high:.2f} 秒，上限 {limit:g} 秒"
+    en, zh = f"{low:.2f} to {high:.2f} s, limit {limit:g} s", f"{low:.2f} 至 {high:.2f} 秒，上限 {limit:g} 秒"
     if count > 1:
-        en, zh = f"{en}, the longest of {count}", f"{zh}，{count} 次中断中最长的一次"
+        en, zh = f"{en}, the longest of {count} outages", f"{zh}，{count} 次中断中最长的一次"
     if low <= limit < high:
-        return _unknown(f"{en}: too close to tell", f"{zh}：过于接近，无法判定")
+        return _unknown(f"{en}: too close to the limit to decide", f"{zh}：过于接近，无法判定")
     return _passed(en, zh) if high <= limit else _failed(en, zh)
 
 
@@ -126,7 +128,7 @@ def _unnoticed(whole: Mapping[str, JSON]) -> Said:
     failed, tried = int(whole.get("failed") or 0), int(whole.get("attempts") or 0)
     if failed or whole.get("seconds") is None:
         return _failed(
-            f"nobody was to notice, but {failed} of {tried} attempts failed",
+            f"no outage was expected, but {failed} of {tried} attempts failed",
             f"应当无感，但 {tried} 次尝试中有 {failed} 次失败",
         )
     return _passed(f"none of {tried} attempts failed", f"{tried} 次尝试无一失败")
@@ -135,28 +137,29 @@ def _unnoticed(whole: Mapping[str, JSON]) -> Said:
 def _within_rpo(case: Case) -> Said:
     lost, told, limit = case.ledger.get("lost"), case.ledger.get("acknowledged"), case.expect.get("rpo_rows")
     if lost is None or not told:
-        return _unknown("no acknowledged row was counted", "没有统计到已确认的记录")
+        return _unknown("no acknowledged rows were counted", "没有统计到已确认的记录")
     en, zh = f"{lost} of {told} acknowledged rows lost", f"{told} 条已确认记录中丢失 {lost} 条"
     if limit is None:
         return _lost_lately(case, en, zh) if lost else _passed(en, zh)
-    en, zh = f"{en}, at most {limit}", f"{zh}，上限 {limit} 条"
+    en, zh = f"{en}, limit {limit}", f"{zh}，上限 {limit} 条"
     return _passed(en, zh) if lost <= limit else _failed(en, zh)
 
 
 def _lost_lately(case: Case, en: str, zh: str) -> Said:
-    """Judge by how long before the last fault the oldest lost row was acknowledged, as an RPO in seconds allows.
+    """Check an RPO in seconds: how long before the last fault the oldest lost row was acknowledged.
 
-    A copy that the drill itself cut off before could not have had what was written from then on.
+    The time between the first and the last fault is added to the limit, because a replica that the drill had already
+    cut off could not receive those writes.
     """
     limit, since = case.expect.get("rpo_s"), case.ledger.get("lost_since_s")
     faults = [event.clock_s for event in case.record.of(EventKind.FAULT_INTENT)]
     if limit is None or since is None or not faults:
-        return _unknown(f"{en}; how old they were is not known", f"{zh}；其时间无法得知")
+        return _unknown(f"{en}; their age is unknown", f"{zh}；其写入时间未知")
     oldest, cut_before = max(0.0, faults[-1] - float(since)), faults[-1] - faults[0]
-    en = f"{en}, the oldest {oldest:.2f} s before the last fault, at most {limit:g} s"
+    en = f"{en}, the oldest written {oldest:.2f} s before the last fault, limit {limit:g} s"
     zh = f"{zh}，最早一条在最后一次故障前 {oldest:.2f} 秒，上限 {limit:g} 秒"
     if cut_before:
-        en = f"{en} and the {cut_before:.2f} s for which the drill had cut before"
+        en = f"{en} plus {cut_before:.2f} s during which the drill had already cut replication"
         zh = f"{zh}，另加演练事先切断的 {cut_before:.2f} 秒"
     return _passed(en, zh) if oldest <= limit + cut_before else _failed(en, zh)
 
@@ -167,28 +170,29 @@ def _all_healed(case: Case) -> Said:
         count = len(case.record.faults)
         return _passed(f"{count} of {count} faults healed", f"{count} 个故障已全部恢复")
     names = ", ".join(f"{row['fault']} {row['target']['name']}" for row in left)
-    return _failed(f"not healed, or not written down: {names}", f"未恢复或未记录恢复：{names}")
+    return _failed(f"not healed, or not recorded as healed: {names}", f"未恢复或未记录恢复：{names}")
 
 
 def _fine_enough(case: Case) -> Said:
     found, limit = case.whole.get("resolution_s"), case.expect.get("rto_s") or 0.0
     if found is None:
-        return _unknown("the resolution is not known", "测量分辨率未知")
+        return _unknown("the measurement resolution is unknown", "测量分辨率未知")
     most = max(RESOLUTION_S, RESOLUTION_SHARE * float(limit))
-    en, zh = f"{found:.2f} s, at most {most:g} s", f"{found:.2f} 秒，上限 {most:g} 秒"
+    en, zh = f"{found:.2f} s, limit {most:g} s", f"{found:.2f} 秒，上限 {most:g} 秒"
     if found > most and case.tolerates_pauses:
         return _passed(
-            f"{found:.2f} s; both bounds lie on one side of the objective", f"{found:.2f} 秒；上下界位于目标的同一侧"
+            f"{found:.2f} s; both outage bounds are on the same side of the RTO",
+            f"{found:.2f} 秒；上下界位于目标的同一侧",
         )
     return _passed(en, zh) if found <= most else _unknown(en, zh)
 
 
 def _always_watched(case: Case) -> Said:
-    """From each client's first attempt, or the fault if that came earlier, until the service had held."""
+    """Check that no client paused from its first attempt (or the fault, if earlier) to the end of the hold phase."""
     zero, tried = case.record.began_clock_s, by_client(case.attempts)
     held = next((row["ended_t"] for row in reversed(case.record.phases) if row["phase"] == "hold"), None)
     if not tried or held is None:
-        return _unknown("the clients' attempts are not there to be looked at", "没有可供核对的客户端尝试记录")
+        return _unknown("there is no record of client attempts to check", "没有可供核对的客户端尝试记录")
     fault = zero + (held if case.record.fault_t is None else case.record.fault_t)
     worst = {name: longest_silence(of, min(of[0].began_s, fault), zero + held) for name, of in tried.items()}
     measured = {str(row.get("client")) for row in case.record.measured.get("outages") or ()}
@@ -201,11 +205,13 @@ def _always_watched(case: Case) -> Said:
     quiet += absent
     if quiet:
         names = ", ".join(quiet)
-        return _unknown(f"silent for more than {SILENCE_S:g} s: {names}", f"静默超过 {SILENCE_S:g} 秒：{names}")
+        return _unknown(
+            f"no attempt for more than {SILENCE_S:g} s: {names}", f"超过 {SILENCE_S:g} 秒没有发起尝试：{names}"
+        )
     most = max(worst.values())
     return _passed(
-        f"{len(tried)} clients, never silent for more than {most:.2f} s",
-        f"{len(tried)} 个客户端，最长静默 {most:.2f} 秒",
+        f"{len(tried)} clients, longest gap between attempts {most:.2f} s",
+        f"{len(tried)} 个客户端，尝试间隔最长 {most:.2f} 秒",
     )
 
 
@@ -214,20 +220,20 @@ def _chain(case: Case) -> Said:
     if wrong:
         return Said(wrong.verdict, wrong.message)
     count = len(case.record.events)
-    return _passed(f"{count} events, each continues the one before it", f"共 {count} 个事件，逐条相承")
+    return _passed(f"{count} events, hash chain intact", f"共 {count} 个事件，哈希链完整")
 
 
 def _one_side(case: Case) -> Said:
     watcher = case.record.measured.get("watcher") or {}
     dual, samples = watcher.get("dual_acknowledging"), watcher.get("samples")
     if dual is None or not samples:
-        return _unknown("nobody watched for two acknowledging sides", "未监测是否有两侧同时确认写入")
+        return _unknown("split-brain was not monitored", "未监测是否发生脑裂")
     if dual:
         return _failed(
-            f"two sides acknowledged writes in {dual} of {samples} samples",
-            f"{samples} 次采样中有 {dual} 次两侧同时确认写入",
+            f"split-brain: two sites acknowledged writes in {dual} of {samples} samples",
+            f"脑裂：{samples} 次采样中有 {dual} 次两个中心同时确认写入",
         )
-    return _passed(f"never two sides, {samples} samples", f"{samples} 次采样，从未两侧同时确认写入")
+    return _passed(f"no split-brain in {samples} samples", f"{samples} 次采样均未发现脑裂")
 
 
 def _came_to_its_end(case: Case) -> Said:
@@ -237,33 +243,33 @@ def _came_to_its_end(case: Case) -> Said:
     claimed = str(ended.data.get("verdict", ""))
     why: Mapping[str, JSON] = next(iter(ended.data.get("reasons") or ()), {})
     if claimed == Verdict.PASS:
-        return _passed("to its last phase", "已执行到最后阶段")
+        return _passed("all phases completed", "已执行到最后阶段")
     verdict = Verdict.FAIL if claimed == Verdict.FAIL else Verdict.UNKNOWN
     return _said(verdict, f"ended as {claimed}: {why.get('en', '')}", f"以“{claimed}”结束：{why.get('zh', '')}")
 
 
 def _steps_done(case: Case) -> Said:
-    """A planned step that was never begun was not needed: plans are made again from the world that is seen."""
+    """Check the steps that were started. The others were not needed: plans are recomputed from the observed state."""
     begun = [row for row in case.record.steps if row["began_t"] is not None]
     for verdict, answers in ((Verdict.FAIL, {"no"}), (Verdict.UNKNOWN, {"unknown", None})):
         left = ", ".join(f"{row['rule']} {row['target']}" for row in begun if row["answer"] in answers)
         if left:
-            return _said(verdict, f"not proven done: {left}", f"未证实完成：{left}")
+            return _said(verdict, f"not verified as done: {left}", f"未证实完成：{left}")
     idle = len(case.record.steps) - len(begun)
     return _passed(
-        f"{len(begun)} steps proven done, {idle} more were planned and not needed",
+        f"{len(begun)} steps verified as done; {idle} more were planned but not needed",
         f"{len(begun)} 个步骤已证实完成，另有 {idle} 个计划步骤无需执行",
     )
 
 
 def _agreed(case: Case) -> Said:
-    """A name alone is no approval: a checked key must have signed this plan before the first such step was begun."""
+    """Check that a second person signed this plan before the first step that needs approval. A name is not enough."""
     facts = case.record.facts
     needed = [row for row in case.record.steps if row["consent"] == SECOND_PERSON and row["began_t"] is not None]
     if not needed:
-        return _passed("no step that needs a second person was begun", "未执行需要第二人批准的步骤")
+        return _passed("no step needed a second person's approval", "未执行需要第二人批准的步骤")
     if any(row.get("plan_sha256") != facts.get("plan_sha256") for row in case.record.approvals):
-        return _failed("an approval is of another plan", "批准对应的是另一份计划")
+        return _failed("an approval was signed for a different plan", "批准对应的是另一份计划")
     begun_t = min(row["began_t"] for row in needed)
     others = [
         row
@@ -271,16 +277,16 @@ def _agreed(case: Case) -> Said:
         if row["who"] and facts.get("operator") not in {row["who"], *(row.get("names") or ())} and row["t"] <= begun_t
     ]
     if not others:
-        return _failed("nobody but the operator approved before it was done", "执行之前除操作员外无人批准")
+        return _failed("no second person approved before the step started", "执行之前除操作员外无人批准")
     signed = [row for row in others if row.get("key") and row.get("signature") and _says(row)]
     names = ", ".join(f"{row['who']} ({row['key']})" for row in signed)
     if signed:
         return _passed(f"signed by {names}", f"已由 {names} 签名批准")
-    return _failed("an approval is a name without a signature", "批准只有姓名而无签名")
+    return _failed("the approval has a name but no valid signature", "批准只有姓名而无有效签名")
 
 
 def _says(approval: Mapping[str, JSON]) -> bool:
-    """Tell whether what was signed is what the event says."""
+    """Return whether the signed statement names the same person and plan as the approval event."""
     try:
         said = Statement.parse(str(approval.get("statement")))
     except ValueError:
@@ -289,10 +295,10 @@ def _says(approval: Mapping[str, JSON]) -> bool:
 
 
 def _decided(case: Case) -> Said:
-    """A fast failover needs two observers at different places who missed the site, or a person who said so."""
+    """Check that a fast failover was decided by a person, or by two observer locations that lost sight of the site."""
     handed = [row for row in case.record.steps if row["rule"] == FAST and row["began_t"] is not None]
     if not handed:
-        return _passed("no fast failover was begun", "未执行快速切换")
+        return _passed("no fast failover was started", "未执行快速切换")
     first_t = min(row["began_t"] for row in handed)
     told = [row for row in case.record.decisions if row["passed"] and row["t"] <= first_t]
     people = [row for row in told if row["rule"] == BY_PERSON]
@@ -301,23 +307,24 @@ def _decided(case: Case) -> Said:
     if len(places) >= AGREEING and not seeing:
         seconds, names = told[-1]["seconds"], ", ".join(sorted(places))
         return _passed(
-            f"missed from {names}, {seconds:.2f} s after the fault", f"{names} 均看不到，故障后 {seconds:.2f} 秒"
+            f"unreachable from {names}, {seconds:.2f} s after the fault",
+            f"从 {names} 均不可达，故障后 {seconds:.2f} 秒",
         )
     if people:
         return _passed(f"decided by {people[-1]['who']}", f"由 {people[-1]['who']} 决定")
-    return _failed("it was begun before two observers agreed", "在两处观察点一致之前即已执行")
+    return _failed("the failover started before two observers agreed", "在两处观察点一致之前即已执行")
 
 
 def _nothing_unexpected(case: Case) -> Said:
     found = case.ledger.get("unexpected")
     if found is None:
-        return _unknown("refused rows were not looked for", "未查找被拒绝的记录")
-    en, zh = f"{found} refused rows are there", f"发现 {found} 条被拒绝却存在的记录"
-    return _failed(en, zh) if found else _passed("no refused row is there", "没有被拒绝却存在的记录")
+        return _unknown("the database was not checked for refused rows", "未查找被拒绝的记录")
+    en, zh = f"{found} refused rows are in the database", f"发现 {found} 条被拒绝却存在的记录"
+    return _failed(en, zh) if found else _passed("no refused row is in the database", "没有被拒绝却存在的记录")
 
 
 def _objects_kept(case: Case) -> Said:
-    """A store without a quorum must not acknowledge, so writes that it turned down are told and are no failure."""
+    """Check that no acknowledged object was lost. Refused writes are only reported: they are correct without quorum."""
     stores = case.record.measured["objects"]
     told, lost, few, unverified, refused = (
         sum(store[name] for store in stores)
@@ -325,44 +332,52 @@ def _objects_kept(case: Case) -> Said:
     )
     en, zh = f"{lost} of {told} acknowledged objects lost", f"{told} 个已确认对象中丢失 {lost} 个"
     if lost or few:
-        return _failed(f"{en}, {few} at too few sites", f"{zh}，{few} 个副本不足")
+        return _failed(f"{en}, {few} stored at too few sites", f"{zh}，{few} 个副本不足")
     if unverified:
-        return _unknown(f"{en}, {unverified} could not be looked for", f"{zh}，{unverified} 个无法核对")
+        return _unknown(f"{en}, {unverified} could not be checked", f"{zh}，{unverified} 个无法核对")
     if not all(store["acknowledged"] for store in stores):
-        return _unknown("a store acknowledged no object", "有对象存储未确认任何对象")
+        return _unknown("an object store did not acknowledge any write", "有对象存储未确认任何对象")
     if refused:
-        en = f"{en}; {refused} writes were not acknowledged, as none can be while too few sites are in reach"
+        en = f"{en}; {refused} writes were not acknowledged, which is expected while too few sites are reachable"
         zh = f"{zh}；{refused} 次写入未获确认（可达的中心不足时无法确认）"
     return _passed(en, zh)
 
 
 OBJECTS_KEPT = VerdictRule(
-    "R13", Text("Every acknowledged object is found again.", "每个已确认的对象均可找回。"), _objects_kept
+    "R13", Text("Every acknowledged object can be read back.", "每个已确认的对象均可读回。"), _objects_kept
 )
-"""Only for runs that wrote objects."""
+"""Applies only to runs that wrote objects."""
 RULES: tuple[VerdictRule, ...] = (
     VerdictRule(
         "R01",
-        Text("The outage is within what the tier promises (RTO).", "中断时间在等级承诺之内（RTO）。"),
+        Text("The outage is within the tier's RTO.", "中断时间在该等级的 RTO 目标之内。"),
         _within_rto,
     ),
-    VerdictRule(
-        "R02", Text("Lost rows are within what is promised (RPO).", "丢失记录在承诺之内（RPO）。"), _within_rpo
-    ),
+    VerdictRule("R02", Text("Data loss is within the RPO.", "数据丢失在 RPO 目标之内。"), _within_rpo),
     VerdictRule("R03", Text("Every fault was healed.", "所有故障均已恢复。"), _all_healed),
-    VerdictRule("R04", Text("The measurement is fine enough.", "测量分辨率足够。"), _fine_enough),
-    VerdictRule("R05", Text("The clients tried all the time.", "客户端持续尝试，没有静默。"), _always_watched),
-    VerdictRule("R06", Text("The journal is whole and unchanged.", "日志完整且未被改动。"), _chain),
-    VerdictRule("R07", Text("Never did two sides acknowledge writes.", "从未有两侧同时确认写入。"), _one_side),
-    VerdictRule("R08", Text("The run came to its end.", "演练执行到结束。"), _came_to_its_end),
-    VerdictRule("R09", Text("Every step was proven done.", "每个步骤均被证实完成。"), _steps_done),
+    VerdictRule("R04", Text("The outage was measured precisely enough.", "测量分辨率足够。"), _fine_enough),
     VerdictRule(
-        "R10", Text("A second person agreed where rows may be lost.", "可能丢失数据时须有第二人批准。"), _agreed
+        "R05", Text("The test clients sent requests continuously.", "客户端持续发起请求，没有停顿。"), _always_watched
     ),
-    VerdictRule("R11", Text("What was refused is not there.", "被拒绝的写入没有出现。"), _nothing_unexpected),
+    VerdictRule("R06", Text("The journal is complete and unmodified.", "日志完整且未被改动。"), _chain),
+    VerdictRule(
+        "R07",
+        Text("Two sites never acknowledged writes at once (no split-brain).", "从未有两个中心同时确认写入（无脑裂）。"),
+        _one_side,
+    ),
+    VerdictRule("R08", Text("The run finished.", "演练执行到结束。"), _came_to_its_end),
+    VerdictRule("R09", Text("Every step was verified as done.", "每个步骤均被证实完成。"), _steps_done),
+    VerdictRule(
+        "R10", Text("A second person approved any step that can lose data.", "可能丢失数据时须有第二人批准。"), _agreed
+    ),
+    VerdictRule(
+        "R11", Text("No refused write is in the database.", "被拒绝的写入没有出现在数据库中。"), _nothing_unexpected
+    ),
     VerdictRule(
         "R12",
-        Text("Two observers at different places decided a fast failover.", "快速切换由两处观察点一致判定。"),
+        Text(
+            "Any fast failover was decided by two observers at different locations.", "快速切换由两处观察点一致判定。"
+        ),
         _decided,
     ),
 )

@@ -1,4 +1,4 @@
-"""Whether approvals were signed as a journal says, by people whom the supervising party had listed."""
+"""Verifies the approvals in a journal: their signatures, and that the supervising party had listed the approvers."""
 
 from __future__ import annotations
 
@@ -16,14 +16,15 @@ from health.verdicts import Verdict
 
 REASONS: dict[str, Text] = {
     "V13": Text("Approvals were signed with the keys that they name.", "批准由其所列密钥签名。"),
-    "V14": Text("Who approved was listed by the supervising party.", "批准人由监督方列入名单。"),
+    "V14": Text("Every approver was listed by the supervising party.", "批准人由监督方列入名单。"),
 }
 
 
 def signature_findings(events: Iterable[Event], supervisor: str = "") -> Iterator[Finding]:
-    """Check each approval with ssh-keygen, and the list of its approver; `supervisor` is the key that must have signed.
+    """Verify each approval, and the approvers list recorded with it, using ssh-keygen.
 
-    What a list says of a person was checked when he approved; without `supervisor` its signature is only of one piece.
+    `supervisor` is the fingerprint of the key that must have signed the list; without it, any valid signature is
+    accepted. Expiry dates and party membership are not checked again: that was done when the approval was used.
     """
     cloud = ""
     for event in events:
@@ -39,7 +40,7 @@ def signature_findings(events: Iterable[Event], supervisor: str = "") -> Iterato
 
 
 def _approvals(event: Event) -> Iterator[Mapping[str, Any]]:
-    """Yield what was signed: the plan of a run, or that it goes on without a majority."""
+    """Yield the signed items of an event: a plan approval, or break-glass signatures."""
     if event.kind == EventKind.APPROVAL and event.data.get("signature"):
         yield event.data
     yield from event.data.get("signatures") or ()
@@ -52,13 +53,19 @@ def _wrong(approval: Mapping[str, Any], cloud: str, supervisor: str) -> Iterator
     listed: Mapping[str, Any] = approval.get("approvers") or {}
     if not listed.get("party"):
         if supervisor:
-            yield "V14", Text(f"no supervising party had listed {who}", f"监督方未将 {who} 列入名单")
+            yield "V14", Text(f"{who} was not on a list signed by a supervising party", f"监督方未将 {who} 列入名单")
         return
     text = str(listed.get("list"))
     signer = signed_by(text, str(listed.get("signature")), space_of(cloud))
     if signer is None or signer != listed.get("key"):
-        yield "V14", Text("the list of approvers is not as it was signed", "批准人名单与签署时不符")
+        yield "V14", Text("the approvers list does not match its signature", "批准人名单与签署时不符")
     elif supervisor not in {"", signer}:
-        yield "V14", Text(f"{signer} signed the list of approvers", f"批准人名单由 {signer} 签署")
+        yield (
+            "V14",
+            Text(
+                f"the approvers list was signed by an unexpected key, {signer}",
+                f"批准人名单由非预期的密钥 {signer} 签署",
+            ),
+        )
     elif not any(one.key == key and who in one.names for one in Approvers(text.encode()).entries):
         yield "V14", Text(f"{who} is not on the list of approvers", f"{who} 不在批准人名单上")

@@ -1,4 +1,4 @@
-"""The timeline: phases, faults and what each client met, as rectangles over one axis of seconds."""
+"""Lays out the report's timeline: phases, faults and each client's outcomes as bars on a shared time axis."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ PHASE_H, FAULT_H, LANE_H, GAP, AXIS_H = 24, 14, 16, 7, 26
 STEPS = (0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600)
 MOST_TICKS = 11
 LETTER = 6.6
-"""Width of a letter of the labels inside phases."""
+"""The approximate width in pixels of one character of a phase label."""
 
 
 @dataclass(frozen=True)
 class Bar:
-    """`look` is the class it is drawn by; `fits` is whether its name fits inside."""
+    """A rectangle on the timeline. `look` is its CSS class; `fits` is whether its name fits inside."""
 
     name: str
     look: str
@@ -30,7 +30,7 @@ class Bar:
 
 @dataclass(frozen=True)
 class Label:
-    """`x`, `y` of a text; `seconds` from the fault for ticks."""
+    """A positioned text on the timeline: an axis tick, or the name of a fault or client."""
 
     name: str
     x: float
@@ -40,6 +40,8 @@ class Label:
 
 @dataclass(frozen=True)
 class Panel:
+    """One laid-out timeline chart. `fault_x` and `back_x` mark the fault and the recovery."""
+
     height: float
     ticks: tuple[Label, ...]
     phases: tuple[Bar, ...]
@@ -52,6 +54,8 @@ class Panel:
 
 @dataclass(frozen=True)
 class Scale:
+    """Maps the time range from `low` to `high` seconds onto x coordinates."""
+
     low: float
     high: float
 
@@ -64,7 +68,7 @@ class Scale:
 
 
 def panels(document: Mapping[str, Any]) -> tuple[Panel, ...]:
-    """Return the whole run and, when there was an outage, the outage from close by."""
+    """Return a panel for the whole run and, if there was an outage, a second one zoomed in on it."""
     end = float(document.get("seconds") or 0.0)
     if end <= 0:
         return ()
@@ -128,7 +132,7 @@ def _labels(document: Mapping[str, Any], first: float) -> Iterator[Label]:
 
 
 def _ticks(scale: Scale, zero: float) -> Iterator[Label]:
-    """Yield ticks at round seconds from the fault."""
+    """Yield axis ticks at round numbers of seconds relative to the fault."""
     step = next((s for s in STEPS if (scale.high - scale.low) / s <= MOST_TICKS), STEPS[-1])
     number = int((scale.low - zero) // step)
     while (t := zero + number * step) <= scale.high:
