@@ -1,4 +1,4 @@
-"""What a client of the cloud tried, when, and what became of it."""
+"""The test client interface, and the record of one request (an attempt) with its timing and outcome."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from enum import StrEnum
 from typing import Protocol
 
 CALL_S = 1.0
-"""For one attempt: who waits longer is not being served. A citizen's begins once the entrance gave the addresses."""
+"""The time limit of one attempt. For an application client it starts once DNS has returned the addresses."""
 
 
 class Outcome(StrEnum):
-    """`refused`: certainly not done; `indeterminate`: it may or may not have been done."""
+    """The outcome of an attempt. `refused` certainly had no effect; `indeterminate` may or may not have had one."""
 
     ACKNOWLEDGED = "acknowledged"
     REFUSED = "refused"
@@ -19,8 +19,10 @@ class Outcome(StrEnum):
 
 
 class Kind(StrEnum):
-    """A writer puts rows into a database through the proxies, a reader asks it; a citizen applies for a certificate
-    through the entrance; a resolver asks the entrance for a name; an uploader puts objects into a store.
+    """The kind of a test client.
+
+    A writer inserts rows through the database proxies and a reader queries through them. A citizen acts as an end user:
+    it resolves the application's name and submits a request. A resolver only queries DNS. An uploader writes objects.
     """
 
     WRITER = "writer"
@@ -31,20 +33,21 @@ class Kind(StrEnum):
 
     @property
     def writes(self) -> bool:
-        """Return whether what it does leaves its marker in a database or a store."""
+        """Return whether this kind of client writes its marker to a database or an object store."""
         return self in {Kind.WRITER, Kind.CITIZEN, Kind.UPLOADER}
 
     @property
     def doubt(self) -> Outcome:
-        """Return what an attempt without a clear answer was: who writes nothing has nothing in doubt."""
+        """Return the outcome of an attempt with no clear response: indeterminate for writes, refused for reads."""
         return Outcome.INDETERMINATE if self.writes else Outcome.REFUSED
 
 
 @dataclass(frozen=True)
 class Attempt:
-    """Times are of the controller's monotonic clock; `marker` is empty for a client that writes nothing.
+    """One request by a test client. Times are on the controller's monotonic clock.
 
-    `where` is the site or address that answered, `detail` why it was not acknowledged, or what a resolver was told.
+    `marker` is the unique id that was written (empty for reads). `where` is the site or address that responded.
+    `detail` is the reason for a failure, or the addresses that a resolver received.
     """
 
     client: str
@@ -61,7 +64,7 @@ class Attempt:
 
 
 class Client(Protocol):
-    """Somebody outside the sites who uses a service; `name` is unique in a run."""
+    """A test client that uses a service from outside the sites. `name` is unique within a run."""
 
     @property
     def name(self) -> str: ...
@@ -73,10 +76,10 @@ class Client(Protocol):
     def service(self) -> str: ...
 
     def attempt(self, marker: str) -> Attempt:
-        """Try once, whoever else tries meanwhile, and return what became of it within a limited time.
+        """Make one request and return its outcome within a bounded time. Must be safe to call concurrently.
 
-        `marker` is of letters, digits and `-`, and is given once.
+        `marker` is unique to this attempt and consists of letters, digits and `-`.
         """
 
     def close(self) -> None:
-        """Part with what is kept between attempts."""
+        """Close any connections kept between attempts."""

@@ -1,4 +1,4 @@
-"""Clients of the entrance: one asks it for a name, one goes on and applies for a certificate."""
+"""Test clients that go through DNS (GSLB): one only resolves a name, the other also calls the application."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ from health.probes.entrance import resolve
 from health.probes.web import Patience, Web
 
 SERVER_S = 0.4
-"""For one server of the entrance, before the next one is asked."""
+"""The timeout for one DNS server before the next is tried."""
 REACH_S = 0.25
-"""Until a connection to an address stands, before the next one is tried, as browsers do (RFC 8305)."""
+"""The connect timeout for one address before the next is tried, as browsers do (RFC 8305)."""
 
 
 class Told(NamedTuple):
-    """Which server answered, by its place in the list, and the addresses."""
+    """A DNS answer: the index of the server that gave it, and the addresses."""
 
     server: int
     addresses: tuple[str, ...]
 
 
 def ask_in_turn(servers: Sequence[str], name: str, first: int) -> Told:
-    """Return the first answer that has addresses, from the servers in turn. Raises NoAnswer when there is none."""
-    reason = Text("no server has an address", "没有服务器给出地址")
+    """Query the DNS servers in order from index `first` until one returns addresses. Raises NoAnswer if none does."""
+    reason = Text("no DNS server returned an address", "没有 DNS 服务器返回地址")
     for step in range(len(servers)):
         server = (first + step) % len(servers)
         try:
@@ -39,21 +39,21 @@ def ask_in_turn(servers: Sequence[str], name: str, first: int) -> Told:
             continue
         if addresses:
             return Told(server, addresses)
-    raise NoAnswer(reason)
+    raise NoAnswer(reason, code="dns-resolution-failed")
 
 
 class Resolver:
-    """Asks each server of an entrance in turn, and the next where one does not answer, as every resolver does."""
+    """A test client that queries the DNS servers round-robin, falling back to the next if one does not respond."""
 
     kind = Kind.RESOLVER
 
     def __init__(self, name: str, service: str, servers: Mapping[str, str], asked: str) -> None:
-        """`servers` are the sites by address, `asked` is the full name."""
+        """`servers` maps each DNS server's address to its site; `fqdn` is the name to resolve."""
         self.name, self.service = name, service
         self._servers, self._asked = servers, asked
         self._turns = count()
 
-    def attempt(self, marker: str) -> Attempt:  # noqa: ARG002 - it leaves nothing anywhere
+    def attempt(self, marker: str) -> Attempt:  # noqa: ARG002 - a DNS query writes no marker
         began_s = time.monotonic()
         addresses = tuple(self._servers)
         try:
@@ -64,13 +64,14 @@ class Resolver:
         return Attempt(self.name, "", began_s, time.monotonic(), Outcome.ACKNOWLEDGED, where, said)
 
     def close(self) -> None:
-        """Nothing is kept."""
+        """Do nothing: this client keeps no connections."""
 
 
 class Citizen:
-    """Asks the entrance, then applies at the first of its addresses that is reached; the marker is the key.
+    """A test client that acts as an end user: it resolves the application's name and submits a request.
 
-    Each attempt begins with another address. What was sent is not sent again: whoever waits for an answer is in doubt.
+    The marker is the request's key. Each attempt starts at a different address and uses the first reachable one. A
+    request that was sent is never retried; without a response, its outcome is indeterminate.
     """
 
     kind = Kind.CITIZEN
@@ -78,7 +79,7 @@ class Citizen:
     def __init__(
         self, name: str, service: str, servers: Sequence[str], asked: str, web: Web, applicant: str, port: int
     ) -> None:
-        """`servers` are addresses, the server that answered last is asked first; `port` is the application's."""
+        """`servers` are DNS server addresses (the last to respond is tried first); `port` is the application's port."""
         self.name, self.service = name, service
         self._servers, self._asked = servers, asked
         self._web, self._applicant, self._port = web, applicant, port
@@ -90,22 +91,22 @@ class Citizen:
         return Attempt(self.name, marker, began_s, time.monotonic(), outcome, where, detail)
 
     def close(self) -> None:
-        """Connections go with their pool."""
+        """Do nothing: the HTTP pool owns the connections."""
 
     def _apply(self, marker: str) -> tuple[Outcome, str, str]:
         try:
             self._server, addresses = ask_in_turn(self._servers, self._asked, self._server)
         except NoAnswer as error:
-            return Outcome.REFUSED, "", f"entrance: {error.what.en}"
+            return Outcome.REFUSED, "", f"DNS: {error.what.en}"
         first, until_s = next(self._turns) % len(addresses), time.monotonic() + CALL_S
         for address in (*addresses[first:], *addresses[:first]):
             told = self._apply_at(address, marker, Patience(REACH_S, max(until_s - time.monotonic(), REACH_S)))
             if told:
                 return told
-        return Outcome.REFUSED, "", f"no way to {', '.join(addresses)}"
+        return Outcome.REFUSED, "", f"cannot connect to {', '.join(addresses)}"
 
     def _apply_at(self, address: str, marker: str, patience: Patience) -> tuple[Outcome, str, str] | None:
-        """Return how it ended, None where there is no way there."""
+        """Submit the request to one address. Return (outcome, site, detail), or None if it is unreachable."""
         try:
             receipt = apply(self._web, address, marker, self._applicant, self._port, patience)
         except NotReached:

@@ -1,4 +1,4 @@
-"""Who uses a cloud from outside during a drill: clients of every application, out of the inventory's variables."""
+"""Builds the test clients that use each application from outside during a drill, from the inventory variables."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from health.probes.web import Web
 
 
 def clients_of(fleet: Fleet, keys: Keys, run: str) -> tuple[Client, ...]:
-    """Return the clients of a run, for whom Markers(fleet, keys, run).prepare() makes room.
+    """Build the test clients of a run. Call `MarkerTables.prepare` first to create the tables they write to.
 
-    From each active site's point of view a writer and a reader of each application's database, each with all proxies
-    to choose from; for each application a citizen, and a resolver of its name.
+    Each application gets a database writer and a reader per active site, each able to use all proxies, plus one
+    application client and one DNS client.
     """
     return (*_of_databases(fleet, keys, run), *_of_entrances(fleet, keys, run))
 
@@ -54,7 +54,7 @@ def _ways(app: Place) -> tuple[Login, ...]:
 
 
 def _reading_ways(fleet: Fleet, app: Place) -> tuple[Login, ...]:
-    """Return the ways to the replicas, which each proxy has beside its way to the primary."""
+    """Return the logins for the read port of each database proxy, which routes to the replicas."""
     ports = {
         (place.address, int(cluster["write_port"])): int(cluster["read_port"])
         for place in fleet.running("haproxy_clusters")

@@ -1,4 +1,4 @@
-"""Clients of a database: one writes rows, one asks."""
+"""The test client that writes rows to a database or reads from it."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ READ = b"SELECT host(inet_server_addr()), EXISTS (SELECT FROM applications)"
 
 @dataclass(frozen=True)
 class DatabaseClient:
-    """A writer or a reader; `sites` tells the site of a server's address.
+    """A database writer or reader. `sites` maps a database server's address to its site.
 
-    `statement` answers with the address of the server, and takes the marker when it is a writer's.
+    `statement` returns the server's address; a writer's statement takes the marker as its parameter.
     """
 
     name: str
@@ -29,9 +29,9 @@ class DatabaseClient:
     sites: Mapping[str, str]
 
     def attempt(self, marker: str) -> Attempt:
-        """Run the statement once through the way that did well last.
+        """Run the statement once, through the proxy that worked last.
 
-        A commit that is acknowledged with a warning is in doubt: its copy was not waited for.
+        A commit that succeeds with a warning is indeterminate, because it did not wait for the synchronous standby.
         """
         began_s = time.monotonic()
         shown = marker if self.kind.writes else ""

@@ -1,4 +1,4 @@
-"""Counts what clients were promised against what the database holds, before and after a lost site came back."""
+"""Measures data loss by comparing acknowledged writes with the database, before and after a failed site rejoins."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ SHOWN = 20
 
 @dataclass(frozen=True)
 class Ledger:
-    """Counts of markers.
+    """Counts of written markers, by what the client was told and what the database holds.
 
-    `lost`: acknowledged and not there in the end; `recovered`: acknowledged, missing before the site came back, there
-    after; `missing_before`: acknowledged and missing then; `unexpected`: refused, and there all the same;
-    `lost_since_s`: when the oldest lost row was acknowledged, by the clock of the attempts, None for no loss.
+    `lost`: acknowledged, but missing at the end. `missing_before`: acknowledged, but missing before the site rejoined.
+    `recovered`: missing before the rejoin, present after it. `unexpected`: refused, but present. `lost_since_s`: when
+    the oldest lost row was acknowledged, on the attempts' clock; None if nothing was lost.
     """
 
     acknowledged: int
@@ -32,7 +32,7 @@ class Ledger:
     lost_since_s: float | None = None
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values."""
+        """Return the counts as JSON values."""
         return {**asdict(self), "lost_markers": list(self.lost_markers)}
 
 
@@ -44,10 +44,10 @@ def count(
     before_s: float = math.inf,
     after_s: float = math.inf,
 ) -> Ledger:
-    """Return the ledger of the attempts that have a marker.
+    """Compare the write attempts with the markers found in the database.
 
-    `before` and `after` are the markers found before and after the lost site rejoined; the monotonic times at which
-    reading them began are to be given when clients went on: what ended later cannot be missed in them.
+    `before` and `after` are the markers found before and after the failed site rejoined. If the clients were still
+    running, pass the monotonic times at which those reads began, so that later writes are not counted as missing.
     """
     found, kept = frozenset(before), frozenset(after)
     tried = [attempt for attempt in attempts if attempt.marker and attempt.ended_s <= after_s]

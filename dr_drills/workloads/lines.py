@@ -1,4 +1,4 @@
-"""The lines of one client to a database, through whichever proxy leads there."""
+"""A test client's pool of database connections, with failover between the database proxies."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from health.probes.trust import Keys
 
 CANCEL_S = 0.2
 TRIAL = 0.5
-"""The share of an attempt's time for a way that is only tried: the rest is for the one that did well last."""
+"""The share of an attempt's time spent on trying an alternative proxy; the rest is kept for the preferred one."""
 POOL, FILL_S = 5, 2.0
-"""Sessions a client keeps from its first success on, as pools do: who dials when a line goes dark loses its call."""
+"""The pool is filled after the first success, as an application's is: connecting over a failing link would time out."""
 
 
 class Lines:
-    """Sessions that are kept between attempts; after a failure those of its way are dropped and the next one is taken.
+    """A pool of database sessions. After a failure it drops that proxy's sessions and moves on to the next proxy.
 
-    While one attempt dials a way, the next dials another one, so that a dark proxy does not hide the others.
+    Concurrent attempts connect through different proxies, so that one unreachable proxy does not block them all.
     """
 
     def __init__(
@@ -36,7 +36,7 @@ class Lines:
         self._filled = self._closed = False
 
     def take(self, until_s: float) -> Session:
-        """Return a session, a new one when none is idle. Raises NoAnswer."""
+        """Return an idle session, or open a new one. Raises NoAnswer."""
         with self._lock:
             if self._idle:
                 return self._idle.pop()
@@ -52,7 +52,7 @@ class Lines:
             return self._dialled_to(self._way, until_s)
 
     def give(self, session: Session) -> None:
-        """Keep a session that did well."""
+        """Return a working session to the pool, and prefer its proxy from now on."""
         with self._lock:
             self._way = session.login
             self._idle.append(session)
@@ -61,13 +61,13 @@ class Lines:
             Thread(target=self._fill, args=(session.login,), daemon=True).start()
 
     def drop(self, session: Session) -> None:
-        """Part with a session that failed, or hangs."""
+        """Close a session that failed or hung, and stop preferring its proxy."""
         self._turn_from(session.login)
         session.cancel(CANCEL_S)
         session.close()
 
     def close(self) -> None:
-        """Part with all idle sessions, for good."""
+        """Close all idle sessions and stop filling the pool."""
         self._closed = True
         self._part(self._ways)
 

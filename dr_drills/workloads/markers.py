@@ -1,4 +1,4 @@
-"""What the clients of one run leave in the databases: where it is kept, what of it is there, and taking it away."""
+"""Manages the marker rows that a run's test clients write: creates their table, reads them and deletes them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from health.probes.fleet import Fleet, Place
 from health.probes.trust import Keys
 
 SECONDS = 10.0
-"""For each way to a database, and for each statement there."""
+"""The timeout for connecting through each proxy, and for each statement."""
 CREATE = sql.SQL("CREATE TABLE IF NOT EXISTS {} (marker text PRIMARY KEY, at timestamptz NOT NULL DEFAULT now())")
 DROP = sql.SQL("DROP TABLE IF EXISTS {}")
 ROWS = sql.SQL("SELECT marker FROM {}")
@@ -30,17 +30,17 @@ Connection = psycopg.Connection[tuple[Any, ...]]
 
 
 def table_of(run: str) -> str:
-    """Return the name of a run's own table, which is also the applicant of its citizens, whatever the run's name."""
+    """Return the name of a run's marker table, valid for any run name. Application clients use it as the applicant."""
     return f"drill_{sha256(run.encode()).hexdigest()[:16]}"
 
 
 def insert_into(run: str) -> bytes:
-    """Return the statement that writes a marker and answers with the server's address."""
+    """Return the SQL statement that inserts a marker and returns the server's address."""
     return INSERT.format(sql.Identifier(table_of(run))).as_bytes()
 
 
 def applications(fleet: Fleet) -> tuple[Place, ...]:
-    """Return the copies of applications at active sites, one for each service and site."""
+    """Return one application instance for each service and active site."""
     found = {(p.service, p.site): p for p in reversed(fleet.running("app_database")) if p.active}
     return tuple(reversed(found.values()))
 
@@ -54,16 +54,16 @@ class Markers:
     run: str
 
     def prepare(self) -> None:
-        """Make the run's table in each database; the clients need it. Raises NoAnswer."""
+        """Create the run's marker table in each database; the clients need it. Raises NoAnswer."""
         for app in self._databases():
             self._use(app, lambda connection: connection.execute(CREATE.format(self._table)))
 
     def present(self) -> frozenset[str]:
-        """Return the markers that the primaries hold now. Raises NoAnswer unless all could be read."""
+        """Return the markers now on the primaries. Raises NoAnswer if any database cannot be read."""
         return frozenset(marker for app in self._databases() for marker in self._use(app, self._read))
 
     def forget(self) -> None:
-        """Take away all that the run left; nothing happens when it is gone already. Raises NoAnswer."""
+        """Delete the run's table and rows. Idempotent. Raises NoAnswer."""
         for app in self._databases():
             self._use(app, self._remove)
 
@@ -76,7 +76,7 @@ class Markers:
         return tuple({app.own["app_database"]: app for app in applications(self.fleet)}.values())
 
     def _read(self, connection: Connection) -> list[str]:
-        """Return the markers of one database; a table that was lost with its rows holds none of them."""
+        """Return the markers in one database. If the marker table itself was lost, it counts as empty."""
         there = connection.execute("SELECT to_regclass(%s)", [table_of(self.run)]).fetchone()
         rows = connection.execute(ROWS.format(self._table)).fetchall() if there and there[0] else []
         rows += connection.execute(KEYS, [table_of(self.run)]).fetchall()
@@ -87,8 +87,8 @@ class Markers:
         connection.execute(REMOVE, [table_of(self.run)])
 
     def _use(self, app: Place, work: Callable[[Connection], Result]) -> Result:
-        """Return what `work` makes of a connection to the primary, through the first proxy that leads there."""
-        reason = Text("no way leads to a primary", "没有通往主库的途径")
+        """Call `work` with a connection to the primary, through the first proxy that works, and return its result."""
+        reason = Text("no database proxy routes to a primary", "没有数据库代理可路由到主库")
         for way in app.own["app_entrances"]:
             login = login_through(app, str(way["address"]), int(way["port"]))
             try:
@@ -97,10 +97,11 @@ class Markers:
             except (psycopg.Error, NotReached) as error:
                 said = " ".join(str(error).split())
                 reason = Text(f"through {way['name']}: {said}", f"经由 {way['name']}：{said}")
-        raise NoAnswer(Text(f"{app.own['app_database']}: {reason.en}", f"{app.own['app_database']}：{reason.zh}"))
+        what = Text(f"{app.own['app_database']}: {reason.en}", f"{app.own['app_database']}：{reason.zh}")
+        raise NoAnswer(what, code="marker-database-unavailable")
 
 
 def login_through(app: Place, address: str, port: int) -> Login:
-    """Return how the database of an application is reached through a proxy."""
+    """Return the login for an application's database through the proxy at this address and port."""
     own = app.own
     return Login(address, str(own["app_database"]), str(own["app_database_user"]), port=port, proxied=True)

@@ -1,4 +1,4 @@
-"""What the outside clients' record says of a drill: outages, lost rows, and whether two sides ever acknowledged."""
+"""Computes a drill's measurements from the test clients' attempts: outages, lost rows and split-brain."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from dr_drills.workloads.record import read_record
 
 SAMPLE_MS = 100
 AROUND_S = 0.5
-"""Sides that acknowledge in turn within this time of a sample do so both."""
+"""Two changes of the acknowledging site within this time count as split-brain."""
 
 
 def measured(clients: Iterable[Client], counted: Counted) -> dict[str, Any]:
-    """Return the data of a `measured` event; what could not be known is None."""
+    """Compute the data of the journal's `measured` event. Values that cannot be determined are None."""
     attempts = read_record(counted.record)
     who = {client.name: client for client in clients}
     document: dict[str, Any] = {"outages": [], "whole": None, "early": [], "ledger": None, "rejoin_s": counted.rejoin_s}
@@ -34,7 +34,7 @@ def measured(clients: Iterable[Client], counted: Counted) -> dict[str, Any]:
     if counted.after is not None:
         before = counted.after if counted.before is None else counted.before
         document["ledger"] = count(attempts, before, counted.after, before_s=counted.before_s).document()
-    # a citizen is answered by an application, which says nothing of where its database is
+    # Only writers can detect split-brain: an application's response does not say which database served it.
     writers = {name: client.service for name, client in who.items() if client.kind is Kind.WRITER}
     document["attempts_sha256"] = sha256(counted.record.read_bytes()).hexdigest()
     document["watcher"] = dual(
@@ -44,7 +44,7 @@ def measured(clients: Iterable[Client], counted: Counted) -> dict[str, Any]:
 
 
 def _early(tried: Iterable[Sequence[Attempt]], begun_s: float | None, fault_s: float) -> tuple[Span, ...]:
-    """Return the interruptions by what was to serve on: they began before anything was done that may interrupt."""
+    """Return the interruptions that began before the first fault or disruptive step, when none was expected."""
     if begun_s is None or begun_s >= fault_s:
         return ()
     return merged(span for one in tried for span in outage(one, begun_s, 0.0).spans if span.began_s < fault_s)
@@ -55,10 +55,10 @@ def _row(client: Client, one: Outage) -> dict[str, Any]:
 
 
 def dual(*services: Iterable[Attempt]) -> Mapping[str, int]:
-    """Return in how many samples of SAMPLE_MS writes were acknowledged at more than one place in turn.
+    """Count the samples of SAMPLE_MS in which two sites were acknowledging writes alternately (split-brain).
 
-    A single change of place is a take-over; a place that acknowledges again within AROUND_S after another one did is
-    a second side. Each service is judged by itself: two databases have two primaries.
+    One change of site is a normal failover; a second change within SPLIT_BRAIN_WINDOW_S is split-brain. Each service
+    is evaluated separately, because different databases may have their primaries at different sites.
     """
     both, samples = set[int](), set[int]()
     for attempts in services:

@@ -1,4 +1,4 @@
-"""Writes objects during a drill, and afterwards looks for each at every site."""
+"""Writes objects during a drill, and afterwards verifies that each exists at every site."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ OBJECT_BYTES = 4096
 REACH_S, ANSWER_S = 0.25, 5.0
 AT_ONCE = 4
 GIVE_UP = 8
-"""Failures in a row after which counting or deleting stops asking a server."""
+"""After this many consecutive failures, verification or cleanup stops trying a server."""
 
 
 def content_of(marker: str) -> bytes:
@@ -35,7 +35,7 @@ def content_of(marker: str) -> bytes:
 
 
 class Uploader:
-    """A client of one store: each attempt begins at another server, and goes on to the next until one acknowledges."""
+    """A test client of one object store. Each attempt starts at a different server and tries all until one succeeds."""
 
     kind = Kind.UPLOADER
 
@@ -46,23 +46,23 @@ class Uploader:
 
     def attempt(self, marker: str) -> Attempt:
         began_s, first = time.monotonic(), next(self._turns) % len(self._servers)
-        outcome, detail = Outcome.REFUSED, "no server is reached"
+        outcome, detail = Outcome.REFUSED, "no server is reachable"
         for server in (*self._servers[first:], *self._servers[:first]):
             try:
                 put_object(self._web, server, self._prefix + marker, content_of(marker))
             except NotReached:
                 continue
-            except NoAnswer as error:  # a write without a quorum may have left one copy, which spreads later
+            except NoAnswer as error:  # a write without quorum may have stored one replica, which is copied later
                 outcome, detail = Outcome.INDETERMINATE, error.what.en
             else:
                 return Attempt(self.name, marker, began_s, time.monotonic(), Outcome.ACKNOWLEDGED, server.site)
         return Attempt(self.name, marker, began_s, time.monotonic(), outcome, detail=detail)
 
     def close(self) -> None:
-        """Connections go with their pool."""
+        """Do nothing: the HTTP pool owns the connections."""
 
     def ledger(self, attempts: Sequence[Attempt]) -> dict[str, Any]:
-        """Read every acknowledged object at every site, and count. A site that does not answer proves no loss."""
+        """Read every acknowledged object at every site and return the counts. An unreachable site is not a loss."""
         markers = [one.marker for one in attempts if one.acknowledged]
         sites = {server.site: server for server in self._servers}
         needed = min(len(sites), int(self._servers[0].own["object_store_quorum"]))
@@ -86,7 +86,7 @@ class Uploader:
         }
 
     def forget(self, attempts: Iterable[Attempt]) -> int:
-        """Delete what may have been written, and return how many objects could not be."""
+        """Delete every object that may have been written; return how many could not be deleted."""
         left = {one.marker for one in attempts if one.outcome is not Outcome.REFUSED}
         for server in self._servers:
             left -= _each(self._delete, server, left).keys()
@@ -100,9 +100,9 @@ class Uploader:
 
 
 class Objects:
-    """The objects of the run in `folder`, in all stores of a cloud.
+    """The object storage workload of the run in `folder`, covering all object stores of a cloud.
 
-    Their clients have a watch and a record of their own: a drill neither waits for them nor counts them in its RTO.
+    Its clients have their own runner and attempt log, because a drill does not wait for them or count them in its RTO.
     """
 
     def __init__(self, fleet: Fleet, keys: Keys, folder: Path) -> None:
@@ -114,14 +114,14 @@ class Objects:
         return Watch(self.clients, HZ, self._record)
 
     def measure(self) -> dict[str, Any]:
-        """Return what the `measured` event says of objects."""
+        """Return the object storage data of the journal's `measured` event."""
         return {
             "objects": [client.ledger(self._attempts(client)) for client in self.clients],
             "objects_sha256": sha256(self._record.read_bytes()).hexdigest(),
         }
 
     def forget(self) -> int:
-        """Delete the run's objects, and return how many could not be."""
+        """Delete the run's objects; return how many could not be deleted."""
         return sum(client.forget(self._attempts(client)) for client in self.clients)
 
     def _attempts(self, client: Uploader) -> list[Attempt]:
@@ -130,7 +130,7 @@ class Objects:
 
 
 def _each(work: Callable[[Place, str], Result], server: Place, markers: Iterable[str]) -> dict[str, Result]:
-    """Return the result for each marker that the server answered for."""
+    """Call `work` for each marker on one server, in parallel; return the results of the calls that succeeded."""
     results: dict[str, Result] = {}
     failures = 0
 

@@ -1,4 +1,4 @@
-"""How long clients were without a service after a fault, with the bounds of what they can know."""
+"""Computes how long a service was unavailable to the test clients after a fault, with lower and upper bounds."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from typing import Any, NamedTuple
 from dr_drills.workloads.attempts import Attempt
 
 PAUSE_S = 1.0
-"""Who hears nothing for longer than this is not being served, and who asks nothing for longer knows nothing."""
+"""A slower response counts as an outage; a longer gap between attempts counts as a possible outage."""
 CONNECTING_S = 0.3
-"""A connection made anew takes up to this long where one that is kept is answered at once."""
+"""Opening a new connection may take this long even when the service is healthy."""
 
 
 class Span(NamedTuple):
-    """A time without service: it ended after `low_s`, and no later than `back_s`; None when it did not end."""
+    """An interval without service. It ended between `low_s` and `back_s`; `back_s` is None if it never ended."""
 
     began_s: float
     back_s: float | None
@@ -26,14 +26,14 @@ class Span(NamedTuple):
 
 @dataclass(frozen=True)
 class Outage:
-    """What one client, or all, went through after a fault.
+    """The outage that one client, or all clients together, saw after a fault.
 
-    `seconds` is from the fault to the first acknowledgement after which nothing failed for the time it must hold; 0
-    when nothing failed, None when it never came back. The truth is between `low_s` and `high_s`, which are
-    `resolution_s` apart. `held` is whether it was watched, and well, for all that time: without it nothing is passed.
-    `first_failure_s`, `back_s`, `seen_s` (the last thing seen) and `spans` are times of the monotonic clock.
-    `observed` are the spans in which attempts failed or hung. The others are pauses of a client, during which the
-    service may have been up or down, so they raise `high_s` only.
+    `seconds` runs from the fault to the first acknowledgement that was followed by `hold_s` without failures. It is 0
+    if nothing failed and None if the service never recovered. The true value lies between `low_s` and `high_s`, which
+    differ by `resolution_s`. `held` is whether the service was observed healthy for all of `hold_s`; a pass needs it.
+    `first_failure_s`, `back_s`, `seen_s` (the last observation) and `spans` use the monotonic clock.
+    `observed` holds the spans in which attempts failed or hung. The other spans are pauses in a client's attempts,
+    during which the service may have been up or down, so they raise only `high_s`.
     """
 
     seconds: float | None
@@ -53,14 +53,15 @@ class Outage:
     observed: tuple[Span, ...]
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values."""
+        """Return the outage as JSON values."""
         return {**asdict(self), **{name: [s._asdict() for s in getattr(self, name)] for name in ("spans", "observed")}}
 
 
 def outage(attempts: Iterable[Attempt], fault_s: float, hold_s: float) -> Outage:
-    """Return what one client went through after a fault; what it tried before the fault may be among its attempts.
+    """Compute one client's outage after a fault. `attempts` may include attempts from before the fault.
 
-    The first interruption counts from the fault however late it begins, with all that follow within `hold_s`.
+    The outage is measured from the fault, however late the first interruption begins, and includes every interruption
+    that follows within `hold_s`.
     """
     everything = sorted(attempts, key=lambda attempt: (attempt.began_s, attempt.ended_s, not attempt.acknowledged))
     after = [attempt for attempt in everything if attempt.ended_s >= fault_s]
@@ -79,12 +80,12 @@ def outage(attempts: Iterable[Attempt], fault_s: float, hold_s: float) -> Outage
 
 
 def whole(outages: Sequence[Outage]) -> Outage:
-    """Return what the service as a whole went through: it is back when all its clients are, at once, and stay so.
+    """Combine the clients' outages into the service's: it has recovered when all clients succeed and keep succeeding.
 
-    Raises ValueError without outages, and for outages that are not of one fault.
+    Raises ValueError if there are no outages, or if they belong to different faults.
     """
     if len({one.fault_s for one in outages}) != 1:
-        raise ValueError("a whole is made of the outages after one fault")
+        raise ValueError("expected at least one outage, all after the same fault")
     return _outage(
         spans=merged(span for one in outages for span in one.spans),
         observed=merged(span for one in outages for span in one.observed),
@@ -98,7 +99,7 @@ def whole(outages: Sequence[Outage]) -> Outage:
 
 
 def during(one: Outage, everything: Outage) -> Outage:
-    """Return what a client went through in the outage of the whole; what began after that is another interruption."""
+    """Restrict a client's outage to the overall outage. Interruptions that began after it are separate outages."""
     if everything.back_s is None:
         return one
     narrowed = _outage(
@@ -115,7 +116,7 @@ def during(one: Outage, everything: Outage) -> Outage:
 
 
 def merged(spans: Iterable[Span]) -> tuple[Span, ...]:
-    """Return the spans in order, those that touch each other as one."""
+    """Sort spans and merge those that overlap or touch."""
     found: list[Span] = []
     for span in sorted(spans, key=lambda span: span.began_s):
         if found and span.began_s <= _end(found[-1]):
@@ -162,7 +163,7 @@ def _outage(
 
 
 def _until_it_holds(spans: tuple[Span, ...], hold_s: float) -> Span | None:
-    """Return the first interruption that is followed by none for `hold_s`; None when there is none at all."""
+    """Return the first interruption that is followed by `hold_s` without another; None if there are none."""
     for span, following in pairwise(spans):
         if following.began_s - _end(span) >= hold_s:
             return span
@@ -188,7 +189,7 @@ def _interruptions(after: Sequence[Attempt], fault_s: float, prompt_s: float, *,
 
 
 def _span(began_s: float, next_good: Attempt | None, prompt_s: float) -> Span:
-    """An answer that took longer than a service takes that is there was held up until shortly before it came."""
+    """Build the span up to the next success. If that was unusually slow, the outage lasted almost until it ended."""
     if next_good is None:
         return Span(began_s, None, began_s)
     held_s = next_good.ended_s - prompt_s
@@ -196,7 +197,7 @@ def _span(began_s: float, next_good: Attempt | None, prompt_s: float) -> Span:
 
 
 def _answered_next(after: Sequence[Attempt]) -> list[Attempt | None]:
-    """Return for each attempt the one acknowledged first of itself and all that were begun later."""
+    """Return, for each attempt, the earliest-acknowledged attempt among itself and those started later."""
     found: list[Attempt | None] = []
     first: Attempt | None = None
     for attempt in reversed(after):
@@ -207,13 +208,13 @@ def _answered_next(after: Sequence[Attempt]) -> list[Attempt | None]:
 
 
 def _prompt(everything: Sequence[Attempt], fault_s: float) -> float:
-    """Return how long an answer may take of a service that is there; infinite when none came before the fault."""
+    """Return the longest normal response time, based on attempts before the fault; infinite if none succeeded."""
     took = sorted(one.ended_s - one.began_s for one in everything if one.acknowledged and one.ended_s < fault_s)
     return max(2 * took[len(took) * 19 // 20], CONNECTING_S) if took else math.inf
 
 
 def _longest_gap(everything: Sequence[Attempt], fault_s: float, seen_s: float) -> float:
-    """Return the longest time without an acknowledgement, from the last one before the fault on."""
+    """Return the longest time without an acknowledgement, starting from the last one before the fault."""
     ends = sorted(attempt.ended_s for attempt in everything if attempt.acknowledged)
     before = max((end for end in ends if end < fault_s), default=fault_s)
     marks = [before, *(end for end in ends if end >= fault_s), seen_s]

@@ -1,4 +1,4 @@
-"""The record of attempts: a JSON line for each, written as it ends, that outlives whoever writes it."""
+"""The attempt log: one JSON line per attempt, written when it ends so that it survives a controller crash."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from govcloud.errors import InputInvalid, of_system
 from govcloud.text import Text
 
 ATTEMPTS = "attempts.jsonl"
-"""The record in a run's folder."""
+"""The name of the attempt log in a run's directory."""
 OBJECTS = "objects.jsonl"
-"""The record of the object stores' clients, beside it."""
+"""The name of the separate attempt log of the object store clients."""
 
 
 class Record:
-    """Appends attempts to a file, from any thread; what a killed writer left torn is cut off first.
+    """A thread-safe writer of an attempt log. On opening, it removes any incomplete line that a killed writer left.
 
     Raises GovcloudError when the file cannot be opened.
     """
@@ -42,14 +42,14 @@ class Record:
         self.close()
 
     def append(self, attempt: Attempt) -> None:
-        """Write one line; what prevents it is raised by close."""
+        """Append one attempt. A write error is not raised here but by `close`."""
         line = json.dumps(asdict(attempt), ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
         with self._lock:
             if self._trouble is None:
                 self._write(line)
 
     def close(self) -> None:
-        """Bring everything to the disk. Raises GovcloudError when an attempt could not be written."""
+        """Sync and close the file. Raises GovcloudError if any attempt could not be written."""
         with self._lock:
             try:
                 os.fsync(self._file)
@@ -68,9 +68,9 @@ class Record:
 
 
 def read_record(path: Path) -> tuple[Attempt, ...]:
-    """Return the attempts in a record, in the order in which they ended; a torn last line is left out.
+    """Read an attempt log in the order in which the attempts ended, ignoring an incomplete last line.
 
-    Raises GovcloudError for a file that cannot be read, or a whole line that is no attempt.
+    Raises GovcloudError if the file is unreadable or a complete line is malformed.
     """
     try:
         text = _whole(path.read_bytes())
@@ -89,9 +89,10 @@ def _attempts(text: bytes, path: Path) -> Iterator[Attempt]:
             yield _attempt(json.loads(line))
         except (ValueError, TypeError, KeyError) as error:
             raise InputInvalid(
-                Text("this line is no attempt of a client", "该行不是客户端的一次尝试记录"),
+                Text("this line is not a valid client attempt", "该行不是有效的客户端尝试记录"),
+                code="attempt-log-corrupt",
                 where=f"{path}:{number}",
-                fix=Text("the record was changed: do not rely on it", "记录已被改动，不可作为依据"),
+                fix=Text("the attempt log was modified; do not use it as evidence", "记录已被改动，不可作为依据"),
             ) from error
 
 

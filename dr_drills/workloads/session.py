@@ -1,4 +1,4 @@
-"""A database session in which every wait ends at a deadline, and that tells what was refused from what is in doubt."""
+"""A PostgreSQL session with a deadline on every wait, which distinguishes refused statements from unknown outcomes."""
 
 from __future__ import annotations
 
@@ -25,26 +25,31 @@ WAITS = {PollingStatus.READING: select.POLLIN, PollingStatus.WRITING: select.POL
 
 
 class Refused(NoAnswer):
-    """The server said no while the session went on: what was asked is not done, and will not be."""
+    """The server rejected the statement and the session stayed open, so the statement certainly had no effect."""
+
+    code = "sql-statement-rejected"
 
 
 class Away(NoAnswer):
-    """The database itself says that it takes nobody now: so it does at whatever proxy leads to it."""
+    """PostgreSQL itself is not accepting connections (starting or stopping), so another proxy would not help."""
 
 
 @dataclass(frozen=True)
 class Reply:
-    """The first row as text, and what the server warned of: a commit whose wait for a copy was cancelled succeeds."""
+    """A statement's first row as text, and the server's warnings.
+
+    A commit whose wait for the synchronous standby was cancelled succeeds, with only a warning.
+    """
 
     row: tuple[str, ...]
     warnings: tuple[str, ...]
 
 
 class Session:
-    """One connection; libpq without psycopg's own waits, whose limits begin at two seconds."""
+    """One PostgreSQL connection. Uses libpq directly, because psycopg's timeouts cannot be less than two seconds."""
 
     def __init__(self, login: Login, keys: Keys, seconds: float, *, writes: bool) -> None:
-        """Connect within `seconds`. Raises NoAnswer, with nothing asked yet."""
+        """Connect within `seconds`. Raises NoAnswer, in which case no statement has been sent."""
         self.login = login
         self._warnings: list[str] = []
         with ExitStack() as stack:
@@ -57,9 +62,9 @@ class Session:
             self._held = stack.pop_all()
 
     def ask(self, statement: bytes, parameters: Sequence[bytes], seconds: float) -> Reply:
-        """Run one statement in a transaction of its own, and return when that is over.
+        """Run one statement in its own transaction, and return once that has ended.
 
-        Raises Refused when it is certain that nothing was done, else NoAnswer: then it may or may not be done.
+        Raises Refused if the statement certainly had no effect, or NoAnswer if its outcome is unknown.
         """
         self._warnings.clear()
         try:
@@ -73,9 +78,9 @@ class Session:
         return Reply(_row(results[0]), tuple(self._warnings))
 
     def cancel(self, seconds: float) -> None:
-        """Ask the server to give up what it still works on, for at most `seconds`.
+        """Ask the server to cancel the running statement, waiting at most `seconds`.
 
-        A commit that waits for a copy would otherwise keep its connection for as long as the copy is away.
+        Otherwise a commit that waits for an unreachable synchronous standby would hold its connection indefinitely.
         """
         if self._raw.transaction_status != TransactionStatus.ACTIVE:
             return
@@ -88,7 +93,7 @@ class Session:
         self._held.close()
 
     def _results(self, until_s: float) -> Iterator[PGresult]:
-        """Yield results until the server is ready for more: before that, even a good one is not yet committed."""
+        """Yield results until the server is ready for the next query; only then is a successful result committed."""
         while True:
             while (unsent := self._raw.flush()) or self._raw.is_busy():
                 _wait(self._raw.socket, select.POLLIN | (select.POLLOUT if unsent else 0), until_s)
@@ -115,7 +120,7 @@ def _connect(conninfo: str, until_s: float) -> PGconn:
 
 
 def _complete(poll: Callable[[], int], line: PGconn | PGcancelConn, until_s: float) -> None:
-    """Poll until a line is made. Raises NoAnswer."""
+    """Poll until the connection is established. Raises NoAnswer."""
     try:
         while (state := PollingStatus(poll())) in WAITS:
             _wait(line.socket, WAITS[state], until_s)
@@ -131,11 +136,11 @@ def _wait(line: int, events: int, until_s: float) -> None:
     poll.register(line, events)
     left_s = until_s - time.monotonic()
     if left_s <= 0 or not poll.poll(left_s * 1000):
-        raise NoAnswer(Text("no answer in time", "未在时限内应答"))
+        raise NoAnswer(Text("the database did not respond in time", "数据库未在时限内响应"), code="sql-session-timeout")
 
 
 def _failure(result: PGresult, *, lives: bool) -> NoAnswer:
-    """A session that ends may end after the commit: only an error in one that goes on proves that nothing was done."""
+    """Classify a failure. A session can die after committing, so only an ERROR in a live one proves a rollback."""
     said = " ".join(result.get_error_message().split())
     proven = lives and result.error_field(DiagnosticField.SEVERITY_NONLOCALIZED) == b"ERROR"
     return Refused(Text(said, said)) if proven else _no_answer(said)
@@ -143,7 +148,9 @@ def _failure(result: PGresult, *, lives: bool) -> NoAnswer:
 
 def _no_answer(said: str, kind: type[NoAnswer] = NoAnswer) -> NoAnswer:
     detail = " ".join(said.split())
-    return kind(Text(f"the database does not answer: {detail}", f"数据库没有应答：{detail}"))
+    return kind(
+        Text(f"the database connection failed: {detail}", f"数据库连接失败：{detail}"), code="sql-session-failed"
+    )
 
 
 def _row(result: PGresult) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""What the outside clients say while a drill waits: served all along, cut off, or back; pure but for the waiting."""
+"""Waits until the test clients see an outage, or until all of them are served again."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from dr_drills.drills.operations import Tried, Watching
 
 ACKNOWLEDGED = "acknowledged"
 SILENT_S = 1.0
-"""A client that had no acknowledgement for so long is cut off."""
+"""A client with no acknowledgement for this long is considered cut off."""
 LOOK_S = 0.2
 
 
@@ -19,13 +19,13 @@ def last_acknowledged(attempts: Sequence[Tried]) -> float | None:
 
 
 def cut_off(watching: Watching, now: float) -> tuple[str, ...]:
-    """Return the clients without an acknowledgement for SILENT_S."""
+    """Return the clients that have had no acknowledgement for CUT_OFF_AFTER_S."""
     ends = {name: last_acknowledged(watching.attempts(name)) for name in watching.rates()}
     return tuple(name for name, end in ends.items() if end is None or now - end > SILENT_S)
 
 
 def well_since(attempts: Sequence[Tried], now: float) -> float | None:
-    """Return the begin of the newest unbroken row of acknowledgements that lasts until now; None when there is none."""
+    """Return when the client's current streak of acknowledged attempts began; None if it is failing now."""
     began: float | None = None
     for attempt in reversed(attempts):
         if attempt.outcome != ACKNOWLEDGED or (began is None and now - attempt.ended_s > SILENT_S):
@@ -36,7 +36,7 @@ def well_since(attempts: Sequence[Tried], now: float) -> float | None:
 
 @dataclass(frozen=True)
 class Waiter:
-    """Waits for what clients say. Without `needs_clients`, a cloud that has no clients is not waited for."""
+    """Polls the test clients' results. If `needs_clients` is false, a cloud without clients counts as healthy."""
 
     watching: Watching
     seconds: Callable[[], float]
@@ -44,14 +44,14 @@ class Waiter:
     needs_clients: bool = True
 
     def for_trouble(self, limit_s: float) -> tuple[str, ...]:
-        """Return the clients that are cut off as soon as there is one; nobody after `limit_s`."""
+        """Wait until some client is cut off and return the names of all that are; empty after `limit_s`."""
         end = self.seconds() + limit_s
         while not (found := cut_off(self.watching, self.seconds())) and self.seconds() < end:
             self.sleep(LOOK_S)
         return found
 
     def for_all_well(self, hold_s: float, limit_s: float) -> bool:
-        """Return True once every client was served without a break for `hold_s` from now on; False after `limit_s`."""
+        """Wait until every client has been served continuously for `hold_s` from now. Return False after `limit_s`."""
         if not self.needs_clients and not self.watching.rates():
             return True
         began = self.seconds()

@@ -1,4 +1,4 @@
-"""Lets clients try all the time, at an even pace, and keeps what became of each attempt."""
+"""Runs the test clients continuously at a fixed rate and records the outcome of every attempt."""
 
 from __future__ import annotations
 
@@ -18,17 +18,18 @@ from dr_drills.workloads.record import Record, read_record
 __all__ = ["MOST_OPEN", "Rate", "Watch", "read_record"]
 
 MOST_OPEN = 12
-"""Attempts of one client at once: a few more than the turns that pass at 10 Hz while one hangs for its whole second, so
-that the pace, and with it the resolution, is kept when nothing answers; and a bound for what a stalled site must bear.
+"""The limit on one client's concurrent attempts, which caps the load on a stalled site.
+
+It is slightly more than 10 Hz times the 1 s timeout, so the rate and the resolution hold even when all attempts hang.
 """
 WINDOW_S = 3.0
 LEAVE_S = 3.0
-"""For attempts that are open at the end; a client limits its own."""
+"""How long to wait at shutdown for running attempts; each client also enforces its own timeout."""
 
 
 @dataclass(frozen=True)
 class Rate:
-    """How one client does: attempts ended per second lately, all counts, seconds that the last attempt took."""
+    """One client's live statistics: recent attempts per second, total counts, and the last attempt's latency."""
 
     hz: float
     acknowledged: int
@@ -38,7 +39,7 @@ class Rate:
 
 @dataclass
 class _Lane:
-    """One client's turns, its open attempts by marker (when each began), those that ended, how many well."""
+    """One client's state: its schedule position, running attempts (start time by marker), and finished attempts."""
 
     client: Client
     label: str
@@ -54,14 +55,14 @@ class _Lane:
 
 
 class Watch:
-    """Clients at work within a with block: `hz` attempts per second each, by absolute deadlines, from several threads.
+    """A context manager that runs each client at `hz` attempts per second, on a fixed schedule, in several threads.
 
-    An attempt that is slow delays only itself; a turn that comes while MOST_OPEN are open is left out. Each attempt is
-    in the record as soon as it ends. Leaving the block raises GovcloudError when one could not be written.
+    A slow attempt does not delay the next; a scheduled attempt is skipped if MAX_CONCURRENT_ATTEMPTS are running. Each
+    attempt is logged as soon as it ends. Leaving the block raises GovcloudError if one could not be written.
     """
 
     def __init__(self, clients: Iterable[Client], hz: float, record: Path) -> None:
-        # a marker is of this watch and client alone, so that one that resumes never gives the same again
+        # Markers get a random prefix per runner and client, so that a resumed run never reuses one.
         self._lanes = {client.name: _Lane(client, secrets.token_hex(5)) for client in clients}
         self._hz, self._path = hz, record
         self._lock, self._over = Lock(), Event()
@@ -85,7 +86,7 @@ class Watch:
             thread.join(max(0.0, until - time.monotonic()))
         for lane in self._lanes.values():
             for marker, began_s in self._still_open(lane).items():
-                self._end(lane, marker, self._doubt(lane, marker, began_s, "open when the watch ended"))
+                self._end(lane, marker, self._doubt(lane, marker, began_s, "still running when the measurement ended"))
             lane.client.close()
         self._record.close()
 
@@ -94,14 +95,14 @@ class Watch:
         return tuple(lane.client for lane in self._lanes.values())
 
     def rates(self) -> Mapping[str, Rate]:
-        """Return how each client does now, by its name."""
+        """Return each client's live statistics, by client name."""
         with self._lock:
             now_s = time.monotonic()
             since_s = max(self._began_s, now_s - WINDOW_S)
             return {name: lane.rate(since_s, now_s) for name, lane in self._lanes.items()}
 
     def attempts(self, name: str = "") -> tuple[Attempt, ...]:
-        """Return the attempts of one client, or of all, that ended in this watch."""
+        """Return the finished attempts of the named client, or of all clients."""
         with self._lock:
             lanes = [self._lanes[name]] if name else self._lanes.values()
             return tuple(attempt for lane in lanes for attempt in lane.ended)
@@ -126,7 +127,7 @@ class Watch:
     def _try(self, lane: _Lane, marker: str, began_s: float) -> Attempt:
         try:
             return lane.client.attempt(marker)
-        except Exception as error:  # noqa: BLE001 - one odd answer of the world must not end the watch
+        except Exception as error:  # noqa: BLE001 - one unexpected response must not stop the measurement
             return self._doubt(lane, marker, began_s, f"{type(error).__name__}: {error}")
 
     def _doubt(self, lane: _Lane, marker: str, began_s: float, detail: str) -> Attempt:
@@ -139,7 +140,7 @@ class Watch:
             return dict(lane.open)
 
     def _end(self, lane: _Lane, marker: str, attempt: Attempt) -> None:
-        """Keep an attempt once: one that was left open at the end of the watch is not heard of again."""
+        """Record an attempt exactly once; ignore a late result for one that was already recorded at shutdown."""
         with self._lock:
             if lane.open.pop(marker, None) is None:
                 return
