@@ -1,4 +1,4 @@
-"""Lets an etcd that ran out of space take writes again: compact, defragment each member, disarm."""
+"""Recovers an etcd cluster from a NOSPACE alarm: compacts it, defragments each member and disarms the alarm."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ DEFRAGMENT_S = 120.0
 
 
 def reclaim_all(cloud: Running) -> None:
-    """Reclaim the space of each store that has the alarm. A failure is told, and left for the proofs to find."""
+    """Reclaim space in each etcd cluster with a NOSPACE alarm. Failures are only logged; the smoke tests catch them."""
     told = cloud.read(read_etcd).of(read_etcd)
     for name, places in cloud.fleet.stores().items():
         members = {place.address: said for place in places if isinstance(said := told[place.host], EtcdReading)}
@@ -30,13 +30,17 @@ def reclaim_all(cloud: Running) -> None:
 
 
 def reclaim(web: Web, members: Sequence[str]) -> None:
-    """Raises OutsideFailed where a member does not answer, or present keys alone fill it."""
-    with suppress(NoAnswer):  # it is refused when that revision is compacted already
+    """Reclaim space in one cluster. Raises OutsideFailed if a member is unreachable or live keys exceed the quota."""
+    with suppress(NoAnswer):  # etcd rejects the request if this revision is already compacted
         call(web, members[0], "kv/compaction", {"revision": read_etcd(web, members[0]).revision, "physical": True})
     for member in members:
         call(web, member, "maintenance/defragment", {})
         if (quota := read_quota(web, member)) and read_etcd(web, member).size_bytes >= quota:
-            raise OutsideFailed(Text("it is still full: delete keys with etcdctl", "空间仍然不足：请用 etcdctl 删除键"))
+            what = Text(
+                "etcd is still full after defragmentation; delete keys with etcdctl",
+                "碎片整理后 etcd 空间仍然不足：请用 etcdctl 删除键",
+            )
+            raise OutsideFailed(what, code="etcd-still-full")
     for alarm in call(web, members[0], "maintenance/alarm", {"action": "GET"}).get("alarms", ()):
         if alarm.get("alarm") == "NOSPACE":
             call(web, members[0], "maintenance/alarm", {**alarm, "action": "DEACTIVATE"})

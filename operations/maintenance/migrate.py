@@ -1,7 +1,7 @@
-"""Copies an application's database to another database service, such as one of the next major version.
+"""Migrates an application's database to another PostgreSQL service, for example one with a newer major version.
 
-At most one of the two databases is open to the application at any time. Which one is the whole state of a migration,
-so a run that was killed is repeated or cancelled.
+At most one of the two databases accepts the application's connections at any time. That is the migration's only
+state, so an interrupted run can simply be repeated or cancelled.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from stacks.rollout.working import alone
 from topology.load import load_cloud
 
 ROOM_FACTOR = 3
-"""The data, their WAL, and its queue for the archive."""
+"""Free space needed, as a multiple of the data size: for the data, its WAL, and the WAL archive queue."""
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class Database:
 
 @dataclass(frozen=True)
 class Copied:
-    """`rows` are by table, each with the same checksum on both sides; `kept` names a database that was set aside."""
+    """The result of a verified copy. `rows` has the row count per table; `kept` names any replaced database."""
 
     rows: dict[str, int]
     seconds: float
@@ -56,23 +56,24 @@ class Copied:
 
 @contextmanager
 def open_databases(path: Path, app: str, to: str, note: Note) -> Iterator[tuple[Database, Database]]:
-    """Yield the database that the topology gives an application, and the one it is to get."""
+    """Yield the application's current database and the target database, holding the cloud's lock."""
     cloud = load_cloud(path)
     _one_of(app, list(cloud.of_kind("app")), "APP")
     present = used(cloud, app, "postgresql")
     if not (others := [name for name in cloud.of_kind("postgresql") if name != present]):
-        fix = Text("declare and deploy one first: docs/maintenance.md", "请先声明并部署：docs/maintenance.md")
-        raise WrongUsage(Text("the cloud has no other database", "该云没有其他数据库"), where="--to", fix=fix)
+        fix = Text("declare and deploy one first; see docs/maintenance.md", "请先声明并部署：docs/maintenance.md")
+        what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
+        raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)
     _one_of(to, others, "--to")
     with open_service(path, present, "", note) as old, open_service(path, to, "", note) as new:
         pair = _on_primary(old, sql(app)), _on_primary(new, sql(app))
-        # Ctrl-C ends a copy at once, so that a closed database is opened again without delay.
+        # Ctrl-C aborts the copy immediately, so that the closed database is reopened without delay.
         with alone(old.home, "govcloud migrate", note), asking():
             yield pair
 
 
 def rehearse(old: Database, new: Database) -> Copied:
-    """Copy one snapshot while the application goes on; the copy stays closed."""
+    """Copy a snapshot while the application keeps running. The target stays closed to the application."""
     _refuse_in_use(old, new)
     began = time.monotonic()
     new.do("drop_rehearsal")
@@ -80,7 +81,8 @@ def rehearse(old: Database, new: Database) -> Copied:
         assert holder.stdout
         if not (line := next((line for line in holder.stdout if line.startswith(b"{")), None)):
             why = holder.communicate()[1].decode(errors="replace").strip()
-            raise OutsideFailed(Text(f"it cannot be read: {why}", f"无法读取：{why}"), where=old.host)
+            what = Text(f"cannot take a snapshot of the source database: {why}", f"无法获取源数据库的快照：{why}")
+            raise OutsideFailed(what, code="migration-snapshot-failed", where=old.host)
         held = json.loads(line)
         order = held | {
             "action": "replace-database",
@@ -93,14 +95,14 @@ def rehearse(old: Database, new: Database) -> Copied:
         try:
             kept = transfer(dump, new.service.stream(new.host, "load", "load"), order, old.service.note)
         except GovcloudError as error:
-            error.fix = Text("remove the cause and repeat", "请排除原因后重试")
+            error.fix = Text("fix the cause and run the command again", "请排除原因后重试")
             raise
     rows = {name: table["rows"] for name, table in held["tables"].items()}
     return Copied(rows, round(time.monotonic() - began, 1), kept)
 
 
 def cut_over(old: Database, new: Database) -> Copied:
-    """Close the old database, copy it, open the new one. Where the copy fails, the old one is opened again."""
+    """Close the old database, copy it and open the new one. If the copy fails, reopen the old one."""
     _refuse_in_use(old, new)
     try:
         old.do("close")
@@ -114,7 +116,7 @@ def cut_over(old: Database, new: Database) -> Copied:
 
 
 def cancel(old: Database, new: Database) -> None:
-    """Open the old database again. Raises GateRefused where the new one has rows that it lacks."""
+    """Cancel a migration by reopening the old database. Raises GateRefused if the two databases' data differ."""
     if old.do("state") == "open":
         return
     if (state := new.do("state")) in {"open", "closed"}:
@@ -123,7 +125,11 @@ def cancel(old: Database, new: Database) -> None:
             if state == "open":
                 new.do("reopen")
             raise GateRefused(
-                Text("its rows differ from the old database's", "其数据与原数据库不一致"),
+                Text(
+                    "cannot cancel: the new database's data differs from the old one's",
+                    "无法取消：新数据库的数据与原数据库不一致",
+                ),
+                code="migration-data-diverged",
                 where=new.service.name,
                 fix=Text("finish the migration, then migrate back", "请先完成迁移，再反向迁移"),
             )
@@ -131,15 +137,22 @@ def cancel(old: Database, new: Database) -> None:
 
 
 def _refuse_changed(old: Database, new: Database) -> None:
-    """A superuser may have written meanwhile, or a failover may have lost the closing."""
+    """Raise GateRefused if the source changed during the copy: a superuser wrote, or a failover undid the closing."""
     if old.service.primary() != old.host or old.checksums() != new.checksums():
-        raise GateRefused(Text("it changed while it was copied", "复制期间数据发生了变化"), where=old.service.name)
+        what = Text(
+            "the source database changed during the copy; run the command again", "复制期间源数据库发生了变化；请重试"
+        )
+        raise GateRefused(what, code="migration-source-changed", where=old.service.name)
 
 
 def _refuse_in_use(old: Database, new: Database) -> None:
     if new.do("state") == "open":
         raise GateRefused(
-            Text(f"its database {new.name} is open, and is not overwritten", f"其数据库 {new.name} 已开放，不予覆盖"),
+            Text(
+                f"the target database {new.name} is open for use and will not be overwritten",
+                f"目标数据库 {new.name} 已开放使用，不予覆盖",
+            ),
+            code="migration-target-in-use",
             where=new.service.name,
             fix=Text(
                 f"after a cut-over, replace {old.service.name} in the application's `uses` and deploy, or --cancel",
@@ -150,8 +163,10 @@ def _refuse_in_use(old: Database, new: Database) -> None:
 
 def _on_primary(service: Service, name: str) -> Database:
     if (host := service.primary()) is None:
-        fix = Text("deploy it, and see `govcloud status`", "请先部署，并查看 `govcloud status`")
-        raise OutsideFailed(Text("no primary answers", "没有主库应答"), where=service.name, fix=fix)
+        fix = Text("deploy the service and check `govcloud status`", "请先部署，并查看 `govcloud status`")
+        raise OutsideFailed(
+            Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
+        )
     return Database(service, host, name)
 
 

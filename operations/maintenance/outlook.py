@@ -1,4 +1,4 @@
-"""What a deployment would do on hosts that run, for `plan`."""
+"""Predicts, for `govcloud plan`, how a deployment would affect running hosts: restarts, patches and reboots."""
 
 from __future__ import annotations
 
@@ -21,18 +21,20 @@ from playbooks.controller.selection import Options, select
 from topology.assess.touched import Pause, pause_of, paused
 
 REASONS = {
-    "settings": Text("configured; what has new settings restarts", "重新配置；设置有变的服务将重启"),
-    "secrets": Text("given new certificates; services reload or restart", "更换证书；服务将重载或重启"),
+    "settings": Text("reconfigured; services with changed settings restart", "重新配置；设置有变的服务将重启"),
+    "secrets": Text("certificates replaced; services reload or restart", "更换证书；服务将重载或重启"),
     "patch": Text("patched; services restart", "更新软件包；服务将重启"),
     "reboot": Text("patched and rebooted", "更新软件包并重启主机"),
-    "release": Text("of another release than declared: deploy --reimage", "与声明的系统版本不符：deploy --reimage"),
+    "release": Text(
+        "OS release differs from the topology: use deploy --reimage", "与声明的系统版本不符：deploy --reimage"
+    ),
 }
 REBOOTING = ("linux-image-", "dbus")
 
 
 @dataclass(frozen=True)
 class Effect:
-    """`rule` is a key of REASONS."""
+    """One kind of impact that a deployment has on hosts of a service. `rule` is a key of IMPACT_DESCRIPTIONS."""
 
     rule: str
     service: str

@@ -1,4 +1,4 @@
-"""Rebuilds service hosts from their declared image, one at a time; addresses and volumes stay."""
+"""Rebuilds hosts from their declared image, one at a time, keeping their addresses and volumes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _connection = cache(connect)
 
 
 def outdated(cloud: Running, chosen: Collection[str]) -> dict[str, str]:
-    """Return the id of the declared image for each host that has another. Raises what a silent site raises."""
+    """Return the declared image id of each host that runs another image or is in ERROR. Raises if a site is down."""
     opened, source = cloud.opened, cloud.source
     outputs = cache(outputs_of(opened.home, source if source.is_dir() else source.parent, os.environ, cloud.note))
     found = {}
@@ -49,7 +49,7 @@ def outdated(cloud: Running, chosen: Collection[str]) -> dict[str, str]:
 
 
 def other_release(register: Register, readings: Readings) -> tuple[str, ...]:
-    """Return the hosts that run another release than is declared: they cannot be configured before they are rebuilt."""
+    """Return the hosts whose OS release differs from the declared one. They must be reimaged before configuration."""
     return tuple(
         host
         for host, told in readings.of(read_host).items()
@@ -59,40 +59,46 @@ def other_release(register: Register, readings: Readings) -> tuple[str, ...]:
 
 
 def objections(register: Register, host: Host, told: object) -> Iterator[Text]:
-    """Yield why a host must keep its root disk; `told` is what its metrics say."""
+    """Yield the reasons why a host's root disk must not be erased. `reading` is the result of reading its metrics."""
     service = register.service(host)
     if hasattr(settings_of(service.kind), "DATA"):
         if not isinstance(told, HostReading):
-            yield Text("it does not answer, so it is not known where its data lie", "没有应答，无法确认数据所在位置")
+            yield Text(
+                "the host is unreachable, so the location of its data is unknown", "主机不可达，无法确认数据所在位置"
+            )
         elif told.on_root or not service.volume_gb:
             yield Text(
-                "its data lie on the root disk: set `volume_gb` and run `deploy --move-data` first",
+                "its data is on the root disk: set `volume_gb` and run `deploy --move-data` first",
                 "其数据在系统盘上：请先设置 `volume_gb` 并执行 `deploy --move-data`",
             )
         elif service.kind == "postgresql" and told.system.release != register.cloud.release_of(host.service):
             yield Text(
-                "another major version of PostgreSQL cannot read its data: see `govcloud migrate`",
+                "the new image's PostgreSQL major version cannot read this host's data: see `govcloud migrate`",
                 "PostgreSQL 的其他主版本无法读取其数据：见 `govcloud migrate`",
             )
     if service.kind == "etcd" and len(register.of(host.service)) < 3:
-        yield Text("its etcd has no majority without it", "缺少它时 etcd 不足多数")
+        yield Text("its etcd cluster would lose quorum without this host", "缺少该主机时 etcd 将失去多数派")
 
 
 def reimage(cloud: Running, chosen: Collection[str], terminal: Terminal, confirm: Callable[[Text], None]) -> Rollout:
-    """Raises GateRefused, before any host is touched, where data would be lost or the DR site serves."""
+    """Reimage outdated hosts. Raises GateRefused up front if data would be lost or a primary is at the DR site."""
     images, register, turns = outdated(cloud, chosen), cloud.opened.register, Turns(cloud)
     if not images:
         return Rollout([])
     told = cloud.read(read_host).of(read_host)
     for host in images:
         if why := next(objections(register, register.by_name[host], told[host]), None):
-            raise GateRefused(why, where=host, fix=Text("or leave it out with --limit", "或用 --limit 将其排除"))
+            fix = Text(
+                "to reimage the other hosts, exclude this one with --limit", "如需重建其他主机，请用 --limit 将其排除"
+            )
+            raise GateRefused(why, code="reimage-unsafe", where=host, fix=fix)
     for service in register.cloud.of_kind("postgresql"):
-        # The route to the DR site and the fences lie on root disks.
+        # Reimaging would erase the proxy routes to the DR site and the fences, which are stored on root disks.
         now = turns.look(service)
         if not now.primary or register.role(register.by_name[now.primary]) is SiteRole.DR:
             fix = Text("run `govcloud recover PATH` first", "请先执行 `govcloud recover PATH`")
-            raise GateRefused(Text("it has no primary in the city", "其主库不在本城"), where=service, fix=fix)
+            what = Text("the database has no primary at an active site", "该数据库在生产中心没有主库")
+            raise GateRefused(what, code="reimage-needs-active-primary", where=service, fix=fix)
     listed = ", ".join(images)
     confirm(Text(f"erase the root disks of {listed}, one at a time", f"逐台清空并重建系统盘：{listed}"))
     with alone(cloud.opened.home, "govcloud deploy", cloud.note) as (stop, share):
@@ -104,7 +110,7 @@ def _rebuild(
 ) -> dict[str, Any]:
     cloud = turns.cloud
     host = cloud.opened.register.by_name[name]
-    # Without a server in its entry, the next deployment waits for it as for a new one and configures it.
+    # Clear the recorded server id, so that the next deployment treats the host as new and configures it.
     cloud.configured.put([replace(cloud.configured.read()[name], server="", standing=Standing.ACTING)])
     _ask(cloud, host, lambda nova, id_: nova.rebuild_server(id_, images[name]))
     KnownHosts(cloud.opened.home.folder / KNOWN_HOSTS).forget(name)
@@ -112,7 +118,8 @@ def _rebuild(
     while (server := _ask(cloud, host, lambda nova, id_: nova.get_server(id_))).status != "ACTIVE":
         if server.status == "ERROR" or time.monotonic() > until:
             why = (server.fault or {}).get("message", server.status)
-            raise OutsideFailed(Text(f"Nova did not rebuild it: {why}", f"Nova 未能重建：{why}"), where=name)
+            what = Text(f"Nova failed to rebuild the server: {why}", f"Nova 未能重建该服务器：{why}")
+            raise OutsideFailed(what, code="server-rebuild-failed", where=name)
         time.sleep(PAUSE_S)
     for error in configure_held(cloud.source, Options((name,), yes=True), terminal, stop, share).messages:
         raise error

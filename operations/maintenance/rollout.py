@@ -1,4 +1,4 @@
-"""Changes hosts one at a time, each while its service is healthy, and stops at the first that does not come back."""
+"""Applies a change to hosts one at a time while their service is healthy; stops at the first host that fails."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from stacks.rollout.rolling import AGAIN
 
 @dataclass
 class Rollout:
-    """`done` says by host what was done; `waiting` are the hosts that are still to be changed."""
+    """The progress of a rolling change: `done` has the result per host, `waiting` the hosts not yet changed."""
 
     waiting: list[str]
     done: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -32,7 +32,10 @@ class Rollout:
 
 
 def roll(turns: Turns, hosts: Sequence[str], change: Callable[[str], dict[str, Any]], stop: Flag) -> Rollout:
-    """`change` returns once its host is back in step, or raises GovcloudError. Ctrl-C takes effect between hosts."""
+    """Call `change` for each host in a safe order. Ctrl-C takes effect between hosts.
+
+    `change` must return only once its host is back in sync, or raise GovcloudError.
+    """
     made, by_name = Rollout(list(hosts)), turns.cloud.opened.register.by_name
     try:
         while made.waiting:
@@ -51,4 +54,5 @@ def roll(turns: Turns, hosts: Sequence[str], change: Callable[[str], dict[str, A
 
 def refuse_stopped(stop: Flag) -> None:
     if stop.is_set():
-        raise Interrupted(Text("interrupted", "已中断"), fix=Text("repeat the command to go on", "重新执行即可继续"))
+        fix = Text("run the command again to continue", "重新执行即可继续")
+        raise Interrupted(Text("interrupted", "已中断"), code="interrupted", fix=fix)

@@ -1,4 +1,4 @@
-"""A deployed cloud as maintenance reaches it."""
+"""Access to a deployed cloud for maintenance: its inventory, credentials and health."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ LOOK_S, READ_S = 3.0, 10.0
 
 @dataclass
 class Running:
-    """Each part is opened when it is first needed; `keys` is None until hosts were configured."""
+    """A deployed cloud, with each part loaded on first use. `keys` is None until hosts have been configured."""
 
     source: Path
     note: Callable[[Text], None]
@@ -48,7 +48,7 @@ class Running:
 
     @cached_property
     def variables(self) -> dict[str, Any]:
-        """Those of the hosts that were ever configured: a new server runs nothing yet that could be waited for."""
+        """The Ansible variables of the hosts that have been configured. A new server runs no service to wait for."""
         known = self.configured.read()
         return {host: own for host, own in self.opened.inventory.variables.items() if host in known}
 

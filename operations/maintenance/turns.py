@@ -1,4 +1,4 @@
-"""Whose turn it is when the servers of a service restart one by one: copies first, the leader last."""
+"""Orders a rolling restart of a service's servers: replicas first, the leader last, each once the rest is healthy."""
 
 from __future__ import annotations
 
@@ -26,22 +26,26 @@ from operations.maintenance.running import LOOK_S, Running
 
 PAUSE_S = 1.0
 WELL_S = 120.0
-"""How long a service may take to be well before its first server stops: an earlier run may have been killed."""
+"""How long to wait for a service to be healthy before stopping its first server; a prior run may have been killed."""
 BACK_S = 600.0
-"""How long a server may take to boot and be in step: an emulated one needs minutes. Progress restarts both limits."""
+"""How long a server may take to boot and get in sync (minutes under emulation). Progress resets both timeouts."""
 NO_HURDLE = frozenset({"S06", "S09", "S10", "S16", "S17", "S51", "S52", "S55", "S63", "S64", "S73", "S74", "S91"})
-"""Rules on versions, archives, room and upkeep: they say nothing of who is in step, and a larger server may help."""
+"""Health rules that do not block a restart: those on versions, archiving, free space and maintenance.
+
+They do not show whether replicas are in sync, and the restart may be what fixes them (a resize, for example).
+"""
 SWITCH_S = 60.0
 HANDOVERS = 3
 HANDOVER_IDLE_S = 10.0
-"""How long a switchover that is under way may make no progress before it is requested again."""
+"""How long a running switchover may make no progress before it is requested again."""
 
 
 @dataclass(frozen=True)
 class Now:
-    """How a service is: what is not known to be well, and how much hangs on a server by its name.
+    """The state of a service that decides which server may restart next.
 
-    `heirs` tells of a primary whether another server can take over from it.
+    `problems` are the health findings that block a restart. `weight` is higher for servers that lead a cluster, which
+    restart later. `has_standby` is whether another server can take over from the primary.
     """
 
     wrong: tuple[Row, ...] = ()
@@ -51,7 +55,7 @@ class Now:
 
 
 def read(report: HealthReport, everyone: Fleet, service: str) -> Now:
-    """Return what a look at the cloud says of a service, and of the store that decides for it; pure."""
+    """Extract the state of a service, and of the etcd cluster it depends on, from a health report."""
     mine = [place for place in everyone.places if place.service == service]
     names = {service, *(str(p.own[key]) for p in mine for key in ("patroni_scope", "etcd_cluster") if key in p.own)}
     hosts = {place.host for place in mine} | {row["name"] for p in mine for row in p.own.get("patroni_etcd", ())}
@@ -69,19 +73,19 @@ def read(report: HealthReport, everyone: Fleet, service: str) -> Now:
 
 
 def choose(servers: Sequence[str], now: Now) -> str:
-    """Return who goes first: of those on which least hangs, the first."""
+    """Return the server to restart next: the first of those with the lowest weight."""
     return min(servers, key=lambda server: now.weight.get(server, 0))
 
 
 def ailing(servers: Sequence[str], now: Now) -> str:
-    """Return the server that is the only one not well, if it is one of these and nobody leans on it; else ""."""
+    """Return the only unhealthy server if it is one of `servers` and not a leader; otherwise ""."""
     hosts = {row.where for row in now.wrong if row.where and not now.weight.get(row.where)}
     return next(iter(hosts)) if len(hosts) == 1 and hosts <= set(servers) else ""
 
 
 @dataclass
 class Turns:
-    """Implements stacks.rollout.rolling.Turn on the running cloud of a topology."""
+    """Decides which server of a deployed cloud may stop next, switching the primary over first if needed."""
 
     cloud: Running
     sleep: Callable[[Flag, float], object] = Flag.wait
@@ -90,7 +94,7 @@ class Turns:
     _waited: str = ""
 
     def __call__(self, service: str, servers: Sequence[str], stop: Flag) -> str:
-        """Return who may stop now. Raises GateRefused or OutsideFailed when the service is not well in time."""
+        """Return the server that may stop now. Raises GateRefused or OutsideFailed if the service stays unhealthy."""
         if not self._runs(service):
             return servers[0] if servers else ""
         with self._watch_progress(service) as progress:
@@ -123,7 +127,7 @@ class Turns:
 
     @contextmanager
     def _watch_progress(self, service: str) -> Iterator[ProgressWatch]:
-        """Watch the servers of a database: replay, crash recovery and rewind take as long as the data requires."""
+        """Track a database's servers for progress: replay, crash recovery and rewind times depend on the data size."""
         places = [place for place in self.cloud.fleet.running("patroni_scope") if place.service == service]
         if not places or self.cloud.keys is None:
             yield ProgressWatch()
@@ -132,7 +136,7 @@ class Turns:
             yield watch_servers(self.cloud.keys, hosts, places, places, self.cloud.note)
 
     def _await_handover(self, service: str, primary: str, stop: Flag, progress: ProgressWatch) -> None:
-        """Wait for a switchover that outlasts Patroni's answer: the primary first writes a checkpoint."""
+        """Wait for a switchover that outlasts Patroni's response, because the primary first writes a checkpoint."""
         until = time.monotonic() + HANDOVER_IDLE_S
         while not stop.is_set() and time.monotonic() < until and self.look(service).primary == primary:
             if progress.has_advanced():
@@ -140,10 +144,10 @@ class Turns:
             self.sleep(stop, PAUSE_S)
 
     def _tell(self, service: str, now: Now) -> None:
-        """Say once of each server that it is waited for."""
+        """Print a waiting message, once per server."""
         if (where := now.wrong[0].where or service) != self._waited:
             self._waited = where
-            self.cloud.note(Text(f"{service}: waiting until {where} is in step", f"{service}：等待 {where} 恢复同步"))
+            self.cloud.note(Text(f"{service}: waiting until {where} is in sync", f"{service}：等待 {where} 恢复同步"))
 
     def _unwell(self, service: str, now: Now) -> GateRefused | OutsideFailed:
         first = now.wrong[0]
@@ -151,21 +155,23 @@ class Turns:
         if service in self._begun:
             return OutsideFailed(
                 Text(
-                    f"{where} is not back in step after {self.back_s:.0f} s without progress: {first.message.en}",
+                    f"{where} is still not in sync after {self.back_s:.0f} s without progress: {first.message.en}",
                     f"{where} 已 {self.back_s:.0f} 秒没有进展，仍未恢复同步：{first.message.zh}",
                 ),
+                code="restart-resync-timeout",
                 where=service,
             )
         return GateRefused(
             Text(
-                f"{service} is not well, so none of its servers is stopped: {where}: {first.message.en}",
+                f"{service} is unhealthy, so none of its servers will be stopped: {where}: {first.message.en}",
                 f"{service} 状态异常，不停止其任何服务器：{where}：{first.message.zh}",
             ),
+            code="restart-service-unhealthy",
             where=service,
         )
 
     def _hand_over(self, service: str, primary: str) -> bool:
-        """Let Patroni choose among the copies that have every acknowledged write; return whether it confirmed that."""
+        """Ask Patroni to switch over to a standby that has every acknowledged write; return whether it confirmed."""
         self.cloud.note(
             Text(f"{service}: switchover, {primary} restarts last", f"{service}：主备切换，{primary} 最后重启")
         )
@@ -180,7 +186,7 @@ class Turns:
         return True
 
     def _runs(self, service: str) -> bool:
-        """Return whether any host of a service was ever configured: before that nothing runs that could suffer."""
+        """Return whether any host of a service has been configured; until then, a restart cannot disrupt it."""
         return self.cloud.keys is not None and any(place.service == service for place in self.cloud.fleet.places)
 
     def look(self, service: str) -> Now:
@@ -188,12 +194,15 @@ class Turns:
 
 
 def _stuck(primary: str) -> OutsideFailed:
-    what = Text(f"{primary} still leads after {HANDOVERS} switchovers", f"{HANDOVERS} 次切换后 {primary} 仍为主库")
-    return OutsideFailed(what, where=primary)
+    what = Text(
+        f"{primary} is still the primary after {HANDOVERS} switchover attempts",
+        f"{HANDOVERS} 次切换后 {primary} 仍为主库",
+    )
+    return OutsideFailed(what, code="restart-switchover-failed", where=primary)
 
 
 def hand_over_removed(cloud: Running) -> None:
-    """Switch over from each primary that is no longer declared, before its server is deleted."""
+    """Switch over from any primary that was removed from the topology, before its server is deleted."""
     if cloud.keys is None:
         return
     web, removed = Web(cloud.keys, LOOK_S), cloud.configured.read().keys() - cloud.variables.keys()
@@ -206,7 +215,12 @@ def hand_over_removed(cloud: Running) -> None:
             leader = next((one["name"] for one in members if one["role"] == "leader"), "")
             heirs = sorted((one["role"] != "sync_standby", one["name"]) for one in members if one["name"] in declared)
             if leader and leader not in declared and heirs:
-                cloud.note(Text(f"{scope}: switchover, {leader} is removed", f"{scope}：主备切换，{leader} 将被移除"))
+                cloud.note(
+                    Text(
+                        f"{scope}: switching over because {leader} will be removed",
+                        f"{scope}：主备切换，{leader} 将被移除",
+                    )
+                )
                 tools = Tools.of(cloud.fleet, places[0].service, cloud.keys)
                 act(tools, places[0], "POST", "/switchover", {"leader": leader, "candidate": heirs[0][1]}, SWITCH_S)
         except NoAnswer as silent:

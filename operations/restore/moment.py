@@ -1,4 +1,4 @@
-"""Reads the point in time of a restore; its time zone is never guessed."""
+"""Parses the target time of a point-in-time recovery (PITR). The time zone must be explicit."""
 
 from __future__ import annotations
 
@@ -16,18 +16,24 @@ FORMS = "'2026-03-01 14:05:00+08:00', '2026-03-01 14:05 Asia/Shanghai', '10m ago
 
 
 def moment_of(text: str, now: datetime) -> datetime:
-    """Return a past time in UTC. Raises WrongUsage for one that is malformed, ambiguous or in the future."""
+    """Parse --at and return it in UTC. Raises WrongUsage if it is malformed, ambiguous or in the future."""
     try:
         found = _parsed(text.strip(), now)
         utc = found.astimezone(UTC)
     except (ValueError, KeyError, OverflowError, OSError):
-        raise _wrong(text, Text("this is not a time with a known time zone", "不是带有效时区的时间")) from None
+        raise _wrong(text, Text("not a valid time with a known time zone", "不是带有效时区的时间")) from None
     if found.tzinfo is None:
         raise _wrong(text, Text("the time zone is missing", "缺少时区"))
     if found.utcoffset() != found.replace(fold=1).utcoffset():
-        raise _wrong(text, Text("the clocks changed at that time: give the offset", "该时刻正值时制切换：请写明时差"))
+        what = Text(
+            "this time is ambiguous because of a daylight saving change: give a UTC offset",
+            "该时刻正值夏令时切换：请写明时差",
+        )
+        raise _wrong(text, what)
     if utc > now:
-        raise _wrong(text, Text(f"this is in the future: it is {shown(now)}", f"该时刻尚未到来：现在是 {shown(now)}"))
+        raise _wrong(
+            text, Text(f"this time is in the future; it is now {shown(now)}", f"该时刻尚未到来：现在是 {shown(now)}")
+        )
     return utc
 
 
@@ -47,4 +53,6 @@ def _parsed(text: str, now: datetime) -> datetime:
 
 
 def _wrong(text: str, what: Text) -> WrongUsage:
-    return WrongUsage(what, where=f"--at {text}", fix=Text(f"for example {FORMS}", f"例如 {FORMS}"))
+    return WrongUsage(
+        what, code="restore-time-invalid", where=f"--at {text}", fix=Text(f"for example {FORMS}", f"例如 {FORMS}")
+    )

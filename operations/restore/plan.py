@@ -1,4 +1,4 @@
-"""Chooses the backup, compares restored tables with live ones, and says what putting them back would change; pure."""
+"""Plans a restore: chooses the backup, compares restored and live tables, and lists what --put-back would change."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 
 Tables = Mapping[str, Mapping[str, Any]]
-"""Rows, checksum, columns and bytes by qualified table name."""
+"""Each table's row count, checksum, columns and size, by qualified table name."""
 Survey = Mapping[str, Tables]
-"""Tables by database."""
+"""Table statistics by database name."""
 MAINTENANCE = "postgres"
 """Patroni is connected to this database, so it is never replaced as a whole."""
 REHEARSAL_ROOM = 256 << 20
-"""Bytes of data and WAL up to which a rehearsal loads a whole database on the primary."""
+"""A rehearsal loads a database in full only if its data and WAL need at most this many bytes."""
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class Backup:
 
 @dataclass(frozen=True)
 class Head:
-    """The primary's last complete WAL segment, and where it left each earlier timeline."""
+    """The end of a WAL history: the last complete segment, and the LSN at which each earlier timeline was left."""
 
     segment: str
     forks: Mapping[str, str]
@@ -52,7 +52,10 @@ class Head:
 
 @dataclass(frozen=True)
 class Comparison:
-    """`state` is same, differs, missing (live), new (since then) or unknown (no primary answers)."""
+    """How a restored table compares with the live one.
+
+    `state` is same, differs, missing (from the live database), new (created since) or unknown (no primary reachable).
+    """
 
     database: str
     table: str
@@ -63,7 +66,7 @@ class Comparison:
 
 @dataclass(frozen=True)
 class Change:
-    """One transaction on the primary; `room` is the disk that it needs for data and WAL, in bytes."""
+    """One change to the live data, made in one transaction. `room` is the disk space in bytes for data and WAL."""
 
     action: str
     database: str
@@ -73,26 +76,31 @@ class Change:
 
 
 def backup_before(backups: Iterable[Backup], at: datetime, head: Head | None) -> Backup | None:
-    """Return the last backup before a time, but none from a timeline's abandoned end."""
+    """Return the newest backup that ended before `at`, skipping any on an abandoned timeline branch."""
     fit = (one for one in backups if one.ended + 1 <= at.timestamp() and (head is None or head.descends_from(one)))
     return max(fit, key=lambda one: one.ended, default=None)
 
 
 def selected(restored: Survey, database: str, table: str) -> Survey:
-    """Return what was asked for. Raises InputInvalid when it did not exist, or a table is in several databases."""
+    """Return the requested databases and tables. Raises InputInvalid if none existed or the table is ambiguous."""
     found = {name: tables for name, tables in restored.items() if tables or not table}
     if not found:
         raise InputInvalid(
-            Text("it did not exist at that time", "该对象在所选时刻不存在"),
+            Text("this table or database did not exist at that time", "该对象在所选时刻不存在"),
+            code="restore-object-not-found",
             where=" ".join(filter(None, (database, table))),
             fix=Text(
-                "try another --at; without --table and --database all tables of that time are listed",
+                "try another --at, or omit --table and --database to list all tables that existed then",
                 "请尝试其他 --at；去掉 --table 与 --database 可列出当时的所有表",
             ),
         )
     if table and len(found) > 1:
-        what = Text(f"several databases have it: {', '.join(found)}", f"多个数据库中都有该表：{'、'.join(found)}")
-        raise InputInvalid(what, where=table, fix=Text("add --database", "请加上 --database"))
+        what = Text(
+            f"this table exists in several databases: {', '.join(found)}", f"多个数据库中都有该表：{'、'.join(found)}"
+        )
+        raise InputInvalid(
+            what, code="restore-table-ambiguous", where=table, fix=Text("add --database", "请加上 --database")
+        )
     return found
 
 
@@ -108,7 +116,7 @@ def compared(restored: Survey, live: Survey | None) -> list[Comparison]:
 
 
 def changes(restored: Survey, live: Survey, table: str) -> list[Change]:
-    """Return what makes the live data equal to the restored. Raises GateRefused where a table cannot take its rows."""
+    """Return the changes that make the live data match the restored data. Raises GateRefused if a schema differs."""
     found = []
     for database, then in restored.items():
         now = live.get(database)
@@ -130,7 +138,7 @@ def plan_rehearsal_load(database: str, tables: Tables) -> Change:
 
 
 def digest(service: str, at: datetime, wanted: Sequence[Change]) -> str:
-    """Return what a second person signs. Live rows are not part of it: they change, and all of them are kept."""
+    """Return the plan digest that an approver signs. It omits live rows, which keep changing and are all preserved."""
     rows = [(one.action, one.database, {name: own["checksum"] for name, own in one.tables.items()}) for one in wanted]
     return sha256(json.dumps(["restore", service, at.isoformat(), rows], sort_keys=True).encode()).hexdigest()
 
@@ -141,9 +149,10 @@ def _of_table(database: str, table: str, then: Tables, now: Tables | None) -> Ch
     if now is None or _columns(then) != _columns(now):
         raise GateRefused(
             Text(
-                "its columns or partitions have changed since, or its database is gone",
+                "the table's columns or partitions have changed since then, or its database no longer exists",
                 "其列或分区此后已有变化，或其数据库已不存在",
             ),
+            code="restore-schema-changed",
             where=table,
             fix=Text(
                 f"restore a single partition, or --database {database} without --table, or query the copy with --keep",

@@ -1,4 +1,4 @@
-"""Shows the progress of long work on a host, which ends by itself when it stalls."""
+"""Prints progress lines for long-running work on a host. The host-side program handles its own stall timeout."""
 
 from __future__ import annotations
 

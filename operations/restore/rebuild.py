@@ -1,7 +1,7 @@
-"""Rebuilds a database service from its backups when no copy of it is left.
+"""Rebuilds a database service from its backups after its primary and all replicas are lost.
 
-The backup is restored beside the data of one city host before anything is stopped. Old data are kept. A run that was
-cut short is repeated: once the new primary runs, only the other copies are left to start.
+The backup is restored next to the existing data on one active-site host before anything is stopped, and old data is
+kept. An interrupted run can be repeated: if the new primary is already running, only the replicas are started.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ COMMAND = "govcloud restore --rebuild"
 
 @dataclass(frozen=True)
 class Source:
-    """What is restored: `archived` is when the archive's last segment arrived, `system` the cluster's identifier."""
+    """The backup and WAL to restore. `archived` is when the last segment arrived; `system` is the system identifier."""
 
     repository: str
     backup: Backup
@@ -54,7 +54,7 @@ class Source:
 
     @property
     def digest(self) -> str:
-        """What a second person signs; it changes as soon as the cluster archives again."""
+        """The plan digest that an approver signs. It changes as soon as the cluster archives more WAL."""
         named = ["rebuild", self.backup.stanza, self.backup.label, self.head.segment, self.at and self.at.isoformat()]
         return sha256(json.dumps(named).encode()).hexdigest()
 
@@ -66,7 +66,10 @@ def rebuild(
     show: Callable[[Report], None],
     confirm: Callable[[], None],
 ) -> Report:
-    """Without `at`, to the end of the archive. `show` gets the plan; `confirm` raises unless it is to be done."""
+    """Rebuild the cluster as of `at`, or up to the end of the WAL archive if `at` is None.
+
+    `show` is called with the plan; `confirm` must raise to cancel it.
+    """
     with reported(service, "rebuild") as report:
         source, hosts = _source(service, at), _look(service)
         first, *others = _hosts(service)
@@ -75,7 +78,10 @@ def rebuild(
             _require_space(source, {host: hosts[host] for host in empty})
             names = ", ".join(empty)
             service.note(
-                Text(f"{first} runs; only {names} will be copied from it", f"{first} 正在运行；仅复制 {names}")
+                Text(
+                    f"{first} is already running; only {names} will be cloned from it",
+                    f"{first} 正在运行；仅复制 {names}",
+                )
             )
             confirm()
             others = empty
@@ -89,7 +95,7 @@ def rebuild(
             report.plan_sha256, report.changes = source.digest, [change]
             show(report)
             if may_lose:
-                # An approval may be used again after a failure: once the cluster runs, the plan is another.
+                # Allow reusing an approval after a failure. Once the cluster runs again, the plan digest changes.
                 report.approved(second_person(service, source.digest, approval, "", set()))
             confirm()
             _restore_primary(service, source, report)
@@ -105,7 +111,11 @@ def _restore_primary(service: Service, source: Source, report: Report) -> None:
     with alone(service.home, COMMAND, service.note, needed=False), only_drill(drills_folder(service.home), COMMAND):
         unsigned = _has_data(service, source, _look(service)) and not change["second_person"]
         if unsigned or _source(service, source.at).digest != source.digest:
-            raise GateRefused(Text("the cluster has changed: repeat this", "集群已有变化：请重试"))
+            what = Text(
+                "the cluster changed after the rebuild was planned; run the command again",
+                "制定重建计划后集群已有变化；请重试",
+            )
+            raise GateRefused(what, code="rebuild-plan-stale")
         change["state"] = "unknown"
         report.save()
         _replace(service, source, change["kept"])
@@ -114,18 +124,24 @@ def _restore_primary(service: Service, source: Source, report: Report) -> None:
 
 
 def _source(service: Service, at: datetime | None) -> Source:
-    """Return the repository whose archive goes furthest. Raises OutsideFailed, InputInvalid."""
+    """Choose the repository with the newest WAL, and a backup in it. Raises OutsideFailed or InputInvalid."""
     asked = {host: partial(service.call, host, "scratch", "newest", *own) for host, own in service.stanzas.items()}
     ends = {}
     for host, said in ask(asked, ASK_SECONDS).items():
         if isinstance(said, Unknown):
-            fix = Text("bring it back, or do without it: --from the other", "请恢复该备份库，或用 --from 指定另一个")
-            what = Text(f"it may have newer WAL: {said.reason.en}", f"其中可能有更新的 WAL：{said.reason.zh}")
-            raise OutsideFailed(what, where=host, fix=fix)
+            fix = Text(
+                "bring this repository back, or choose another with --from", "请恢复该备份库，或用 --from 指定另一个"
+            )
+            what = Text(
+                f"cannot read this backup repository, which may have newer WAL: {said.reason.en}",
+                f"无法读取该备份库，其中可能有更新的 WAL：{said.reason.zh}",
+            )
+            raise OutsideFailed(what, code="rebuild-repository-unreachable", where=host, fix=fix)
         if said:
             ends[host] = said
     if not ends:
-        raise OutsideFailed(Text("no repository has a backup of it", "没有备份库存有其备份"), where=service.name)
+        what = Text("no repository has a backup of this database", "没有备份库存有该数据库的备份")
+        raise OutsideFailed(what, code="rebuild-backup-missing", where=service.name)
     backups = service.backups()
     host = max(ends, key=lambda one: (bool(backups[one]), ends[one]["segment"]))
     end, head = ends[host], Head(ends[host]["segment"], ends[host]["forks"])
@@ -134,15 +150,19 @@ def _source(service: Service, at: datetime | None) -> Source:
 
 
 def _look(service: Service) -> dict[str, Any]:
-    """Return what each host has and runs. Raises GateRefused unless all answer."""
+    """Return each host's data and PostgreSQL status. Raises GateRefused if any host is unreachable."""
     return _everywhere(_hosts(service), lambda host: _call(service, host, "look"), GateRefused)
 
 
 def _has_data(service: Service, source: Source, told: Mapping[str, Any]) -> bool:
-    """Tell whether any host has data. Raises GateRefused when one runs a copy of what was backed up."""
+    """Return whether any host has data. Raises GateRefused if a member of the backed-up cluster is still running."""
     if running := [host for host, said in told.items() if said["running"] == source.system]:
         raise GateRefused(
-            Text("a copy of the database still runs, and may be newer", "该数据库仍有副本在运行，其数据可能更新"),
+            Text(
+                "a member of the cluster is still running and may have newer data",
+                "该数据库仍有节点在运行，其数据可能更新",
+            ),
+            code="rebuild-member-running",
             where=", ".join(running),
             fix=Text(
                 f"govcloud recover {service.path}, or --at TIME --put-back; if it is damaged: systemctl stop patroni",
@@ -163,9 +183,10 @@ def _require_space(source: Source, replicas: Mapping[str, Any]) -> None:
         least = min(short.values())
         raise GateRefused(
             Text(
-                f"a new replica needs {need >> 20} MB beside the old data, and only {least} MB are free",
+                f"a new replica needs {need >> 20} MB in addition to the old data, but only {least} MB are free",
                 f"新副本需在旧数据之外占用 {need >> 20} MB，而剩余空间只有 {least} MB",
             ),
+            code="rebuild-space-insufficient",
             where=", ".join(short),
             fix=Text(
                 "raise volume_gb and deploy, or move the old data off the volume",
@@ -175,7 +196,7 @@ def _require_space(source: Source, replicas: Mapping[str, Any]) -> None:
 
 
 def _unpack(service: Service, host: str, source: Source) -> str:
-    """Restore beside a host's data; return the time of the last transaction."""
+    """Restore the backup next to a host's existing data; return the time of the last replayed transaction."""
     order = asdict(source.backup) | {
         "repository": source.repository,
         "stanzas": sorted(service.stanzas[source.repository], key=lambda name: name != source.backup.stanza),
@@ -190,10 +211,10 @@ def _unpack(service: Service, host: str, source: Source) -> str:
 
 
 def _replace(service: Service, source: Source, kept: list[str]) -> None:
-    """Stop every copy, set its data aside, and start the restored one as primary."""
+    """Stop every member, move its data aside, and start the restored data as the primary."""
     hosts, variables = _hosts(service), service.inventory.inventory.variables
     run, stamp = service.hosts.run, f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
-    service.note(Text("stopping all copies; their data are kept", "正在停止所有副本；其数据将保留"))
+    service.note(Text("stopping all cluster members; their data is kept", "正在停止所有节点；其数据将保留"))
     _everywhere(hosts, lambda host: run(host, ("sh", "-c", STOP), STOP_SECONDS))
     for host in hosts:
         kept += (f"{host}:{folder}" for folder in _call(service, host, "set_aside", stamp))
@@ -203,7 +224,7 @@ def _replace(service: Service, source: Source, kept: list[str]) -> None:
     _call(service, hosts[0], "install")
     service.note(Text(f"{hosts[0]}: starting as primary", f"{hosts[0]}：正在启动为主库"))
     for proxy, own in variables.items():
-        # One word routes all databases of a proxy, and the DR site may lead the others.
+        # A proxy has one route setting for all its databases, and the others may have their primary at the DR site.
         if {row["service"] for row in own.get("haproxy_clusters", ())} == {service.name}:
             run(proxy, ("sh", "-c", WRITE[Side.CITY]), ASK_SECONDS)
     run(hosts[0], ("sh", "-c", START), STOP_SECONDS)
@@ -211,7 +232,7 @@ def _replace(service: Service, source: Source, kept: list[str]) -> None:
 
 
 def _await_copies(service: Service, hosts: list[str]) -> None:
-    """Wait for the replicas for as long as any of them advances: one may have to wait for another."""
+    """Wait for the replicas as long as any of them makes progress, since one may be waiting for another."""
     began = advanced = time.monotonic()
     before: dict[str, str] = {}
     shown = -1.0
@@ -221,11 +242,14 @@ def _await_copies(service: Service, hosts: list[str]) -> None:
             before, advanced = progress, now
         if now - advanced > STALL_SECONDS:
             what = Text(
-                f"the primary serves, but this replica has made no progress for {STALL_SECONDS} s",
+                f"the primary is serving, but this replica has made no progress for {STALL_SECONDS} s",
                 f"主库已提供服务，但此副本已有 {STALL_SECONDS} 秒没有进展",
             )
             raise OutsideFailed(
-                what, where=", ".join(hosts), fix=Text("journalctl -u patroni", "journalctl -u patroni")
+                what,
+                code="rebuild-replica-stalled",
+                where=", ".join(hosts),
+                fix=Text("check `journalctl -u patroni` on it", "请在该主机查看 `journalctl -u patroni`"),
             )
         if shown != (shown := (now - began) // PROGRESS_SECONDS):
             for host in hosts:
@@ -241,7 +265,7 @@ def _read_replica_progress(service: Service, host: str) -> str:
 
 
 def _hosts(service: Service) -> list[str]:
-    """Return the service's hosts, the city's first."""
+    """Return the service's hosts, those at the active sites first."""
     names = (host.name for host in service.inventory.register.of(service.name))
     return sorted(names, key=lambda name: bool(service.inventory.inventory.variables[name]["patroni_standby_of"]))
 
@@ -253,13 +277,13 @@ def _call(service: Service, host: str, *words: str, seconds: float = ASK_SECONDS
 def _everywhere(
     hosts: Iterable[str], do: Callable[[str], Any], failure: type[GateRefused | OutsideFailed] = OutsideFailed
 ) -> dict[str, Any]:
-    """Return what each host answers, all asked at once."""
+    """Call `do` for all hosts in parallel and return the results. Raises `failure` if any call fails."""
     told = ask({host: partial(do, host) for host in hosts}, STOP_SECONDS + 1)
     for host, said in told.items():
         if isinstance(said, Unknown):
             fix = Text(
-                "every host of the database is needed, or an old copy could return: start it, or deploy it anew",
+                "every database host is needed, or an old member could return: start or redeploy this host",
                 "需要该数据库的每台主机，否则旧副本可能恢复运行：请启动或重新部署该主机",
             )
-            raise failure(said.reason, where=host, fix=fix)
+            raise failure(said.reason, code="rebuild-host-unavailable", where=host, fix=fix)
     return told

@@ -1,4 +1,4 @@
-"""The journal and report that each restore and rehearsal leaves in the cloud's folder, however it ends."""
+"""Writes the journal and report of each restore and rehearsal to the state directory, whatever its outcome."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from stacks.store.sharing import look, shared
 
 @dataclass
 class Copy:
-    """One restored copy and how it compares; `loaded` is what a rehearsal loaded from it, "database" or "sample"."""
+    """One restored copy and its table comparison. `loaded` is a rehearsal's trial load: "database" or "sample"."""
 
     repository: str
     backup: str
@@ -43,7 +43,7 @@ class Copy:
 
 @dataclass
 class Report:
-    """What a run has done so far; `exit_code` stays "outcome unknown" in the journal of one that was killed."""
+    """The progress of a restore run. If the run is killed, its journal keeps the exit code for "outcome unknown"."""
 
     journal: Journal
     exit_code: int = OutcomeUnknown.exit_code
@@ -82,11 +82,11 @@ class Report:
         self.errors.append({lang: error.say(lang) for lang in ("en", "zh")})
 
     def used_approvals(self) -> set[str]:
-        """Return the signed statements with which earlier runs changed something, or may have."""
+        """Return the approval statements already used by earlier runs that changed data, or may have."""
         folder = self.journal.folder.parent
         journals = folder.glob(f"{self.service}-restore-*/{JOURNAL}")
         earlier = [state_of(sound_events(file.read_bytes())) for file in journals]
-        # Versions that kept no journal of a restore left one file for each.
+        # Older versions wrote one JSON file per restore instead of a journal.
         earlier += (json.loads(file.read_bytes()) for file in (folder / self.service).glob("*-restore.json"))
         return {
             one["approval"]["statement"]
@@ -101,9 +101,9 @@ class Report:
 
 @contextmanager
 def reported(service: Service, kind: str) -> Iterator[Report]:
-    """Yield the report of a run; an error ends the block and is recorded in it.
+    """Start a run's journal and yield its report. An error in the block is recorded in the report, not raised.
 
-    The lock is that of this service's restores alone: a long restore must not hold up a failover.
+    Only this service's restore lock is held, so that a long restore cannot block a failover.
     """
     home, began = service.home, time.monotonic()
     look(home, service.note)
@@ -121,13 +121,14 @@ def reported(service: Service, kind: str) -> Iterator[Report]:
         except GovcloudError as error:
             report.fail(error)
         except KeyboardInterrupt:
-            report.fail(Interrupted(Text("interrupted; the command can be repeated", "已中断；可重新执行该命令")))
+            what = Text("interrupted; it is safe to run the command again", "已中断；可重新执行该命令")
+            report.fail(Interrupted(what, code="interrupted"))
         report.exit_code = report.exit_code if report.errors else 0
         report.seconds = round(time.monotonic() - began, 1)
         with interruptions(0):
             report.save(EventKind.RUN_ENDED)
             write_report(journal.folder, journal.settle())
-    # If another command holds the store, the report is shared by a later one.
+    # Upload the report to the state backend. If another command holds the lock, a later command uploads it.
     with (
         suppress(GateRefused),
         hold(home.lock, "restore"),

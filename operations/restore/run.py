@@ -1,4 +1,4 @@
-"""Restores into a scratch copy, compares, and puts back; or rehearses that at every repository."""
+"""Point-in-time restore into a scratch copy, with comparison and optional --put-back; also restore rehearsals."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ CHECKSUMMING = Text("computing checksums, read so far:", "正在计算校验和�
 
 @dataclass(frozen=True)
 class Request:
-    """Without `database` and `table`, the whole cluster."""
+    """What to restore, and as of when. If `database` and `table` are empty, the whole cluster is restored."""
 
     at: datetime
     database: str = ""
@@ -51,7 +51,10 @@ class Request:
 
 
 def restore(service: Service, request: Request, show: Callable[[Report], None], confirm: Callable[[], None]) -> Report:
-    """`show` gets the comparison and the planned changes; `confirm` raises unless they are to be made."""
+    """Restore into a scratch copy, compare it with the live data, and put it back if requested.
+
+    `show` is called with the comparison and the planned changes; `confirm` must raise to cancel them.
+    """
     with reported(service, "restore") as report, ExitStack() as stack:
         began, primary = time.monotonic(), service.primary()
         if primary is None and request.put_back:
@@ -80,7 +83,7 @@ def restore(service: Service, request: Request, show: Callable[[Report], None], 
 
 
 def rehearse(service: Service) -> Report:
-    """Restore each database from each repository to a marked time; every table must be as it was then."""
+    """Checksum each database now, restore it to that moment from every repository, and verify the checksums."""
     with reported(service, "rehearsal") as report:
         if (primary := service.primary()) is None:
             raise _no_primary(service)
@@ -104,10 +107,13 @@ def rehearse(service: Service) -> Report:
                 except (OutsideFailed, InputInvalid) as error:
                     report.fail(error)
         if wrong := [one.repository for one in report.copies if any(row.state != "same" for row in one.tables)]:
-            raise AnswerNo(Text("restored tables differ", "恢复出的表与原表不一致"), where=", ".join(wrong))
+            what = Text("the restored tables differ from the originals", "恢复出的表与原表不一致")
+            raise AnswerNo(what, code="rehearsal-tables-differ", where=", ".join(wrong))
         if not report.copies and not report.errors:
             raise OutcomeUnknown(
-                Text("there is no table or no backup to compare", "没有可比对的表或备份"), where=service.name
+                Text("nothing to verify: there are no tables or no backups", "没有可比对的表或备份"),
+                code="rehearsal-nothing-compared",
+                where=service.name,
             )
     monitors = (host.name for host in service.inventory.register.of_kind("monitoring"))
     publish(service.home, service.hosts, monitors, service.note)
@@ -115,7 +121,7 @@ def rehearse(service: Service) -> Report:
 
 
 def _first_copy(service: Service, request: Request, head: Head | None, stack: ExitStack) -> Scratch:
-    """Return a copy from the first repository that can make one."""
+    """Return a scratch copy from the first repository that can provide one."""
     failed: GovcloudError | None = None
     found = service.backups()
     for host, backups in ({host: own for host, own in found.items() if own != []} or found).items():
@@ -131,7 +137,10 @@ def _first_copy(service: Service, request: Request, head: Head | None, stack: Ex
 
 def _planned(service: Service, request: Request, restored: Survey, live: Survey | None, report: Report) -> list[Change]:
     if live is None:
-        raise OutcomeUnknown(Text("restored but not compared: no primary answers", "已恢复但未比对：主库无应答"))
+        what = Text(
+            "the backup was restored but not compared, because no primary is reachable", "已恢复但未比对：主库不可达"
+        )
+        raise OutcomeUnknown(what, code="restore-not-compared")
     try:
         todo = changes(restored, live, request.table)
     except GateRefused as error:
@@ -149,13 +158,20 @@ def _planned(service: Service, request: Request, restored: Survey, live: Survey 
 
 
 def second_person(service: Service, plan: str, file: Path | None, again: str, used: set[str]) -> Agreement:
-    """Return who has signed a plan; `again` are options that a repeated command needs. Raises GateRefused."""
+    """Verify and return a second person's approval of a plan. Raises GateRefused.
+
+    `retry_options` are the options that the error message tells the user to pass when running the command again.
+    """
     refuse_nameless()
     approval = find_approval(file, plan) if file else None
     if approval is None:
         sign = f"govcloud drill approve {service.path} --plan {plan}"
         raise GateRefused(
-            Text("this replaces rows: a second person must sign the plan", "将替换数据：需第二人对计划签名"),
+            Text(
+                "this replaces live data, so a second person must approve the plan",
+                "将替换现网数据：需第二人对计划签名",
+            ),
+            code="restore-approval-required",
             fix=Text(
                 f"{sign} --as NAME --key FILE, then repeat with {again}--approval FILE",
                 f"{sign} --as 姓名 --key 密钥，再以 {again}--approval 文件 重新执行",
@@ -167,7 +183,7 @@ def second_person(service: Service, plan: str, file: Path | None, again: str, us
 
 
 def _put_back(service: Service, scratch: Scratch, todo: list[Change], report: Report) -> None:
-    if (primary := service.primary()) is None:  # it may have moved while the question was open
+    if (primary := service.primary()) is None:  # it may have moved while waiting for confirmation
         raise _no_primary(service)
     for change, entry in zip(todo, report.changes, strict=True):
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
@@ -222,7 +238,9 @@ def _copy(scratch: Scratch, at: datetime, began: float, restored: Survey, live: 
 
 def _no_primary(service: Service) -> OutsideFailed:
     fix = Text(
-        f"govcloud recover {service.path}; if no copy is left: govcloud restore {service.path} --rebuild",
-        f"govcloud recover {service.path}；若所有副本均已丢失：govcloud restore {service.path} --rebuild",
+        f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
+        f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",
     )
-    return OutsideFailed(Text("no primary answers", "主库无应答"), where=service.name, fix=fix)
+    return OutsideFailed(
+        Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
+    )

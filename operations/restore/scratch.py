@@ -1,4 +1,4 @@
-"""A scratch copy on a repository host, which lives as long as this process renews its lease."""
+"""A temporary PostgreSQL instance (scratch copy) on a backup repository host, kept alive by a renewed lease."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ PHASES = {
 
 @dataclass(frozen=True)
 class Scratch:
-    """A running copy; `socket` is the folder of its PostgreSQL socket."""
+    """A running scratch copy. `socket` is the directory of its PostgreSQL socket."""
 
     host: str
     socket: str
@@ -42,7 +42,7 @@ class Scratch:
 def scratch_copy(
     service: Service, host: str, backups: list[Backup] | Unknown, at: datetime, head: Head | None, *, keep: bool = False
 ) -> Iterator[Scratch]:
-    """Yield the cluster as of a time; a kept copy of that time is used again. Raises OutsideFailed, InputInvalid."""
+    """Yield a scratch copy as of `at`, reusing one left by --keep. Raises OutsideFailed or InputInvalid."""
     backup = chosen_backup(host, backups, at, head)
     order = asdict(backup) | {
         "at": at.isoformat(" "),
@@ -64,7 +64,7 @@ def scratch_copy(
         yield Scratch(host, socket, backup.label)
     finally:
         ended.set()
-        with interruptions(0), suppress(OutsideFailed):  # an unreachable host removes it when the lease ends
+        with interruptions(0), suppress(OutsideFailed):  # if unreachable, the host cleans up when the lease expires
             if ready and keep:
                 renewing.join()
                 service.call(host, "scratch", "renew", name, str(KEEP_SECONDS))
@@ -75,20 +75,21 @@ def scratch_copy(
 def target_timeline(backup: Backup, head: Head | None) -> str:
     if head is None:
         return "latest"
-    # A number needs its history file, which a repository lacks if it was added during that timeline.
+    # A numeric timeline needs its history file, which is missing if the repository was added during that timeline.
     return "current" if head.timeline == backup.timeline else str(head.timeline)
 
 
 def chosen_backup(host: str, backups: list[Backup] | Unknown, at: datetime, head: Head | None) -> Backup:
     if isinstance(backups, Unknown):
-        raise NoAnswer(backups.reason)
+        raise NoAnswer(backups.reason, code="backup-list-failed")
     if found := backup_before(backups, at, head):
         return found
     first = shown(datetime.fromtimestamp(min(one.ended for one in backups) + 1, UTC)) if backups else "-"
     raise InputInvalid(
-        Text(f"no backup leads to {shown(at)}", f"没有可恢复到 {shown(at)} 的备份"),
+        Text(f"no backup can be restored to {shown(at)}", f"没有可恢复到 {shown(at)} 的备份"),
+        code="restore-time-not-covered",
         where=host,
-        fix=Text(f"the earliest time is {first}", f"最早可恢复到 {first}"),
+        fix=Text(f"the earliest restorable time is {first}", f"最早可恢复到 {first}"),
     )
 
 
@@ -100,6 +101,7 @@ def _await(service: Service, host: str, name: str) -> None:
             why = state["error"]
             raise OutsideFailed(
                 Text(f"the restore failed: {why}", f"恢复失败：{why}"),
+                code="scratch-restore-failed",
                 where=host,
                 fix=Text(
                     "if recovery ended early, choose an --at before its last completed transaction",

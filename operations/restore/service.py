@@ -1,4 +1,4 @@
-"""A database service as a restore reaches it over SSH: its primary, its repositories, and the tools on them."""
+"""SSH access to a database service for restores: its primary, its backup repositories and the tools on them."""
 
 from __future__ import annotations
 
@@ -31,13 +31,17 @@ from topology.model import Cloud
 Note = Callable[[Text], None]
 ASK_SECONDS = 20.0
 WORK_SECONDS = 14 * 86400.0
-"""SSH calls need some limit. The programs that get this one end by themselves when they make no progress."""
+"""Effectively no timeout: SSH calls require one, but these programs stop by themselves if they stall."""
 NOT_INSTALLED = re.compile(r"\.py: No such file|exit code 127: .*No such file|KeyError: 'newest'")
 
 
 @dataclass(frozen=True)
 class Service:
-    """`digest` is that of the topology; `stanzas` are the service's at each repository host, the DR cluster's first."""
+    """A PostgreSQL service and its backup repositories, reached over SSH.
+
+    `digest` is the topology's digest. `stanzas` lists the service's pgBackRest stanzas on each repository host, with
+    the DR cluster's first.
+    """
 
     name: str
     path: Path
@@ -50,21 +54,24 @@ class Service:
     note: Note
 
     def call(self, host: str, tool: str, *words: str, seconds: float = ASK_SECONDS) -> Any:
-        """Return the answer of a host's restore_<tool>.py. Raises OutsideFailed."""
+        """Run restore_<tool>.py on a host and return its JSON output. Raises OutsideFailed."""
         return self.tool(host, _tool(tool, *words), seconds)
 
     def tool(self, host: str, words: Sequence[str], seconds: float) -> Any:
-        """Return the JSON that one of our programs on a host prints. Raises OutsideFailed."""
+        """Run a govcloud helper program on a host and return its JSON output. Raises OutsideFailed."""
         try:
             return json.loads(self.hosts.run(host, words, seconds))
         except OutsideFailed as error:
             if not NOT_INSTALLED.search(error.what.en):
                 raise
-            what = Text("the restore tools are not installed: govcloud deploy", "尚未安装恢复工具：govcloud deploy")
-            raise OutsideFailed(what, where=host) from error
+            what = Text(
+                "the restore tools are not installed; run `govcloud deploy`",
+                "尚未安装恢复工具：请执行 `govcloud deploy`",
+            )
+            raise OutsideFailed(what, code="restore-tools-missing", where=host) from error
 
     def ssh(self, host: str, *words: str) -> list[str]:
-        """Return the ssh command that runs a program as root, on a connection of its own."""
+        """Return the ssh command line that runs a program as root over a dedicated connection."""
         door, address = self.inventory.doors[host], self.inventory.inventory.variables[host]["govcloud_address"]
         first, *rest = command(address, door, shlex.join(words if door.user == "root" else ("sudo", "-n", *words)))
         return [first, "-C", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3", *rest]
@@ -73,13 +80,14 @@ class Service:
         return self.ssh(host, *_tool(tool, *words))
 
     def primary(self) -> str | None:
-        """Return the primary's host, None when none answers. Raises GateRefused when there are two."""
+        """Return the primary's host name, or None if none is reachable. Raises GateRefused if there are several."""
         hosts = [host.name for host in self.inventory.register.of(self.name)]
         told = ask({host: partial(self.call, host, "tables", "is_primary") for host in hosts}, ASK_SECONDS)
         found = [host for host in hosts if told[host] is True]
         if len(found) > 1:
             fix = Text(f"govcloud recover {self.path}", f"govcloud recover {self.path}")
-            raise GateRefused(Text("there is more than one primary", "主库不止一个"), where=", ".join(found), fix=fix)
+            what = Text("more than one host is primary (split-brain)", "存在多个主库（脑裂）")
+            raise GateRefused(what, code="multiple-primaries-found", where=", ".join(found), fix=fix)
         return found[0] if found else None
 
     def backups(self) -> dict[str, list[Backup] | Unknown]:
@@ -93,7 +101,7 @@ class Service:
 
 @contextmanager
 def open_service(path: Path, name: str, repository: str, note: Note) -> Iterator[Service]:
-    """Yield a database service, the only one by default; `repository` keeps to one host or site."""
+    """Yield the named database service (default: the only one). `repository` limits backups to one host or site."""
     reading = read(path)
     cloud = cloud_of(reading)
     names, hosts = list(cloud.of_kind("postgresql")), register(cloud, plan_for(cloud, path))
@@ -105,7 +113,8 @@ def open_service(path: Path, name: str, repository: str, note: Note) -> Iterator
         stanzas.setdefault(host, []).append(stanza)
     if not stanzas:
         fix = Text("add a service of kind object-store, then deploy", "请添加 object-store 类型的服务并部署")
-        raise InputInvalid(Text("this database has no backups", "该数据库没有备份"), where=name, fix=fix)
+        what = Text("this database has no backup repository", "该数据库没有备份库")
+        raise InputInvalid(what, code="backup-repository-missing", where=name, fix=fix)
     named = {host.name for host in hosts.hosts if repository in {"", host.name, host.site}}
     if not (chosen := {host: own for host, own in stanzas.items() if host in named}):
         raise choose("--from", list(stanzas))
@@ -117,7 +126,9 @@ def open_service(path: Path, name: str, repository: str, note: Note) -> Iterator
 
 def choose(option: str, names: list[str]) -> WrongUsage:
     listed = ", ".join(names) or "-"
-    return WrongUsage(Text(f"name one of: {listed}", f"请指定其中之一：{listed}"), where=option)
+    return WrongUsage(
+        Text(f"specify one of: {listed}", f"请指定其中之一：{listed}"), code="option-choice-required", where=option
+    )
 
 
 def _tool(tool: str, *words: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""The systemd service and timer that rehearse a restore."""
+"""Generates the systemd service and timer units for scheduled restore rehearsals."""
 
 from __future__ import annotations
 
@@ -14,9 +14,13 @@ NOTE = "# Written by `govcloud restore --rehearse --schedule`.\n"
 
 
 def units(name: str, calendar: str, line: list[str], caller: Caller) -> dict[str, str]:
-    """Return the service and the timer by file name. Raises WrongUsage for a bad calendar, or one without a zone."""
+    """Return the two units by file name. Raises WrongUsage if the calendar is invalid or has no time zone."""
     wrong = WrongUsage(
-        Text("this is not a systemd calendar with a time zone", "不是带时区的 systemd 日历表达式"),
+        Text(
+            "expected a systemd calendar expression with a time zone and a future occurrence",
+            "应为带时区且会在未来触发的 systemd 日历表达式",
+        ),
+        code="rehearsal-schedule-invalid",
         where=f"--schedule {calendar}",
         fix=Text("for example 'Sun 03:00 Asia/Shanghai'", "例如 'Sun 03:00 Asia/Shanghai'"),
     )

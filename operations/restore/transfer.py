@@ -1,4 +1,4 @@
-"""Streams a dump from one host into another; nothing is stored in between, and only a whole dump is committed."""
+"""Streams a dump from one host to another without storing it. Only a complete dump is committed."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ PROGRESS_SECONDS = 5.0
 
 
 def transfer(dump: Sequence[str], load: Sequence[str], order: Mapping[str, Any], note: Note) -> list[str]:
-    """Return the names under which replaced data is kept.
+    """Pipe the output of `dump` into `load`, and return the names under which the replaced data is kept.
 
     Raises:
         OutsideFailed: nothing was changed.
-        OutcomeUnknown: contact was lost after the whole dump was sent.
+        OutcomeUnknown: the connection was lost after the whole dump was sent.
     """
     where, whole = order["database"], False
     with running(dump) as source, running(load) as target:
         assert target.stdin
         try:
-            with suppress(BrokenPipeError):  # the loader gave up, and says why below
+            with suppress(BrokenPipeError):  # the loader exited; its error is read below
                 _send(target.stdin, json.dumps(order).encode())
                 for chunk in _chunks(source, where, note):
                     _send(target.stdin, chunk)
@@ -44,7 +44,7 @@ def transfer(dump: Sequence[str], load: Sequence[str], order: Mapping[str, Any],
             raise _unknown(where, b"interrupted") from None
     if not target.returncode:
         return list(json.loads(out.splitlines()[-1]))
-    # 2 is the loader's own refusal; if it lost its database, that may have been during the commit
+    # Exit code 2 means the loader aborted cleanly, unless it lost its database connection, possibly during the commit.
     if whole and (target.returncode != 2 or b"connection to server" in err):
         raise _unknown(where, err)
     raise _unchanged(where, err)
@@ -88,10 +88,11 @@ def _send(pipe: IO[bytes], chunk: bytes) -> None:
 def _unchanged(where: str, err: bytes) -> OutsideFailed:
     why = err.decode(errors="replace").strip()
     return OutsideFailed(
-        Text(f"not put back, this database is unchanged: {why}", f"未能放回，该数据库未被修改：{why}"),
+        Text(f"the load failed and this database is unchanged: {why}", f"载入失败，该数据库未被修改：{why}"),
+        code="dump-load-failed",
         where=where,
         fix=Text(
-            "remove the cause and repeat; tables that depend on each other are restored together by --database",
+            "fix the cause and try again; use --database to restore tables that depend on each other together",
             "请排除原因后重试；相互依赖的表可用 --database 一并恢复",
         ),
     )
@@ -100,7 +101,11 @@ def _unchanged(where: str, err: bytes) -> OutsideFailed:
 def _unknown(where: str, err: bytes) -> OutcomeUnknown:
     why = err.decode(errors="replace").strip()
     return OutcomeUnknown(
-        Text(f"it is put back either completely or not at all: {why}", f"数据或已完整放回，或完全未放回：{why}"),
+        Text(
+            f"the outcome is unknown; the data was loaded either completely or not at all: {why}",
+            f"结果未知，数据或已完整载入，或完全未载入：{why}",
+        ),
+        code="dump-load-unconfirmed",
         where=where,
-        fix=Text("repeat the command without --put-back to see which", "请去掉 --put-back 重新执行以确认"),
+        fix=Text("run the command again without --put-back to see which", "请去掉 --put-back 重新执行以确认"),
     )
