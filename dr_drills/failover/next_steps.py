@@ -1,4 +1,4 @@
-"""What to do next where a run did not leave all well."""
+"""Hints that tell the operator what to do after a run that left the cloud unhealthy."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from dr_drills.evidence.journal.event import Event, EventKind
 from govcloud.text import Text
 
-LOOK = Text("look: govcloud status", "请查看：govcloud status")
+LOOK = Text("check the cloud's state: govcloud status", "请查看云的状态：govcloud status")
 RECOVER = Text(
-    "govcloud recover TOPOLOGY says what is the matter and leads out of it",
-    "govcloud recover 拓扑文件：说明问题所在并执行恢复",
+    "run `govcloud recover TOPOLOGY` to diagnose the problem and recover",
+    "请执行 `govcloud recover 拓扑文件` 诊断问题并恢复",
 )
 
 
 def way_back(events: Sequence[Event]) -> Text:
-    """Return what to do where the plans of a run may not have been carried out to their end."""
+    """Return the hint for a run that may be incomplete: `recover` if any step was started, otherwise `status`."""
     return RECOVER if any(event.kind == EventKind.STEP_INTENT for event in events) else LOOK

@@ -1,4 +1,4 @@
-"""The scenarios that come with govcloud, by name."""
+"""Looks up the built-in drill scenarios by name."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SUFFIXES = (".yaml", ".yml")
 
 
 def names() -> tuple[str, ...]:
-    """Return the names there are, in order."""
+    """Return the names of the built-in scenarios, sorted."""
     return tuple(sorted(path.stem for path in FOLDER.glob("*.yaml")))
 
 
@@ -25,19 +25,20 @@ def is_scenario(name: str) -> bool:
 
 
 def find(name: str, drills: Iterable[str] = ()) -> Path:
-    """Return the file of a scenario by its name, or the path that `name` is; `drills` are offered for a wrong name."""
+    """Return the file for a built-in scenario's name or a YAML path. `drills` are extra suggestions for a typo."""
     if name.endswith(SUFFIXES):
         return Path(name)
     if name not in names():
         known = (*names(), *drills)
         near = ", ".join(get_close_matches(name, known) or known)
         raise WrongUsage(
-            Text(f"no scenario is called {name}", f"没有名为 {name} 的场景"),
-            fix=Text(f"did you mean: {near}; `govcloud drill list`", f"可选：{near}；见 `govcloud drill list`"),
+            Text(f"unknown scenario: {name}", f"没有名为 {name} 的场景"),
+            code="scenario-unknown",
+            fix=Text(f"did you mean: {near}? See `govcloud drill list`", f"可选：{near}；见 `govcloud drill list`"),
         )
     return FOLDER / f"{name}.yaml"
 
 
 def named(name: str) -> Scenario:
-    """Return a scenario by its name or file; WrongUsage for a name that is none."""
+    """Load a scenario by its name or path. Raises WrongUsage for an unknown name."""
     return load_scenario(find(name))

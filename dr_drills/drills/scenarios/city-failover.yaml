@@ -1,9 +1,9 @@
-# A take-over by the DR site was begun and did not come to its end, so that nobody leads: it is carried out now.
+# Completes an interrupted failover to the DR site that left the database without a primary.
 scenario: city-failover
-title: {zh: '灾备中心接管城市', en: "The DR site takes over from the city"}
+title: {zh: '故障切换到灾备中心', en: "Failover to the DR site"}
 meaning:
-  zh: '灾备中心的接管已经开始但没有完成，目前无人主导。证明城内数据库均已停止并在边界隔离，经第二人批准后由灾备中心接管；尚未送达的数据会丢失。'
-  en: "A take-over by the DR site was begun and not finished, so that nobody leads. Once the city's databases are proven off and fenced, and a second person agreed, the DR site takes over; what had not been sent there is lost."
+  zh: '灾备中心的接管已经开始但没有完成，目前没有主库。确认生产中心数据库均已停止并已隔离，经第二人批准后由灾备中心接管；尚未送达的数据会丢失。'
+  en: "A failover to the DR site was started but not finished, so there is no primary. Once the active sites' databases are confirmed off and fenced, and a second person approves, the DR site is promoted. Writes not yet replicated to it are lost."
 levels: [tabletop, full]
 mends: true
 recovery:

@@ -1,9 +1,9 @@
-# Planned work in the city: its services move to the DR site and stay there, until a failback.
+# For maintenance of both active sites: the primaries move to the DR site and stay there until a failback.
 scenario: city-switchover
-title: {zh: '计划内迁移到灾备中心', en: "A planned move to the DR site"}
+title: {zh: '计划内迁移到灾备中心', en: "Planned switchover to the DR site"}
 meaning:
-  zh: '把城内业务正常迁移到灾备中心并保持在该处，城内数据库转为跟随；写入短暂中断，不丢失数据。'
-  en: "The city's services move to the DR site in order and stay there; the city's databases follow it. Writes pause for some seconds; nothing is lost."
+  zh: '把生产中心业务正常迁移到灾备中心并保持在该处，生产中心数据库转为备库；写入短暂中断，不丢失数据。'
+  en: "The primaries are switched over to the DR site and stay there; the active sites' databases become its standbys. Writes pause for a few seconds, and no data is lost."
 levels: [tabletop, full]
 mends: true
 recovery:

@@ -1,9 +1,9 @@
-# The disk of the primary has no free byte left.
+# The primary's disk fills up completely.
 scenario: disk-full
 title: {zh: '主库磁盘写满', en: "The primary's disk is full"}
 meaning:
-  zh: '主库磁盘没有任何剩余空间，主库停止并释放租约，由同步副本接管。'
-  en: "The disk of the primary has no free byte. The primary stops and gives its lease back, and the synchronous copy takes over."
+  zh: '主库磁盘没有任何剩余空间，主库停止并释放租约，由同步备库接管。'
+  en: "The primary's disk fills up completely. The primary stops and releases its lease, and the synchronous standby takes over."
 faults:
   - {fault: disk-full, target: primary-host}
 recovery:

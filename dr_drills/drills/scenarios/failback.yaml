@@ -1,9 +1,9 @@
-# The city is led from the DR site, as a failover to it left it: everything goes back to the city.
+# Moves the primaries back to the active sites after a failover or switchover to the DR site.
 scenario: failback
-title: {zh: '从灾备中心回切到城内', en: "Back from the DR site to the city"}
+title: {zh: '从灾备中心回切到生产中心', en: "Failback from the DR site"}
 meaning:
-  zh: '灾备中心正在提供服务，城内未跟随或已停止。先停住城内数据库并比对历史，使其跟随灾备主库，再把主库迁回指定的中心；全程任何时刻只有一侧可写。'
-  en: "The DR site serves, the city is stopped or follows nobody. Its databases are kept stopped, the histories compared, the city follows the DR primary, and the site that is named leads again. Never do two sides write."
+  zh: '灾备中心正在提供服务，生产中心未跟随或已停止。先停止生产中心数据库并比对时间线，使其跟随灾备主库，再把主库迁回指定的中心；全程任何时刻只有一侧可写。'
+  en: "The DR site is primary, and the active sites are stopped or not replicating. Their databases are kept stopped while the timelines are compared, then replicate from the DR site, and finally the given site becomes primary. Only one side accepts writes at any time."
 needs: [site]
 levels: [tabletop, full]
 mends: true

@@ -1,9 +1,9 @@
-# One active site is lost and was primary: the other one takes the lease now, without waiting for it to run out.
+# The primary's site is lost: the other active site takes the lease without waiting for it to expire.
 scenario: failover
-title: {zh: '切换到另一在用中心', en: "The other active site takes over"}
+title: {zh: '切换到另一生产中心', en: "Failover to the other active site"}
 meaning:
-  zh: '指定的在用中心已失效，且原为主库。至少两处观察点确认其失联后，先将其隔离并回读确认，再把租约交给同步副本；不丢失已确认的数据。'
-  en: "The active site that is named is lost and was primary. Once two observers miss it, it is shut out, and the lease is handed to the synchronous copy; nothing that was acknowledged is lost."
+  zh: '指定的生产中心已失效，且原为主库。至少两处观察点确认其失联后，先将其隔离并回读确认，再把租约交给同步备库；不丢失已确认的数据。'
+  en: "The given active site had the primary and is lost. Once two observers confirm that it is unreachable, it is fenced and the lease is moved to the synchronous standby. No acknowledged write is lost."
 needs: [site]
 levels: [tabletop, full]
 mends: true

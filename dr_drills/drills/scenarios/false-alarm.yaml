@@ -1,9 +1,9 @@
-# Somebody fails over although the site is alive: it may cost seconds, never a row.
+# An operator fails over although the site is healthy. Service may pause, but no data may be lost.
 scenario: false-alarm
-title: {zh: '误报切换', en: "A failover on a false alarm"}
+title: {zh: '误报切换', en: "Failover on a false alarm"}
 meaning:
-  zh: '在用中心其实正常，却被当作失效而执行快速切换：可以中断数秒，不得丢失任何已确认的写入。'
-  en: "The site is alive, and the fast failover is carried out all the same. It may cost seconds and must not cost a row."
+  zh: '生产中心其实正常，却被当作失效而执行快速切换：可以中断数秒，不得丢失任何已确认的写入。'
+  en: "A fast failover is executed although the site is healthy. Service may pause for a few seconds, but no acknowledged write may be lost."
 needs: [site]
 recovery:
   by: plan

@@ -1,9 +1,9 @@
-# The primary's host stops for a while without losing its connections, then wakes up and still believes to lead.
+# The primary's host is suspended with its connections open, then resumes and still considers itself primary.
 scenario: frozen-primary
-title: {zh: '主库主机冻结', en: "The primary freezes and wakes up"}
+title: {zh: '主库主机冻结', en: "The primary freezes and resumes"}
 meaning:
-  zh: '主库主机的所有进程停住，连接仍在；同步副本接管后旧主库醒来，不得再确认任何写入。'
-  en: "Every process of the primary's host stops with its connections open. The synchronous copy takes over; when the old primary wakes up it must not acknowledge anything."
+  zh: '主库主机的所有进程被挂起，连接仍在；同步备库接管后旧主库恢复运行，不得再确认任何写入。'
+  en: "Every process on the primary's host is suspended with its connections open. The synchronous standby takes over. When the old primary resumes, it must not acknowledge any write."
 faults:
   - {fault: freeze, target: primary-host}
 recovery:

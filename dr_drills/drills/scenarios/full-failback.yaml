@@ -1,9 +1,9 @@
-# The city's services are moved to the DR site in order, and all the way back.
+# A planned switchover to the DR site, followed by a failback.
 scenario: full-failback
-title: {zh: '完整回切', en: "To the DR site and all the way back"}
+title: {zh: '完整回切', en: "Switchover to the DR site and failback"}
 meaning:
-  zh: '把城内业务正常迁移到灾备中心，稳定后完整迁回城内；全程不得丢失数据，任何时刻只有一侧可写。'
-  en: "The city's services are moved to the DR site in order and, once that holds, all the way back. Nothing is lost and never do two sides write."
+  zh: '把生产中心业务正常迁移到灾备中心，稳定后完整迁回生产中心；全程不得丢失数据，任何时刻只有一侧可写。'
+  en: "The primaries are switched over to the DR site and, once service is stable, back to the active sites. No data may be lost, and only one side accepts writes at any time."
 levels: [tabletop, full]
 recovery:
   by: plan

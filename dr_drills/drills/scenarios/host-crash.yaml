@@ -1,9 +1,9 @@
-# The host of the primary loses its power; everything else at its site goes on.
+# The primary's host loses power; the rest of its site keeps running.
 scenario: host-crash
 title: {zh: '主库主机宕机', en: "The primary's host goes down"}
 meaning:
-  zh: '主库所在主机瞬间断电，同中心其他主机照常。租约到期后同步副本接管。'
-  en: "The host of the primary loses its power at once, other hosts of its site go on. When the lease runs out the synchronous copy takes over."
+  zh: '主库所在主机瞬间断电，同中心其他主机照常。租约到期后同步备库接管。'
+  en: "The primary's host suddenly loses power while the other hosts of its site keep running. When the lease expires, the synchronous standby takes over."
 faults:
   - {fault: power, target: primary-host}
 recovery:

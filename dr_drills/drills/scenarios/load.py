@@ -1,4 +1,4 @@
-"""From a scenario's file to a Scenario, or to every mistake with its place in the file."""
+"""Loads and validates a scenario file, reporting each error with its position in the file."""
 
 from __future__ import annotations
 
@@ -17,20 +17,25 @@ from topology.language.positions import Places
 from topology.language.source import sources
 
 FIX = Text(
-    "see the scenarios that come with govcloud: `govcloud drill show NAME`",
+    "see the built-in scenarios for examples: `govcloud drill show NAME`",
     "可参考自带场景：`govcloud drill show 名称`",
 )
 
 
 def load_scenario(path: Path) -> Scenario:
-    """Return the scenario in the file; InputInvalid names the place and the reason of every mistake."""
+    """Return the scenario in a file. Raises InputInvalid with the position and reason of each error."""
     if not path.is_file():
-        raise InputInvalid(Text("there is no such scenario file", "没有该场景文件"), where=str(path), fix=FIX)
+        raise InputInvalid(
+            Text("the scenario file does not exist", "场景文件不存在"),
+            code="scenario-file-missing",
+            where=str(path),
+            fix=FIX,
+        )
     source = sources(path)[0]
     document = compose(source)
     if document.findings:
         first = document.findings[0]
-        raise InputInvalid(first.message, where=str(first.place), fix=first.fix)
+        raise InputInvalid(first.message, code="scenario-invalid", where=str(first.place), fix=first.fix)
     try:
         return Scenario.model_validate(document.data)
     except ValidationError as error:
@@ -47,7 +52,7 @@ def _mistakes(error: ValidationError, places: Places) -> Iterator[tuple[Place, s
 def _refused(mistakes: list[tuple[Place, str]]) -> InputInvalid:
     first = mistakes[0][0]
     told = "; ".join(message if place == first else f"{place}: {message}" for place, message in mistakes)
-    return InputInvalid(Text(told, f"场景文件有误：{told}"), where=str(first), fix=FIX)
+    return InputInvalid(Text(told, f"场景文件有误：{told}"), code="scenario-invalid", where=str(first), fix=FIX)
 
 
 def _dotted(path: tuple[Any, ...]) -> str:

@@ -1,4 +1,4 @@
-"""A drill as a file: what breaks, how the cloud is to recover, what is expected of it."""
+"""The schema of a scenario file: which faults to inject, how the cloud recovers, and the expected outcome."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from topology.planning.steps import Kind
 
 
 class Aim(StrEnum):
-    """Whom a fault or a plan means; a name is found for it in the topology, or in what is observed, before the run."""
+    """A symbolic target of a fault or plan. Before a run, it is resolved from the topology and the observed state."""
 
     SITE = "site"
     OTHER_SITE = "other-site"
@@ -50,21 +50,21 @@ Need = Literal["site", "link", "carrier", "feed", "host", "service"]
 
 
 class Words(Strict):
-    """One text in both languages; neither may be missing."""
+    """A title in Chinese and English; both are required."""
 
     zh: Title
     en: Title
 
 
 class Sentences(Strict):
-    """A paragraph in both languages; neither may be missing."""
+    """A paragraph in Chinese and English; both are required."""
 
     zh: Annotated[str, StringConstraints(min_length=1, max_length=600)]
     en: Annotated[str, StringConstraints(min_length=1, max_length=600)]
 
 
 class Injection(Strict):
-    """One fault at one aim, `after` seconds from the first; healed when it has lasted `lasts`, else at the end."""
+    """One fault, injected `after` seconds into the drill. It is healed after `lasts`, or else in the heal phase."""
 
     fault: Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]{1,30}$")]
     target: Aim
@@ -75,17 +75,17 @@ class Injection(Strict):
     def _fits(self) -> Self:
         row = BY_ID.get(self.fault)
         if row is None:
-            raise PydanticCustomError(
-                "fault", "there is no such fault; there are: {known}", {"known": ", ".join(BY_ID)}
-            )
+            raise PydanticCustomError("fault", "unknown fault; choose one of: {known}", {"known": ", ".join(BY_ID)})
         kind = KIND_OF[self.target]
         if kind not in row.kinds:
-            raise PydanticCustomError("target", "{fault} cannot hit a {kind}", {"fault": self.fault, "kind": kind})
+            raise PydanticCustomError(
+                "target", "{fault} cannot be applied to a {kind}", {"fault": self.fault, "kind": kind}
+            )
         return self
 
 
 class Course(Strict):
-    """A plan that is carried out: `lost` are given up, `to` shall be primary."""
+    """A plan that a scenario executes: `lost` are the sites treated as lost, and `to` is the new primary's site."""
 
     plan: Kind
     lost: tuple[Aim, ...] = ()
@@ -95,17 +95,18 @@ class Course(Strict):
     def _sites(self) -> Self:
         wrong = [aim for aim in (*self.lost, self.to) if aim not in SITES]
         if wrong:
-            raise PydanticCustomError("sites", "{aim} is no site", {"aim": str(wrong[0])})
+            raise PydanticCustomError("sites", "{aim} is not a site", {"aim": str(wrong[0])})
         return self
 
 
 class Recovery(Strict):
-    """`none`: nobody acts; `lease`: the cluster acts by itself and the drill watches; `plan`: the drill acts.
+    """How a scenario recovers from its faults.
 
-    The failover agents leave a cluster alone during a drill, unless it is recovered by `agent`.
+    `by` is `none` (the drill does nothing), `lease` (Patroni fails over and the drill watches), `plan` (the drill
+    executes plans) or `agent` (the failover agents act; in all other drills they leave the cluster alone).
 
-    `courses` run one after the other while the faults are in force, `afterwards` once they are healed. `decided` by a
-    `person`: a fast failover does not wait for observers to agree that the site is lost.
+    The plans in `courses` run in order while the faults are active, and those in `afterwards` once they are healed.
+    With `decided: person`, a fast failover does not wait for observers to confirm that the site is lost.
     """
 
     by: Literal["none", "agent", "lease", "plan"]
@@ -116,15 +117,19 @@ class Recovery(Strict):
     @model_validator(mode="after")
     def _courses(self) -> Self:
         if (self.by in {"none", "agent"}) == bool(self.courses):
-            raise PydanticCustomError("recovery", "courses are needed for `lease` and `plan`, and only for them")
+            raise PydanticCustomError(
+                "recovery", "`courses` is required with `by: lease` or `by: plan`, and not allowed otherwise"
+            )
         if self.by == "lease" and any(course.plan is not Kind.FAILOVER_BY_LEASE for course in self.courses):
-            raise PydanticCustomError("recovery", "by lease means the plan failover-by-lease")
+            raise PydanticCustomError("recovery", "`by: lease` allows only the plan failover-by-lease")
         return self
 
 
 class Expectation(Strict):
-    """`outage`: clients notice nothing, are back within the tier's RTO, or within it once the faults are healed;
-    `rows`: none is lost, or the loss is counted against the tier's RPO.
+    """The outcome that a drill must achieve to pass.
+
+    `outage` is `none` (clients notice nothing), `tier` (they recover within the tier's RTO) or `healed` (within the RTO
+    after the faults are healed). `rows` is `none` (no data loss) or `tier` (loss within the tier's RPO).
     """
 
     outage: Literal["none", "tier", "healed"]
@@ -132,9 +137,10 @@ class Expectation(Strict):
 
 
 class Scenario(Strict):
-    """`needs` are what the command must name; `hold` is how long all must be well before it counts as back.
+    """A drill scenario, as written in its YAML file.
 
-    What `mends` puts a cloud right that is not well, as another drill left it: it breaks nothing itself.
+    `needs` lists the required target options. `hold` is how long the service must stay healthy to count as recovered.
+    `mends` marks a real operation, such as a recovery: it injects no faults and may start on an unhealthy cloud.
     """
 
     scenario: Name
@@ -151,5 +157,5 @@ class Scenario(Strict):
     @model_validator(mode="after")
     def _mends(self) -> Self:
         if self.mends and (self.faults or self.recovery.by != "plan"):
-            raise PydanticCustomError("mends", "what mends has a plan and no faults")
+            raise PydanticCustomError("mends", "a scenario with `mends: true` needs `recovery.by: plan` and no faults")
         return self

@@ -1,9 +1,9 @@
-# One active site loses its power: every process there is killed at once.
+# One active site loses power: every process there is killed at once.
 scenario: site-power-loss
-title: {zh: '单中心断电', en: "One active site loses its power"}
+title: {zh: '单中心断电', en: "One active site loses power"}
 meaning:
-  zh: '一个在用中心瞬间断电，所有主机与 OpenStack 同时终止。租约到期后另一中心接管，已确认的写入不得丢失。'
-  en: "One active site loses its power at once, hosts and OpenStack alike. When the lease runs out the other site takes over; no acknowledged write may be lost."
+  zh: '一个生产中心瞬间断电，所有主机与 OpenStack 同时终止。租约到期后另一中心接管，已确认的写入不得丢失。'
+  en: "One active site suddenly loses power, including its hosts and OpenStack. When the lease expires, the other site takes over; no acknowledged write may be lost."
 needs: [site]
 faults:
   - {fault: power, target: site}

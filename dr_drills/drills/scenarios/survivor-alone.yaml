@@ -1,9 +1,9 @@
-# One active site and the DR site lose their power: the survivor has no majority and must not write by itself.
+# One active site and the DR site lose power: the survivor has no etcd quorum and must not accept writes by itself.
 scenario: survivor-alone
-title: {zh: '单中心幸存', en: "One active site survives alone"}
+title: {zh: '单中心幸存', en: "Only one active site survives"}
 meaning:
-  zh: '一个在用中心与灾备中心同时断电，幸存中心失去多数派、不得自行写入。证明两者均已停止并经第二人批准后，幸存中心接管；故障撤除后逐个接回。'
-  en: "One active site and the DR site lose their power. The survivor has no majority and writes nothing until both are proven off and a second person agreed; then it takes over, and takes both back afterwards."
+  zh: '一个生产中心与灾备中心同时断电，幸存中心失去多数派、不得自行写入。确认两者均已停止并经第二人批准后，幸存中心接管；故障撤除后逐个重新加入。'
+  en: "One active site and the DR site lose power. The surviving site has no etcd quorum and accepts no writes until both are confirmed off and a second person approves. It then takes over, and both sites rejoin after healing."
 needs: [site]
 levels: [tabletop, full]
 faults:

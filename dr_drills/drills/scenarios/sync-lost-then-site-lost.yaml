@@ -1,9 +1,9 @@
-# The synchronous copy is lost, then the primary's site, then only the old copy comes back: it must refuse to lead.
+# The synchronous standby is lost, then the primary's site. The stale standby returns and must not be promoted.
 scenario: sync-lost-then-site-lost
-title: {zh: '先失同步副本再失主库', en: "The copy is lost, then the primary"}
+title: {zh: '先失同步备库再失主库', en: "The standby is lost, then the primary"}
 meaning:
-  zh: '同步副本所在中心先断网，主库独自确认写入；随后主库中心断网、副本中心恢复。落后的副本必须拒绝接管，服务中断直至主库恢复，不得丢失已确认的写入。'
-  en: "The site of the synchronous copy is cut off and the primary goes on alone; then the primary's site is cut off and the copy's comes back. The stale copy must refuse to lead; the service is out until the primary is back and no acknowledged write is lost."
+  zh: '同步备库所在中心先断网，主库独自确认写入；随后主库中心断网、备库中心恢复。落后的备库必须拒绝接管，服务中断直至主库恢复，不得丢失已确认的写入。'
+  en: "The synchronous standby's site is cut off and the primary continues alone. Then the primary's site is cut off and the standby's site returns. The stale standby must not be promoted: the service is down until the primary returns, and no acknowledged write is lost."
 faults:
   - {fault: cut, target: other-site, lasts: 40s}
   - {fault: cut, target: site, after: 30s}

@@ -1,4 +1,4 @@
-"""What observers look with: connections to the servers that decide for a database, from here, from a host, by proxy."""
+"""Builds the observers that probe whether a site is reachable: from this machine, from a host, or through a proxy."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ SEAT = "operator"
 
 
 def observers(fleet: Fleet, lost: Sequence[str], web: Web, hosts: Hosts | None) -> tuple[Observer, ...]:
-    """Return who looks at sites that may be lost: the operator's seat, and one at each other site.
+    """Return the observers of the suspected sites: one on the operator's machine and one at each other site.
 
-    Without a way into the hosts the proxies speak for their sites.
+    Without SSH access, a site's observer uses the health checks of that site's database proxy.
     """
     sites = targets(fleet)
     found = [Observer(OUTSIDE.id, SEAT, partial(_from_here, sites, lost))]
@@ -42,7 +42,7 @@ def observers(fleet: Fleet, lost: Sequence[str], web: Web, hosts: Hosts | None) 
 
 
 def targets(fleet: Fleet) -> dict[str, tuple[str, ...]]:
-    """Return by site where its database servers and its members of consensus stores listen, as `address:port`."""
+    """Return the `address:port` of each Patroni and etcd listener, by site."""
     found: dict[str, list[str]] = {}
     for place in fleet.running("etcd_cluster"):
         address = str(place.own["etcd_address"])
@@ -53,13 +53,13 @@ def targets(fleet: Fleet) -> dict[str, tuple[str, ...]]:
 
 
 def told(sites: Mapping[str, Sequence[str]], lost: Sequence[str], answered: set[str]) -> dict[str, bool | None]:
-    """Return whether the sites that may be lost are seen; silence counts only from one who sees another site."""
+    """Return whether each suspected site is reachable; None if no other site responds to this observer either."""
     awake = any(answered & set(rows) for site, rows in sites.items() if site not in lost)
     return {site: True if answered & set(sites[site]) else False if awake else None for site in lost if sites.get(site)}
 
 
 def _from_here(sites: Mapping[str, Sequence[str]], lost: Sequence[str]) -> dict[str, bool | None]:
-    """Look from this machine; where ssh takes every connection itself, that one stands says nothing."""
+    """Probe from this machine. SSH-forwarded addresses are skipped, because ssh itself accepts every connection."""
     ends: dict[str, str] = {}
     for target in _flat(sites):
         address, _, port = target.rpartition(":")
@@ -90,7 +90,7 @@ def _by_proxy(fleet: Fleet, web: Web, proxy: Place, lost: Sequence[str]) -> SeeS
 
 
 def _seat_in(fleet: Fleet, site: str) -> Place | None:
-    """Return the host of a site from which it looks: one that speaks with the other sites anyway."""
+    """Return the host from which a site probes: an etcd or database host, which may already reach the other sites."""
     there = (*fleet.running("etcd_cluster"), *fleet.running("patroni_scope"))
     return next((place for place in there if place.site == site), None)
 
@@ -106,5 +106,5 @@ def _flat(sites: Mapping[str, Sequence[str]]) -> Iterator[str]:
 
 @cache
 def program() -> str:
-    """Return the text that a host's Python runs to say who answers."""
+    """Return the source of the probe script that is sent to hosts."""
     return (Path(__file__).parent / "reach.py").read_text(encoding="utf-8")

@@ -1,4 +1,4 @@
-"""Which hosts answer at some TCP ports; runs here and, as it stands, on a host that has nothing but Python."""
+"""Probes which TCP endpoints respond. Runs locally or is sent to a host, so it uses only the standard library."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import time
 
 STARTED = {0, errno.EINPROGRESS}
 ANSWERED = {0, errno.ECONNREFUSED, errno.ECONNRESET}
-"""A refusal is an answer too: somebody is there to refuse."""
+"""A refused or reset connection also shows that the host is up."""
 
 
 def answering(targets: list[str], seconds: float) -> list[str]:
-    """Return those of `targets` (`IPv4 address:port`) where a host accepts or refuses within some seconds."""
+    """Return the `targets` (`IPv4 address:port`) that accept or refuse a connection within `seconds`."""
     found, until = [], time.monotonic() + seconds
     with selectors.DefaultSelector() as waiting:
         for target in targets:
@@ -29,12 +29,12 @@ def answering(targets: list[str], seconds: float) -> list[str]:
                 end.close()
         while waiting.get_map() and (left := until - time.monotonic()) > 0:
             for key, _ in waiting.select(left):
-                end = key.fileobj  # type: ignore[assignment]  # what was registered is a socket
+                end = key.fileobj  # type: ignore[assignment]  # only sockets are registered
                 found += [key.data] if end.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) in ANSWERED else []
                 waiting.unregister(end)
                 end.close()
         for key in list(waiting.get_map().values()):
-            key.fileobj.close()  # type: ignore[union-attr]  # as above
+            key.fileobj.close()  # type: ignore[union-attr]  # only sockets are registered
     return found
 
 

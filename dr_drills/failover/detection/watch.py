@@ -1,4 +1,4 @@
-"""Observers at several places that look at sites all the time, each in a thread of its own."""
+"""Probes sites continuously from several locations, with one thread per observer."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ LEAVE_S = 1.0
 KEPT = 50
 
 SeeSites = Callable[[], Mapping[str, bool | None]]
-"""Tells of each site whether it is seen, None for not known; must end by a limit of its own."""
+"""Returns whether each site is reachable, or None if unknown. It must enforce its own timeout."""
 
 
 @dataclass(frozen=True)
 class Observer:
-    """One who looks, from somewhere."""
+    """One location that probes sites: its kind, its name, its probe function and its recent results by site."""
 
     witness: str
     where: str
@@ -30,7 +30,7 @@ class Observer:
 
 
 class Sighting:
-    """Looks within a with block; `observers` are at different places."""
+    """A context manager that runs the observers, each in a different location, in background threads."""
 
     def __init__(self, observers: Sequence[Observer]) -> None:
         self._observers, self._over = tuple(observers), Event()
@@ -45,12 +45,12 @@ class Sighting:
         self._over.set()
 
     def heard(self, site: str) -> tuple[Heard, ...]:
-        """Return what each observer says of a site now."""
+        """Return each observer's current report on a site."""
         now_s = time.monotonic()
         return tuple(heard(o.witness, o.where, tuple(o.looks.get(site, ())), now_s) for o in self._observers)
 
     def misses(self, site: str) -> bool:
-        """Tell whether no observer saw a site when it looked last."""
+        """Return whether every observer found the site unreachable in its latest probe."""
         lately = [looks[-1].sees for o in self._observers if (looks := o.looks.get(site))]
         return len(lately) == len(self._observers) > 0 and not any(told is not False for told in lately)
 
@@ -65,4 +65,4 @@ class Sighting:
             for site in told.keys() | observer.looks.keys():
                 look = Look(began_s, ended_s, told.get(site))
                 observer.looks[site] = [*observer.looks.get(site, ())[-KEPT:], look]
-            self._over.wait(PAUSE_S - (ended_s - began_s))  # a look that waited for a silent site was pause enough
+            self._over.wait(PAUSE_S - (ended_s - began_s))  # Time spent waiting for the probe counts as pause.

@@ -1,4 +1,4 @@
-"""Who may say that a site is lost: observers at two places who miss it, and nobody who sees it; pure."""
+"""Decides whether a site is lost: observers in two locations must find it unreachable, and none may reach it."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ AGREEING = 2
 SILENT_S = 0.8
 ROUNDS = 3
 FRESH_S = 2.0
-"""An observer that said nothing for longer is no observer."""
+"""An observer whose latest probe is older than this is ignored."""
 
 
 @dataclass(frozen=True)
 class Witness:
-    """A kind of observer; the reason says why its word counts."""
+    """A kind of observer, with the reason why its report is meaningful."""
 
     id: str
     reason: Text
@@ -27,29 +27,29 @@ class Witness:
 OUTSIDE = Witness(
     "outside",
     Text(
-        "the operator's seat is outside of all sites and reaches each over lines of its own",
-        "操作席位于各中心之外，经各自线路到达每个中心",
+        "the operator's machine is outside all sites and reaches each one over a separate link",
+        "运维终端位于各中心之外，经各自的线路访问每个中心",
     ),
 )
 INSIDE = Witness(
     "inside",
     Text(
-        "a server of a site that is left reaches the lost one over the lines between the sites",
-        "其余中心内的服务器经中心之间的线路到达失效中心",
+        "a server at a surviving site probes the lost site over the inter-site links",
+        "存活中心的服务器经中心之间的线路探测失联中心",
     ),
 )
 PROXY = Witness(
     "proxy",
     Text(
-        "a proxy of a site that is left checks the databases by itself; slower, where no server can be entered",
-        "其余中心的代理自行检查数据库；较慢，用于无法登录服务器之处",
+        "a surviving site's proxy runs its own database health checks; slower, and used only without SSH access",
+        "存活中心的代理自行对数据库做健康检查；较慢，仅在无法登录服务器时使用",
     ),
 )
 
 
 @dataclass(frozen=True)
 class Look:
-    """One look of an observer at a site; `sees` is None when it cannot tell: it does not see the other sites either."""
+    """The result of one probe of a site. `sees` is None if the observer cannot reach any other site either."""
 
     began_s: float
     ended_s: float
@@ -58,7 +58,7 @@ class Look:
 
 @dataclass(frozen=True)
 class Heard:
-    """What one observer says of a site: silent for `silent_s` over `looks` looks in a row."""
+    """One observer's report on a site: unreachable for `silent_s` seconds and `looks` consecutive probes."""
 
     witness: str
     where: str
@@ -67,12 +67,12 @@ class Heard:
     silent_s: float
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON values."""
+        """Return the report as JSON values."""
         return {**vars(self), "sees": str(self.sees), "silent_s": round(self.silent_s, 3)}
 
 
 def heard(witness: str, where: str, looks: Sequence[Look], now_s: float) -> Heard:
-    """Return what an observer's looks amount to now; one silent look is not enough."""
+    """Summarize an observer's recent probes. Only several consecutive failures make a site count as unreachable."""
     if not looks or now_s - looks[-1].ended_s > FRESH_S:
         return Heard(witness, where, Seen.UNKNOWN, 0, 0.0)
     if looks[-1].sees:
@@ -88,7 +88,7 @@ def heard(witness: str, where: str, looks: Sequence[Look], now_s: float) -> Hear
 
 
 def agreed(said: Iterable[Heard]) -> Seen:
-    """Tell whether a site is lost: observers at AGREEING places miss it and none sees it; one who sees it is a no."""
+    """Return YES if enough locations find the site unreachable, NO if any observer reaches it, else UNKNOWN."""
     said = tuple(said)
     if any(one.sees is Seen.YES for one in said):
         return Seen.NO

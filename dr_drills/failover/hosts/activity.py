@@ -1,4 +1,4 @@
-"""Lists the long-running PostgreSQL work on a host with its I/O counters; runs there with nothing but Python.
+"""Lists long-running PostgreSQL work with its I/O counters. Is sent to hosts, so it uses only the standard library.
 
 Routine work, such as a timed checkpoint or the replay of a running standby, is left out. It never ends on a busy
 server, so it would keep a step that is stuck from failing.

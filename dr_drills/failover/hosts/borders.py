@@ -1,4 +1,4 @@
-"""Who can shut a site out: what stands between it and the services of all other sites."""
+"""The interface for fencing a site: blocking its traffic to the services of all other sites."""
 
 from __future__ import annotations
 
@@ -6,22 +6,22 @@ from collections.abc import Mapping
 from typing import Protocol
 
 Refusing = Mapping[str, bool | None]
-"""Which borders refuse what comes from a site; None for one that does not say."""
+"""Whether each firewall blocks a site's traffic, by host; None if the host did not respond."""
 Fences = Mapping[str, Refusing]
-"""The same by site."""
+"""The FenceStatus of each site."""
 
 
 class Borders(Protocol):
-    """Every call is idempotent and limited in time; sites are names of the topology."""
+    """Fences and unfences sites, by their topology names. Every call is idempotent and has a timeout."""
 
     def fence(self, site: str) -> Refusing:
-        """Let every border of another site reset and drop what comes from a site, and return what their rules say then.
+        """Block a site's traffic at every other site, reset its connections, and return the status as read back.
 
         Raises OutsideFailed.
         """
 
     def unfence(self, site: str) -> Refusing:
-        """Let it in again everywhere, and return the same. Raises OutsideFailed."""
+        """Lift the fence around a site everywhere and return the status as read back. Raises OutsideFailed."""
 
     def fenced(self) -> Fences:
-        """Return what the rules say, read back from the borders; sites of which nothing answers are not in it."""
+        """Read the fence rules back from the firewalls. Firewalls at wholly unreachable sites are left out."""

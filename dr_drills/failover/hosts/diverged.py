@@ -1,8 +1,8 @@
-"""Counts and saves what a stopped server committed beyond the fork from the DR site's history.
+"""Counts and saves the transactions that a stopped server committed after its timeline forked from the DR site's.
 
-Runs on a database host as postgres, with nothing but Python: `count|save BIN DATA HISTORY`, where HISTORY is the DR
-primary's as JSON. It prints one JSON object. A call that the controller stops waiting for runs to its end; later calls
-answer `busy` meanwhile, and then return its result.
+Runs on a database host as postgres, with only the standard library: `count|save BIN DATA HISTORY`, where HISTORY is the
+DR primary's timeline history as JSON. It prints one JSON object. If the controller stops waiting, the call still
+completes; later calls print `busy` until then, and its result afterwards.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 History = list[tuple[int, int]]
-"""The timelines that lead to a server's own, oldest first, each with the WAL position at which it begins."""
+"""A server's timeline and its ancestors, oldest first, each with the WAL position at which it begins."""
 ENDLESS = 1 << 64
 RESERVE = 1 << 30
 """Free space that must remain, for the rewind and for WAL."""
@@ -242,7 +242,7 @@ def answer_request(server: StoppedServer, verb: str, remote: History, folder: Pa
 
 
 def main(verb: str, programs: str, data: str, history: str) -> dict[str, Any]:
-    """Answer one request under the folder's lock. A failure is stored, as its caller may have stopped waiting."""
+    """Handle one request under the directory's lock. A failure is stored, as the caller may have stopped waiting."""
     os.umask(0o077)
     folder = Path(data).parents[1] / "diverged"
     folder.mkdir(exist_ok=True)
@@ -258,7 +258,7 @@ def main(verb: str, programs: str, data: str, history: str) -> dict[str, Any]:
                 return answer_request(server, verb, [(one, at) for one, at in json.loads(history)], folder)
             except (SaveError, OSError) as error:
                 facts = error.facts if isinstance(error, SaveError) else {"error": str(error)}
-                if "needed" in facts:  # found at once, and a full disk could not store it
+                if "needed" in facts:  # Lack of space is detected immediately, and a full disk could not store it.
                     return facts
                 failure.write_text(json.dumps(facts))
                 return {"busy": True}

@@ -1,4 +1,4 @@
-"""Shuts a site out by rules at the hosts of all others that a database depends on, and lists them back."""
+"""Fences a site with nftables rules on the database-related hosts of all other sites, and reads the rules back."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ from health.probes.fleet import Fleet, Place
 from inventories.fences import MARK, Networks, rules_of, table_of
 
 Rules = dict[str, set[IPv4Network]]
-"""What a host refuses, by the table of a fence."""
+"""The networks that a host blocks, by the nftables table of each fence."""
 Listed = Mapping[Place, Rules | Unknown]
 DECIDING = ("patroni_scope", "etcd_cluster")
-"""Who leads, and whether a write counts, is decided on hosts with one of these: none of them may stay open."""
+"""Inventory variables of hosts that elect the primary or acknowledge writes. A fence must cover all such hosts."""
 PARTS = (*DECIDING, "haproxy_clusters", "app_database")
-"""What a lost site speaks with runs on hosts with one of these."""
+"""Inventory variables of all hosts that a lost site connects to."""
 ORDER_S = 4.0
 LOOK_S = 1.5
-"""For one look; a host that takes longer is waited for the next time."""
+"""Timeout for one poll of the rules. A host that responds later is waited for in the next poll."""
 FRESH_S = 1.0
-"""Hosts are asked again after so long, or when a fence was set or lifted: rules do not go by themselves."""
+"""How long the rules are cached, unless a fence is set or lifted. They do not change by themselves."""
 FOLDER = "/var/lib/govcloud/fences"
-"""What lies here is part of a host's rules whenever it boots or loads them anew: its nftables.conf includes it."""
+"""The hosts' nftables.conf includes this directory, so fences survive a reboot or a reload of the rules."""
 SET = """
 set -e
 printf %s "$3" | nft -f -
@@ -43,10 +43,10 @@ mv "$1.$$" "$1/$2"
 sync "$1" "${1%/*}"
 nft -j list ruleset
 """
-"""What stands is ended, too, or a client would wait for a site that no longer answers.
+"""Also kills established connections, or clients would keep waiting for a site that no longer responds.
 
-The file is drafted outside the folder, where half of it would keep all rules from loading. It is flushed before the
-fence is reported, so that a power cut cannot lift the fence.
+The file is written outside the directory first, because a partial file there would stop all rules from loading. It is
+flushed before the fence is reported, so that a power cut cannot lift the fence.
 """
 LIFT = """
 set -e
@@ -59,40 +59,40 @@ LIST = ("nft", "-j", "list", "ruleset")
 
 
 class HostFences:
-    """Implements Borders at the hosts themselves; no router and no network team is needed."""
+    """Implements SiteFencer with host firewalls, so that fencing needs no access to routers."""
 
     def __init__(self, fleet: Fleet, hosts: Hosts, networks: Networks) -> None:
         self._places = tuple(place for place in fleet.places if any(part in place.own for part in PARTS))
         self._hosts, self._networks = hosts, networks
         self.hosts = tuple(place.host for place in self._places)
         self.is_missed: Callable[[str], bool] = lambda _: False
-        """Tells of a site whether nobody sees it now; its hosts are not waited for then."""
+        """Returns whether all observers find a site unreachable; its hosts are then not waited for."""
         self._ask = Impatient(LOOK_S, lambda place: self.is_missed(place.site))
         self._orders = 0
         self._awake = set(networks)
         self._seen: tuple[int, float, Fences] = (-1, 0.0, {})
-        """What was listed last, and after how many orders; who looked while one was carried out saw too early."""
+        """The cached status: (change count, time, status). A read that overlapped a change has an outdated count."""
 
     def fence(self, site: str) -> Refusing:
-        """Let the hosts of every other site refuse the site's networks, and return which list that.
+        """Block the site's networks on the hosts of every other site, and return which hosts confirm the rules.
 
-        Raises OutsideFailed when one cannot.
+        Raises OutsideFailed if a database or etcd host at a reachable site fails to do so.
         """
         rules = rules_of(site, self._networks)
         there = f"( {' or '.join(f'dst {network}' for network in self._networks[site])} )"
         told = self._order(site, ("sh", "-c", SET, "fence", FOLDER, table_of(site), rules, there))
-        if site not in self._awake:  # else its own hosts have something to list, too
+        if site not in self._awake:  # If the site is reachable, the cache also needs the rules of its own hosts.
             self._seen = self._orders, time.monotonic(), self._fences(told)
         return self._refusing(site, told)
 
     def unfence(self, site: str) -> Refusing:
-        """Let the site in again, and return the same. Raises OutsideFailed when a host cannot."""
+        """Lift the fence and return which hosts still block the site. Raises OutsideFailed as `fence` does."""
         return self._refusing(site, self._order(site, ("sh", "-c", LIFT, "unfence", FOLDER, table_of(site))))
 
     def fenced(self) -> Fences:
-        """Return by site what each host of other sites lists; None for a silent one of a site where others speak.
+        """Return, for each site, whether each host at the other reachable sites blocks it.
 
-        Only hosts that decide who leads count when they are silent.
+        An unresponsive database or etcd host has the value None; other unresponsive hosts are left out.
         """
         orders, at, found = self._seen
         if orders != self._orders or time.monotonic() > at + FRESH_S:
@@ -126,7 +126,11 @@ class HostFences:
         if failed or not awake:
             en = "; ".join(f"{host}: {reason.en}" for host, reason in failed.items())
             zh = "；".join(f"{host}：{reason.zh}" for host, reason in failed.items())
-            raise OutsideFailed(Text(en or "no host of another site answers", zh or "其他中心没有主机应答"), where=site)
+            raise OutsideFailed(
+                Text(en or "no host at any other site responds", zh or "其他中心没有主机应答"),
+                code="fence-change-failed",
+                where=site,
+            )
         return told
 
     def _refusing(self, site: str, told: Listed) -> Refusing:
@@ -140,7 +144,7 @@ class HostFences:
 
 
 def refused(listed: str) -> Rules:
-    """Return, by the table of a fence, the networks from which everything is dropped, out of nft's list as JSON."""
+    """Parse `nft -j list ruleset` and return the blocked networks by fence table."""
     found: Rules = {}
     for row in json.loads(listed)["nftables"]:
         rule = row.get("rule", {})

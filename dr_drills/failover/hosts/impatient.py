@@ -1,4 +1,4 @@
-"""Asks many questions at once, and waits only for those that answered the last time."""
+"""Runs many probes in parallel and waits only for the targets that responded last time."""
 
 from __future__ import annotations
 
@@ -14,16 +14,17 @@ from govcloud.parallel import Unknown, answer_into
 from govcloud.text import Text
 
 PATIENCE, FLOOR_S = 4.0, 0.5
-"""Who answered is waited for so many times as long as the slowest of them took, and never less than that."""
+"""The timeout is TIMEOUT_FACTOR times the slowest previous response, and at least MIN_TIMEOUT_S."""
 GLANCE_S = 0.05
-"""Who is gone is noticed so soon."""
-SILENT = Unknown(Text("it did not answer before, nor while the others did", "此前没有应答，其他应答期间也没有"))
+"""How often a wait checks whether its remaining targets have been found unreachable."""
+SILENT = Unknown(Text("no response, either now or in the previous poll", "本次及上一次轮询均无应答"))
 
 
 class Impatient:
-    """Looks at a cloud with a dark site take as long as what is not dark; who answers late is waited for next time.
+    """Polls targets in parallel without being slowed down by an unreachable site.
 
-    `is_gone` tells of a question that nobody needs to wait for, also while a look goes on.
+    A target that responds late is waited for again in the next poll. `is_gone` returns whether a target is known to be
+    unreachable; it is also checked during a poll.
     """
 
     def __init__(self, floor_s: float = FLOOR_S, is_gone: Callable[[Any], bool] = lambda _: False) -> None:
@@ -31,10 +32,10 @@ class Impatient:
         self._well: set[Hashable] | None = None
         self._late: list[SimpleQueue[Any]] = []
         self._took: dict[Hashable, float] = {}
-        """The seconds of each last answer, also of one that came when nobody waited any more."""
+        """The duration of each target's last call, including calls that finished after the poll had ended."""
 
     def __call__(self, questions: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
-        """Return the answer to each question, Unknown for one that failed or is open."""
+        """Return the result of each call, or Unknown if it failed or has not finished."""
         if self._well is not None:
             self._well |= self._came_late()
         waited = set(questions) if self._well is None else self._well & set(questions)
@@ -68,7 +69,7 @@ class Impatient:
         return max(self._floor_s, PATIENCE * max((self._took.get(key, 0.0) for key in waited), default=0.0))
 
     def _came_late(self) -> set[Hashable]:
-        """Return who answered an earlier round after it was over."""
+        """Return the targets that responded to an earlier poll after it had ended."""
         return {key for queue in self._late for key, told in _drained(queue) if _there(told)}
 
 

@@ -1,4 +1,4 @@
-"""Shuts off servers of hosts by their site's Nova and reads back what it says; starts them again."""
+"""Reads and changes the power state of servers through their site's Nova API."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from govcloud.text import Text
 from stacks.rollout.sites import Connection, answered, connect, refusal, understood
 
 CALL_S = 5.0
-"""For one answer of a site: one that may be lost is asked."""
+"""Timeout for one API call; short, because the site may be down."""
 SHUT_S = 40.0
-"""A server is asked to end in order first; one that takes longer is looked at again with the next try."""
+"""How long to wait for Nova's graceful shutdown. A slower server is checked again in the next attempt."""
 PAUSE_S = 1.0
 
 
 class State(NamedTuple):
-    """What Nova says of a server, what its hypervisor last said of the guest, and what is being done to it."""
+    """A server's Nova status, power state and task state."""
 
     status: str
     power: int
@@ -34,14 +34,14 @@ OFF = State("SHUTOFF", 4, None)
 
 @dataclass(frozen=True)
 class Server:
-    """`entry` is its site's in clouds.yaml, `id` the server's in Nova."""
+    """Identifies a server: its site's entry in clouds.yaml, and its ID in Nova."""
 
     entry: str
     id: str
 
 
 class NovaPower:
-    """Implements Power by the sites' own Nova; a site whose API is silent says nothing of its servers."""
+    """Implements PowerControl with each site's Nova. If a site's API is down, the state of its servers is unknown."""
 
     def __init__(self, servers: Mapping[str, Server]) -> None:
         self._servers = servers
@@ -49,25 +49,28 @@ class NovaPower:
         self._connections: dict[str, Connection] = {}
 
     def off(self, host: str) -> bool:
-        """Return whether a host's server is shut off. Raises OutsideFailed when its site does not say."""
+        """Return whether a host's server is shut off. Raises OutsideFailed if Nova does not respond."""
         return bool(self._told(host, _is_off))
 
     def shut_off(self, host: str) -> bool:
-        """Shut a host's server off and return whether it is. Raises OutsideFailed when its site does not say."""
+        """Shut a host's server off and return whether it is off. Raises OutsideFailed if Nova does not respond."""
         return bool(self._told(host, _shut_off))
 
     def start(self, host: str) -> None:
-        """Start a host's server unless it runs. Raises OutsideFailed when its site cannot."""
+        """Start a host's server if it is shut off. Raises OutsideFailed if Nova fails."""
         self._told(host, _start)
 
     def read_status(self, host: str) -> str:
-        """Return Nova's status of a host's server, DELETED if it has none. Raises OutsideFailed without an answer."""
+        """Return a server's Nova status, or DELETED if it does not exist. Raises OutsideFailed if Nova fails."""
         return str(self._told(host, _read_status))
 
     def _told(self, host: str, question: Callable[[Any, str], object]) -> object:
         server = self._servers.get(host)
         if server is None:
-            raise NoAnswer(Text(f"{host}: Nova has no server of it", f"{host}：Nova 中没有其云服务器"))
+            raise NoAnswer(
+                Text(f"{host}: no Nova server is recorded for this host", f"{host}：没有该主机的 Nova 云服务器记录"),
+                code="nova-server-unknown",
+            )
         told = understood(host, partial(self._asked, server, question))
         if isinstance(told, GovcloudError):
             raise told

@@ -1,4 +1,4 @@
-"""Powers servers off by their site's own command, where its cloud does not say that they are."""
+"""Powers servers off with the site's `power_off` command when Nova cannot confirm that they are off."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ PAUSE_S = 1.0
 
 
 class OwnPower:
-    """Implements Power by `cloud`, then by the commands that the topology names for a host's site."""
+    """Implements PowerControl by trying `cloud` first, then the site's `power_off` commands from the topology."""
 
     def __init__(self, cloud: Power, commands: Mapping[str, PowerOff]) -> None:
         self._cloud, self._commands = cloud, commands
 
     def off(self, host: str) -> bool:
-        """Return whether a host's server is off. Raises OutsideFailed when nobody says."""
+        """Return whether a host's server is off. Raises OutsideFailed if neither method responds."""
         return self._either(host, self._cloud.off, _is_off)
 
     def shut_off(self, host: str) -> bool:
-        """Power a host's server off and return whether it is. Raises OutsideFailed when nobody says."""
+        """Power a host's server off and return whether it is off. Raises OutsideFailed if neither method responds."""
         return self._either(host, self._cloud.shut_off, _power_off)
 
     def start(self, host: str) -> None:
-        """Start a host's server by its cloud: what the site's own command powered off, its people power on."""
+        """Start a host's server through its cloud. Only site staff can undo a `power_off` command."""
         self._cloud.start(host)
 
     def _either(self, host: str, cloud: Callable[[str], bool], own: Callable[[str, PowerOff, float], bool]) -> bool:
@@ -51,7 +51,7 @@ def _is_off(host: str, own: PowerOff, until: float) -> bool:
 
 
 def _power_off(host: str, own: PowerOff, until: float) -> bool:
-    """Only the query proves anything: the command may end before the server is off."""
+    """Run the power-off command, then poll the query command: the first may exit before the server is off."""
     asked = False
     while not _is_off(host, own, until):
         if not asked:
@@ -73,11 +73,12 @@ def _ran(host: str, words: Sequence[str], until: float) -> int:
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
-            start_new_session=True,  # it ends with all that it has started, and not by Ctrl-C
+            start_new_session=True,  # Its own process group can be killed as a whole and does not get Ctrl-C.
         )
     except OSError as error:
         raise NoAnswer(
-            Text(f"{host}: {name} cannot be run: {error.strerror}", f"{host}：无法执行 {name}：{error.strerror}")
+            Text(f"{host}: cannot run {name}: {error.strerror}", f"{host}：无法执行 {name}：{error.strerror}"),
+            code="power-command-unrunnable",
         ) from error
     try:
         return process.wait(max(0.0, until - time.monotonic()))
@@ -85,4 +86,6 @@ def _ran(host: str, words: Sequence[str], until: float) -> int:
         with suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
         process.wait(PAUSE_S)
-        raise NoAnswer(Text(f"{host}: {name} did not end in time", f"{host}：{name} 未按时结束")) from None
+        raise NoAnswer(
+            Text(f"{host}: {name} timed out", f"{host}：{name} 执行超时"), code="power-command-timeout"
+        ) from None

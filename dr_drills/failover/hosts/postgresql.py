@@ -1,4 +1,4 @@
-"""Where PostgreSQL lies on a host, whichever major version it has, and how programs are sent there."""
+"""Locates PostgreSQL on a host for any major version, and builds commands that run this package's scripts there."""
 
 from functools import cache
 from pathlib import Path

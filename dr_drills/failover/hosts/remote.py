@@ -1,4 +1,4 @@
-"""Runs commands on a host for an operator who is connected; runs there as it stands, with nothing but Python."""
+"""The command server at the remote end of an SSH connection. Is sent to hosts, so it uses only the standard library."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ CLEAN = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 
 
 def done(words: list[str], seconds: float) -> dict[str, Any]:
-    """Run a command; one that takes longer than `seconds` goes on, and has no exit code."""
+    """Run a command and return its result. After `seconds` it keeps running, and the exit code is None."""
     try:
         process = subprocess.Popen(
             words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=CLEAN, cwd="/"
@@ -27,9 +27,9 @@ def done(words: list[str], seconds: float) -> dict[str, Any]:
 
 
 def serve() -> None:
-    """Run what each line asks for, all at once, and answer each on a line; a command that came too late is not run.
+    """Run the JSON requests on stdin concurrently and print one response line each. Expired requests are not run.
 
-    The first line tells this host's clock, by which orders say until when they hold.
+    The first output line reports this host's monotonic clock, in which requests express their deadlines.
     """
     lock = Lock()
 

@@ -1,4 +1,4 @@
-"""Runs commands on hosts as root over SSH: one connection to each, opened before it is needed, for all commands."""
+"""Runs commands on hosts as root over SSH, with one persistent connection per host that is opened in advance."""
 
 from __future__ import annotations
 
@@ -23,21 +23,21 @@ from inventories.jumps import environment
 from playbooks.controller.readiness import command
 
 ALIVE = ("-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=3")
-"""A host that says nothing for 6 s is gone: whoever waits for it hears that, and who asks next connects anew."""
+"""After 6 s without a response the connection is closed: pending commands fail, and the next command reconnects."""
 GRACE_S = 0.5
-"""A host gives a command up in time; its word of that may take so long."""
+"""Extra time after a command's deadline for the host's timeout response to arrive."""
 PAUSE_S = 1.0
-"""A host that did not let us in is not tried again at once, nor waited for longer than this while it is."""
+"""After a failed login, the delay before reconnecting and the longest wait for the new connection."""
 OPEN_S, PATIENCE, STEP_S = 8.0, 4.0, 0.02
 TAIL = 800
-_BARRED = Text("it does not let us in", "无法登录")
+_BARRED = Text("SSH login did not succeed", "SSH 登录未成功")
 
 
 class Connection:
-    """One SSH connection, on which any number of commands run at once."""
+    """One SSH connection to a host, on which any number of commands can run concurrently."""
 
     def __init__(self, host: str, words: Sequence[str], patience_s: float = inf) -> None:
-        """`patience_s` is how long a command waits at most for the connection to come about."""
+        """Start ssh. `connect_timeout_s` limits how long a command waits for the connection to be established."""
         self._host, self._patience_s = host, patience_s
         self._ssh = subprocess.Popen(
             words,
@@ -45,47 +45,51 @@ class Connection:
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             env=environment(),
-            start_new_session=True,  # Ctrl-C is for the command, which goes on to undo what it has done
+            start_new_session=True,  # ssh must survive Ctrl-C, because govcloud needs it to clean up.
         )
         self._lock, self._open, self._count = Lock(), Event(), 0
         self._waiting: dict[int, SimpleQueue[dict[str, Any] | None]] = {}
         self._ahead_s = 0.0
         """How far the host's clock is ahead of ours."""
         self.served = False
-        """Whether it ever came about."""
+        """Whether the connection was ever established."""
         self._reason = ""
         self.ended_s: float | None = None
         Thread(target=self._hear, daemon=True).start()
 
     def run(self, words: Sequence[str], seconds: float) -> str:
-        """Return what a command printed. Raises NoAnswer when it did not run or end, OutsideFailed when it failed."""
+        """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
         until = time.monotonic() + seconds
         if not self._open.wait(min(seconds, self._patience_s)):
-            raise NotReached(Text(f"{self._host}: {_BARRED.en}", f"{self._host}：{_BARRED.zh}"))
+            raise NotReached(
+                Text(f"{self._host}: {_BARRED.en}", f"{self._host}：{_BARRED.zh}"), code="ssh-connect-timeout"
+            )
         told = self._ask(words, until)
         if told["code"] is None:
             raise self._silent(seconds)
         if told["code"]:
             said = (told["err"] or told["out"]).strip()[-TAIL:]
             raise OutsideFailed(
-                Text(f"exit code {told['code']}: {said}", f"退出码 {told['code']}：{said}"), where=self._host
+                Text(f"exit code {told['code']}: {said}", f"退出码 {told['code']}：{said}"),
+                code="host-command-failed",
+                where=self._host,
             )
         return str(told["out"])
 
     @property
     def settled(self) -> bool:
-        """Whether the host has let us in, or did not."""
+        """Whether the login attempt has finished, successfully or not."""
         return self._open.is_set()
 
     @property
     def reason(self) -> Text | None:
-        """Why the host does not let us in; None while it does."""
+        """Why the connection is unusable, or None while it is established."""
         if self.ended_s is None:
             return None if self.served else _BARRED
         return Text(self._reason, self._reason)
 
     def close(self) -> None:
-        """End the connection; commands that run on the host go on."""
+        """Close the connection. Commands that are running on the host continue."""
         self._ssh.kill()
 
     def _ask(self, words: Sequence[str], until: float) -> dict[str, Any]:
@@ -97,7 +101,7 @@ class Connection:
             self._waiting[self._count] = answers
             order = {"id": self._count, "words": list(words), "until": until + self._ahead_s}
             assert self._ssh.stdin
-            with suppress(OSError, ValueError):  # it ended just now, which `_hear` says
+            with suppress(OSError, ValueError):  # The connection has just closed; `_read_responses` reports that.
                 self._ssh.stdin.write(json.dumps(order).encode() + b"\n")
                 self._ssh.stdin.flush()
         try:
@@ -110,13 +114,13 @@ class Connection:
 
     def _hear(self) -> None:
         said = ""
-        with suppress(OSError), self._ssh as ssh:  # an order may be on its way when the connection ends
+        with suppress(OSError), self._ssh as ssh:  # A request may still be buffered when the connection closes.
             assert ssh.stdout
             assert ssh.stderr
             for line in ssh.stdout:
                 try:
                     told = json.loads(line)
-                except ValueError:  # a greeting of the host's shell
+                except ValueError:  # Skip a login banner from the host's shell.
                     continue
                 if "clock" in told:
                     self._ahead_s, self.served = told["clock"] - time.monotonic(), True
@@ -133,14 +137,19 @@ class Connection:
 
     def _silent(self, seconds: float) -> NoAnswer:
         host = self._host
-        return NoAnswer(Text(f"{host}: no answer within {seconds:g} s", f"{host}：{seconds:g} 秒内没有应答"))
+        return NoAnswer(
+            Text(f"{host}: no answer within {seconds:g} s", f"{host}：{seconds:g} 秒内没有应答"),
+            code="host-command-timeout",
+        )
 
     def _barred(self) -> NoAnswer:
-        return NoAnswer(Text(f"{self._host}: {self._reason}", f"{self._host}：{self._reason}"))
+        return NoAnswer(
+            Text(f"{self._host}: {self._reason}", f"{self._host}：{self._reason}"), code="ssh-connection-closed"
+        )
 
 
 class SshHosts:
-    """The hosts of a cloud, entered as its inventory says; `doors` gives the address and the door of each."""
+    """Runs commands on a cloud's hosts over SSH. `targets` maps each host to its address and SSH settings."""
 
     def __init__(self, doors: Mapping[str, tuple[str, Door]]) -> None:
         self._doors = doors
@@ -148,9 +157,9 @@ class SshHosts:
         self._connections: dict[str, Connection] = {}
 
     def open(self, hosts: Iterable[str], seconds: float = OPEN_S) -> bool:
-        """Connect to hosts, so that commands find their connections there; return whether any of them lets us in.
+        """Connect to hosts in advance and return whether any login succeeded.
 
-        Who takes much longer than the first is not waited for: a site may be dark.
+        Hosts that take much longer than the first one are not waited for, because their site may be unreachable.
         """
         began = time.monotonic()
         until, found = began + seconds, [self._connection(host) for host in hosts]
@@ -161,16 +170,16 @@ class SshHosts:
         return any(connection.served for connection in found)
 
     def run(self, host: str, words: Sequence[str], seconds: float) -> str:
-        """Return what a command printed. Raises NoAnswer when it did not run or end, OutsideFailed when it failed."""
+        """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
         return self._connection(host).run(words, seconds)
 
     def silent(self) -> dict[str, Text]:
-        """Return why each host that was asked does not let us in."""
+        """Return the reason for each host whose connection has failed or is not established yet."""
         with self._lock:
             return {host: made.reason for host, made in self._connections.items() if made.reason}
 
     def close(self) -> None:
-        """End all connections."""
+        """Close all connections."""
         with self._lock:
             for connection in self._connections.values():
                 connection.close()
@@ -185,7 +194,7 @@ class SshHosts:
 
 
 def entry(address: str, door: Door) -> Sequence[str]:
-    """Return the ssh command that serves orders as root on a host."""
+    """Return the ssh command that starts the command server (remote.py) as root on a host."""
     root = "" if door.user == "root" else "sudo -n "
     first, *rest = command(address, door, f"{root}python3 -I -S -c {quote(program())}")
     return (first, *ALIVE, *rest)
@@ -193,5 +202,5 @@ def entry(address: str, door: Door) -> Sequence[str]:
 
 @cache
 def program() -> str:
-    """Return the text that a host's Python runs to serve orders."""
+    """Return the source of the command server that is sent to hosts."""
     return (Path(__file__).parent / "remote.py").read_text(encoding="utf-8")

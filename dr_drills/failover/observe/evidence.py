@@ -1,4 +1,4 @@
-"""What was proven of a service by doing something; it counts until something that is seen speaks against it."""
+"""Facts about a service that plan steps have established. They hold until an observation contradicts them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from govcloud.text import Text
 
 
 class ProofKind(StrEnum):
-    """Who says that a database is stopped for good: its host, the cloud that runs its server, or a person."""
+    """What confirms that a database is stopped: its host, the server's power state, or a person's attestation."""
 
     HOST = "host"
     POWER = "power"
@@ -20,7 +20,7 @@ class ProofKind(StrEnum):
 
 @dataclass(frozen=True)
 class Proof:
-    """`by` is the host, the site's cloud or the person's name; `words` is what was said."""
+    """Proof that a site's databases are off. `by` is the host, site or person that confirmed it; `detail` says how."""
 
     kind: ProofKind
     by: str
@@ -29,7 +29,7 @@ class Proof:
 
 @dataclass(frozen=True)
 class Wrote:
-    """A client's write was acknowledged while this site led on this timeline."""
+    """A test write that was acknowledged while this site was primary on this timeline."""
 
     site: str
     timeline: int | None
@@ -37,11 +37,12 @@ class Wrote:
 
 @dataclass(frozen=True)
 class Evidence:
-    """`off` by site; `forked` whether the histories of city and DR were compared and differ.
+    """Facts about one database service that plan steps have established and that polling cannot observe.
 
-    `forced` is the site whose member of the store was restarted alone, `wiped` are those whose members hold nothing.
-    `prepared` is the site to which a planned move was prepared. `saved` lists the copies of the city's writes beyond
-    the fork; it is empty when there were none, and None until they were counted.
+    `off` holds the power-off proofs by site. `forked` says whether the timelines of the city and the DR site have
+    diverged; it is None until they are compared. `forced` is the site where a new etcd cluster was forced, and `wiped`
+    are the sites whose etcd data was deleted. `prepared` is the target site of a prepared switchover. `saved` lists the
+    copies of the city's writes after the fork; it is empty if there were none, and None until they are counted.
     """
 
     off: Mapping[str, Proof] = field(default_factory=dict)
@@ -66,7 +67,7 @@ class Evidence:
         return replace(self, off={**self.off, site: proof})
 
     def with_write(self, wrote: Wrote | None) -> Evidence:
-        """Return the evidence after a verified write, which ends a move: the next one is prepared again."""
+        """Return the evidence after a verified write. That ends a switchover, so the next one is prepared again."""
         return replace(self, wrote=wrote, prepared="")
 
     def compared(self, *, forked: bool | None) -> Evidence:
@@ -82,6 +83,6 @@ class Evidence:
         return replace(self, wiped=self.wiped - {site})
 
     def started(self, *sites: str) -> Evidence:
-        """Return the evidence without what no longer holds when the databases of sites are started again."""
+        """Return the evidence without the facts that starting these sites' databases invalidates."""
         off = {site: proof for site, proof in self.off.items() if site not in sites}
         return replace(self, off=off, forked=None, saved=None)

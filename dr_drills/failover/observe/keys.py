@@ -1,4 +1,4 @@
-"""Reads what a consensus store holds of a database cluster, all in one linearizable read."""
+"""Reads a Patroni cluster's keys from etcd in one linearizable read."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from topology.planning.world import NOBODY
 
 @dataclass(frozen=True)
 class Held:
-    """A key's text, and the revision at which it was last written."""
+    """The value of an etcd key, and the revision at which it was last modified."""
 
     text: str
     revision: int
@@ -28,7 +28,7 @@ class Held:
 
 @dataclass(frozen=True)
 class StoreKeys:
-    """What a store holds of one cluster at one revision; `members` are the names of the store's members."""
+    """A Patroni cluster's keys in etcd at one revision. `members` are the names of the etcd members."""
 
     scope: str
     revision: int
@@ -36,31 +36,37 @@ class StoreKeys:
     members: tuple[str, ...] = ()
 
     def text(self, name: str) -> str:
-        """Return what is under a key of the cluster, such as `leader`; empty for none."""
+        """Return the value of one of the cluster's keys, such as `leader`, or an empty string if it is missing."""
         return self.held[name].text if name in self.held else ""
 
     def document(self, name: str) -> Any:
-        """Return the JSON under a key, None for none. Raises NoAnswer when it is something else."""
+        """Return a key's value parsed as JSON, or None if it is missing. Raises NoAnswer if it is not JSON."""
         try:
             return json.loads(self.text(name)) if name in self.held else None
         except ValueError as error:
-            raise NoAnswer(Text(f"{self.scope}/{name} is not JSON", f"{self.scope}/{name} 不是 JSON")) from error
+            raise NoAnswer(
+                Text(
+                    f"the etcd key {self.scope}/{name} is not valid JSON",
+                    f"etcd 键 {self.scope}/{name} 不是有效的 JSON",
+                ),
+                code="etcd-value-invalid",
+            ) from error
 
     @property
     def leader(self) -> str:
-        """Return the name of the node that holds the lease, NOBODY for none."""
+        """The name of the member that holds the leader lease, or NOBODY."""
         return self.text("leader") or NOBODY
 
     @property
     def promised(self) -> tuple[str, frozenset[str]]:
-        """Return for whom nodes are synchronous copies, and which; both empty when none is."""
+        """The leader and its synchronous standbys according to the `sync` key; both are empty if it is missing."""
         said = self.document("sync") or {}
         names = str(said.get("sync_standby") or "").split(",")
         return str(said.get("leader") or NOBODY), frozenset(name.strip() for name in names if name.strip())
 
     @property
     def follows(self) -> bool | None:
-        """Return whether the cluster is set to follow another one; None when it has no settings yet."""
+        """Whether the cluster is configured as a standby cluster; None if it has no configuration yet."""
         said = self.document("config")
         return bool(said.get("standby_cluster")) if isinstance(said, dict) else None
 
@@ -70,9 +76,9 @@ def path_of(scope: str, name: str) -> str:
 
 
 def read_keys(web: Web, address: str, scope: str, *, alone: bool = False) -> StoreKeys:
-    """Return what a majority holds of a cluster, asked through the member at an address; `alone`: what that one holds.
+    """Read a cluster's keys through the etcd member at `address`. Raises NoAnswer.
 
-    Raises NoAnswer.
+    With `serializable`, that member answers from its own data without a quorum.
     """
     first = path_of(scope, "")
     asked = {"key": coded(first), "range_end": coded(first[:-1] + "0"), "serializable": alone}
@@ -90,14 +96,17 @@ def read_keys(web: Web, address: str, scope: str, *, alone: bool = False) -> Sto
 
 
 def read_first(web: Web, cluster: Cluster, site: str) -> tuple[str, StoreKeys]:
-    """Return the address of the first member that answers, those at `site` first, and what it says. Raises NoAnswer."""
-    reason = Text("it has no members", "没有成员")
+    """Return the address and keys of the first etcd member that responds, trying `site` first. Raises NoAnswer."""
+    reason = Text("no members are configured", "未配置任何成员")
     for address in cluster.stores_from(site):
         try:
             return address, read_keys(web, address, cluster.scope)
         except NoAnswer as error:
             reason = error.what
-    raise NoAnswer(Text(f"the store of {cluster.scope}: {reason.en}", f"{cluster.scope} 的仲裁服务：{reason.zh}"))
+    raise NoAnswer(
+        Text(f"cannot read {cluster.scope} from etcd: {reason.en}", f"无法从 etcd 读取 {cluster.scope}：{reason.zh}"),
+        code="etcd-keys-unreadable",
+    )
 
 
 def read_everywhere(
@@ -109,10 +118,10 @@ def read_everywhere(
     *,
     alone: bool = False,
 ) -> dict[str, StoreKeys | Unknown]:
-    """Ask every member of each cluster's store at once; by scope the newest answer, or why there is none.
+    """Query all etcd members of each cluster in parallel; return the newest keys, or the error, by scope.
 
-    Where a member at a `trusted` address answers, the others do not count: they may be of a store that is no more.
-    `alone`: what each member holds by itself, which may be old.
+    If a member at a `trusted` address responds, the others are ignored: they may belong to a replaced etcd cluster.
+    With `serializable`, each member answers from its own data, which may be stale.
     """
     questions = {
         (cluster.scope, address): partial(read_keys, web, address, cluster.scope, alone=alone)
@@ -132,4 +141,4 @@ def _newest(answers: Mapping[str, StoreKeys | Unknown], trusted: Collection[str]
         believed = [said for address, said in known.items() if address in trusted] or list(known.values())
         return max(believed, key=lambda said: said.revision)
     silent = next((said for said in answers.values() if isinstance(said, Unknown)), None)
-    return silent or Unknown(Text("the store has no members", "仲裁服务没有成员"))
+    return silent or Unknown(Text("no etcd members are configured", "未配置任何 etcd 成员"))

@@ -1,4 +1,4 @@
-"""Estimates what a take-over by the DR site loses, from what its servers received last."""
+"""Estimates the data lost in a failover to the DR site, from the last WAL that its servers received."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ awk -F 'desc: ' '
 
 @dataclass(frozen=True)
 class Loss:
-    """Only what was written after `newest` can be lost; `rows_per_s` is the rate before that, None if not known."""
+    """A data loss estimate: only writes after `newest` can be lost. `rows_per_s` is the write rate, if known."""
 
     newest: datetime
     rows_per_s: float | None = None
@@ -41,12 +41,12 @@ class Loss:
         return max(0.0, (now - self.newest).total_seconds())
 
     def rows(self, now: datetime) -> int | None:
-        """Return the rows written in that time, had the rate stayed the same."""
+        """Return the estimated number of lost rows, assuming that the write rate stayed the same."""
         return None if self.rows_per_s is None else ceil(self.rows_per_s * self.seconds(now))
 
 
 def possible_loss(places: Sequence[Place], web: Web, hosts: Hosts | None) -> Loss | None:
-    """Return what may be lost if these servers take over; None unless each names its newest transaction."""
+    """Estimate the loss if these servers are promoted; None unless each reports its last replayed transaction."""
     told = ask({place: partial(read_patroni, web, place.address) for place in places}, ASK_S)
     times = [said.replayed_at for said in told.values() if not isinstance(said, Unknown) and said.replayed_at]
     if not times or len(times) < len(places):
@@ -60,7 +60,7 @@ def possible_loss(places: Sequence[Place], web: Web, hosts: Hosts | None) -> Los
 
 
 def rate_of(counted: str) -> float | None:
-    """Return rows per second from what COUNT printed; None where it saw fewer than two commits."""
+    """Return rows per second from the output of COUNT_ROWS_SCRIPT; None if it found fewer than two commits."""
     try:
         rows, first, last = counted.split()
         return int(rows) / (datetime.fromisoformat(last) - datetime.fromisoformat(first)).total_seconds()

@@ -1,4 +1,4 @@
-"""What a site's database does, and how far it is, from what its servers say."""
+"""Derives the role and replication state of each site's database from the Patroni status of its servers."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ from topology.planning.world import NodeView, Role, Seen, all_seen, seen
 
 Told = Mapping[str, PatroniReading | Unknown]
 Written = Mapping[str, int]
-"""How far the leader of each cluster was at the look before, in bytes, by scope; and each standby, by host."""
+"""WAL positions in bytes at the previous poll: of each cluster's leader by scope, and of each standby by host."""
 SMALL_LAG = 16 << 20
 """One WAL segment. A standby within this distance of its source counts as caught up."""
 RUNS = frozenset({"running", "streaming"})
 ROLES = {"primary": Role.PRIMARY, "standby_leader": Role.STANDBY_LEADER, "replica": Role.STANDBY}
 FIRST = (Role.PRIMARY, Role.UNKNOWN, Role.STANDBY_LEADER, Role.STANDBY)
-"""Of several servers at a site, the role that tells most; one that is not known may be anything but hide a primary."""
+"""Which role represents a site with several servers. UNKNOWN outranks the standby roles, as it may be a primary."""
 
 
 def role_of(told: PatroniReading | Unknown | None) -> Role:
-    """Return what a server does; one that does not run just now may run in a moment: not known."""
+    """Return a server's role. It is UNKNOWN if PostgreSQL is not running, because it may start at any moment."""
     if not isinstance(told, PatroniReading) or told.state not in RUNS:
         return Role.UNKNOWN
     return ROLES.get(told.role, Role.UNKNOWN)
 
 
 def leader_of(cluster: Cluster, told: Told) -> PatroniReading | None:
-    """Return the reading of the one server that leads a cluster; None when none or more than one says so."""
+    """Return the status of a cluster's leader; None unless exactly one server claims that role."""
     leading = [
         said for place in cluster.places if role_of(said := told.get(place.host)) in {Role.PRIMARY, Role.STANDBY_LEADER}
     ]
@@ -37,12 +37,12 @@ def leader_of(cluster: Cluster, told: Told) -> PatroniReading | None:
 
 
 def position(told: PatroniReading) -> int | None:
-    """Return how far a server's own log goes, in bytes: written by a primary, else replayed."""
+    """Return a server's WAL position in bytes: written for a primary, replayed for a standby."""
     return told.written if told.role == "primary" else told.replayed
 
 
 def written(database: Database, told: Told) -> dict[str, int]:
-    """Return how far the leader of each cluster is, and how far each standby has replayed."""
+    """Return the WAL position of each cluster's leader and the replay position of each standby."""
     leaders = {cluster.scope: leader_of(cluster, told) for cluster in database.clusters}
     found = {scope: position(said) for scope, said in leaders.items() if said}
     found |= {host: said.replayed for host, said in told.items() if isinstance(said, PatroniReading)}
@@ -50,7 +50,7 @@ def written(database: Database, told: Told) -> dict[str, int]:
 
 
 def node_view(database: Database, site: str, told: Told, before: Written) -> NodeView:
-    """Return the view of a site's database."""
+    """Return the role and replication state of a site's database."""
     places = database.at(site)
     if not places:
         return NodeView(Role.UNKNOWN, Seen.UNKNOWN, Seen.UNKNOWN)
@@ -64,7 +64,7 @@ def node_view(database: Database, site: str, told: Told, before: Written) -> Nod
 
 
 def _streaming(database: Database, mine: Cluster, place: Place, told: Told, before: Written) -> Seen:
-    """Tell whether a server's replay moves with its source; its own word for it does not count."""
+    """Return whether a server's replay keeps up with its upstream, judged by WAL positions and not by its own state."""
     said = told.get(place.host)
     if role_of(said) is Role.PRIMARY:
         return Seen.YES
@@ -77,7 +77,7 @@ def _streaming(database: Database, mine: Cluster, place: Place, told: Told, befo
     now = position(leader)
     if now is not None and said.replayed >= now:
         return Seen.YES
-    # Under load a healthy standby is never level with its source, and may trail it by more than one look.
+    # Under load a healthy standby is never level with its upstream, and may trail it by more than one poll interval.
     if now is not None and now - said.replayed <= SMALL_LAG and said.replayed > before.get(place.host, said.replayed):
         return Seen.YES
     return seen(None if scope not in before else said.replayed >= before[scope])
@@ -86,7 +86,7 @@ def _streaming(database: Database, mine: Cluster, place: Place, told: Told, befo
 def _source(
     database: Database, mine: Cluster, said: PatroniReading | Unknown | None, told: Told
 ) -> tuple[str, PatroniReading] | None:
-    """Return the leader a server follows: its own cluster's, for a standby leader the other cluster's."""
+    """Return a server's upstream: its own cluster's leader or, for a standby leader, the other cluster's leader."""
     clusters: Iterable[Cluster] = (mine,)
     if role_of(said) is Role.STANDBY_LEADER:
         clusters = (cluster for cluster in database.clusters if cluster is not mine)
@@ -95,7 +95,7 @@ def _source(
 
 
 def _complete(place: Place, other: Cluster | None, told: Told) -> Seen:
-    """Tell whether a server replayed the last record that the other cluster wrote, which must write no more."""
+    """Return whether a server has replayed all WAL of the other cluster, and that cluster has stopped writing."""
     said = told.get(place.host)
     leader = leader_of(other, told) if other else None
     if not isinstance(said, PatroniReading) or leader is None or said.replayed is None:

@@ -1,4 +1,4 @@
-"""Looks at a cloud's database services again and again, with what was proven in between."""
+"""Polls the state of a cloud's database services and combines it with the evidence from plan steps."""
 
 from __future__ import annotations
 
@@ -26,18 +26,18 @@ from health.status.readings import Readings, read_all
 from topology.planning.world import World
 
 PARTS = frozenset({"patroni_scope", "etcd_cluster", "haproxy_clusters"})
-"""What decides for a database runs on hosts with one of these; others are not asked."""
+"""Only hosts with one of these inventory variables affect a database's state, so only they are polled."""
 READERS = (read_patroni, read_etcd, read_proxy, read_host)
 LOOK_SECONDS = 1.5
-"""For one look; only the first one waits so long for a site that is dark."""
+"""Timeout for one poll. Only the first poll waits this long for an unreachable site."""
 SHARE = 0.9
-"""Of that, for one call: so that each can say for itself why it failed."""
+"""The fraction of the poll timeout that one call gets, so that it fails with its own error before the poll ends."""
 SPARE = 1.0
 RECENT_S = 0.3
 
 
 class Observer:
-    """`evidence` by service is shared with who acts; `seconds` limits one look."""
+    """Polls the database clusters. `evidence`, by service, is shared with the actions; `seconds` limits one poll."""
 
     def __init__(
         self,
@@ -53,9 +53,9 @@ class Observer:
         self.evidence = {} if evidence is None else evidence
         self._web = Web(keys, seconds * SHARE)
         self.is_missed: Callable[[str], bool] = lambda _: False
-        """Tells of a site whether nobody sees it now; it is not waited for then."""
+        """Returns whether all site observers find a site unreachable; its hosts are then not waited for."""
         self._sites = {name: place.site for place in self.fleet.places for name in (place.host, place.address)}
-        # Who answered last time gets the whole look: a busy primary must not pass for a silent one.
+        # A host that responded last time gets the full timeout, so that a busy primary is not taken for unreachable.
         self._hosts, self._stores, self._members = (Impatient(seconds, self._is_gone) for _ in range(3))
         self._database_hosts = {place.host for place in self.fleet.running("patroni_scope")}
         self._serving: set[str] = set()
@@ -63,29 +63,29 @@ class Observer:
         self._last: dict[str, World] = {}
         self._looked_s = -RECENT_S
         self._silent: tuple[Cluster, ...] = ()
-        """The clusters whose store gave no answer the last time: its members are asked for their own records, too."""
+        """Clusters whose etcd did not respond in the last poll; their members are also read without a quorum."""
 
     def look(self) -> dict[str, World]:
-        """Return the world of each database service as it is now, within about `seconds`."""
+        """Poll and return the current state of each database service, within about `seconds`."""
         self._last = self._judged(self._told())
         self._looked_s = time.monotonic()
         return self._last
 
     def recent(self) -> dict[str, World]:
-        """Return what was seen just now if anything was, else look: who goes from step to step has looked already."""
+        """Return the last poll's result if it is fresh, as it is between consecutive steps; otherwise poll again."""
         return self._last if time.monotonic() < self._looked_s + RECENT_S else self.look()
 
     def world(self, service: str) -> World:
-        """Return the world of one service as it is now."""
+        """Poll and return the current state of one service."""
         return self.look()[service]
 
     def _is_gone(self, question: tuple[Any, Any]) -> bool:
-        """Tell whether a question goes to a site that is missed: it is told apart by a host, or by an address."""
+        """Return whether a call's target, a host name or an address, is at a site that is known to be unreachable."""
         asked = question[1] if isinstance(question[1], str) else question[1][0]
         return asked in self._sites and self.is_missed(self._sites[asked])
 
     def _ask_hosts(self, questions: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
-        """Ask for a host's metrics only if no service answered there: they are costly, and only show that it runs."""
+        """Poll hosts, reading node metrics only where no service responded: they are costly and only show liveness."""
         wanted = {key: one for key, one in questions.items() if key[0] is not read_host or key[1] not in self._serving}
         told = self._hosts(wanted, seconds)
         self._serving = {
@@ -94,7 +94,10 @@ class Observer:
         return told
 
     def _shows_host(self, reader: object, host: str) -> bool:
-        """On a database's host only Patroni counts: a proof that it is off is held against Patroni and the metrics."""
+        """Return whether a response makes node metrics unnecessary.
+
+        On a database host only Patroni's does, because a power-off proof is checked against Patroni and the metrics.
+        """
         return reader is read_patroni if host in self._database_hosts else reader is not read_host
 
     def _told(self) -> Mapping[str, Any]:
@@ -111,7 +114,7 @@ class Observer:
         return ask(questions, self.seconds + SPARE)
 
     def _trusted(self) -> frozenset[str]:
-        """Return the addresses of the members that were restarted alone: only their store counts from then on."""
+        """Return the addresses of etcd members forced into a new cluster. Only that cluster is trusted."""
         forced = {name: evidence.forced for name, evidence in self.evidence.items()}
         return frozenset(
             str(place.own["etcd_address"])

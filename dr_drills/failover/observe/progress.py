@@ -24,10 +24,10 @@ from health.probes.web import Web
 
 SAMPLE_S = 2.0
 ANSWER_S = 4.0
-"""A host that is busy with the very work that is watched answers slowly."""
+"""Generous, because a host that is busy with the watched work responds slowly."""
 REPORT_S = 10.0
 MIN_BYTES = 256 << 10
-"""Per sample. A process that only polls for a missing file reads less."""
+"""The least I/O per sample that counts as progress. A process that only polls for a missing file reads less."""
 MAX_RESTARTS = 3
 """Work that starts again more often than this is a crash loop, not progress."""
 ACTIVITIES = {
@@ -148,7 +148,7 @@ class ProgressWatch:
 
     @property
     def is_paused(self) -> bool:
-        """Whether a watched standby's replay is paused, which waiting does not cure."""
+        """Whether a watched standby's replay is paused, in which case waiting does not help."""
         return any(replay.paused for replay in self._last.replays.values())
 
     def describe_stall(self) -> Text:
@@ -158,7 +158,7 @@ class ProgressWatch:
         return join_texts(found) if found else NOTHING
 
     def _compare_replays(self, sample: ProgressSample) -> Iterator[Text]:
-        """Yield the standbys that gain on their source. Merely keeping up with a busy primary is not progress."""
+        """Yield the standbys that are catching up. Merely keeping pace with a busy primary is not progress."""
         for host, now in sample.replays.items():
             before, lowest = self._last.replays.get(host), self._lowest_lag.get(host, now.lag)
             self._lowest_lag[host] = min(lowest, now.lag)
@@ -190,7 +190,7 @@ def watch_servers(
 
 
 def _is_working(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
-    """An fsync moves no counted bytes, but its process wakes as the disk completes requests, unless that hangs."""
+    """Return whether a process made progress. An fsync moves no counted bytes, but shows as context switches."""
     return bool(
         now["bytes"] - before["bytes"] >= MIN_BYTES or (now["on_disk"] and now["switches"] > before["switches"])
     )

@@ -1,4 +1,4 @@
-"""The database services of a cloud: the city's cluster of each, and the one at its DR site."""
+"""Describes a cloud's database services: each has a Patroni cluster in the city and optionally one at the DR site."""
 
 from __future__ import annotations
 
@@ -11,24 +11,24 @@ from topology.planning.world import NOBODY
 
 @dataclass(frozen=True)
 class Cluster:
-    """One Patroni cluster; `stores` are the addresses of the members of the consensus store that decides for it."""
+    """One Patroni cluster: its scope, its hosts, and the addresses of its etcd members."""
 
     scope: str
     places: tuple[Place, ...]
     stores: tuple[str, ...]
 
     def stores_from(self, site: str) -> tuple[str, ...]:
-        """Return the addresses of the store with the ones at a site first, which are the last to be cut off from it."""
+        """Return the etcd addresses, those at `site` first, as they are the most likely to be reachable from it."""
         near = {str(p.own["etcd_address"]) for p in self.members if p.site == site}
         return tuple(sorted(self.stores, key=lambda address: address not in near))
 
     members: tuple[Place, ...] = ()
-    """The hosts of the store, where they are known as such."""
+    """The hosts of the etcd members, as far as they are in the inventory."""
 
 
 @dataclass(frozen=True)
 class Database:
-    """One database service; `dr` is None where it has no cluster at a DR site."""
+    """One database service. `city` is its cluster across the active sites; `dr` is its DR cluster, if it has one."""
 
     name: str
     city: Cluster
@@ -55,7 +55,7 @@ class Database:
         return tuple(place for place in self.places if place.site == site)
 
     def named(self, node: str) -> Place | None:
-        """Return the server that Patroni knows by a name, None when it is not one of ours."""
+        """Return the server with this Patroni member name, or None if it does not belong to the service."""
         return next((place for place in self.places if place.own["patroni_name"] == node), None)
 
 

@@ -1,4 +1,4 @@
-"""The world of each database service, from what was read of it; what cannot be known is unknown."""
+"""Builds each database service's ClusterState from one poll. Whatever cannot be determined is UNKNOWN."""
 
 from __future__ import annotations
 
@@ -34,15 +34,16 @@ from topology.planning.world import (
 
 
 def unfenceable(fleet: Fleet) -> Fences:
-    """Return what holds of a cloud whose borders are not ours to close: nobody is shut out, and nobody can be."""
+    """Return the fence status of a cloud whose firewalls govcloud cannot control: no site is fenced."""
     return {site: {"": False} for site in fleet.sites}
 
 
 @dataclass(frozen=True)
 class Sight:
-    """One look: `keys` by scope; `fences` None where no border can be asked; `evidence` and `before` by service.
+    """The raw results of one poll.
 
-    `records` by scope are what members of a store without a majority hold.
+    `keys` and `records` are by scope; `records` are read from etcd members that have no quorum. `fences` is None if the
+    firewalls could not be read. `evidence` and `before` (the previous WAL positions) are by service.
     """
 
     readings: Readings
@@ -54,12 +55,12 @@ class Sight:
 
 
 def worlds(fleet: Fleet, sight: Sight) -> dict[str, World]:
-    """Return the world of each database service."""
+    """Return the state of each database service."""
     return {name: world_of(fleet, database, sight) for name, database in databases(fleet).items()}
 
 
 def world_of(fleet: Fleet, database: Database, sight: Sight) -> World:
-    """Return the world of one service."""
+    """Return the state of one database service."""
     evidence = sight.evidence.get(database.name, Evidence())
     sites = {site: _site(fleet, database, site, sight, evidence) for site in fleet.sites}
     nodes = {site: _node(database, site, sites[site], sight) for site in fleet.sites}
@@ -102,7 +103,7 @@ def _site(fleet: Fleet, database: Database, site: str, sight: Sight, evidence: E
 
 
 def _reached(fleet: Fleet, site: str, readings: Readings) -> Seen:
-    """Tell whether a host of a site says anything; a mere refusal may come from a border that stands before it."""
+    """Return whether any host of a site responds. A refused connection is inconclusive: a firewall may send it."""
     hosts = [place.host for place in fleet.places if place.site == site]
     told = [part[host] for part in readings.told.values() for host in hosts if host in part]
     if any(not isinstance(said, Unknown) for said in told):
@@ -117,7 +118,7 @@ def _fenced(site: str, fences: Fences | None) -> Seen:
 
 
 def _off(database: Database, site: str, sight: Sight, evidence: Evidence) -> Seen:
-    """Tell whether it is proven; that its servers were off says nothing of them once one runs again."""
+    """Return whether a site's databases are proven off. A power-off proof is void once a server is running again."""
     hosts = [place.host for place in database.at(site)]
     if any(isinstance(sight.readings.of(read_patroni).get(host), PatroniReading) for host in hosts):
         return Seen.NO
@@ -144,9 +145,9 @@ def _holder(database: Database, city: StoreKeys | None) -> str:
 
 
 def _copies(database: Database, city: StoreKeys | None, *, led: bool) -> frozenset[str] | None:
-    """Return the sites that must have a write; a record that another holder made says nothing of this one's writes.
+    """Return the sites that have every acknowledged write. A `sync` key written by an earlier leader gives none.
 
-    While nobody is known to lead, that is also the primary that made the record: it had every write first.
+    While there is no known leader, the result includes the former primary that wrote the key, as it has every write.
     """
     if city is None:
         return None
@@ -158,7 +159,7 @@ def _copies(database: Database, city: StoreKeys | None, *, led: bool) -> frozens
 
 
 def _quorum(cluster: Cluster, keys: StoreKeys | None, readings: Readings) -> Seen:
-    """Tell whether the store answers; it does not when so many members know of no leader that no majority is left."""
+    """Return whether etcd has quorum: YES if a read succeeded, NO if a majority of members report no leader."""
     if keys is not None:
         return Seen.YES
     lost = sum(not said.leader for said in _heard(cluster, readings))
@@ -166,13 +167,13 @@ def _quorum(cluster: Cluster, keys: StoreKeys | None, readings: Readings) -> See
 
 
 def _heard(cluster: Cluster, readings: Readings) -> list[EtcdReading]:
-    """Return what the members of its store say that say anything."""
+    """Return the status of each of the cluster's etcd members that responded."""
     told = (readings.of(read_etcd).get(place.host) for place in cluster.members)
     return [said for said in told if isinstance(said, EtcdReading)]
 
 
 def _member(cluster: Cluster, site: str, keys: StoreKeys | None, readings: Readings, evidence: Evidence) -> Member:
-    """Return what a site's members are; one that answers and is not in the store that counts is of an old one."""
+    """Return the state of a site's etcd members. One that responds but is not in the current cluster is OLD."""
     places = [place for place in cluster.members if place.site == site]
     answer = [isinstance(readings.of(read_etcd).get(place.host), EtcdReading) for place in places]
     if keys is None:
@@ -186,9 +187,9 @@ def _member(cluster: Cluster, site: str, keys: StoreKeys | None, readings: Readi
 
 
 def _forced(database: Database, keys: StoreKeys | None) -> str:
-    """Return the site that leads a store that lacks declared members: it was restarted alone, and theirs were given up.
+    """Return the site where a new etcd cluster was forced, or NOBODY.
 
-    It stays so until the last of them is in again, whoever looks then.
+    This is inferred from declared members missing from the cluster, so any controller sees it until all have rejoined.
     """
     if keys is None or all(place.own["etcd_name"] in keys.members for place in database.city.members):
         return NOBODY
@@ -197,7 +198,10 @@ def _forced(database: Database, keys: StoreKeys | None) -> str:
 
 
 def _one_store(cluster: Cluster, readings: Readings) -> Seen:
-    """A member that was restarted alone leads itself, without a majority; one that says nothing may be such a one."""
+    """Return whether there is only one etcd cluster.
+
+    A leader that only a minority follows means a forced second cluster. An unresponsive member could be one.
+    """
     heard, members = _heard(cluster, readings), len(cluster.members)
     led = Counter(said.leader for said in heard if said.leader)
     if any(count * 2 <= members for count in led.values()):
@@ -211,16 +215,16 @@ def _follows(cluster: Cluster | None, sight: Sight) -> Seen:
 
 
 def _forked(follows: Mapping[Side, Seen], evidence: Evidence) -> Seen:
-    """One cluster that follows the other has its history; two that follow nobody have to be compared."""
+    """Return whether the timelines have diverged: NO if either cluster is a standby, else the comparison's result."""
     if Seen.YES in follows.values():
         return Seen.NO
     return seen(evidence.forked)
 
 
 def _route(fleet: Fleet, database: Database, sites: Mapping[str, SiteView], readings: Readings) -> Side | None:
-    """Return where the proxies that answer send writes; None unless all agree, and when one sends them nowhere.
+    """Return the cluster to which the proxies route writes; None if they disagree or one has no backend.
 
-    Behind a fence no proxy can lead to those outside it, wherever it is set to.
+    Proxies at fenced sites are ignored: they cannot reach the other sites, whatever their route is.
     """
     out = {place.host for place in fleet.places if sites[place.site].fenced is Seen.YES}
     told = [
@@ -237,7 +241,7 @@ def _side(database: Database, server: str) -> Side | None:
 
 
 def _writes(database: Database, nodes: Mapping[str, NodeView], sight: Sight, evidence: Evidence) -> Seen:
-    """Tell whether the last write that was tried was acknowledged under who leads now."""
+    """Return whether a test write was acknowledged by the current primary on its current timeline."""
     if evidence.wrote is None or nodes[evidence.wrote.site].role is not Role.PRIMARY:
         return Seen.UNKNOWN
     timelines = _timelines(database.clusters, sight)

@@ -63,7 +63,7 @@ def _list_proxy_routes(app: Place, keys: Keys) -> Routes:
 
 
 def _list_local_routes(database: Database, hosts: Hosts | None) -> Routes:
-    """Without an application there is no account to log in with through a proxy."""
+    """Return probes that write on the database hosts: without an application, there is no login for the proxies."""
     psql = ("timeout", f"{PROBE_S:g}", "runuser", "-u", "postgres", "--", "psql", "-XAtc", WRITE)
     return {place.host: partial(hosts.run, place.host, psql, PROBE_S) for place in database.places} if hosts else {}
 
@@ -81,16 +81,19 @@ def _request_by_name(web: Web, server: Place, app: Place) -> None:
     results = ask({address: partial(_request, web, address, app) for address in addresses}, PROBE_S)
     failed = [(address, one.reason) for address, one in results.items() if isinstance(one, Unknown)]
     if not addresses:
-        raise NoAnswer(Text(f"{name} resolves to no address", f"{name} 未解析出任何地址"))
+        raise NoAnswer(Text(f"{name} resolves to no address", f"{name} 未解析出任何地址"), code="app-name-unresolved")
     if len(failed) == len(addresses):
         address, why = failed[0]
-        raise NoAnswer(Text(f"{name} resolves to {address}: {why.en}", f"{name} 解析为 {address}：{why.zh}"))
+        raise NoAnswer(
+            Text(f"{name} resolves to {address}: {why.en}", f"{name} 解析为 {address}：{why.zh}"),
+            code="app-request-failed",
+        )
 
 
 def _request(web: Web, address: str, app: Place) -> None:
     state = read_health(web, address, int(app.own["app_health_port"])).state
     if state != "ready":
-        raise NoAnswer(Text(f"the instance is {state}", f"该实例状态为 {state}"))
+        raise NoAnswer(Text(f"the instance is {state}", f"该实例状态为 {state}"), code="app-instance-not-ready")
     look_up(web, address, UNUSED_RECEIPT, int(app.own["app_port"]))
 
 

@@ -14,7 +14,7 @@ from health.verdicts import Row
 from topology.planning.world import NOBODY, Seen
 
 FULL_BYTES = 32 << 20
-"""Two WAL segments: PostgreSQL stops before the last byte is used."""
+"""A disk with less free space counts as full. This is two WAL segments: PostgreSQL stops before the last byte."""
 DEPLOY, RENEW = "govcloud deploy TOPOLOGY", "govcloud secrets renew TOPOLOGY --due"
 SERVER_VERBS = {
     "PAUSED": "unpause",
@@ -24,7 +24,7 @@ SERVER_VERBS = {
     "RESCUE": "unrescue",
     "ERROR": "reboot --hard",
 }
-"""The `openstack server` verb that ends each state. Somebody chose these states, or has to find their cause."""
+"""The `openstack server` subcommand that leaves each state. These states are deliberate or need investigation."""
 OPERATOR_RULES = {
     "S06": DEPLOY,
     "S07": "patronictl resume",
@@ -37,7 +37,7 @@ OPERATOR_RULES = {
     "S72": "chronyc makestep",
     "S73": RENEW,
 }
-"""Checks of `status` that do not clear by themselves, with a command unless their message has one."""
+"""The `status` checks that need an operator, each with the command that fixes it unless its message names one."""
 RULE_COMPONENTS = {
     "S55": Component.DISK,
     "S61": Component.LINK,
@@ -88,23 +88,27 @@ def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[Finding]:
     for site, error in state.api_errors.items():
         if site in lost:
             cause = Text(
-                "neither its hosts nor its OpenStack answer: it has lost its power or its links",
+                "neither the site's hosts nor its OpenStack API respond: it has lost power or its network links",
                 "其主机与 OpenStack 均无应答：该中心已断电或线路中断",
             )
             yield Finding("site-unreachable", Component.SITE, site, cause, needs_operator=True)
         else:
-            cause = Text(f"its OpenStack does not answer: {error.en}", f"其 OpenStack 无应答：{error.zh}")
+            cause = Text(
+                f"the site's OpenStack API does not respond: {error.en}", f"该中心的 OpenStack 接口无应答：{error.zh}"
+            )
             yield Finding("api-unreachable", Component.SITE, site, cause, command="govcloud preflight TOPOLOGY")
     for site in sorted(state.fenced):
-        cause = Text("it is fenced; only a recovery plan lifts a fence", "已被隔离；只有恢复方案可以解除隔离")
+        cause = Text(
+            "the site is fenced; only a recovery plan lifts the fence", "该中心已被隔离；只有恢复方案可以解除隔离"
+        )
         yield Finding("site-fenced", Component.SITE, site, cause)
 
 
 def _diagnose_server(state: CloudState, host: HostState) -> Iterator[Finding]:
-    """Yield why a host does not accept SSH; nothing if it passes every check of `status` all the same."""
+    """Yield the reason why a host does not accept SSH; nothing if it still passes every check of `status`."""
     found = Finding("host-unreachable", Component.HOST, host.name, _explain_silence(host))
     if host.server == "DELETED":
-        cause = Text("its server does not exist in Nova", "Nova 中不存在其云服务器")
+        cause = Text("the host's server does not exist in Nova", "Nova 中不存在该主机的云服务器")
         yield replace(found, id="server-deleted", cause=cause, command=DEPLOY, needs_operator=True)
     elif host.server == "SHUTOFF":
         yield _diagnose_stopped_server(state, host)
@@ -119,12 +123,12 @@ def _diagnose_server(state: CloudState, host: HostState) -> Iterator[Finding]:
 
 
 def _diagnose_stopped_server(state: CloudState, host: HostState) -> Finding:
-    cause, hold = Text("its server is shut off", "其云服务器已关机"), _check_server_start(state, host)
+    cause, hold = Text("the server is shut off", "云服务器已关机"), _check_server_start(state, host)
     found = Finding("server-off", Component.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name))
     if hold is Hold.TAKEOVER and host.is_database and state.worlds[host.place.service].forced == NOBODY:
         cause = Text(
-            "its server is shut off, and the DR site has taken over. Start it yourself when you want to fail back; "
-            "its database then waits for the plan",
+            "the server is shut off, and the DR site has taken over. Start it manually when you want to fail back; "
+            "its database stays stopped until the failback plan starts it",
             "其云服务器已关机，且灾备中心已接管。准备回切时请自行启动；其数据库将等待回切方案",
         )
         command = _format_server_command("start", host)
@@ -155,7 +159,7 @@ def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[Finding
     for mount, free in report.free_bytes.items():
         if free < FULL_BYTES:
             cause = Text(
-                f"{mount} is full: delete what does not belong there, or raise the service's volume_gb and deploy",
+                f"{mount} is full: delete unneeded files, or raise the service's volume_gb and deploy",
                 f"{mount} 已满：请删除无关文件，或调大该服务的 volume_gb 后重新部署",
             )
             command = f"du -xh --max-depth=2 {mount}"

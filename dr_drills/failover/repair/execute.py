@@ -1,4 +1,4 @@
-"""Carries out repairs. Each is journaled before it is done, and can be repeated without harm."""
+"""Executes repairs. Each one is idempotent and is recorded in a journal before it starts."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ ORDER_S, REPLACE_S = 30.0, 90.0
 START_UNIT = 'systemctl reset-failed "$1"; systemctl start --no-block "$1"'
 # A plan may have stopped the database since the diagnosis. It disables the unit when it does.
 START_PATRONI = f'systemctl is-enabled "$1" || exit; {START_UNIT}'
-# The lock makes a repeat wait for a replacement whose controller was killed; that one goes on to its end.
+# The lock makes a retry wait for an earlier replacement, which runs to completion even if its controller was killed.
 REPLACE_MEMBER = """
 set -e
 exec 9>/run/govcloud-etcd-replace.lock
@@ -45,7 +45,7 @@ member prove --wait=20
 
 @dataclass(frozen=True)
 class RepairResult:
-    """`error` is None if the action was accepted. The next observation shows whether it helped."""
+    """The result of one repair. `error` is None if it was accepted; the next observation shows whether it helped."""
 
     repair: Repair
     error: Text | None
@@ -58,14 +58,14 @@ class RepairResult:
 
 @contextmanager
 def lock_for_repairs(home: Home, note: Callable[[Text], None]) -> Iterator[None]:
-    """Keep deployments and plans out, which stop services on purpose. Raises GateRefused while one is running."""
+    """Lock out deployments and plans, which stop services on purpose. Raises GateRefused while one is running."""
     with lock_cloud(home, COMMAND, note, needed=False), lock_drills(drills_folder(home), COMMAND):
         refuse_open(drills_folder(home))
         yield
 
 
 def run_repairs(findings: Sequence[Finding], hosts: Hosts, power: Power, home: Home) -> list[RepairResult]:
-    """Carry out the repairs of these findings at the same time, under one journal."""
+    """Execute the repairs of these findings in parallel, recorded in one journal."""
     causes = {one.repair: one.cause for one in findings if one.repair}
     name = f"repair-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     folder = home.folder / FOLDER / name
@@ -82,14 +82,14 @@ def run_repairs(findings: Sequence[Finding], hosts: Hosts, power: Power, home: H
 
 
 def apply_repair(repair: Repair, hosts: Hosts, power: Power) -> None:
-    """Order one repair. Raises OutsideFailed if the host or Nova refuses or does not answer."""
+    """Start one repair. Raises OutsideFailed if the host or Nova rejects it or does not respond."""
     if repair.action is RepairAction.START_SERVER:
         power.start(repair.host)
         return
     script, seconds = {
         RepairAction.START_SERVICE: (START_PATRONI if repair.unit == PATRONI else START_UNIT, ORDER_S),
         RepairAction.RESUME_SERVICE: ('systemctl kill --signal=CONT "$1"', ORDER_S),
-        # The catch-up unit decides on the host whether the data may be replaced; no second judgement is made here.
+        # The catch-up unit on the host decides whether the data may be replaced; that is not checked again here.
         RepairAction.RESEED_REPLICA: (START_UNIT, ORDER_S),
         RepairAction.REPLACE_ETCD_MEMBER: (REPLACE_MEMBER, REPLACE_S),
     }[repair.action]
@@ -110,6 +110,6 @@ def list_interrupted(home: Home) -> list[Path]:
 
 
 def close_interrupted(folder: Path) -> None:
-    """End the journal of interrupted repairs. What is left of them is found again by observing, never replayed."""
+    """End the journal of interrupted repairs. They are not replayed: the next diagnosis finds any remaining work."""
     with Journal.resume(folder, operator()) as journal:
         journal.append(EventKind.RUN_ENDED, "", verdict="unknown")

@@ -1,4 +1,4 @@
-"""Decides whether a database or an etcd member may be started without risking a second writer. Pure."""
+"""Decides whether a database or an etcd member can be started without risking split-brain. Has no side effects."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from topology.planning.steps import Kind
 from topology.planning.world import NOBODY, Seen, Side, World
 
 BOOT_GUARD_S = 30.0
-"""A boot guard that has waited this long is not about to start Patroni by itself."""
+"""If the boot guard has delayed Patroni for this long, it is not expected to start Patroni by itself."""
 
 
 class Hold(Enum):
-    """Why something is not started."""
+    """The reason why `recover` does not start a server or service."""
 
     TAKEOVER = Text(
-        "it is not started, because another site took over and only a recovery plan may bring it back",
+        "it will not be started, because another site took over and only a recovery plan may rejoin it",
         "另一中心已接管，只能由恢复方案将其重新加入，因此不予启动",
     )
     UNKNOWN = Text(
-        "it is not started until a takeover by another site can be ruled out",
+        "it will not be started until a takeover by another site can be ruled out",
         "在排除其他中心已接管的可能之前，不予启动",
     )
 
@@ -44,7 +44,7 @@ def check_database_start(state: CloudState, host: HostState) -> Hold | None:
 
 
 def check_etcd_start(state: CloudState, host: HostState) -> Hold | None:
-    """Return why an etcd member must not be started: its quorum could let a database that was given up write again."""
+    """Return why an etcd member must not be started, or None: restoring quorum could let an old primary write again."""
     for service, world in state.worlds.items():
         for database in state.list_database_hosts(service):
             members = {member["name"] for member in database.place.own["patroni_etcd"]}
@@ -54,7 +54,7 @@ def check_etcd_start(state: CloudState, host: HostState) -> Hold | None:
 
 
 def is_takeover_in_force(state: CloudState, service: str) -> bool:
-    """Return whether a city site took over alone and the others have not been taken back.
+    """Return whether an active site took over alone and the other sites have not rejoined yet.
 
     etcd also lacks a member in the middle of a replacement. Only a takeover leaves fences or stopped databases.
     """
@@ -64,7 +64,7 @@ def is_takeover_in_force(state: CloudState, service: str) -> bool:
 
 
 def is_plan_needed(state: CloudState, service: str, kind: Kind) -> bool:
-    """Return whether a plan has work to do. Plans that undo another plan could only wait if nothing is left of it."""
+    """Return whether a plan has work to do. A plan that undoes another is not needed once nothing is left to undo."""
     hosts = state.list_database_hosts(service)
     if kind is Kind.TAKE_BACK:
         is_replacing = any(host.report and host.report.etcd_has_data is False for host in state.hosts)
@@ -76,13 +76,13 @@ def is_plan_needed(state: CloudState, service: str, kind: Kind) -> bool:
 
 
 def _check_dr_start(state: CloudState, world: World, host: HostState) -> Hold | None:
-    if world.following(Side.DR) is Seen.NO:  # it was promoted, and comes up as a primary
+    if world.following(Side.DR) is Seen.NO:  # The DR cluster was promoted, so it would start as a primary.
         return Hold.UNKNOWN if leader(world) in world.city else None
     if host.report and "S13" in state.list_failing_rules(host.name):
-        return Hold.UNKNOWN  # only its etcd knows whether it was promoted, and a mere start skips the boot guard
+        return Hold.UNKNOWN  # Only its etcd knows whether it was promoted, and a unit start skips the boot guard.
     if leader(world) != NOBODY:
         return None
-    # A city site that took over alone would have proved this server off first, so each must be accounted for.
+    # An active site that took over alone would have stopped this server first, so each one's state must be known.
     city = [one for one in state.list_database_hosts(host.place.service) if one.place.site in world.city]
     is_known = all(one.report or one.is_off or one.place.site in state.fenced for one in city)
     return None if is_known and world.dr not in state.fenced else Hold.UNKNOWN

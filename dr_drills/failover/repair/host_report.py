@@ -109,7 +109,7 @@ def describe_database(units: dict[str, dict[str, str]], kept_down: str) -> dict[
 
 
 def main(request: dict[str, Any]) -> None:
-    """Print the report. `request` has the `units` to show, the `paths` of data, and the file that means `kept_down`."""
+    """Print the report. `request` names the `units`, the data `paths`, and the `kept_down` drop-in file to check."""
     wanted = request["units"]
     units = show_units(list(dict.fromkeys([*wanted, *list_own_units(), CATCHUP])))
     report = {

@@ -37,7 +37,7 @@ DAY_S = 86400
 
 
 class CloudInspector:
-    """Observes one cloud repeatedly. `reopen` opens it again when no host accepted SSH before."""
+    """Observes one cloud repeatedly. `reopen` reconnects to it if no host accepted SSH earlier."""
 
     def __init__(self, reopen: Callable[[], OpenCloud], note: Callable[[Text], None]) -> None:
         self._reopen = reopen
@@ -73,7 +73,7 @@ class CloudInspector:
         return CloudState(hosts, worlds, report.remarks, fenced, api_errors.result(), clients, lag)
 
     def _probe_apis(self) -> dict[str, Text]:
-        """Log in to each site's OpenStack until that has worked once. A site without credentials here is left out."""
+        """Return the API errors by site. Sites that have responded once, or have no credentials here, are skipped."""
         if not self._unconfirmed_apis:
             return {}
         errors = failures(self._unconfirmed_apis, allowed(self.opened.cloud))
@@ -104,7 +104,7 @@ class CloudInspector:
 
 
 def build_report_command(place: Place) -> tuple[str, ...]:
-    """Return the command that prints a host's report. The program travels with it, so it works on any release."""
+    """Return the command that prints a host's report. It includes the script, so it works with any deployed version."""
     paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", place.own.get("disk_path", "/var/lib")]
     request = {"units": list_units(place), "paths": paths, "kept_down": KEPT_DOWN}
     return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)

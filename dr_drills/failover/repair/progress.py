@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dr_drills.failover.repair.state import CloudState, Finding, Repair, RepairAction
 
 STALL_S = 120.0
-"""Longer than a lease, and than the intervals at which hosts measure links and report backups."""
+"""How long to wait without progress: longer than a lease and the hosts' link and backup reporting intervals."""
 BLOCKED_STALL_S = 30.0
-"""Where an operator has to act anyway, only the effect of the repairs is awaited."""
+"""The shorter wait used when an operator must act anyway: just long enough for the repairs to take effect."""
 BOOT_S = 300.0
 CONFIRM_S = 15.0
 RETRY_S, ATTEMPTS = 20.0, 3
@@ -18,9 +18,10 @@ COPIED_BYTES = 1 << 20
 
 
 class RecoveryProgress:
-    """Progress is a finding that clears for the first time, a new lowest lag, or data being copied or replayed.
+    """Tracks the repair attempts and progress of one `recover` run.
 
-    A check that flaps therefore extends the wait only once.
+    Progress is a finding that clears for the first time, a new lowest lag, or data being copied or replayed. A check
+    that flaps therefore extends the wait only once.
     """
 
     def __init__(self, now: float) -> None:
@@ -40,7 +41,7 @@ class RecoveryProgress:
             for host, lag in state.lag_bytes.items()
             if host in failing and lag < self._lowest_lag.get(host, lag + 1)
         }
-        # A replica that reports its lag is judged by that: one that falls further behind also replays all the time.
+        # Judge a replica by its lag if it reports one: a replica that is falling behind also replays continuously.
         copied = {
             (host.name, process): count
             for host in state.hosts
@@ -76,7 +77,7 @@ class RecoveryProgress:
     def should_wait(self, findings: Sequence[Finding], now: float) -> bool:
         """Return whether the cloud may still improve without an operator."""
         if not findings:
-            # The database's state is read apart from the checks, so it can be a moment older than their last finding.
+            # The database state is read separately from the checks, so it can briefly lag behind them.
             return now - self._progress_at < CONFIRM_S
         if all(one.needs_operator for one in findings):
             return False
@@ -84,7 +85,7 @@ class RecoveryProgress:
             return True
         if any(one.needs_operator for one in findings):
             return bool(self._attempts) and now - self._progress_at < BLOCKED_STALL_S
-        # A re-seed is not over when it has been ordered, so it is judged by its progress alone.
+        # A re-seed continues long after it is started, so it is judged by its progress and not by its attempts.
         starts = (one.repair for one in findings if one.repair and one.repair.action is not RepairAction.RESEED_REPLICA)
         has_failed = any(len(self._attempts.get(repair, ())) >= ATTEMPTS for repair in starts)
         return now - self._progress_at < (BLOCKED_STALL_S if has_failed else STALL_S)

@@ -1,4 +1,4 @@
-"""Diagnoses the services on a host that accepts SSH: its units, its database and its etcd member. Pure."""
+"""Diagnoses the systemd units, database and etcd member of a host that accepts SSH. Has no side effects."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def diagnose_services(state: CloudState, host: HostState, report: HostReport) ->
 
 
 def withhold_repair(finding: Finding, hold: Hold | None) -> Finding:
-    """Return the finding without its repair, and with the reason, if there is a hold."""
+    """If a blocker is given, return the finding with its repair removed and the blocker's reason added."""
     if hold is None:
         return finding
     cause = Text(f"{finding.cause.en}; {hold.value.en}", f"{finding.cause.zh}；{hold.value.zh}")
@@ -93,7 +93,9 @@ def _diagnose_database(state: CloudState, host: HostState, unit: UnitState, seen
         yield withhold_repair(stopped, check_database_start(state, host) if stopped.repair else None)
     elif seen.boot_wait:
         why = seen.boot_wait
-        yield build_finding("database-waiting", f"Patroni waits after a boot: {why}", f"Patroni 在开机后等待：{why}")
+        yield build_finding(
+            "database-waiting", f"the boot guard is delaying Patroni: {why}", f"开机检查正在推迟 Patroni 启动：{why}"
+        )
     elif is_behind and seen.replay_error:
         why = seen.reseed_error or seen.replay_error
         found = build_finding(
@@ -107,7 +109,7 @@ def _diagnose_database(state: CloudState, host: HostState, unit: UnitState, seen
 
 
 def _diagnose_empty_member(state: CloudState, host: HostState) -> Finding:
-    lost = Text("its etcd member has lost its data", "其 etcd 成员的数据已丢失")
+    lost = Text("the etcd member has lost its data", "etcd 成员的数据已丢失")
     found = Finding("etcd-data-lost", Component.SERVICE, host.name, lost, ETCD)
     if any(is_takeover_in_force(state, service) for service in state.worlds):
         return withhold_repair(found, Hold.TAKEOVER)

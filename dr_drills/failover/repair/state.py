@@ -32,11 +32,11 @@ class UnitState:
 
 @dataclass(frozen=True)
 class DatabaseState:
-    """What a database host shows beyond its units.
+    """The state of PostgreSQL and Patroni on a host, beyond what its systemd units show.
 
-    `kept_down`: a plan stopped it. `boot_wait` is why the boot guard has not started Patroni, for `boot_wait_s` now.
-    `replay_error` is a recent log line that says it cannot follow, `reseed_error` why the last re-seed was refused.
-    `copied` has the bytes moved so far by each process that rewinds, copies or replays.
+    `kept_down` means that a plan stopped and disabled it. `boot_wait` is why the boot guard has delayed Patroni, and
+    `boot_wait_s` for how long. `replay_error` is a recent log line about a replication failure, and `reseed_error` why
+    the last re-seed was refused. `copied` has the bytes moved so far by each process that rewinds, copies or replays.
     """
 
     running: bool = True
@@ -106,8 +106,8 @@ class ClientImpact:
 class CloudState:
     """One observation of a cloud.
 
-    `checks` are the checks of `status` that do not pass, `fenced` the sites that at least one host refuses,
-    `api_errors` why a site's OpenStack does not answer, `lag_bytes` how far each replica is behind.
+    `checks` are the checks of `status` that do not pass, `fenced` the sites that at least one host blocks,
+    `api_errors` the OpenStack API errors by site, and `lag_bytes` how far each replica is behind.
     """
 
     hosts: tuple[HostState, ...]
@@ -137,7 +137,7 @@ class Component(StrEnum):
 
 
 class RepairAction(StrEnum):
-    """What `recover` does itself, without a plan."""
+    """A repair that `recover` performs directly, without a recovery plan."""
 
     START_SERVER = "start-server"
     START_SERVICE = "start-service"
@@ -148,7 +148,7 @@ class RepairAction(StrEnum):
 
 @dataclass(frozen=True)
 class Repair:
-    """One action on one host; `unit` is empty for an action on its server."""
+    """One repair action on one host. `unit` is the systemd unit, or empty for an action on the Nova server."""
 
     action: RepairAction
     host: str
@@ -179,7 +179,7 @@ class Finding:
 
     @property
     def is_symptom(self) -> bool:
-        """Return whether this is a failing check or probe for which no cause was found."""
+        """Whether this is a failing check or probe for which no cause was found."""
         return self.id in {"check-failed", "clients-not-served"} and not self.needs_operator
 
     def document(self) -> dict[str, Any]:

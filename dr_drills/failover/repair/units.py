@@ -19,7 +19,7 @@ BY_VARIABLE = {
     "monitoring_": ("prometheus", "prometheus-alertmanager", "prometheus-blackbox-exporter"),
     "telemetry_postgresql": ("prometheus-postgres-exporter",),
 }
-"""By the prefix of a variable that is set. The host itself adds every enabled unit whose name begins with govcloud-."""
+"""The units a host needs, by inventory variable prefix. The host's report also covers its enabled govcloud-* units."""
 
 
 def list_units(place: Place) -> tuple[str, ...]:
