@@ -1,4 +1,4 @@
-"""The backups of each database, as the metrics of the object store's hosts report them."""
+"""Health rules and a smoke test for database backups, based on the metrics of the backup repository hosts."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from health.status.view import Remark, failed, silence, unknown
 
 HOUR = 3600.0
 NEWEST = 48 * HOUR
-"""A backup is made every day, and a full one may take a day."""
+"""Maximum age of the latest backup of any type. Backups run daily, and a full backup can take a day."""
 MOST_FAILURES = 2
 HIGH_WATER = 0.9
-"""A repository frees space from this share of its budget on, so it stays above only if nothing more can go."""
+"""Fraction of its budget at which a repository expires backups early; usage stays above only if none can expire."""
 BUDGET_CHECKED, EXPIRED_EARLY = HOUR, 24 * HOUR
 FULLEST = {"weekly": 8 * 24 * HOUR, "daily": 2 * 24 * HOUR}
-"""By how often full backups are made; one may take a day."""
+"""Maximum age in seconds of the latest full backup, by schedule; includes one day for the backup to run."""
 LOSSES = {
     "dropped": Text("was dropped from a full archive queue", "因归档队列已满而被丢弃"),
     "conflict": Text("conflicted with an archived file of the same name", "与已归档的同名文件冲突"),
@@ -35,7 +35,10 @@ LOSSES = {
 
 @dataclass(frozen=True)
 class LostWal:
-    """The last WAL file of a database host that did not reach a repository: "dropped" or "conflict", and its age."""
+    """The latest WAL file of a database host that never reached a backup repository.
+
+    `reason` is "dropped" or "conflict"; `seconds` is how long ago it happened.
+    """
 
     host: str
     reason: str
@@ -44,10 +47,10 @@ class LostWal:
 
 @dataclass(frozen=True)
 class BackupView:
-    """The backups of one database cluster, kept at `host`; ages in seconds.
+    """The backup status of one database cluster in the repository on `host`; ages are in seconds.
 
-    A cluster that `follows` another one has no backups of its own: its content is in those of the other. None: its
-    servers do not say whether they follow or lead.
+    `follows` is True for a standby cluster, which needs no backups because those of its primary cluster cover it.
+    It is None if no server of the cluster reported its role.
     """
 
     name: str
@@ -71,12 +74,12 @@ class BackupView:
 
     def summary(self) -> Text:
         if self.follows and not isinstance(self.ages, Backup):
-            return Text("it follows another cluster, whose backups hold the same", "跟随另一集群，内容在其备份中")
+            return Text("standby cluster, covered by the primary cluster's backups", "备用集群，由主集群的备份覆盖")
         newest = "?" if self.newest is None else span(self.newest)
         archived = span(self.ages.archived) if isinstance(self.ages, Backup) and self.ages.archived is not None else "?"
         return Text(
-            f"at {self.host}: newest {newest} old, log archived {archived} ago",
-            f"存于 {self.host}：最新备份 {newest} 前，日志归档 {archived} 前",
+            f"on {self.host}: last backup {newest} ago, last WAL archived {archived} ago",
+            f"存于 {self.host}：最新备份 {newest} 前，WAL 归档 {archived} 前",
         )
 
     def document(self) -> dict[str, Any]:
@@ -96,7 +99,7 @@ class BackupView:
 
 
 def backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
-    """Yield a view per database cluster that is backed up."""
+    """Yield one view for each database cluster in each backup repository."""
     for place in fleet.running("backup_stanzas"):
         told = readings.of(read_host)[place.host]
         for stanza in place.own["backup_stanzas"]:
@@ -126,7 +129,7 @@ def _follows(fleet: Fleet, readings: Readings, scope: str) -> bool | None:
 
 
 def span(seconds: float) -> str:
-    """Return seconds as `42s`, `12m`, `5h` or `3d`."""
+    """Format a duration in seconds as `42s`, `12m`, `5h` or `3d`."""
     steps = ((1, "s", 120), (60, "m", 7200), (3600, "h", 172_800))
     size, unit = next(((size, unit) for size, unit, below in steps if seconds < below), (86_400, "d"))
     return f"{seconds / size:.0f}{unit}"
@@ -136,13 +139,13 @@ def _made(view: BackupView) -> Iterator[Remark]:
     if view.follows:
         return
     if view.follows is None and not isinstance(view.ages, Backup):
-        yield unknown("", Text("whether it follows or leads is not known", "其处于跟随还是主用状态未知"))
+        yield unknown("", Text("cannot determine whether this is a standby cluster", "无法确定该集群是否为备用集群"))
     elif isinstance(view.ages, Unknown):
         yield silence(view.host, view.ages)
     elif view.ages is None or view.ages.full is None:
         yield failed(view.host, "there is no full backup", "没有全量备份")
     elif view.ages.archived is None:
-        yield failed(view.host, "no log is archived", "没有日志归档")
+        yield failed(view.host, "no WAL has been archived", "没有已归档的 WAL")
 
 
 def _recent(view: BackupView) -> Iterator[Remark]:
@@ -150,14 +153,18 @@ def _recent(view: BackupView) -> Iterator[Remark]:
         return
     if view.newest is not None and view.newest > NEWEST:
         age, most = span(view.newest), span(NEWEST)
-        yield failed(view.host, f"the newest is {age} old, at most {most}", f"最新备份已 {age}，应不超过 {most}")
+        yield failed(view.host, f"the latest backup is {age} old (limit: {most})", f"最新备份距今 {age}，上限为 {most}")
     full = view.ages.full if isinstance(view.ages, Backup) else None
     if full is not None and full > FULLEST[view.full_backup]:
         age, most = span(full), span(FULLEST[view.full_backup])
-        yield failed(view.host, f"the last full one is {age} old, at most {most}", f"全量备份已 {age}，应不超过 {most}")
+        yield failed(
+            view.host, f"the latest full backup is {age} old (limit: {most})", f"最新全量备份距今 {age}，上限为 {most}"
+        )
     if isinstance(view.ages, Backup) and (failures := view.ages.failures) > MOST_FAILURES:
         log = f"journalctl -u 'govcloud-backup-*@{view.name}.service'"
-        yield failed(view.host, f"a backup has failed {failures} times: {log}", f"备份已失败 {failures} 次：{log}")
+        yield failed(
+            view.host, f"a backup job has failed {failures} times: see {log}", f"备份已失败 {failures} 次：请查看 {log}"
+        )
 
 
 def _check_budget(view: BackupView) -> Iterator[Remark]:
@@ -166,7 +173,13 @@ def _check_budget(view: BackupView) -> Iterator[Remark]:
     used, most = (f"{size / 2**30:,.1f}" for size in (view.budget.used, view.budget.budget))
     if view.budget.checked > BUDGET_CHECKED:
         age, log = span(view.budget.checked), "journalctl -u govcloud-backup-budget"
-        yield unknown(view.host, Text(f"its budget was last enforced {age} ago: {log}", f"配额已 {age} 未执行：{log}"))
+        yield unknown(
+            view.host,
+            Text(
+                f"the repository's size budget was last enforced {age} ago: see {log}",
+                f"备份库配额检查已有 {age} 未执行：请查看 {log}",
+            ),
+        )
     elif view.budget.used >= view.budget.budget:
         yield failed(
             view.host,
@@ -196,7 +209,7 @@ def _check_lost_wal(view: BackupView) -> Iterator[Remark]:
             what, age = LOSSES[lost.reason], span(lost.seconds)
             yield failed(
                 view.host,
-                f"{age} ago, WAL of {lost.host} {what.en}; later times need a new backup here: {start}",
+                f"{age} ago, WAL of {lost.host} {what.en}; to restore past that point, take a new backup: {start}",
                 f"{age} 前，{lost.host} 的 WAL {what.zh}；恢复到此后的时刻需要新的备份：{start}",
             )
 
@@ -206,7 +219,7 @@ def _backups(tools: Tools) -> Iterator[Proof]:
     for place in tools.fleet.running("backup_stanzas"):
         for stanza in place.own["backup_stanzas"]:
             if any(server.own["patroni_standby_of"] for server in clusters.get(stanza["name"], ())):
-                continue  # what follows another cluster is in the backups of that one
+                continue  # a standby cluster is covered by the backups of its primary cluster
             run = partial(_backed_up, tools, place, str(stanza["name"]))
             yield Proof("V08", place.service, f"{place.host} {stanza['name']}", run)
 
@@ -216,15 +229,17 @@ def _backed_up(tools: Tools, place: Place, stanza: str) -> Text:
     if backup is None or backup.full is None:
         raise Disproved("there is no full backup yet", "尚无全量备份")
     if backup.archived is None:
-        raise Disproved("no log is archived yet", "尚无日志归档")
+        raise Disproved("no WAL has been archived yet", "尚无已归档的 WAL")
     return Text(
-        f"full backup {backup.full:.0f} s ago, log archived {backup.archived:.0f} s ago",
-        f"全量备份于 {backup.full:.0f} 秒前，日志归档于 {backup.archived:.0f} 秒前",
+        f"full backup {backup.full:.0f} s ago, WAL archived {backup.archived:.0f} s ago",
+        f"全量备份于 {backup.full:.0f} 秒前，WAL 归档于 {backup.archived:.0f} 秒前",
     )
 
 
 RULES = (
-    Rule("S51", Text("Every database has a full backup and its log.", "数据库有全量备份与日志归档。"), _made),
+    Rule(
+        "S51", Text("Every database has a full backup and archived WAL.", "每个数据库都有全量备份与 WAL 归档。"), _made
+    ),
     Rule("S52", Text("Backups are recent.", "备份足够新。"), _recent),
     Rule("S63", Text("Backups fit their share of the volume.", "备份未超出其在卷上的配额。"), _check_budget),
     Rule("S64", Text("No WAL was lost since the last backup.", "上次备份以来没有丢失 WAL。"), _check_lost_wal),

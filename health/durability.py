@@ -1,4 +1,4 @@
-"""Rules on what database servers say of themselves: what a commit waits for, where the log goes, connections."""
+"""Health rules for PostgreSQL: commit durability, WAL archiving and retention, connections and XID wraparound."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ if TYPE_CHECKING:
     from health.kinds.postgresql import DatabaseView
 
 WAITS_FOR_NOBODY = frozenset({"local", "off", "false", "no", "0"})
-"""Values of synchronous_commit with which a commit counts before any copy has it."""
+"""Values of synchronous_commit with which a commit is acknowledged before any standby has it."""
 MOST_UNARCHIVED_BYTES = 80 << 20
-"""Five segments of the log."""
+"""Five WAL segments."""
 MOST_UNARCHIVED_SECONDS = 300.0
-"""A segment is archived each minute while somebody writes, and one that failed is tried again after a minute."""
+"""Under write load a segment is archived every minute, and a failed attempt is retried after a minute."""
 MOST_FAILURES = 12
-"""Of a server that has archived nothing yet: three tries a minute."""
+"""Limit for a server that has never archived a segment; PostgreSQL makes three attempts a minute."""
 LEAST_FREE_BYTES = 512 << 20
-"""What is always kept of the log."""
+"""Minimum free disk space, equal to the amount of WAL that is always retained."""
 MOST_XID_AGE = 1_000_000_000
 """About half of the age at which PostgreSQL stops accepting writes."""
 HOLDERS = "SELECT usename, client_addr, state, count(*) FROM pg_stat_activity GROUP BY 1, 2, 3"
@@ -40,10 +40,10 @@ def _reset(owner: str, setting: str) -> str:
 
 
 def waived(view: DatabaseView) -> Iterator[tuple[str, str, str]]:
-    """Yield the host, the owner and the value of each setting with which a commit waits for no copy."""
+    """Yield (host, scope, value) for each synchronous_commit setting that skips waiting for a standby."""
     for host, said in view.servers.items():
         if isinstance(said, ServerReading):
-            # what belongs to an account or a database is the same in every copy
+            # Role and database settings are replicated, so report them for the primary only.
             mine = (one for one in said.commits if one.owner == "SYSTEM" or host in view.primaries)
             yield from ((host, one.owner, one.value) for one in mine if one.value.lower() in WAITS_FOR_NOBODY)
 
@@ -52,20 +52,28 @@ def _waits(view: DatabaseView) -> Iterator[Remark]:
     for host, said in view.servers.items():
         if isinstance(said, ServerReading) and not said.fsync:
             back = _reset("SYSTEM", "fsync")
-            yield failed(host, f"fsync is off: a commit waits for no disk: {back}", f"fsync 已关闭：提交不落盘：{back}")
+            yield failed(
+                host,
+                f"fsync is off, so commits are not flushed to disk. Run: {back}",
+                f"fsync 已关闭，提交不落盘。请执行：{back}",
+            )
     if not view.promised:
         return
     for host, owner, value in waived(view):
         back = _reset(owner, "synchronous_commit")
         yield failed(
             host,
-            f"synchronous_commit of {owner} is {value}: a commit waits for no copy: {back}",
-            f"{owner} 的 synchronous_commit 为 {value}：提交不等待任何副本：{back}",
+            f"synchronous_commit is {value} for {owner}, so commits do not wait for a standby. Run: {back}",
+            f"{owner} 的 synchronous_commit 为 {value}，提交不等待备库。请执行：{back}",
         )
     for host, said in view.primaries.items():
         if not said.standbys and any(copy.role == "replica" and copy.streams for copy in view.copies):
             back = _reset("SYSTEM", "synchronous_standby_names")
-            yield failed(host, f"a commit waits for none of its copies: {back}", f"提交不等待其任何副本：{back}")
+            yield failed(
+                host,
+                f"synchronous_standby_names is empty, so commits do not wait for a standby. Run: {back}",
+                f"synchronous_standby_names 为空，提交不等待备库。请执行：{back}",
+            )
     for copy in view.copies:
         if copy.runs and isinstance(unread := view.servers.get(copy.host), Unknown) and not _full(unread):
             yield silence(copy.host, unread)
@@ -79,7 +87,7 @@ def _connections(view: DatabaseView) -> Iterator[Remark]:
     for host in (host for host, said in view.servers.items() if _full(said)):
         yield failed(
             host,
-            f"all its connections are in use, and new clients are refused. Who holds them: {_psql(HOLDERS)}",
+            f"all connections are in use and new clients are refused. To list the sessions: {_psql(HOLDERS)}",
             f"其连接已用尽，新客户端被拒绝。查看占用者：{_psql(HOLDERS)}",
         )
 
@@ -90,16 +98,16 @@ def _archived(view: DatabaseView) -> Iterator[Remark]:
             back = _reset("SYSTEM", "archive_command")
             yield failed(
                 host,
-                f"its archive_command does not lead to the backups. If it was set by hand: {back}",
-                f"其 archive_command 不指向备份库。若系手工设置：{back}",
+                f"archive_command does not point to the backup repository. If it was changed manually, run: {back}",
+                f"archive_command 未指向备份库。若系手工修改，请执行：{back}",
             )
     for host, queues in view.queued.items():
         for repository, seconds in queues.items():
             if seconds > MOST_UNARCHIVED_SECONDS:
                 yield failed(
                     host,
-                    f"its log has not reached {repository} for {seconds:.0f} s: journalctl -u govcloud-archive",
-                    f"其日志已有 {seconds:.0f} 秒未送达 {repository}：journalctl -u govcloud-archive",
+                    f"WAL has not reached {repository} for {seconds:.0f} s: see journalctl -u govcloud-archive",
+                    f"WAL 已有 {seconds:.0f} 秒未送达 {repository}：请查看 journalctl -u govcloud-archive",
                 )
     for host, said in view.primaries.items():
         waiting, ago, tries = said.unarchived or 0, said.archived or 0.0, said.failures
@@ -107,8 +115,8 @@ def _archived(view: DatabaseView) -> Iterator[Remark]:
         if said.archives and (late or (said.archived is None and tries > MOST_FAILURES)):
             yield failed(
                 host,
-                f"{waiting >> 20} MB of log wait to be archived, the last was {ago:.0f} s ago; {tries} tries failed",
-                f"有 {waiting >> 20} MB 日志等待归档，上次归档在 {ago:.0f} 秒前；失败 {tries} 次",
+                f"{waiting >> 20} MB of WAL is not archived; last success {ago:.0f} s ago, {tries} failed attempts",
+                f"有 {waiting >> 20} MB WAL 等待归档，上次归档在 {ago:.0f} 秒前；失败 {tries} 次",
             )
 
 
@@ -118,16 +126,16 @@ def _kept(view: DatabaseView) -> Iterator[Remark]:
             if slot.status in {"unreserved", "lost"}:
                 yield failed(
                     host,
-                    f"log that a copy needs is {slot.status} (slot {slot.name}): the copy may have to be made anew",
-                    f"副本所需的日志为 {slot.status}（复制槽 {slot.name}）：该副本可能需要重建",
+                    f"replication slot {slot.name} has WAL status {slot.status}: its standby may need to be rebuilt",
+                    f"复制槽 {slot.name} 的 WAL 状态为 {slot.status}：对应的备库可能需要重建",
                 )
         held, free = max((slot.held or 0 for slot in said.slots), default=0), view.free.get(host)
         if free is not None and free < max(held, LEAST_FREE_BYTES):
             left = free / 2**20
             yield failed(
                 host,
-                f"{left:.0f} MB are left on its disk, {held >> 20} MB of log are held for copies",
-                f"其磁盘剩余 {left:.0f} MB，为副本保留的日志有 {held >> 20} MB",
+                f"only {left:.0f} MB of disk space is free; replication slots retain {held >> 20} MB of WAL",
+                f"磁盘仅剩 {left:.0f} MB；复制槽保留了 {held >> 20} MB WAL",
             )
 
 
@@ -145,9 +153,11 @@ def _check_xid_age(view: DatabaseView) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule("S08", Text("A commit waits for what is promised.", "提交等待所承诺的副本。"), _waits),
-    Rule("S09", Text("The log is archived as it is written.", "日志随写随归档。"), _archived),
-    Rule("S10", Text("The log has room, and is kept for every copy.", "日志空间充足，并为每份副本保留。"), _kept),
-    Rule("S16", Text("A database takes new connections.", "数据库可接受新连接。"), _connections),
+    Rule("S08", Text("Commits are as durable as declared.", "提交的持久性符合声明。"), _waits),
+    Rule("S09", Text("WAL archiving keeps up with writes.", "WAL 归档及时。"), _archived),
+    Rule(
+        "S10", Text("WAL has disk space and is retained for every standby.", "WAL 空间充足，并为每个备库保留。"), _kept
+    ),
+    Rule("S16", Text("Every database accepts new connections.", "数据库可接受新连接。"), _connections),
     Rule("S17", Text("Transaction ids are far from wraparound.", "事务 ID 远未回卷。"), _check_xid_age),
 )

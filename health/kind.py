@@ -1,4 +1,4 @@
-"""What looks after a kind of service: what its hosts are asked, what is shown and judged, what it proves by use."""
+"""The interface by which each service kind declares its probes, health rules and smoke tests."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Question(NamedTuple):
-    """`reader(*words)` is what is asked; `key` is the host, or a tuple that begins with it."""
+    """One call of a probe function: `reader(*args)`. `key` is the host name, or a tuple that starts with it."""
 
     reader: Callable[..., Any]
     key: Any
@@ -28,7 +28,11 @@ class Question(NamedTuple):
 
 
 class Rule(NamedTuple):
-    """`judge` yields what does not pass of a view; where services prove themselves, the proofs that are wanted."""
+    """A health rule or smoke test, with its id and a statement of what it requires.
+
+    For a health rule, `evaluate` takes a status view and yields findings. For a smoke test, it takes a
+    SmokeTestContext and yields the tests to run.
+    """
 
     id: str
     reason: Text
@@ -36,7 +40,7 @@ class Rule(NamedTuple):
 
 
 class Subject(NamedTuple):
-    """`views` yields the things of one sort that a cloud has, `rules` judge each."""
+    """A function that builds status views of one type, and the health rules to evaluate on each view."""
 
     views: Callable[[Fleet, Readings], Iterator[View]]
     rules: tuple[Rule, ...]
@@ -44,7 +48,7 @@ class Subject(NamedTuple):
 
 @dataclass(frozen=True)
 class Kind:
-    """What the module of a kind says of it."""
+    """The health rules, smoke tests and probes of one service kind; each `health.kinds` module exports one."""
 
     subjects: tuple[Subject, ...]
     proofs: tuple[Rule, ...]
@@ -52,11 +56,11 @@ class Kind:
 
 
 def asked(reader: Callable[[Web, str], Any], part: str) -> Callable[[Fleet, Web], Iterator[Question]]:
-    """Return the questions to all hosts that have a variable of this name; `reader` takes a client and an address."""
+    """Return a function that yields a call of `reader(client, address)` for each host that defines `variable`."""
     return lambda fleet, web: (Question(reader, p.host, (web, p.address)) for p in fleet.running(part))
 
 
 @cache
 def kinds() -> tuple[Kind, ...]:
-    """Return what looks after each kind of service."""
+    """Return the health checks of every service kind."""
     return tuple(module_of("health.kinds", name).KIND for name in NAMES)

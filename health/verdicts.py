@@ -1,4 +1,4 @@
-"""What is said of a thing that was looked at: a verdict, its subject, the rule that found it, and why."""
+"""Check results and their verdicts, shared by `status`, the smoke tests and `preflight`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from govcloud.text import Text
 
 
 class Verdict(StrEnum):
-    PASS = "pass"  # noqa: S105 - a verdict, no password
+    PASS = "pass"  # noqa: S105 - not a password
     FAIL = "fail"
     UNKNOWN = "unknown"
     NOT_NEEDED = "not needed"
@@ -19,7 +19,10 @@ class Verdict(StrEnum):
 
 @dataclass(frozen=True)
 class Row:
-    """`subject` is the service or line, `where` the host or site; `seconds` is how long it took to know."""
+    """The result of one health rule or smoke test.
+
+    `subject` is the service or link that was checked, `where` the host or site, `seconds` how long the check took.
+    """
 
     rule: str
     verdict: Verdict
@@ -40,12 +43,12 @@ class Row:
 
 
 def worst(verdicts: Iterable[Verdict]) -> Verdict:
-    """Return the verdict of a whole: one failure fails it, and one unknown keeps it from passing."""
+    """Return the overall verdict: FAIL if any check failed, otherwise UNKNOWN if any is unknown, otherwise PASS."""
     found = set(verdicts)
     return next((one for one in (Verdict.FAIL, Verdict.UNKNOWN) if one in found), Verdict.PASS)
 
 
 def exit_code(verdicts: Iterable[Verdict]) -> int:
-    """Return 0 when everything passes, 1 when something fails, 5 when the worst is something unknown."""
+    """Return 1 if any check failed, otherwise 5 if any is unknown, otherwise 0."""
     found = set(verdicts)
     return 1 if Verdict.FAIL in found else 5 if Verdict.UNKNOWN in found else 0

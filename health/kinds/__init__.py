@@ -1,1 +1,1 @@
-"""How the kinds of services are looked after, a module each: its name is that of the kind, what it says is `KIND`."""
+"""Health checks by service kind. Each module is named after its kind and exports a ServiceChecks as `KIND`."""

@@ -1,4 +1,4 @@
-"""Applications: how each copy is, and that what one active site acknowledges the other knows."""
+"""Health rules and smoke tests for applications: instance state, and read-after-write across the active sites."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from health.status.readings import Readings
 from health.status.view import Remark, failed, known, silence
 
 SCAN = b"%PDF-1.4\n% govcloud verify\n"
-"""Always the same content, so that all proofs ever made leave one small object behind."""
+"""The test upload. Its content is constant, so all smoke test runs together leave only one small object behind."""
 
 
 @dataclass(frozen=True)
 class ApplicationView:
-    """The copies of one application; `places` says where each stands."""
+    """The status of one application: the host and the health response of each instance, by host name."""
 
     name: str
     places: Mapping[str, Place]
@@ -65,7 +65,7 @@ def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
 
 
 def application_views(fleet: Fleet, readings: Readings) -> Iterator[ApplicationView]:
-    """Yield a view per application."""
+    """Yield one view per application."""
     places = fleet.running("app_health_port")
     for service in dict.fromkeys(place.service for place in places):
         mine = {place.host: place for place in places if place.service == service}
@@ -77,9 +77,11 @@ def _serves(view: ApplicationView) -> Iterator[Remark]:
         if isinstance(said, Unknown):
             yield silence(host, said)
         elif view.places[host].active and said.state != "ready":
-            yield failed(host, f"it is {said.state}", f"其状态为 {said.state}")
+            yield failed(host, f"the instance is {said.state}, expected ready", f"实例状态为 {said.state}，应为 ready")
         elif said.state not in {"ready", "standby"}:
-            yield failed(host, f"it is {said.state}, wanted standby", f"其状态为 {said.state}，应为 standby")
+            yield failed(
+                host, f"the instance is {said.state}, expected standby", f"实例状态为 {said.state}，应为 standby"
+            )
 
 
 def _receipts(tools: Tools) -> Iterator[Proof]:
@@ -99,11 +101,11 @@ def _write_here_read_there(tools: Tools, writer: Place, reader: Place, key: str)
     seen = look_up(tools.web, reader.address, given.number, int(reader.own["app_port"]))
     if seen is None or (seen.number, seen.answered_by) != (given.number, reader.site):
         raise Disproved(
-            f"receipt {given.number}, given at {writer.site}, is not known at {reader.site}",
+            f"receipt {given.number} was issued at {writer.site} but cannot be found at {reader.site}",
             f"{writer.site} 出具的回执 {given.number} 在 {reader.site} 查不到",
         )
     return Text(
-        f"receipt {given.number} written at {writer.site} is read at {reader.site}",
+        f"receipt {given.number} was written at {writer.site} and read at {reader.site}",
         f"在 {writer.site} 写入的回执 {given.number} 可在 {reader.site} 读到",
     )
 
@@ -122,22 +124,22 @@ def _scan_comes_back(tools: Tools, writer: Place, reader: Place, key: str) -> Te
     page = fetch_scan(tools.web, reader.address, number, key, int(reader.own["app_port"]))
     if page.body != SCAN:
         raise Disproved(
-            f"the scan of receipt {number} does not come back at {reader.site} ({page.status})",
+            f"the scan for receipt {number} cannot be downloaded intact at {reader.site} (HTTP {page.status})",
             f"回执 {number} 的扫描件无法在 {reader.site} 取回（{page.status}）",
         )
     return Text(
-        f"a scan sent to {writer.site} comes back at {reader.site}",
+        f"a scan uploaded at {writer.site} was downloaded at {reader.site}",
         f"在 {writer.site} 提交的扫描件可在 {reader.site} 取回",
     )
 
 
 def _refuse_alone(tools: Tools, app: Place) -> None:
-    """Refuse a write that counts with one copy although the city promises two."""
+    """Raise Disproved if synchronous replication is required but the primary has no synchronous standby."""
     place, said = tools.primary(app)
     if place.own["patroni_synchronous"] and not any(f.sync_state in SYNCHRONOUS for f in said.followers):
         raise Disproved(
-            f"writes at {place.host} are not synchronous: no copy is confirmed before they count",
-            f"{place.host} 的写入未同步：确认前没有第二份副本",
+            f"the primary {place.host} has no synchronous standby: commits are acknowledged without replication",
+            f"主库 {place.host} 没有同步备库：提交未经复制即被确认",
         )
 
 
@@ -148,18 +150,30 @@ def _refuse_weak_commit(tools: Tools, app: Place) -> None:
         for owner, value in read_server(tools.web, login).commits:
             if value.lower() in WAITS_FOR_NOBODY:
                 raise Disproved(
-                    f"synchronous_commit of {owner} is {value} at {place.host}: see `govcloud status`",
+                    f"synchronous_commit is {value} for {owner} on {place.host}: see `govcloud status`",
                     f"{place.host} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
                 )
 
 
-RULES = (Rule("S31", Text("Active copies are ready, those at DR wait.", "active 中心就绪，灾备中心待命。"), _serves),)
+RULES = (
+    Rule(
+        "S31",
+        Text(
+            "Instances are ready at the active sites and on standby at the DR site.",
+            "生产中心的实例就绪，灾备中心的实例待命。",
+        ),
+        _serves,
+    ),
+)
 PROOFS = (
     Rule(
         "V01",
-        Text("What one active site acknowledges, the other knows.", "一个 active 中心确认的，另一个即知。"),
+        Text(
+            "A write acknowledged at one active site is readable at the other.",
+            "一个生产中心确认的写入可在另一个生产中心读到。",
+        ),
         _receipts,
     ),
-    Rule("V21", Text("A scan sent with an application comes back.", "随申请提交的扫描件可以取回。"), _scans),
+    Rule("V21", Text("An uploaded scan can be downloaded again.", "随申请提交的扫描件可以取回。"), _scans),
 )
 KIND = Kind((Subject(application_views, RULES),), PROOFS, _questions)

@@ -1,4 +1,4 @@
-"""Entrances: what each server answers and where that leads; beside each, the site's proxy to the databases."""
+"""Health rules and smoke tests for the DNS (GSLB) servers and the database proxies that run beside them."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from health.status.view import Remark, failed, silence
 
 @dataclass(frozen=True)
 class EntranceView:
-    """The servers of one entrance for one name; `states` are those of the applications by address, None unknown."""
+    """The status of one DNS name: each server's answer, and each application's state by address (None if unknown)."""
 
     name: str
     answers: Mapping[str, EntranceReading | Unknown]
@@ -40,7 +40,7 @@ class EntranceView:
 
     @property
     def may_lose(self) -> int | None:
-        """Return how many servers of the entrance may go while one still answers."""
+        """Return how many DNS servers can fail while at least one still answers."""
         answering = sum(1 for said in self.told.values() if said.addresses)
         return answering - 1 if answering else None
 
@@ -48,7 +48,7 @@ class EntranceView:
         sets = sorted({", ".join(said.addresses) or "-" for said in self.told.values()})
         answers = " | ".join(sets) or "?"
         count, all_ = len(self.told), len(self.answers)
-        return Text(f"{count} of {all_} answer: {answers}", f"{all_} 个中 {count} 个应答：{answers}")
+        return Text(f"{count} of {all_} servers answer: {answers}", f"{all_} 个中 {count} 个应答：{answers}")
 
     def document(self) -> dict[str, Any]:
         return {
@@ -64,7 +64,7 @@ class EntranceView:
 
 @dataclass(frozen=True)
 class ProxyView:
-    """The ways of all sites to one database; `primaries` are the servers that say they are primary."""
+    """The status of one database's proxies: where each routes writes, and which servers report being primary."""
 
     name: str
     ways: Mapping[str, tuple[str, ...] | Unknown]
@@ -83,13 +83,13 @@ class ProxyView:
 
     @property
     def may_lose(self) -> int | None:
-        """Return how many proxies may go while one still leads somewhere."""
+        """Return how many proxies can fail while at least one still routes writes."""
         leading = sum(1 for servers in self.told.values() if servers)
         return leading - 1 if leading else None
 
     def summary(self) -> Text:
         where, count, all_ = " | ".join(self.targets) or "?", len(self.told), len(self.ways)
-        return Text(f"{count} of {all_} lead writes to {where}", f"{all_} 个中 {count} 个将写入指向 {where}")
+        return Text(f"{count} of {all_} proxies route writes to {where}", f"{all_} 个中 {count} 个将写入路由到 {where}")
 
     def document(self) -> dict[str, Any]:
         return {
@@ -101,7 +101,7 @@ class ProxyView:
 
 
 def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
-    # Half of the time goes to datagrams, half to find out whether who does not answer them is there at all.
+    # Spend half of the connect timeout on UDP, and half on a TCP connection that shows whether the server is reachable.
     patience = (web.reach / 2, web.seconds) if web.reach < web.seconds else (web.seconds,)
     for place in fleet.running("dns_names"):
         for name in _names(place.own):
@@ -110,12 +110,12 @@ def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
 
 
 def _names(own: Mapping[str, Any]) -> dict[str, Mapping[str, Any]]:
-    """Return the full names an entrance answers for, with what is declared of each."""
+    """Return the settings of each name that a DNS server serves, by fully qualified name."""
     return {f"{name['name']}.{own['dns_domain']}": name for name in own["dns_names"]}
 
 
 def entrance_views(fleet: Fleet, readings: Readings) -> Iterator[EntranceView]:
-    """Yield a view per name that the entrance answers for."""
+    """Yield one view per name that the DNS servers serve."""
     servers = fleet.running("dns_names")
     states = {p.address: _state(readings.of(read_health)[p.host]) for p in fleet.running("app_health_port")}
     for name in dict.fromkeys(name for place in servers for name in _names(place.own)):
@@ -130,7 +130,7 @@ def _state(told: HealthReading | Unknown) -> str | None:
 
 
 def proxy_views(fleet: Fleet, readings: Readings) -> Iterator[ProxyView]:
-    """Yield a view per database that proxies lead to."""
+    """Yield one view per database that is behind the proxies."""
     proxies = fleet.running("haproxy_clusters")
     said = {host: told for host, told in readings.of(read_patroni).items() if isinstance(told, PatroniReading)}
     for service in dict.fromkeys(str(row["service"]) for place in proxies for row in place.own["haproxy_clusters"]):
@@ -154,7 +154,7 @@ def _answered(view: EntranceView) -> Iterator[Remark]:
         if isinstance(said, Unknown):
             yield silence(host, said)
         elif not said.addresses:
-            yield failed(host, "it answers with no address", "应答中没有地址")
+            yield failed(host, "the DNS answer contains no address", "DNS 应答中没有地址")
 
 
 def _leads_to_ready(view: EntranceView) -> Iterator[Remark]:
@@ -162,9 +162,17 @@ def _leads_to_ready(view: EntranceView) -> Iterator[Remark]:
         for address in said.addresses:
             state = view.states.get(address)
             if address not in view.states:
-                yield failed(host, f"it leads to {address}, which is none of ours", f"指向 {address}，不属于本云")
+                yield failed(
+                    host,
+                    f"DNS returns {address}, which is not an application instance of this cloud",
+                    f"DNS 返回 {address}，该地址不是本云的应用实例",
+                )
             elif state not in {None, "ready"}:
-                yield failed(host, f"it leads to {address}, which is {state}", f"指向 {address}，其状态为 {state}")
+                yield failed(
+                    host,
+                    f"DNS returns {address}, but that instance is {state}",
+                    f"DNS 返回 {address}，但该实例状态为 {state}",
+                )
 
 
 def _brief(view: EntranceView) -> Iterator[Remark]:
@@ -172,8 +180,8 @@ def _brief(view: EntranceView) -> Iterator[Remark]:
         if said.ttl is not None and said.ttl > view.ttl:
             yield failed(
                 host,
-                f"clients keep its answer {said.ttl} s, declared are {view.ttl} s",
-                f"客户端缓存其应答 {said.ttl} 秒，声明为 {view.ttl} 秒",
+                f"the DNS answer has a TTL of {said.ttl} s, more than the declared {view.ttl} s",
+                f"DNS 应答的 TTL 为 {said.ttl} 秒，超过声明的 {view.ttl} 秒",
             )
 
 
@@ -182,7 +190,7 @@ def _leads(view: ProxyView) -> Iterator[Remark]:
         if isinstance(servers, Unknown):
             yield silence(host, servers)
         elif not servers:
-            yield failed(host, "it leads writes nowhere", "写入没有去处")
+            yield failed(host, "the proxy has no available backend for writes", "代理没有可用的写入后端")
 
 
 def _to_one(view: ProxyView) -> Iterator[Remark]:
@@ -195,7 +203,11 @@ def _to_the_primary(view: ProxyView) -> Iterator[Remark]:
     for host, servers in view.told.items():
         for server in servers:
             if view.primaries and server not in view.primaries:
-                yield failed(host, f"it leads writes to {server}, which is not primary", f"写入指向非主库 {server}")
+                yield failed(
+                    host,
+                    f"the proxy routes writes to {server}, which is not the primary",
+                    f"代理将写入路由到非主库 {server}",
+                )
 
 
 def _entrances(tools: Tools) -> Iterator[Proof]:
@@ -211,13 +223,16 @@ def _leads_in(tools: Tools, server: Place, full: str, name: Mapping[str, Any]) -
     said = ", ".join(answer.addresses) or "-"
     if not answer.addresses or not set(answer.addresses) <= set(active):
         raise Disproved(
-            f"it answers {said}, wanted some of {', '.join(active)}", f"应答为 {said}，应在 {', '.join(active)} 之中"
+            f"DNS returns {said}, expected only addresses from {', '.join(active)}",
+            f"DNS 应答为 {said}，应在 {', '.join(active)} 之中",
         )
     for address in answer.addresses:
         state = read_health(tools.web, address, int(name["port"])).state
         if state != "ready":
-            raise Disproved(f"it leads to {address}, which is {state}", f"指向 {address}，而其状态为 {state}")
-    return Text(f"it leads to {said}, all ready", f"指向 {said}，均就绪")
+            raise Disproved(
+                f"DNS returns {address}, but that instance is {state}", f"DNS 返回 {address}，但该实例状态为 {state}"
+            )
+    return Text(f"DNS returns {said}; all are ready", f"DNS 返回 {said}，均就绪")
 
 
 def _proxies(tools: Tools) -> Iterator[Proof]:
@@ -235,22 +250,22 @@ def _proxies(tools: Tools) -> Iterator[Proof]:
 
 def _leads_on(tools: Tools, proxy: Place, app: Place, port: int, *, pooled: bool = False) -> Text:
     if not tools.leads_to_primary(proxy, app, port, pooled=pooled):
-        raise Disproved("it leads to a server that takes no writes", "指向不可写的服务器")
-    return Text("it leads to the primary", "指向主库")
+        raise Disproved("the proxy routes to a read-only server", "代理路由到只读服务器")
+    return Text("the proxy routes to the primary", "代理路由到主库")
 
 
 ENTRANCE_RULES = (
-    Rule("S21", Text("Every entrance answers.", "每个入口都应答。"), _answered),
-    Rule("S22", Text("What an entrance leads to is ready.", "入口指向的副本均就绪。"), _leads_to_ready),
-    Rule("S23", Text("Answers are kept no longer than declared.", "应答的缓存时间不超过声明。"), _brief),
+    Rule("S21", Text("Every DNS server answers.", "每台 DNS 服务器都应答。"), _answered),
+    Rule("S22", Text("DNS returns only instances that are ready.", "DNS 仅返回就绪的实例。"), _leads_to_ready),
+    Rule("S23", Text("DNS TTLs do not exceed the declared value.", "DNS 应答的 TTL 不超过声明值。"), _brief),
 )
 PROXY_RULES = (
-    Rule("S24", Text("Every proxy leads writes somewhere.", "每个代理都能转发写入。"), _leads),
-    Rule("S25", Text("All proxies lead writes to one server.", "所有代理将写入指向同一台服务器。"), _to_one),
-    Rule("S26", Text("That server is the primary.", "该服务器即为主库。"), _to_the_primary),
+    Rule("S24", Text("Every proxy has a backend for writes.", "每个代理都能转发写入。"), _leads),
+    Rule("S25", Text("All proxies route writes to the same server.", "所有代理将写入路由到同一台服务器。"), _to_one),
+    Rule("S26", Text("Proxies route writes to the primary.", "代理将写入路由到主库。"), _to_the_primary),
 )
 PROOFS = (
-    Rule("V04", Text("Every entrance leads to copies that serve.", "每个入口都指向可用的副本。"), _entrances),
-    Rule("V05", Text("Every site's proxy leads to the primary.", "各中心代理均指向主库。"), _proxies),
+    Rule("V04", Text("Every DNS server returns ready instances.", "每台 DNS 服务器都返回就绪的实例。"), _entrances),
+    Rule("V05", Text("Every site's proxy routes to the primary.", "各中心的代理均路由到主库。"), _proxies),
 )
 KIND = Kind((Subject(entrance_views, ENTRANCE_RULES), Subject(proxy_views, PROXY_RULES)), PROOFS, _questions)

@@ -1,4 +1,4 @@
-"""Consensus stores: who leads, whether they take writes, and how many members may still be lost."""
+"""Health rules and a smoke test for etcd clusters: leader, quorum, alarms and free space."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from health.status.readings import Readings
 from health.status.view import Remark, failed, silence, unknown
 
 FULL = "NOSPACE"
-"""The alarm of a store whose data fill their quota: it takes no writes until the alarm is disarmed."""
+"""The alarm etcd raises when its data exceeds the quota; it then refuses writes until the alarm is disarmed."""
 MOST_FULL = 0.8
 
 
 @dataclass(frozen=True)
 class QuorumView:
-    """The members of one store in the order of the inventory; `quotas` are the bytes that the data of each may take."""
+    """The status of one etcd cluster: its members in inventory order, and each member's storage quota in bytes."""
 
     name: str
     members: dict[str, EtcdReading | Unknown]
@@ -49,7 +49,7 @@ class QuorumView:
 
     @property
     def dark(self) -> tuple[str, ...]:
-        """Return the members that may be well for all we know."""
+        """Return the members that did not respond and may still be running: they did not refuse the connection."""
         return tuple(host for host, told in self.silent.items() if not told.shut)
 
     @property
@@ -64,18 +64,18 @@ class QuorumView:
 
     @property
     def leader(self) -> str:
-        """Return the host that leads; empty when it is not among those that answer."""
+        """Return the leader's host name, or an empty string if the leader did not respond."""
         return next((host for host, told in self.told.items() if self.agreed and told.member == self.agreed), "")
 
     @property
     def margin(self) -> int | None:
-        """Return how many of the members known to be well may go; silent ones are not counted on."""
+        """Return how many healthy members can fail before quorum is lost; None if there is no confirmed quorum."""
         margin = len(self.following) - self.quorum
         return margin if margin >= 0 else None
 
     @property
     def may_lose(self) -> int | None:
-        """A store that takes no writes decides nothing, however many members it has."""
+        """Return how many member failures the cluster tolerates; 0 during a NOSPACE alarm, which blocks all writes."""
         return 0 if any(FULL in alarm for told in self.told.values() for alarm in told.alarms) else self.margin
 
     @property
@@ -108,7 +108,7 @@ def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
 
 
 def quorum_views(fleet: Fleet, readings: Readings) -> Iterator[QuorumView]:
-    """Yield a view per store."""
+    """Yield one view per etcd cluster."""
     for name, places in fleet.stores().items():
         quotas = {host: told for host, told in readings.of(read_quota).items() if host in {p.host for p in places}}
         yield QuorumView(name, {place.host: readings.of(read_etcd)[place.host] for place in places}, quotas)
@@ -117,7 +117,7 @@ def quorum_views(fleet: Fleet, readings: Readings) -> Iterator[QuorumView]:
 def _majority(view: QuorumView) -> Iterator[Remark]:
     if len(view.following) >= view.quorum:
         return
-    en = f"{len(view.following)} of {len(view.members)} members agree, {view.quorum} are needed"
+    en = f"{len(view.following)} of {len(view.members)} members agree on a leader; quorum needs {view.quorum}"
     zh = f"{len(view.members)} 个成员中 {len(view.following)} 个一致，需要 {view.quorum} 个"
     if len(view.following) + len(view.dark) >= view.quorum:
         yield unknown("", Text(en, zh))
@@ -126,10 +126,10 @@ def _majority(view: QuorumView) -> Iterator[Remark]:
 
 
 def _margin(view: QuorumView) -> Iterator[Remark]:
-    """A store of one member has no margin by design: what it decides for is a copy itself."""
+    """Report a cluster that one more failure would stop. Single-member clusters serve only a standby and are exempt."""
     if len(view.members) < 3 or view.margin is None or view.margin > 0:
         return
-    en, zh = "may lose: 0; the next loss stops it", "可失去：0；再失去一个即停止"
+    en, zh = "tolerates 0 failures: losing one more member loses quorum", "可容忍 0 个故障：再失去一个成员即失去多数派"
     yield unknown("", Text(en, zh)) if view.dark else failed("", en, zh)
 
 
@@ -138,16 +138,16 @@ def _answers(view: QuorumView) -> Iterator[Remark]:
         yield silence(host, silent)
     for host, told in view.told.items():
         if not told.leader:
-            yield failed(host, "it follows no leader", "没有可跟随的领导者")
+            yield failed(host, "the member has no leader", "该成员没有领导者")
         elif host not in view.following:
-            yield failed(host, "it follows another leader than the others", "跟随的领导者与其他成员不同")
+            yield failed(host, "the member follows a different leader than the others", "跟随的领导者与其他成员不同")
 
 
 def _alarms(view: QuorumView) -> Iterator[Remark]:
     for host, told in view.told.items():
         for alarm in told.alarms:
             out = _way_out(told) if FULL in alarm else Text("", "")
-            yield failed(host, f"it complains: {alarm.strip()}{out.en}", f"告警：{alarm.strip()}{out.zh}")
+            yield failed(host, f"etcd alarm: {alarm.strip()}{out.en}", f"etcd 告警：{alarm.strip()}{out.zh}")
 
 
 def _room(view: QuorumView) -> Iterator[Remark]:
@@ -159,15 +159,15 @@ def _room(view: QuorumView) -> Iterator[Remark]:
             size, most, out = told.size_bytes / 2**20, quota / 2**20, _way_out(told)
             yield failed(
                 host,
-                f"its data take {size:.0f} of {most:.0f} MB, and then it takes no writes{out.en}",
+                f"etcd uses {size:.0f} MB of its {most:.0f} MB quota and will refuse writes when it is full{out.en}",
                 f"其数据已占 {most:.0f} MB 中的 {size:.0f} MB，占满后将拒绝写入{out.zh}",
             )
 
 
 def _way_out(told: EtcdReading) -> Text:
-    """Return what makes room in a store; alarms stay until they are disarmed."""
+    """Return a message suffix with the commands that free space in etcd and disarm the alarm."""
     words = f"etcdctl compact {told.revision}; etcdctl defrag --cluster; etcdctl alarm disarm"
-    return Text(f". At a member: {words}", f"。请在一个成员上执行：{words}")
+    return Text(f". Run on one member: {words}", f"。请在一个成员上执行：{words}")
 
 
 def _stores(tools: Tools) -> Iterator[Proof]:
@@ -182,18 +182,29 @@ def _marker(tools: Tools, writer: Place, reader: Place) -> Text:
     seen = etcd.get(tools.web, reader.address, key)
     gone = etcd.delete(tools.web, writer.address, key)
     if seen != value or not gone:
-        raise Disproved(f"what was written is not read through {reader.host}", f"经 {reader.host} 读不到写入的内容")
-    return Text(f"written, read through {reader.host}, deleted", f"已写入、经 {reader.host} 读出并删除")
+        raise Disproved(
+            f"the test key could not be read through {reader.host}, or not deleted",
+            f"测试键无法经 {reader.host} 读出，或未能删除",
+        )
+    return Text(
+        f"a test key was written, read through {reader.host} and deleted", f"测试键已写入、经 {reader.host} 读出并删除"
+    )
 
 
 RULES = (
     Rule("S11", Text("A majority agrees on a leader.", "多数成员认同同一领导者。"), _majority),
-    Rule("S12", Text("One member may be lost.", "可失去一个成员。"), _margin),
-    Rule("S13", Text("Every member answers and follows.", "每个成员都应答并跟随。"), _answers),
-    Rule("S14", Text("No member complains.", "没有成员告警。"), _alarms),
-    Rule("S15", Text("A store has room for writes.", "仲裁服务有写入空间。"), _room),
+    Rule("S12", Text("etcd tolerates the failure of one member.", "etcd 可容忍一个成员故障。"), _margin),
+    Rule(
+        "S13",
+        Text("Every etcd member responds and follows the leader.", "每个 etcd 成员都应答并跟随领导者。"),
+        _answers,
+    ),
+    Rule("S14", Text("No etcd member has an alarm.", "没有 etcd 成员告警。"), _alarms),
+    Rule("S15", Text("etcd has free space for writes.", "etcd 有剩余空间可供写入。"), _room),
 )
 PROOFS = (
-    Rule("V06", Text("Every member of a store takes part in its majority.", "仲裁服务的每个成员都参与多数。"), _stores),
+    Rule(
+        "V06", Text("Every etcd member serves quorum reads and writes.", "每个 etcd 成员都可完成多数派读写。"), _stores
+    ),
 )
 KIND = Kind((Subject(quorum_views, RULES),), PROOFS, _questions)

@@ -1,4 +1,4 @@
-"""Monitoring: whether each server collects metrics and logs, and whether alerts reach the webhook."""
+"""Health rules and smoke tests for monitoring: metrics collection, log shipping and alert delivery."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 HEARTBEAT = "Heartbeat"
 """The alert that always fires."""
 LOG_SECONDS = 900
-"""Even a quiet host logs every five minutes."""
+"""Maximum age of a host's latest log entry. Even an idle host logs every five minutes."""
 Labels = Mapping[str, str]
 
 
@@ -40,20 +40,22 @@ def read_alerts(web: Web, address: str) -> tuple[Labels, ...]:
 
 
 def read_heartbeat(web: Web, address: str) -> bool:
-    """Return whether an Alertmanager gets alerts. Raises NoAnswer."""
+    """Return whether an Alertmanager is receiving the heartbeat alert. Raises NoAnswer."""
     url = f"https://{address}:{ALERTMANAGER}/api/v2/alerts?filter=alertname%3D{HEARTBEAT}"
     return bool(_accepted(web.get(url)).document())
 
 
 def _accepted(page: Page) -> Page:
     if page.status != 200:
-        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝（{page.status}）"))
+        raise NoAnswer(
+            Text(f"request failed with HTTP {page.status}", f"请求失败（HTTP {page.status}）"), code="probe-http-error"
+        )
     return page
 
 
 @dataclass(frozen=True)
 class MonitoringView:
-    """The servers of one service: what fires in each Prometheus, and whether each Alertmanager gets alerts."""
+    """The status of one monitoring service: each Prometheus's firing alerts, and each Alertmanager's heartbeat."""
 
     name: str
     alerts: Mapping[str, tuple[Labels, ...] | Unknown]
@@ -80,7 +82,9 @@ class MonitoringView:
     def summary(self) -> Text:
         count, total = len(self.working), len(self.alerts)
         names = ", ".join(self.names) or ("-" if count else "?")
-        return Text(f"{count} of {total} work; alerts: {names}", f"{total} 个中 {count} 个正常；告警：{names}")
+        return Text(
+            f"{count} of {total} servers healthy; alerts: {names}", f"{total} 个中 {count} 个正常；告警：{names}"
+        )
 
     def document(self) -> dict[str, Any]:
         return {"servers": list(self.alerts), "working": self.working, "alerts": self.names}
@@ -124,14 +128,14 @@ def _receives(view: MonitoringView) -> Iterator[Remark]:
 def _delivers(view: MonitoringView) -> Iterator[Remark]:
     if "WebhookFailing" in view.names:
         look = "journalctl -u prometheus-alertmanager"
-        yield failed("", f"the webhook accepts no alerts: see {look}", f"webhook 不接收告警：请查看 {look}")
+        yield failed("", f"alert delivery to the webhook is failing: see {look}", f"webhook 不接收告警：请查看 {look}")
 
 
 def _logs_arrive(view: MonitoringView) -> Iterator[Remark]:
     alerts = (alert for told in view.alerts.values() for alert in known(told) or ())
     for host in sorted({alert["instance"] for alert in alerts if alert["alertname"] == "LogsMissing"}):
         look = "journalctl -u govcloud-log-shipper"
-        yield failed(host, f"its logs do not arrive: see {look}", f"其日志未送达：请查看 {look}")
+        yield failed(host, f"no logs are arriving from this host: see {look}", f"该主机的日志未送达：请查看 {look}")
 
 
 def _metrics(tools: Tools) -> Iterator[Proof]:
@@ -147,7 +151,7 @@ def _scrapes(web: Web, place: Place) -> Text:
         raise Disproved(f"no metrics from {names}", f"未采集到指标：{names}")
     if not read_heartbeat(web, place.address):
         raise Disproved("Alertmanager gets no alerts from Prometheus", "Alertmanager 收不到 Prometheus 的告警")
-    return Text(f"it scrapes {len(wanted)} targets", f"已采集 {len(wanted)} 个目标")
+    return Text(f"Prometheus scrapes {len(wanted)} targets", f"已采集 {len(wanted)} 个目标")
 
 
 def _logs(tools: Tools) -> Iterator[Proof]:
@@ -162,7 +166,7 @@ def _stores(web: Web, place: Place, hosts: set[str]) -> Text:
     recent = {row["host"] for name, row, at in found if name == "govcloud_log_timestamp_seconds" and at > since}
     if missing := ", ".join(sorted(hosts - recent)):
         raise Disproved(f"no recent logs from {missing}", f"没有近期日志：{missing}")
-    return Text(f"it has recent logs of {len(hosts)} hosts", f"存有 {len(hosts)} 台主机的近期日志")
+    return Text(f"recent logs are stored for {len(hosts)} hosts", f"存有 {len(hosts)} 台主机的近期日志")
 
 
 def _webhooks(tools: Tools) -> Iterator[Proof]:
@@ -173,7 +177,7 @@ def _webhooks(tools: Tools) -> Iterator[Proof]:
 
 @dataclass
 class _Delivery:
-    """Raises a test alert on the first try, and holds once the webhook has accepted a notification since."""
+    """The webhook smoke test: the first call fires a test alert; a call passes once a later notification succeeded."""
 
     web: Web
     places: Sequence[Place]

@@ -1,4 +1,4 @@
-"""Object stores: whether every site holds its copy and takes writes; the backups that they keep."""
+"""Health rules and smoke tests for object stores (replication, write quorum, free space) and their backups."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from health.status.readings import Readings
 from health.status.view import Remark, failed, silence
 
 FULL_BYTES = 16 << 20
-"""A disk with less room than this counts as full: the last bytes never fit an object."""
+"""A disk with less free space than this counts as full, because the remainder is too small for an object."""
 
 
 @dataclass(frozen=True)
 class StoreView:
-    """`replicas` says which copy each server helps to hold; a write needs `quorum` copies."""
+    """The status of one object store. `replicas` maps each server to its replica number; a write needs `quorum`."""
 
     name: str
     servers: Mapping[str, ServerReading | Unknown]
@@ -48,18 +48,21 @@ class StoreView:
 
     @property
     def writable(self) -> int:
-        """Return how many copies a write gets through the server that reaches most."""
+        """Return how many replicas a write reaches through the best-connected server."""
         return max(self._writable(), default=0)
 
     @property
     def may_lose(self) -> int | None:
-        """Count from the worst server that still writes: in a partition all may hang on the site in the middle."""
+        """Return how many replica failures writes tolerate, as seen by the worst-connected server that can write.
+
+        In a partial network partition, all writes may depend on the one site that reaches both others.
+        """
         spare = (count - self.quorum for count in self._writable() if count >= self.quorum)
         return min(spare, default=0 if self.writes_alone else None)
 
     @property
     def writes_alone(self) -> bool:
-        """Return whether a site acknowledges writes with a single copy."""
+        """Return whether a site acknowledges writes with a single replica."""
         return any(said.alone and said.free_bytes >= FULL_BYTES for said in self.answering.values())
 
     def _writable(self) -> Iterator[int]:
@@ -73,11 +76,11 @@ class StoreView:
         free = f"{min(room) / (1 << 30):.0f}" if room else "?"
         if self.writes_alone:
             return Text(
-                f"degraded: one site acknowledges writes with 1 of {self.copies} copies; {free} GiB free",
+                f"degraded: one site acknowledges writes with 1 of {self.copies} replicas; {free} GiB free",
                 f"降级：单个中心仅以 {self.copies} 份副本中的 1 份确认写入；剩余 {free} GiB",
             )
         return Text(
-            f"{self.writable} of {self.copies} copies writable, a write needs {self.quorum}; {free} GiB free",
+            f"{self.writable} of {self.copies} replicas writable, a write needs {self.quorum}; {free} GiB free",
             f"{self.copies} 份副本中 {self.writable} 份可写，写入需要 {self.quorum} 份；剩余 {free} GiB",
         )
 
@@ -95,7 +98,7 @@ def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
 
 
 def store_views(fleet: Fleet, readings: Readings) -> Iterator[StoreView]:
-    """Yield a view per store that was asked."""
+    """Yield one view per object store that was probed."""
     told = readings.of(read_server)
     for name, places in object_stores(fleet).items():
         if places[0].host in told:
@@ -109,15 +112,15 @@ def _connected(view: StoreView) -> Iterator[Remark]:
         if isinstance(said, Unknown):
             yield silence(host, said)
         elif apart := [other for other in said.unreachable if other in view.answering]:
-            yield failed(host, f"it does not reach {', '.join(apart)}", f"无法连接 {'、'.join(apart)}")
+            yield failed(host, f"the server cannot reach {', '.join(apart)}", f"无法连接 {'、'.join(apart)}")
 
 
 def _replicated(view: StoreView) -> Iterator[Remark]:
     if any(said.free_bytes < FULL_BYTES for said in view.answering.values()):
-        return  # the full disk is the cause, and is reported
+        return  # a full disk stalls replication, and rule S55 already reports it
     for host, said in view.answering.items():
         if not said.in_sync and not said.unreachable:
-            yield failed(host, "it is still copying its objects to the other servers", "仍在向其他服务器复制对象")
+            yield failed(host, "objects are still being replicated to the other servers", "仍在向其他服务器复制对象")
 
 
 def _has_room(view: StoreView) -> Iterator[Remark]:
@@ -125,7 +128,7 @@ def _has_room(view: StoreView) -> Iterator[Remark]:
         if said.free_bytes < FULL_BYTES:
             yield failed(
                 host,
-                "its disk is full, it takes no new objects: raise volume_gb and deploy",
+                "the disk is full and new objects are refused: raise volume_gb and deploy",
                 "磁盘已满，不再接收新对象：请调大 volume_gb 后重新部署",
             )
 
@@ -135,14 +138,14 @@ def _waits(view: StoreView) -> Iterator[Remark]:
         if said.takeover:
             yield failed(
                 host,
-                "after the DR takeover new objects have one copy; this ends by itself once a city site is back",
-                "灾备接管后新对象只有一份副本；城内任一服务器恢复后自动结束",
+                "since the DR failover, new objects have one replica; replication resumes when an active site is back",
+                "灾备接管后新对象只有一份副本；任一生产中心恢复后自动恢复复制",
             )
         elif said.alone:
             yield failed(
                 host,
-                "its site acknowledges writes alone: once another is back, remove /etc/govcloud/objects-alone and "
-                "restart govcloud-objects",
+                "this site acknowledges writes without replication: once another site is back, remove "
+                "/etc/govcloud/objects-alone and restart govcloud-objects",
                 "本中心正单独确认写入：其他中心恢复后，请删除 /etc/govcloud/objects-alone 并重启 govcloud-objects",
             )
 
@@ -163,16 +166,22 @@ def _round_trip(web: Web, writer: Place, places: Sequence[Place], name: str) -> 
         delete_object(web, writer, name)
     if lacking:
         raise Disproved(
-            f"an object written here is not at {', '.join(lacking)}", f"在此写入的对象未到达 {'、'.join(lacking)}"
+            f"an object written through this server is missing or differs at {', '.join(lacking)}",
+            f"在此写入的对象未到达 {'、'.join(lacking)}",
         )
-    return Text(f"an object written here is read at {', '.join(sites)}", f"在此写入的对象可在 {'、'.join(sites)} 读到")
+    return Text(
+        f"an object written through this server was read at {', '.join(sites)}",
+        f"在此写入的对象可在 {'、'.join(sites)} 读到",
+    )
 
 
 RULES = (
     Rule("S53", Text("The servers of an object store reach each other.", "对象存储的各服务器互相连通。"), _connected),
-    Rule("S54", Text("Every object has all its copies.", "每个对象的副本齐全。"), _replicated),
-    Rule("S55", Text("There is room for new objects.", "有空间存放新对象。"), _has_room),
-    Rule("S56", Text("No site is set to write objects alone.", "没有中心被设为单独写入对象。"), _waits),
+    Rule("S54", Text("Every object is fully replicated.", "每个对象的副本齐全。"), _replicated),
+    Rule("S55", Text("There is free space for new objects.", "有空间存放新对象。"), _has_room),
+    Rule(
+        "S56", Text("No site acknowledges object writes without replication.", "没有中心被设为单独写入对象。"), _waits
+    ),
 )
 PROOFS = (
     Rule(

@@ -1,4 +1,4 @@
-"""Databases: who is primary, who is synchronous, and how far the copies are behind."""
+"""Health rules for Patroni clusters: the primary, synchronous standbys and replication lag."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ WELL = frozenset({"running", "streaming"})
 SYNCHRONOUS = frozenset({"sync", "quorum"})
 LEAST_PATRONI = (4, 1)
 MOST_LAG_BYTES = 16 << 20
-"""One segment of the log: less than that in flight is no lag."""
+"""One WAL segment; a smaller lag is normal for WAL in transit."""
 DATA = "/var/lib/postgresql"
 
 
 @dataclass(frozen=True)
 class Copy:
-    """One server; lag is behind the primary, None when it is not known or does not apply.
+    """The status of one server of a Patroni cluster. Lag is relative to the primary; None if unknown or inapplicable.
 
-    A copy is `foreign` when its data were never the primary's, however well it looks; it `streams` while it is sent
-    the log.
+    `foreign` means its system identifier differs from the primary's, even if it looks healthy. `streams` means it is
+    receiving WAL by streaming replication.
     """
 
     host: str
@@ -60,10 +60,11 @@ class Copy:
 
 @dataclass(frozen=True)
 class DatabaseView:
-    """One Patroni cluster; `standby` when it follows another one, `promised` when writes must be synchronous.
+    """The status of one Patroni cluster.
 
-    `servers` are what the databases themselves say, `free` the bytes that are left beside their data, by host.
-    `queued` says for how many seconds WAL has waited, by host and repository.
+    `standby` marks a standby cluster; `requires_sync` means the topology requires synchronous replication.
+    `servers` has each PostgreSQL server's own report, and `free` the free bytes on its data disk, by host.
+    `queued` is how many seconds WAL has waited for archiving, by host and repository.
     `archive_command` is the declared one, empty without backups.
     `poolers` has the result of a query through each host's connection pooler.
     """
@@ -89,19 +90,19 @@ class DatabaseView:
 
     @property
     def dark(self) -> tuple[Copy, ...]:
-        """Return the servers that may be well for all we know."""
+        """Return the servers that did not respond and may still be running: they did not refuse the connection."""
         return tuple(copy for copy in self.copies if copy.unknown and not copy.unknown.shut)
 
     @property
     def may_lose(self) -> int | None:
-        """Return how many servers may go without losing an acknowledged write: the synchronous copies."""
+        """Return how many servers can fail without losing an acknowledged write: the number of synchronous standbys."""
         if self.promised and any(durability.waived(self)):
             return 0
         return len(self.synchronous) if self.leaders else None
 
     @property
     def primaries(self) -> dict[str, ServerReading]:
-        """Return what each primary says of its commits and its log."""
+        """Return the durability settings and WAL status of each primary, by host name."""
         hosts = (copy.host for copy in self.leaders if copy.role == "primary")
         return {host: said for host in hosts if isinstance(said := self.servers.get(host), ServerReading)}
 
@@ -111,7 +112,7 @@ class DatabaseView:
 
     def summary(self) -> Text:
         leaders = ", ".join(copy.host for copy in self.leaders)
-        role = Text("follows at", "跟随于") if self.standby else Text("primary", "主库")
+        role = Text("standby leader", "备用集群领导者") if self.standby else Text("primary", "主库")
         parts = [Text(f"{role.en} {leaders or '?'}", f"{role.zh} {leaders or '?'}")]
         if self.promised:
             copies = ", ".join(self.synchronous)
@@ -141,7 +142,7 @@ class DatabaseView:
 def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
     yield from asked(read_patroni, "patroni_scope")(fleet, web)
     for place in fleet.running("patroni_databases"):
-        for row in place.own["patroni_databases"][:1]:  # one account is told of all
+        for row in place.own["patroni_databases"][:1]:  # one account can read the settings of all
             login = Login(place.address, row["name"], row["owner"])
             yield Question(read_server, place.host, (web, login))
             if place.own.get("patroni_pooler"):
@@ -149,13 +150,13 @@ def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
 
 
 def database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
-    """Yield a view per cluster."""
+    """Yield one view per Patroni cluster."""
     told, servers, hosts = readings.of(read_patroni), readings.of(read_server), readings.of(read_host)
     poolers = readings.of(probe_pooler)
     for scope, places in fleet.clusters().items():
         mine = [said for p in places if (said := known(told[p.host]))]
         leader = next((said for said in mine if said.role in LEADERS), None)
-        # A cluster without a primary follows that of the other one, whichever was declared to lead.
+        # A cluster without a primary replicates from the service's other cluster, whatever the topology declares.
         others = [p for p in fleet.running("patroni_scope") if p.service == places[0].service and p not in places]
         primary = _primary(mine) or _primary(said for p in others if (said := known(told[p.host])))
         declared = any(place.own["patroni_standby_of"] for place in places)
@@ -175,13 +176,13 @@ def database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
 
 
 def _primary(told: Iterable[PatroniReading]) -> PatroniReading | None:
-    """Return the primary that wrote most, None without any."""
+    """Return the primary with the highest WAL position, or None if there is no primary."""
     return max((said for said in told if said.role == "primary"), key=lambda said: said.written or 0, default=None)
 
 
 def _copy(place: Place, told: PatroniReading | Unknown, primary: PatroniReading | None, confirmed: set[str]) -> Copy:
     if isinstance(told, Unknown):
-        heard_of = place.host in confirmed  # by the primary, whose word it is
+        heard_of = place.host in confirmed  # the primary reports this even if the standby does not respond
         return Copy(place.host, place.site, "", "", None, heard_of, False, None, None, (), told)
     written = primary.written if primary else None
     lag = max(0, written - told.replayed) if written is not None and told.replayed is not None else None
@@ -209,7 +210,7 @@ def _versions(told: PatroniReading) -> Iterator[str]:
 
 
 def _behind(told: PatroniReading, lag: int | None) -> float | None:
-    """Return how old the newest transaction of a copy is; a copy that has everything is not behind, however idle."""
+    """Return a standby's lag in seconds: the age of its last replayed transaction, or 0 if it has all WAL."""
     if not lag:
         return None if lag is None else 0.0
     return max(0.0, (told.at - told.replayed_at).total_seconds()) if told.replayed_at else None
@@ -230,20 +231,22 @@ def _one_primary(view: DatabaseView) -> Iterator[Remark]:
     if not leaders and not view.dark:
         yield failed("", "there is no primary", "没有主库")
     elif not leaders:
-        yield unknown("", Text("no primary among those that answer", "已应答者中没有主库"))
+        yield unknown("", Text("none of the responding servers is primary", "已应答的服务器中没有主库"))
 
 
 def _confirmed(view: DatabaseView) -> Iterator[Remark]:
     if view.promised and view.leaders and not view.synchronous:
         yield failed(
             view.leaders[0].host,
-            "writes count with a single copy: nobody is synchronous",
-            "写入只有一份副本即被确认：没有同步副本",
+            "there is no synchronous standby: commits are acknowledged without replication",
+            "没有同步备库：提交未经复制即被确认",
         )
     elif view.promised and view.leaders and {c.site for c in view.copies if c.synchronous} == {view.leaders[0].site}:
-        yield failed(view.leaders[0].host, "no synchronous copy is at another site", "其他中心没有同步副本")
+        yield failed(view.leaders[0].host, "there is no synchronous standby at another site", "其他中心没有同步备库")
     elif view.promised and not view.leaders:
-        yield unknown("", Text("who is synchronous is not known without the primary", "主库未知，无从得知同步副本"))
+        yield unknown(
+            "", Text("synchronous standbys are unknown because no primary was found", "未找到主库，无法确定同步备库")
+        )
 
 
 def _all_run(view: DatabaseView) -> Iterator[Remark]:
@@ -251,7 +254,7 @@ def _all_run(view: DatabaseView) -> Iterator[Remark]:
         if copy.unknown:
             yield silence(copy.host, copy.unknown)
         elif not copy.runs:
-            yield failed(copy.host, f"its database is {copy.state}", f"其数据库状态为 {copy.state}")
+            yield failed(copy.host, f"PostgreSQL is {copy.state}", f"PostgreSQL 状态为 {copy.state}")
 
 
 def _close(view: DatabaseView) -> Iterator[Remark]:
@@ -259,12 +262,12 @@ def _close(view: DatabaseView) -> Iterator[Remark]:
         if copy.unknown or copy.role == "primary":
             continue
         if copy.lag_bytes is None:
-            yield unknown(copy.host, Text("how far it is behind is not known", "落后多少未知"))
+            yield unknown(copy.host, Text("the replication lag is unknown", "复制延迟未知"))
         elif copy.lag_bytes > MOST_LAG_BYTES or (copy.lag_seconds or 0) > MOST_LAG_SECONDS:
             text = _lag(copy)
             yield failed(copy.host, text.en, text.zh)
         elif not copy.streams:
-            yield failed(copy.host, "it is sent no log", "没有收到日志")
+            yield failed(copy.host, "the standby is not streaming WAL", "备库未在流式接收 WAL")
 
 
 def _one_history(view: DatabaseView) -> Iterator[Remark]:
@@ -273,12 +276,12 @@ def _one_history(view: DatabaseView) -> Iterator[Remark]:
         if len(leaders) == 1 and copy.timeline not in {None, leaders[0].timeline}:
             yield failed(
                 copy.host,
-                f"it is on timeline {copy.timeline}, the primary on {leaders[0].timeline}",
+                f"the server is on timeline {copy.timeline}, but the primary is on {leaders[0].timeline}",
                 f"其时间线为 {copy.timeline}，主库为 {leaders[0].timeline}",
             )
         elif copy.foreign:
             yield failed(
-                copy.host, "its data are another database's than the primary's", "其数据与主库不属于同一数据库"
+                copy.host, "the database system identifier differs from the primary's", "数据库系统标识符与主库不同"
             )
 
 
@@ -287,28 +290,28 @@ def _recent(view: DatabaseView) -> Iterator[Remark]:
         for version in copy.versions:
             name, _, number = version.partition(" ")
             if name == "Patroni" and tuple(int(n) for n in number.split(".")[:2] if n.isdigit()) < LEAST_PATRONI:
-                yield failed(copy.host, f"{version} loses acknowledged writes", f"{version} 会丢失已确认的写入")
+                yield failed(copy.host, f"{version} can lose acknowledged writes", f"{version} 可能丢失已确认的写入")
 
 
 def _automatic(view: DatabaseView) -> Iterator[Remark]:
     if any(copy.paused for copy in view.copies):
-        yield failed("", "Patroni is paused: nobody takes over by itself", "Patroni 已暂停：不会自动切换")
+        yield failed("", "Patroni is paused: automatic failover is disabled", "Patroni 已暂停：不会自动切换")
 
 
 def _check_poolers(view: DatabaseView) -> Iterator[Remark]:
-    """Judge a pooler only while its server answers: otherwise the server's own finding explains both."""
+    """Report a failing pooler only if its PostgreSQL server responds; otherwise the server's finding covers both."""
     for host, result in view.poolers.items():
         if isinstance(result, Unknown) and isinstance(view.servers.get(host), ServerReading):
             why = result.reason
-            yield failed(host, f"its connection pooler fails: {why.en}", f"其连接池不可用：{why.zh}")
+            yield failed(host, f"a query through the connection pooler failed: {why.en}", f"连接池不可用：{why.zh}")
 
 
 RULES = (
     Rule("S01", Text("A cluster has one primary.", "每个集群有且仅有一个主库。"), _one_primary),
-    Rule("S02", Text("Where it is promised, writes are synchronous.", "承诺同步之处，写入须同步。"), _confirmed),
-    Rule("S03", Text("Every server of a cluster runs.", "集群的每台服务器都在运行。"), _all_run),
-    Rule("S04", Text("No copy is far behind.", "副本没有明显落后。"), _close),
-    Rule("S05", Text("All copies share one history.", "所有副本处于同一时间线。"), _one_history),
+    Rule("S02", Text("Replication is synchronous where declared.", "声明为同步复制的集群有同步备库。"), _confirmed),
+    Rule("S03", Text("Every server of a cluster is running.", "集群的每台服务器都在运行。"), _all_run),
+    Rule("S04", Text("Replication lag is within limits.", "复制延迟未超过上限。"), _close),
+    Rule("S05", Text("All standbys are on the primary's timeline.", "所有备库与主库处于同一时间线。"), _one_history),
     Rule("S06", Text("Patroni is 4.1 or newer.", "Patroni 不低于 4.1。"), _recent),
     Rule("S07", Text("Failover is automatic.", "自动切换处于启用状态。"), _automatic),
     *durability.RULES,

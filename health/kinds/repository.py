@@ -1,4 +1,4 @@
-"""Package repositories: what each server serves."""
+"""The health rule and smoke test for package repositories."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from health.status.view import Remark, failed, silence
 
 @dataclass(frozen=True)
 class RepositoryView:
-    """The servers of one repository, each with what it serves."""
+    """The status of one package repository: the package count of each server, by host name."""
 
     name: str
     servers: Mapping[str, RepositoryReading | Unknown]
@@ -51,7 +51,7 @@ class RepositoryView:
 
 
 def repository_views(fleet: Fleet, readings: Readings) -> Iterator[RepositoryView]:
-    """Yield a view per repository service."""
+    """Yield one view per repository service."""
     places = fleet.running("repository_address")
     for service in dict.fromkeys(place.service for place in places):
         mine = [place.host for place in places if place.service == service]
@@ -63,7 +63,7 @@ def _serves(view: RepositoryView) -> Iterator[Remark]:
         if isinstance(told, Unknown):
             yield silence(host, told)
         elif not told.packages:
-            yield failed(host, "its index is empty", "软件包索引为空")
+            yield failed(host, "the package index is empty", "软件包索引为空")
 
 
 def _repositories(tools: Tools) -> Iterator[Proof]:
@@ -74,8 +74,8 @@ def _repositories(tools: Tools) -> Iterator[Proof]:
 def _index(tools: Tools, place: Place) -> Text:
     count = read_repository(tools.web, place.address).packages
     if not count:
-        raise Disproved("its index is empty", "软件包索引为空")
-    return Text(f"its index has {count} packages", f"索引含 {count} 个软件包")
+        raise Disproved("the package index is empty", "软件包索引为空")
+    return Text(f"the index lists {count} packages", f"索引含 {count} 个软件包")
 
 
 RULES = (Rule("S41", Text("Every repository serves packages.", "每个软件源都提供软件包。"), _serves),)

@@ -1,4 +1,4 @@
-"""Reads from the APIs of one site, nothing else: lists with all their pages, refusals as failures of ours."""
+"""A read-only client for a site's OpenStack APIs; follows pagination and turns HTTP errors into GovcloudError."""
 
 from __future__ import annotations
 
@@ -12,46 +12,49 @@ from health.preflight.facts import Service
 from stacks.rollout.sites import Connection, answered, refusal
 
 VERSIONED = {"identity": "/v3", "network": "/v2.0", "image": "/v2"}
-"""What an address of the catalogue may lack."""
+"""The version suffix that a service's catalog endpoint may lack."""
 MOST_PAGES = 200
 _VERSION = re.compile(r"^v?(\d+)(?:\.(\d+))?$")
 _IN_PATH = re.compile(r"/v(\d+)(?:\.(\d+))?(?:/|$)")
 
 
 class Apis:
-    """The services of a site's catalogue in the entry's region and interface; thread-safe."""
+    """A thread-safe, read-only client for the OpenStack services in the region and interface of a clouds.yaml entry."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection, self._session = connection, connection.session
 
     def address(self, service: str) -> str:
-        """Return where a service is, without a slash at the end; empty when the catalogue lacks it."""
+        """Return a service's endpoint URL without a trailing slash; empty if it is not in the catalog."""
         return str(self._connection.endpoint_for(service) or "").rstrip("/")
 
     def get(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
-        """Return the decoded answer of one request."""
+        """Send one GET request and return the decoded JSON response."""
         base = self.address(service)
         if not base:
-            raise OutsideFailed(Text(f"the catalogue has no {service}", f"服务目录中没有 {service}"))
+            raise OutsideFailed(
+                Text(f"the service catalog has no {service} endpoint", f"服务目录中没有 {service}"),
+                code="catalog-endpoint-missing",
+            )
         suffix = VERSIONED.get(service, "")
         return self._ask(service, (base if base.endswith(suffix) else base + suffix) + path, query, version)
 
     def listed(
         self, service: str, path: str, key: str, query: Mapping[str, Any] | None = None, version: str = ""
     ) -> Iterator[Any]:
-        """Yield the objects of a collection, page after page."""
+        """Yield all objects of a collection, following pagination."""
         page = self.get(service, path, query, version)
         for _ in range(MOST_PAGES):
             yield from page[key]
             following = _next(page, key)
             if not following:
                 return
-            if following.startswith("/"):  # Glance tells a path
+            if following.startswith("/"):  # Glance returns a path, not a URL
                 following = re.sub(r"/v2$", "", self.address(service)) + following
             page = self._ask(service, following, version=version)
 
     def service(self, kind: str) -> Service | None:
-        """Return the newest version of a service that answers, None when the catalogue lacks it."""
+        """Return the newest API version of a service, or None if it is not in the catalog."""
         if not (base := self.address(kind)):
             return None
         answer = self._session.get(base + "/", raise_exc=False, redirect=False)
@@ -70,13 +73,13 @@ class Apis:
 
 
 def _next(page: Mapping[str, Any], key: str) -> str:
-    """Return the address of the page after this one, as each service says it; empty for none."""
+    """Return the URL of the next page, in whichever format the service uses; empty on the last page."""
     links = [link["href"] for link in page.get(f"{key}_links") or () if link["rel"] == "next"]
     return str(links[0] if links else (page.get("links") or {}).get("next") or page.get("next") or "")
 
 
 def _versions(document: Any) -> Iterator[Service]:
-    """Yield the versions in a service's own document, whichever of their forms it has."""
+    """Yield the API versions from a service's version discovery document, in any of its formats."""
     if not isinstance(document, Mapping):
         return
     listed = document.get("versions")

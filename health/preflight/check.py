@@ -1,4 +1,4 @@
-"""The words of preflight: a check is a row, what it finds is a remark with a verdict."""
+"""The types of `govcloud preflight`: checks, their findings and their results."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ GRAVEST = (Verdict.FAIL, Verdict.UNKNOWN, Verdict.PASS)
 
 @dataclass(frozen=True)
 class Remark:
-    """What is there and what is needed; `ask` is for those who run the site, `fix` for the topology."""
+    """One finding of a preflight check: what was observed and what is required.
+
+    `site_request` is what to ask the site's operators for; `fix` is what the user can change, usually in the topology.
+    """
 
     verdict: Verdict
     there: Text
@@ -26,7 +29,7 @@ class Remark:
     fix: Text = NOTHING
 
     def anywhere(self, site: str) -> Remark:
-        """Return it with the keys that the topology has for any site instead of those for this one."""
+        """Return a copy with `sites.<site>.` replaced by `sites.*.`, so that equal findings of sites can be merged."""
         texts = (self.there, self.needed, self.ask, self.fix)
         return Remark(self.verdict, *(Text(*(part.replace(f"sites.{site}.", "sites.*.") for part in t)) for t in texts))
 
@@ -48,14 +51,15 @@ def unknown(there: Text, needed: Text, ask: Text = NOTHING, fix: Text = NOTHING)
 
 
 Judge = Callable[[Needs, Facts], Iterable[Remark]]
-"""Pure. A fact that could not be read raises its reason, which makes the check unknown."""
+"""A pure function that evaluates one check. Reading an unavailable fact raises, which makes the check unknown."""
 
 
 @dataclass(frozen=True)
 class Check:
-    """One row: what is asked of a site. `needed` is what its people have to provide, `reads` are questions.
+    """One preflight check. `needed` describes what the site must provide; `reads` names the facts that it uses.
 
-    `applies` says whether the topology needs it there; `quick` rows are asked before every deployment that creates.
+    `applies` returns whether the topology needs the check at a site. `quick` checks also run before every deployment
+    that creates resources.
     """
 
     id: str
@@ -69,7 +73,7 @@ class Check:
 
 @dataclass(frozen=True)
 class Result:
-    """What a check came to at a site."""
+    """The verdict and findings of one preflight check at one site."""
 
     check: Check
     verdict: Verdict
@@ -77,7 +81,7 @@ class Result:
 
     @property
     def open(self) -> tuple[Remark, ...]:
-        """What does not pass."""
+        """The findings that did not pass."""
         return tuple(remark for remark in self.remarks if remark.verdict is not Verdict.PASS)
 
     def document(self) -> dict[str, Any]:
@@ -85,11 +89,11 @@ class Result:
 
 
 def judged(check: Check, needs: Needs, facts: Facts) -> Result:
-    """Return what a check makes of the facts."""
+    """Evaluate one check against the facts of a site."""
     if not check.applies(needs):
         return Result(check, Verdict.NOT_NEEDED)
     if check.reads and isinstance(facts.login, GovcloudError) and "login" not in check.reads:
-        return Result(check, Verdict.UNKNOWN)  # why nothing could be asked is told once, by the first check
+        return Result(check, Verdict.UNKNOWN)  # the login check alone reports the failed login
     remarks: list[Remark] = []
     try:
         remarks.extend(check.judge(needs, facts))

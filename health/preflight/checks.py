@@ -1,4 +1,4 @@
-"""The table of checks, in the order in which they save most time."""
+"""All preflight checks, ordered so that fixing the earlier ones first saves the most time."""
 
 from __future__ import annotations
 
@@ -11,4 +11,4 @@ from health.preflight.rows.ways import WAY_CHECKS
 
 CHECKS: tuple[Check, ...] = (*ENTRY_CHECKS, *NETWORK_CHECKS, *ROOM_CHECKS, *IMAGE_CHECKS, *WAY_CHECKS)
 QUICK = tuple(sorted((*(check for check in CHECKS if check.quick), RANGES_CHECK), key=lambda check: check.id))
-"""Those that every deployment asks before it makes something."""
+"""The checks that every deployment runs before it creates resources."""

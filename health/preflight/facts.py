@@ -1,4 +1,4 @@
-"""What a site has, as it told: frozen values, or the reason why it did not tell."""
+"""The facts that preflight reads from a site. Each is an immutable value, or the error that prevented reading it."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from govcloud.text import Text
 from inventories.origin import Origin
 
 T = TypeVar("T")
-UNASKED = OutsideFailed(Text("it was not asked", "未询问"))
+UNASKED = OutsideFailed(Text("not queried", "未查询"), code="preflight-fact-unread")
 
 
 def known(answer: T | GovcloudError) -> T:
-    """Return the answer to a question; raises the reason where there is none."""
+    """Return the value of a fact, or raise the error that prevented reading it."""
     if isinstance(answer, GovcloudError):
         raise answer
     return answer
@@ -24,7 +24,7 @@ def known(answer: T | GovcloudError) -> T:
 
 @dataclass(frozen=True)
 class Login:
-    """The first token: how long it took, what it is good for; `regions` are those of the catalogue."""
+    """The result of the Keystone login: its duration, the token's roles and scope, and the catalog's regions."""
 
     seconds: float
     roles: frozenset[str]
@@ -36,7 +36,7 @@ class Login:
 
 @dataclass(frozen=True)
 class Service:
-    """An API of the catalogue: its newest version, and the newest microversion where it has such."""
+    """The newest version of an OpenStack API, and its newest microversion if it has any."""
 
     version: tuple[int, ...]
     micro: tuple[int, ...] = ()
@@ -44,7 +44,7 @@ class Service:
 
 @dataclass(frozen=True)
 class Network:
-    """A network that tenants or providers share; `physical` and `segment` say where it lies."""
+    """A shared, external or provider network in Neutron, with its physical network and segmentation id."""
 
     id: str
     name: str
@@ -57,7 +57,7 @@ class Network:
 
 @dataclass(frozen=True)
 class Subnet:
-    """`plain` is reached by its own addresses: external, shared, or behind a router that does not translate."""
+    """A Neutron subnet. `without_nat` means it is external, shared, or behind a router with SNAT disabled."""
 
     id: str
     network: str
@@ -71,7 +71,7 @@ class Subnet:
 
 @dataclass(frozen=True)
 class Physical:
-    """The physical networks that Neutron tells of; `vlans` are first and last VLAN by name, where it says so."""
+    """The physical networks that Neutron reports; `vlans` has their VLAN ranges (first, last) where available."""
 
     names: frozenset[str] = frozenset()
     vlans: Mapping[str, tuple[tuple[int, int], ...]] = field(default_factory=dict)
@@ -79,7 +79,7 @@ class Physical:
 
 @dataclass(frozen=True)
 class Taken:
-    """An object with a name that only one can have; `mark` is its description."""
+    """An existing OpenStack object whose name must be unique; `mark` is its description, which shows its owner."""
 
     kind: str
     name: str
@@ -88,7 +88,7 @@ class Taken:
 
 @dataclass(frozen=True)
 class Host:
-    """A compute host; `up` when it takes new servers."""
+    """A Nova compute host; `up` means it is running and enabled."""
 
     name: str
     zone: str
@@ -97,7 +97,7 @@ class Host:
 
 @dataclass(frozen=True)
 class Room:
-    """What is free on one compute host, overcommitment included."""
+    """The free capacity of one compute host, including overcommit."""
 
     vcpus: int
     ram_mb: int
@@ -106,7 +106,7 @@ class Room:
 
 @dataclass(frozen=True)
 class Pool:
-    """A volume back end; `free_gb` is None where it has no limit or tells none."""
+    """A Cinder storage pool; `free_gb` is None if it is unlimited or not reported."""
 
     name: str
     free_gb: float | None = None
@@ -130,7 +130,7 @@ FileKind = Literal["qcow2", "disk", "recipe", "other", "missing"]
 
 @dataclass(frozen=True)
 class ImageFile:
-    """The file of an image on this machine; `disk` is a bootable raw disk, `disk_gb` the size of the disk in it."""
+    """A local image file. The kind `disk` means a bootable raw disk; `disk_gb` is its virtual size."""
 
     kind: FileKind
     disk_gb: int = 0
@@ -138,14 +138,14 @@ class ImageFile:
 
 @dataclass(frozen=True)
 class Trial:
-    """A small server was built, booted and entered in so many seconds."""
+    """A successful trial deployment: the seconds it took to create a small server and log in to it."""
 
     seconds: float
 
 
 @dataclass(frozen=True)
 class Facts:
-    """Everything that was read of a site; `twins` are sites whose entry names the same Keystone."""
+    """Everything that preflight read from one site. `twins` are the other sites that use the same Keystone."""
 
     login: Login | GovcloudError = UNASKED
     twins: tuple[str, ...] = ()
@@ -154,21 +154,21 @@ class Facts:
     networks: tuple[Network, ...] | GovcloudError = UNASKED
     subnets: tuple[Subnet, ...] | GovcloudError = UNASKED
     addresses: Mapping[str, int] | GovcloudError = UNASKED
-    """addresses in use, by external network"""
+    """The number of IP addresses in use, by external network."""
     physical: Physical | GovcloudError = UNASKED
     taken: tuple[Taken, ...] | GovcloudError = UNASKED
     allowance: Mapping[str, int] | GovcloudError = UNASKED
-    """what the administrator's project may still make in Neutron; -1 is no limit"""
+    """The remaining Neutron quota of the admin project, by resource; -1 means unlimited."""
     segments: int | GovcloudError | None = UNASKED
-    """how many more networks Neutron can make for tenants, None where it does not tell"""
+    """How many more tenant networks Neutron can create; None if it does not report that."""
     rooms: tuple[Room, ...] | GovcloudError = UNASKED
     hosts: tuple[Host, ...] | GovcloudError = UNASKED
     pools: tuple[Pool, ...] | GovcloudError = UNASKED
     hypervisors: frozenset[str] | GovcloudError = UNASKED
-    """the types of the hypervisors, as Nova names them"""
+    """The hypervisor types, as Nova names them."""
     images: tuple[StoredImage, ...] | GovcloudError = UNASKED
     files: Mapping[str, ImageFile] = field(default_factory=dict)
-    """by image"""
+    """The local image files, by image name."""
     origin: Origin | GovcloudError = UNASKED
     bundle: bool = False
     trial: Trial | GovcloudError = UNASKED

@@ -1,4 +1,4 @@
-"""What the file of an image is, by its first bytes."""
+"""Detects the format of an image file from its first bytes."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from health.preflight.facts import ImageFile
 
 QCOW2 = b"QFI\xfb"
 BOOT_SIGNATURE = b"\x55\xaa"
-"""At the end of the first sector of every disk that a PC can start from, GPT included."""
+"""The last two bytes of the first sector of every bootable PC disk, including GPT disks."""
 LONGEST_RECIPE = 64 * 1024
 GB = 1 << 30
 
 
 def look_at(path: Path) -> ImageFile:
-    """Return what a file is; reads only its beginning."""
+    """Return the format and virtual size of an image file; reads only its first bytes."""
     try:
         with path.open("rb") as file:
             head = file.read(LONGEST_RECIPE + 1)
@@ -35,7 +35,7 @@ def _gigabytes(size: int) -> int:
 
 
 def _is_recipe(head: bytes) -> bool:
-    """Return whether this is the text that the lab builds a base system from."""
+    """Return whether the bytes are a recipe: the YAML file from which the lab builds a base system."""
     if len(head) > LONGEST_RECIPE or b"\0" in head:
         return False
     try:

@@ -1,4 +1,4 @@
-"""What a topology needs of a site before it can be built there; pure."""
+"""Computes what a topology requires of a site before it can be deployed there; performs no I/O."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud, External, Image, RoleName, Site
 
 LONGEST_NAME = 26
-"""So that a name of the topology has room for the ending of a trial's."""
+"""The cloud name is cut to this length to leave space for the trial's `-try` suffix."""
 ROLES: tuple[RoleName, ...] = ("manager", "member", "reader")
 
 
 @dataclass(frozen=True)
 class Wanted:
-    """A name that only one object of its kind can have at a site."""
+    """The name of an object to be created, which must be unique among objects of its kind at the site."""
 
     kind: str
     name: str
@@ -30,7 +30,7 @@ class Wanted:
 
 @dataclass(frozen=True)
 class Edge:
-    """The external network of an edge zone; `addresses` are those that routers and servers will take from it."""
+    """The external network that an edge zone requires; `addresses` is how many IPs routers and servers will use."""
 
     zone: str
     name: str
@@ -42,7 +42,7 @@ class Edge:
 
 @dataclass(frozen=True)
 class Servers:
-    """Equal servers, each on a host of its own."""
+    """A set of identical servers, each of which needs a different compute host."""
 
     department: str
     name: str
@@ -54,10 +54,10 @@ class Servers:
 
 @dataclass(frozen=True)
 class Needs:
-    """What of a cloud is still to be built at a site.
+    """The part of a cloud that is still to be deployed at one site, and what it requires.
 
-    `open` are the stacks that were not built to their end, `fresh` those of them that were never begun: only their
-    names and addresses must be free. `edges` are empty when the foundation stands.
+    `pending` are the shards (one stack each) that are not fully deployed. `fresh` are those of them that were never
+    started; only their names and addresses must be unused. `edges` is empty once the foundation is deployed.
     """
 
     cloud: Cloud
@@ -70,17 +70,17 @@ class Needs:
 
     @property
     def declared(self) -> Site:
-        """What the topology says of the site."""
+        """The site's definition in the topology."""
         return self.cloud.sites[self.site]
 
     @property
     def key(self) -> str:
-        """Where the topology says it."""
+        """The site's key path in the topology."""
         return f"sites.{self.site}"
 
     @property
     def roles(self) -> Mapping[RoleName, str]:
-        """The name at the site of each role that the duties need."""
+        """The site's Keystone role name for each role that the duties need."""
         return {role: duties.role_at(self.declared, role) for role in ROLES}
 
     @property
@@ -89,7 +89,7 @@ class Needs:
 
     @property
     def images(self) -> Mapping[str, Image]:
-        """The images that servers are still to be made from."""
+        """The images of the servers that are still to be created."""
         used = {servers.image for servers in self.servers}
         return {name: image for name, image in self.cloud.images.items() if name in used}
 
@@ -99,13 +99,13 @@ class Needs:
 
     @property
     def unbegun(self) -> tuple[Servers, ...]:
-        """The servers none of which stands yet: the site must have room for all of them."""
+        """The server sets of departments whose deployment has not started; the site needs capacity for all of them."""
         departments = {shard.department for shard in self.fresh}
         return tuple(servers for servers in self.servers if servers.department in departments)
 
     @property
     def shared_objects(self) -> Mapping[str, int]:
-        """What a foundation makes in the administrator's project, by Neutron's names of the quotas."""
+        """The number of resources that the foundation creates in the admin project, by Neutron quota name."""
         base = next((shard.typed for shard in self.fresh if isinstance(shard.typed, FoundationInputs)), None)
         if base is None:
             return {}
@@ -115,30 +115,30 @@ class Needs:
 
     @property
     def names(self) -> tuple[Wanted, ...]:
-        """The names that must be free."""
+        """The object names that must be unused."""
         return tuple(name for shard in self.fresh for name in _names(shard))
 
     @property
     def blocks(self) -> tuple[IPv4Network, ...]:
-        """All addresses of its servers: what others route to the site."""
+        """The address blocks of the site's servers, which other networks must route to the site."""
         tenant = (name for name, zone in self.cloud.zones.items() if zone.kind == "tenant")
         return tuple(self.addresses.site_block(zone, self.site) for zone in tenant)
 
     @property
     def ranges(self) -> tuple[IPv4Network, ...]:
-        """The addresses of departments and zones that must be free."""
+        """The department and zone subnets that must be unused."""
         return tuple(IPv4Network(net.cidr) for shard in self.fresh for net in _nets(shard))
 
 
 def trial_name(cloud: str) -> str:
-    """Return the name of the small cloud that `--try` builds, and of its one department."""
+    """Return the name of the temporary cloud that `--try` deploys, which is also the name of its only department."""
     return f"{cloud[:LONGEST_NAME]}-try"
 
 
 def needs_of(
     cloud: Cloud, addresses: AddressPlan, shards: tuple[Shard, ...], site: str, records: Mapping[str, Record]
 ) -> Needs:
-    """Return what is still to be built at a site; `records` are those of the clouds that stand now."""
+    """Return what is still to be deployed at a site; `records` are the records of the existing stacks."""
     here = tuple(shard for shard in shards if shard.site == site)
     still = tuple(s for s in here if s.stack not in records or records[s.stack].result is not Result.DONE)
     sizes = {flavor.name: flavor for s in here if isinstance(s.typed, FoundationInputs) for flavor in s.typed.flavors}
@@ -171,7 +171,7 @@ def _edge(cloud: Cloud, addresses: AddressPlan, site: str, zone: str, vlan: int,
 
 
 def _taken_from(shards: tuple[Shard, ...], zone: str) -> int:
-    """Return how many addresses departments take from an edge zone: one a router, and the floating ones."""
+    """Return how many external addresses departments use in an edge zone: one per router, plus floating IPs."""
     mine = [shard.typed for shard in shards if isinstance(shard.typed, DepartmentInputs)]
     floating = sum(len(one.servers) for typed in mine for one in typed.sets if one.floating and typed.edge_zone == zone)
     return floating + sum(len(typed.nets) for typed in mine if typed.edge_zone == zone)

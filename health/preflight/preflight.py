@@ -1,4 +1,4 @@
-"""Asks all sites side by side whether a city can be built there, before the first change."""
+"""Checks all sites in parallel, before anything is changed, for whether the cloud can be deployed there."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ from stacks.store.sharing import look
 
 
 def preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, trial: bool = False) -> PreflightReport:
-    """Return what stands in the way of building a topology; changes nothing at any site but for a trial."""
+    """Run the preflight checks of a topology and return the report; nothing is changed except by a trial."""
     workspace = open_workspace(source, os.environ, sites)
     asked = ", ".join(workspace.sites)
-    terminal.note(Text(f"asking {asked}", f"正在询问 {asked}"))
+    terminal.note(Text(f"checking {asked}", f"正在检查 {asked}"))
     tell_unverified(workspace, terminal.note)
     look(workspace.home, terminal.note)
     needs = needs_here(workspace)
@@ -50,12 +50,12 @@ def preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, trial
 
 
 def _hopeless(result: Result) -> bool:
-    """Return whether a server could not be built there; whether it can be entered is what a trial shows."""
+    """Return whether a result rules out creating a server. Local checks, such as SSH access, do not block a trial."""
     return result.verdict is Verdict.FAIL and bool(result.check.reads)
 
 
 def needs_here(workspace: Workspace) -> dict[str, Needs]:
-    """Return what is still to be built at each chosen site."""
+    """Return what is still to be deployed at each selected site."""
     records = known_stacks(workspace.home)
     former = {record.stack for record in void(dated(records.values()), workspace.generations)}
     standing = {stack: record for stack, record in records.items() if stack not in former}
@@ -64,8 +64,8 @@ def needs_here(workspace: Workspace) -> dict[str, Needs]:
 
 
 def survey(workspace: Workspace, needs: Mapping[str, Needs], checks: tuple[Check, ...]) -> dict[str, Facts]:
-    """Ask all sites at once what these checks read."""
-    import_module("openstack.connection")  # here, or every thread waits for it within its time
+    """Read the facts that the checks need from all sites in parallel."""
+    import_module("openstack.connection")  # import now, so that the slow import does not use up each thread's timeout
     paths = {name: image.path_in(workspace.folder) for name, image in workspace.cloud.images.items()}
     files = {name: look_at(path) for name, path in paths.items() if path}
     bundle = find_bundle(workspace.cloud, workspace.folder) is not None
@@ -81,15 +81,15 @@ def survey(workspace: Workspace, needs: Mapping[str, Needs], checks: tuple[Check
 def judge(
     cloud: str, needs: Mapping[str, Needs], facts: Mapping[str, Facts], checks: tuple[Check, ...]
 ) -> PreflightReport:
-    """Return what the checks make of the facts; pure."""
+    """Evaluate the checks against the facts of every site; performs no I/O."""
     results = {site: tuple(judged(check, needs[site], told) for check in checks) for site, told in facts.items()}
     return PreflightReport(cloud, checks, results)
 
 
 def refuse_unbuildable(workspace: Workspace) -> None:
-    """Raise GateRefused where something is to be built and a quick look says that it would end in the middle.
+    """Raise GateRefused if the quick checks show that a deployment would fail partway through.
 
-    A site that gives no token is left to the deployment, which builds the others.
+    A site where the login fails is skipped here: the deployment reports it and continues with the other sites.
     """
     needs = {site: needed for site, needed in needs_here(workspace).items() if needed.open}
     if not needs:
@@ -102,7 +102,8 @@ def refuse_unbuildable(workspace: Workspace) -> None:
         listed = [message.text() for message in found]
         en, zh = "\n".join(text.en for text in listed), "\n".join(text.zh for text in listed)
         raise GateRefused(
-            Text(f"it cannot be built there yet; nothing was touched\n{en}", f"尚不能在此建设；未做任何修改\n{zh}"),
+            Text(f"preflight checks failed; nothing was changed\n{en}", f"预检未通过；未做任何修改\n{zh}"),
+            code="preflight-failed",
             where=workspace.cloud.name,
             fix=Text(f"govcloud preflight {workspace.source}", f"govcloud preflight {workspace.source}"),
         )

@@ -1,4 +1,4 @@
-"""The questions to a site's OpenStack as rows; each fills the fact of its name."""
+"""The OpenStack queries of preflight; each one fills the SiteFacts field of the same name."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ NET_FIELDS = ("id", "name", "description", "router:external", "shared")
 PROVIDER_FIELDS = ("provider:network_type", "provider:physical_network", "provider:segmentation_id")
 _PLACEMENT_VERSION = "1.17"
 _FLAVOR_VERSION = "2.61"
-"""From here on a flavor shows its description."""
+"""The first Nova microversion that includes a flavor's description."""
 _BUILDER = "-builder"
 
 
 @dataclass(frozen=True)
 class Asking:
-    """What a question is asked with; `project` and `domain` are those of the administrator's token."""
+    """The inputs of every preflight query; `project` and `domain` are the scope of the admin token."""
 
     apis: Apis
     needs: Needs
@@ -60,7 +60,7 @@ def _roles(ask: Asking) -> frozenset[str]:
 
 
 def _networks(ask: Asking) -> tuple[Network, ...]:
-    """Return the networks that others share or that lie on a physical network we mean to use."""
+    """Return the external and shared networks, and those that the topology names or whose physical network it uses."""
     queries: list[dict[str, str]] = [{"router:external": "true"}, {"shared": "true"}]
     for edge in ask.needs.edges:
         given = edge.given
@@ -107,7 +107,7 @@ def _subnet(raw: Mapping[str, Any], *, plain: bool) -> Subnet:
 
 
 def _untranslated(apis: Apis) -> frozenset[str]:
-    """Return the subnets behind routers that have a gateway and do not translate: others reach them as they are."""
+    """Return the ids of the subnets behind gateway routers with SNAT disabled, whose addresses are visible outside."""
     fields = {"fields": ["id", "external_gateway_info"]}
     routers = {
         raw["id"]
@@ -122,7 +122,7 @@ def _untranslated(apis: Apis) -> frozenset[str]:
 
 
 def _addresses(ask: Asking) -> Mapping[str, int]:
-    """Return how many addresses of each external network that we are to use are taken."""
+    """Return the number of IP addresses in use in each existing external network that the topology names."""
     named = [edge.given.network for edge in ask.needs.edges if edge.given.network]
     found: dict[str, int] = {}
     for name in named:
@@ -137,7 +137,7 @@ def _addresses(ask: Asking) -> Mapping[str, int]:
 
 
 def _physical(ask: Asking) -> Physical:
-    """Return the physical networks as ranges of segments tell them, where that extension is on, and agents."""
+    """Return the physical networks from Neutron's agents and, if that extension is enabled, its segment ranges."""
     if all(edge.given.network for edge in ask.needs.edges):
         return Physical()
     agents = ask.apis.listed("network", "/agents", "agents", {"fields": "configurations"})
@@ -150,7 +150,7 @@ def _physical(ask: Asking) -> Physical:
 
 
 def _mapped(configuration: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the physical networks of an agent: of Open vSwitch, Linux bridge or OVN."""
+    """Yield the physical networks that an Open vSwitch, Linux bridge or OVN agent maps."""
     yield from configuration.get("bridge_mappings") or ()
     yield from configuration.get("interface_mappings") or ()
     for pair in str(configuration.get("bridge-mappings") or "").split(","):
@@ -159,13 +159,13 @@ def _mapped(configuration: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _segments(ask: Asking) -> int | None:
-    """Return how many networks are left to make; ranges that overlap count twice."""
+    """Return how many more tenant networks can be created; overlapping ranges are counted twice."""
     ranges = _segment_ranges(ask.apis)
     return sum(raw["maximum"] - raw["minimum"] + 1 - len(raw["used"]) for raw in ranges) if ranges else None
 
 
 def _segment_ranges(apis: Apis) -> list[Mapping[str, Any]]:
-    fields = {"fields": ["network_type", "physical_network", "minimum", "maximum", "used"]}  # not all that are free
+    fields = {"fields": ["network_type", "physical_network", "minimum", "maximum", "used"]}  # skip the long free list
     try:
         return list(apis.listed("network", "/network-segment-ranges", "network_segment_ranges", fields))
     except OutsideFailed:
@@ -173,7 +173,7 @@ def _segment_ranges(apis: Apis) -> list[Mapping[str, Any]]:
 
 
 def _taken(ask: Asking) -> tuple[Taken, ...]:
-    """Return the objects whose names only one can have; users only as far as they could be ours."""
+    """Return the projects, groups, users and flavors that could clash by name; of users, only `*-builder` ones."""
     domain = ask.domain
     rows = (
         ("project", "/projects", "projects", {"domain_id": domain}),
@@ -201,7 +201,7 @@ def _left(quota: Mapping[str, int]) -> int:
 
 
 def _rooms(ask: Asking) -> tuple[Room, ...]:
-    """Return what each compute host has free as the scheduler counts it; one that is full is left out."""
+    """Return the free capacity of each compute host according to Placement; full hosts are omitted."""
     query = {"resources": "VCPU:1,MEMORY_MB:1,DISK_GB:1"}
     answer = ask.apis.get("placement", "/allocation_candidates", query, _PLACEMENT_VERSION)
     return tuple(
@@ -228,7 +228,7 @@ def _pools(ask: Asking) -> tuple[Pool, ...]:
 
 
 def _hypervisors(ask: Asking) -> frozenset[str]:
-    """Return the types; only a recipe makes a difference of them."""
+    """Return the hypervisor types, which matter only when an image file is a lab recipe."""
     listed = ask.apis.get("compute", "/os-hypervisors/detail")["hypervisors"]
     return frozenset(str(one["hypervisor_type"]) for one in listed)
 

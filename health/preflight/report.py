@@ -1,4 +1,4 @@
-"""What preflight found, site by site."""
+"""The preflight report: results by site, with identical problems merged."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from health.verdicts import exit_code
 
 NEEDED = Text("needed", "需要")
 ASK = Text("ask the site's team", "请中心运维团队处理")
-FIX = Text("on your side", "您可自行处理")
+FIX = Text("fix on your side", "您可自行处理")
 
 
 @dataclass(frozen=True)
 class Detail:
-    """One thing that does not pass at these sites, and the checks that it keeps from passing."""
+    """One problem in the report, with the sites where it occurs and the checks that it affects."""
 
     sites: tuple[str, ...]
     checks: tuple[Check, ...]
     remark: Remark
 
     def text(self) -> Text:
-        """Return the message: cause, what is needed, whom to ask for what, what to write into the topology."""
+        """Return the message: the cause, what is required, what to ask the site's team for, and the user's own fix."""
         remark, titles = self.remark, [check.title for check in self.checks]
         head = Text(
             f"{', '.join(self.sites)}, {'; '.join(title.en for title in titles)}: {remark.there.en}",
@@ -42,7 +42,7 @@ class Detail:
 
 @dataclass(frozen=True)
 class PreflightReport:
-    """The results of every site in the order of the checks."""
+    """The result of `govcloud preflight`: each site's results, in the order of the checks."""
 
     cloud: str
     checks: tuple[Check, ...]
@@ -50,16 +50,16 @@ class PreflightReport:
 
     @property
     def exit_code(self) -> int:
-        """0 when everything passes, 1 when something fails, 5 when the worst is something unknown."""
+        """0 if every check passed, 1 if one failed, 5 if none failed but a result is unknown."""
         return exit_code(result.verdict for results in self.sites.values() for result in results)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """Nothing beside the answer: what does not pass is part of it."""
+        """Always empty: failed checks are part of the report, not separate errors."""
         return ()
 
     def details(self) -> Iterator[Detail]:
-        """Yield what does not pass, in the order of the checks; what is the same of several sites or checks, once."""
+        """Yield the problems in the order of the checks, merging those that several sites or checks share."""
         said: dict[Remark, dict[str, list[tuple[Check, Remark]]]] = {}
         for number, check in enumerate(self.checks):
             for site, results in self.sites.items():

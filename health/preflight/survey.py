@@ -1,4 +1,4 @@
-"""Reads the facts of one site: everything at once, read-only, each call within the site's own limit."""
+"""Reads the facts of one site with parallel, read-only API calls, each within the site's API timeout."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from stacks.access import keystones
 from stacks.rollout.sites import Connection, connect, understood
 
 AT_ONCE = 4
-"""Calls at a time: a small site gets slower with more of them."""
+"""Maximum number of concurrent API calls; more would slow a small site down."""
 
 
 def read_site(needs: Needs, questions: Collection[str], files: Mapping[str, ImageFile], *, bundle: bool) -> Facts:
-    """Return what a site tells to these questions, and what this machine has for it."""
+    """Query a site for the named facts, and add what is known locally (image files, bundle, source address)."""
     site = needs.site
     here = Facts(twins=twins(needs), files=files, bundle=bundle)
     reached = understood(site, partial(_log_in, needs))
@@ -44,7 +44,7 @@ def read_site(needs: Needs, questions: Collection[str], files: Mapping[str, Imag
 
 
 def _provided(needs: Needs, told: Facts) -> IPv4Address | None:
-    """Return the router's address in the external network that the site has, None where that was not asked."""
+    """Return the gateway address of the site's existing external network, or None if it was not read."""
     if isinstance(told.networks, GovcloudError) or isinstance(told.subnets, GovcloudError):
         return None
     wanted = {edge.given.network for edge in needs.edges}

@@ -1,4 +1,4 @@
-"""Builds one small server at each site as a deployment would, enters it, and takes everything away again."""
+"""The trial of `preflight --try`: deploys one small server per site, logs in over SSH, and destroys it again."""
 
 from __future__ import annotations
 
@@ -43,9 +43,9 @@ FILE = "trial.yaml"
 
 
 def trial_topology(cloud: Cloud, sites: Collection[str], standing: Collection[str]) -> dict[str, Any]:
-    """Return a topology of one server at each of these sites, made as those of the cloud; pure.
+    """Return a topology with one server at each of `sites`, using the cloud's own settings; performs no I/O.
 
-    Sites whose foundation is `standing` lend their external networks: a physical network may carry but one.
+    Sites whose foundation is already `deployed` reuse its external networks: a physical network may allow only one.
     """
     name, (image, flavor) = trial_name(cloud.name), _smallest(cloud)
     size = flavor.model_dump()
@@ -69,7 +69,7 @@ def trial_topology(cloud: Cloud, sites: Collection[str], standing: Collection[st
 
 
 def _smallest(cloud: Cloud) -> tuple[str, FlavorSize]:
-    """Return the image of most servers' kinds and the smallest flavor that is made from it."""
+    """Return the most commonly used image, and the smallest flavor that is used with it."""
     shapes = [(service.image, service.flavor) for service in cloud.services.values()]
     shapes += [(template.image, template.flavor) for template in cloud.templates.values()]
     images = [image for image, _ in shapes]
@@ -91,7 +91,7 @@ def _site(cloud: Cloud, name: str, image: str, *, stands: bool) -> dict[str, Any
 
 @dataclass(frozen=True)
 class _Quiet:
-    """A terminal that shows no plan and says yes: what is built is taken away again."""
+    """A terminal that hides the plan and confirms every prompt, because all trial resources are destroyed again."""
 
     terminal: Terminal
 
@@ -99,7 +99,7 @@ class _Quiet:
         self.terminal.note(text)
 
     def show(self, plan: PlanReport) -> None:
-        """Show nothing: a person asked for a server, not for its parts."""
+        """Show nothing: the user asked for a trial, not for the list of its resources."""
 
     def confirm(self, _question: Text, _expect: str) -> bool:
         return True
@@ -111,9 +111,9 @@ class _Quiet:
 def try_out(
     workspace: Workspace, sites: tuple[str, ...], standing: Collection[str], terminal: Terminal
 ) -> Mapping[str, Trial | GovcloudError]:
-    """Return for each site how long it took to boot and enter a server there, or why that did not go.
+    """Run the trial and return, for each site, the time until the SSH login succeeded or the error.
 
-    What an earlier try left is taken away first. Raises Interrupted after Ctrl-C, once everything is gone.
+    Leftovers of an earlier trial are destroyed first. After Ctrl-C, cleans up and then raises Interrupted.
     """
     quiet, cloud = _Quiet(terminal), workspace.cloud
     source = workspace.home.root / "trials" / cloud.name / FILE
@@ -136,7 +136,7 @@ def try_out(
 
 
 def _write(workspace: Workspace, source: Path, topology: dict[str, Any]) -> None:
-    """Write the topology, its ledger with a free slot for its department, and links to its images."""
+    """Write the trial's topology, an address ledger with a free slot for its department, and links to its images."""
     source.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     cloud, name = workspace.cloud, topology["cloud"]
     one = Department.model_validate(topology["departments"][name])
@@ -156,7 +156,7 @@ def _tried(source: Path, sites: tuple[str, ...], quiet: _Quiet) -> dict[str, Tri
     began = time.monotonic()
     built = deploy(source, RunOptions(sites, yes=True), quiet)
     if built.interrupted:
-        raise Interrupted(Text("interrupted", "已中断"))
+        raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
     found: dict[str, Trial | GovcloudError] = {}
     for end in built.ended:
         if end.error:
@@ -168,7 +168,7 @@ def _tried(source: Path, sites: tuple[str, ...], quiet: _Quiet) -> dict[str, Tri
         with stoppable(quiet.note) as stop:
             barred = enter_all(opened, hosts, {}, stop, Ways(), refresh=False, note=quiet.note)
             if stop.is_set():
-                raise Interrupted(Text("interrupted", "已中断"))
+                raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
     finally:
         sweep(opened.folder)
     entered = Trial(time.monotonic() - began)
@@ -176,17 +176,18 @@ def _tried(source: Path, sites: tuple[str, ...], quiet: _Quiet) -> dict[str, Tri
 
 
 def _take_away(source: Path, cloud: str, quiet: _Quiet) -> GovcloudError | None:
-    """Destroy what the state of the small cloud knows; return why something is left, for the next try to remove."""
+    """Destroy the trial's resources; return an error if some remain, which the next trial then removes."""
     home = home_of(trial_name(cloud), os.environ)
     if known_stacks(home):
-        quiet.note(Text("taking away what was tried out", "正在清除试建的资源"))
+        quiet.note(Text("removing the trial resources", "正在清除试建的资源"))
         gone = destroy(source, RunOptions(yes=True), quiet)
         if known_stacks(home):
             why = next((message.what for message in gone.messages), Text("unknown", "未知"))
             return OutsideFailed(
-                Text(f"what was tried out is still there: {why.en}", f"试建的资源未能清除：{why.zh}"),
+                Text(f"the trial resources could not be removed: {why.en}", f"试建的资源未能清除：{why.zh}"),
+                code="trial-cleanup-failed",
                 where=cloud,
-                fix=Text("repeat it with `--try`", "请再次使用 `--try` 执行"),
+                fix=Text("run preflight with `--try` again to remove them", "请再次执行 preflight `--try` 以清除"),
             )
     shutil.rmtree(home.folder, ignore_errors=True)
     shutil.rmtree(source.parent, ignore_errors=True)

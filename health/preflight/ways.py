@@ -1,4 +1,4 @@
-"""How this machine gets to a site's servers: by its own routes, or through jump hosts, which are asked."""
+"""Finds the source address from which this machine reaches a site's servers, directly or through jump hosts."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ _SOURCE = re.compile(r"\bsrc (\d+\.\d+\.\d+\.\d+)\b")
 def way_in(
     cloud: Cloud, addresses: AddressPlan, site: str, floating: IPv4Address | None = None
 ) -> Origin | GovcloudError:
-    """Return where a site's servers see operators come from, or why a jump host does not let this machine pass.
+    """Return the source address that a site's servers see for operators, or the error from an unusable jump host.
 
-    `floating` is an address of the external network that the site has, where servers are entered there.
+    `floating` is an address in the site's external network; it is used if servers are reached by floating IP.
     """
     hosts = cloud.sites[site].access.jump
     if floating and not hosts and cloud.sites[site].access.floating:
@@ -42,7 +42,7 @@ def way_in(
 
 
 def seen_from(jump: Jump, target: IPv4Address) -> IPv4Address | None:
-    """Return the address that the last jump host sends from, None where it does not say."""
+    """Return the source address that the last jump host uses to reach `target`, or None if it cannot be determined."""
     try:
         done = subprocess.run(
             jump.ssh("ip", "route", "get", str(target)),

@@ -1,4 +1,4 @@
-"""Uses the certificate service as a citizen does: health, an application, a receipt looked up."""
+"""A client for the example certificate service: checks health, submits a form and looks up its receipt."""
 
 from __future__ import annotations
 
@@ -13,16 +13,21 @@ from health.probes.web import Page, Patience, Web
 
 HEALTH_PORT = 8080
 MAYBE = "indeterminate"
-"""What the service says when it does not know whether an application was received."""
+"""The error that the service returns when it does not know whether a submission was stored."""
 
 
 class NotReceived(NoAnswer):
-    """The application was not received: the service said so."""
+    """The service reported that it did not store the submission."""
+
+    code = "submission-rejected"
 
 
 @dataclass(frozen=True)
 class HealthReading:
-    """`state` is ready, standby, unavailable or draining; `primary` is the address of the database it writes to."""
+    """An application instance's response to `/health`.
+
+    `state` is ready, standby, unavailable or draining; `primary` is the address of the database it writes to.
+    """
 
     state: str
     site: str
@@ -31,7 +36,7 @@ class HealthReading:
 
 @dataclass(frozen=True)
 class ReceiptReading:
-    """`site` received the application, `answered_by` is the site that said so."""
+    """The receipt for a submission. `site` accepted the submission; `answered_by` is the site that responded."""
 
     number: str
     site: str
@@ -39,7 +44,7 @@ class ReceiptReading:
 
 
 def read_health(web: Web, address: str, port: int = HEALTH_PORT) -> HealthReading:
-    """Return how the copy at an address says it is. Raises NoAnswer."""
+    """Return the health that the application instance at an address reports. Raises NoAnswer."""
     said = web.get(f"http://{address}:{port}/health").document()
     return HealthReading(*(str(said.get(name, "")) for name in ("state", "site", "primary")))
 
@@ -53,9 +58,9 @@ def apply(
     patience: Patience | None = None,
     scan: bytes = b"",
 ) -> ReceiptReading:
-    """Apply for a certificate through one copy and return the receipt; the same key is the same application.
+    """Submit a certificate application through one instance and return the receipt; `key` makes it idempotent.
 
-    Raises NotReached, NotReceived, or NoAnswer when it may or may not have been received.
+    Raises NotReached or NotReceived if it was not stored, and NoAnswer if the outcome is unknown.
     """
     fields = {"key": key, "kind": "residence", "applicant": applicant, "contact": ""}
     url = f"https://{address}:{port}/api/applications"
@@ -66,12 +71,12 @@ def apply(
 
 
 def fetch_scan(web: Web, address: str, number: str, key: str, port: int = 443) -> Page:
-    """Return the answer to a request for an application's scan. Raises NoAnswer."""
+    """Download the scan attached to a submission and return the HTTP response. Raises NoAnswer."""
     return web.get(f"https://{address}:{port}/api/receipts/{quote(number, safe='')}/scan?key={key}")
 
 
 def look_up(web: Web, address: str, number: str, port: int = 443) -> ReceiptReading | None:
-    """Return a receipt as another copy sees it, None when it says that there is none. Raises NoAnswer."""
+    """Look up a receipt through one instance; return None if it does not exist. Raises NoAnswer."""
     page = web.get(f"https://{address}:{port}/api/receipts/{quote(number, safe='')}")
     return None if page.status == 404 else _receipt(page)
 
@@ -81,5 +86,8 @@ def _receipt(page: Page) -> ReceiptReading:
     if page.status not in {200, 201}:
         reason = said.get("error")
         failure = NoAnswer if reason == MAYBE else NotReceived
-        raise failure(Text(f"refused ({page.status}): {reason}", f"被拒绝（{page.status}）：{reason}"))
+        raise failure(
+            Text(f"request failed with HTTP {page.status}: {reason}", f"请求失败（HTTP {page.status}）：{reason}"),
+            code="submission-outcome-unknown" if reason == MAYBE else "submission-rejected",
+        )
     return ReceiptReading(str(said["receipt"]), str(said["site"]), str(said["answered_by"]))

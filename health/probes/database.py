@@ -1,4 +1,4 @@
-"""Asks a database as a client does: over TLS, each statement limited in time, read-only unless said."""
+"""A PostgreSQL client for probes: uses TLS and a statement timeout, and is read-only by default."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ Connection = TypeVar("Connection")
 
 @dataclass(frozen=True)
 class Login:
-    """Whose database where; through a proxy the certificate is that of whichever server it leads to."""
+    """The address, database and user of a PostgreSQL connection.
+
+    If `proxied`, the host name is not verified, because the certificate is that of whichever server the proxy chose.
+    """
 
     address: str
     database: str
@@ -39,15 +42,19 @@ def query(
     *,
     writes: bool = False,
 ) -> tuple[Any, ...]:
-    """Run one statement that returns rows and return the first. Raises NoAnswer, also when there is none."""
+    """Run one statement and return its first row. Raises NoAnswer on an error or if there is no row."""
     try:
         with connected(login, keys, seconds, writes=writes) as connection:
             row = connection.execute(statement, parameters).fetchone()
     except psycopg.Error as error:
         detail = " ".join(str(error).split())
-        raise NoAnswer(Text(f"the database does not answer: {detail}", f"数据库没有应答：{detail}")) from error
+        raise NoAnswer(
+            Text(f"the database query failed: {detail}", f"数据库查询失败：{detail}"), code="database-query-failed"
+        ) from error
     if row is None:
-        raise NoAnswer(Text("the database answers nothing", "数据库应答为空"))
+        raise NoAnswer(
+            Text("the database query returned no row", "数据库查询未返回任何行"), code="database-result-empty"
+        )
     return tuple(row)
 
 
@@ -55,7 +62,7 @@ def query(
 def connected(
     login: Login, keys: Keys, seconds: float, *, writes: bool, **more: str
 ) -> Iterator[psycopg.Connection[tuple[Any, ...]]]:
-    """Yield a connection; `more` are further parameters of libpq. Raises psycopg.Error, NotReached."""
+    """Yield an open connection; `more` are extra libpq parameters. Raises psycopg.Error, NotReached."""
     with in_memory(keys.authority) as authority:
         told = words(login, authority, seconds, writes=writes) | more
         with log_in(login, keys, lambda password: psycopg.connect(**told, password=password)) as connection:
@@ -63,7 +70,7 @@ def connected(
 
 
 def log_in(login: Login, keys: Keys, connect: Callable[[str], Connection]) -> Connection:
-    """Connect with the account's password; where that is refused during a renewal, with its other one."""
+    """Connect with the account's password; if that is refused during a password rotation, try the other one."""
     own, *other = keys.passwords_of(login.user)
     try:
         return connect(own)
@@ -74,7 +81,7 @@ def log_in(login: Login, keys: Keys, connect: Callable[[str], Connection]) -> Co
 
 
 def words(login: Login, authority: str, seconds: float, *, writes: bool) -> dict[str, Any]:
-    """Return what a connection is made with; `authority` is the path of the certificate to trust. Raises NotReached."""
+    """Return the libpq connection parameters; `ca_path` is the CA certificate to trust. Raises NotReached."""
     read_only = "off" if writes else "on"
     end = end_of(login.address, login.port)
     elsewhere = {} if end.host == login.address else {"hostaddr": end.host}  # the certificate is for `host`

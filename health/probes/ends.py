@@ -1,4 +1,4 @@
-"""Where a probe connects to for a host's port: the host, its floating address, or this end of a forward."""
+"""Resolves where a probe connects to reach a host's port: the host, its floating IP, or a local SSH forward."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from inventories.dialling import End
 
 
 def end_of(address: str, port: int) -> End:
-    """Return where to connect to. Raises NotReached when the host's jump host lets nobody through."""
+    """Return the endpoint to connect to. Raises NotReached if the host's jump host cannot be used."""
     try:
         return dialling.end_of(address, port)
     except OutsideFailed as error:
-        raise NotReached(error.what) from error
+        raise NotReached(error.what, code=error.code) from error

@@ -1,4 +1,4 @@
-"""Asks a server of the entrance for a name, as a citizen's resolver would."""
+"""Queries a DNS (GSLB) server for a name, as a client's resolver would."""
 
 from __future__ import annotations
 
@@ -18,21 +18,22 @@ from health.probes.ends import end_of
 
 PORT = 53
 TRIES = 2
-"""A datagram may be lost without anything being wrong."""
+"""UDP attempts per query; one lost datagram does not indicate a fault."""
 
 
 @dataclass(frozen=True)
 class EntranceReading:
-    """The addresses one server answers with, sorted; `ttl` in seconds, None without an answer."""
+    """One DNS server's answer: the sorted addresses, and the TTL in seconds (None if there are no records)."""
 
     addresses: tuple[str, ...]
     ttl: int | None
 
 
 def resolve(server: str, name: str, seconds: float, patience: float = 0.0) -> EntranceReading:
-    """Return what the server at an address answers for a name within some seconds. Raises NoAnswer.
+    """Query the DNS server at an address for a name's A records within `seconds`. Raises NoAnswer.
 
-    With `patience`, one that is silent and still takes a connection has so many seconds more: it is slow, not dark.
+    With `tcp_timeout`, a server that does not respond but accepts a TCP connection is treated as slow rather than
+    unreachable, and gets that many more seconds.
     """
     question = dns.message.make_query(name, dns.rdatatype.A)
     try:
@@ -43,7 +44,10 @@ def resolve(server: str, name: str, seconds: float, patience: float = 0.0) -> En
         answer = _ask_slow(question, server, seconds, patience)
     if answer.rcode() != dns.rcode.NOERROR:
         code = dns.rcode.to_text(answer.rcode())
-        raise NoAnswer(Text(f"{name} is refused: {code}", f"{name} 被拒绝：{code}"))
+        raise NoAnswer(
+            Text(f"the DNS query for {name} failed: {code}", f"{name} 的 DNS 查询失败：{code}"),
+            code="dns-query-rejected",
+        )
     sets: list[dns.rrset.RRset] = [rows for rows in answer.answer if rows.rdtype == dns.rdatatype.A]
     addresses = sorted(row.to_text() for rows in sets for row in rows)
     return EntranceReading(tuple(addresses), min((rows.ttl for rows in sets), default=None))
@@ -51,7 +55,7 @@ def resolve(server: str, name: str, seconds: float, patience: float = 0.0) -> En
 
 def _ask(question: dns.message.Message, server: str, seconds: float) -> dns.message.Message:
     end = end_of(server, PORT)
-    # What ssh carries is a stream, in which nothing is lost.
+    # An SSH forward carries only TCP, which needs no retries.
     send, tries = (dns.query.tcp, 1) if end.forwarded else (dns.query.udp, TRIES)
     for _ in range(tries):
         try:
@@ -59,8 +63,8 @@ def _ask(question: dns.message.Message, server: str, seconds: float) -> dns.mess
         except dns.exception.Timeout:
             continue
         except (dns.exception.DNSException, OSError, EOFError) as error:
-            raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}")) from error
-    raise NoAnswer(Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答"))
+            raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}"), code="dns-no-response") from error
+    raise NoAnswer(Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答"), code="dns-no-response")
 
 
 def _ask_slow(question: dns.message.Message, server: str, seconds: float, patience: float) -> dns.message.Message:
@@ -69,4 +73,4 @@ def _ask_slow(question: dns.message.Message, server: str, seconds: float, patien
         with socket.create_connection((end.host, end.port), seconds) as line:
             return dns.query.tcp(question, end.host, timeout=patience, sock=line)
     except (dns.exception.DNSException, OSError, EOFError) as error:
-        raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}")) from error
+        raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}"), code="dns-no-response") from error

@@ -1,4 +1,4 @@
-"""Reads a host's metrics: its clock, its disks, round trips to the other sites, the age of the backups it keeps."""
+"""Reads a host's node exporter metrics: clock, disks, round-trip times to other sites, and backup ages."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Sample = tuple[str, dict[str, str], float]
 
 @dataclass(frozen=True)
 class RoundTrip:
-    """`seconds` is None when nothing came back; `age` is how long ago it was tried, in seconds."""
+    """One ping to another site: its round-trip time (None if it was lost) and its age, both in seconds."""
 
     seconds: float | None
     age: float
@@ -31,7 +31,7 @@ class RoundTrip:
 
 @dataclass(frozen=True)
 class Backup:
-    """How many seconds ago the last good backup of each kind ended and the log was last archived; None for never."""
+    """The seconds since the last successful full backup, incremental backup and WAL archiving; None for never."""
 
     full: float | None = None
     incremental: float | None = None
@@ -41,7 +41,10 @@ class Backup:
 
 @dataclass(frozen=True)
 class BackupBudget:
-    """A repository's bytes, and how many seconds ago the budget was enforced and last cost a full backup."""
+    """A backup repository's usage and size budget in bytes.
+
+    `checked` is the seconds since the budget was last enforced, `expired_early` since that last expired a full backup.
+    """
 
     used: float
     budget: float
@@ -51,9 +54,10 @@ class BackupBudget:
 
 @dataclass(frozen=True)
 class System:
-    """A host's release and package versions; `days_left` is by certificate, `host` and `ca`.
+    """A host's OS release, package versions, certificate lifetimes and time synchronization.
 
-    `time_source` is None where chrony does not run; `time_declared` says that the topology names time servers for it.
+    `days_left` is keyed by certificate (`host` and `ca`). `time_source` is None if chrony is not running.
+    `time_declared` means that the topology names time servers for the host.
     """
 
     release: str = ""
@@ -66,11 +70,12 @@ class System:
 
 @dataclass(frozen=True)
 class HostReading:
-    """`skew` is how far the host's clock is ahead of ours, in seconds; round trips by site, backups by stanza.
+    """The parsed metrics of one host.
 
-    `free` are the bytes that are left, by the folder where a disk is mounted.
-    `on_root`: its data lie on the root disk although it has a volume for them.
-    `queued` is how many seconds its WAL has waited, by backup repository.
+    `skew` is how many seconds its clock is ahead of this machine's. `round_trips` is by site, `backups` by stanza.
+    `free` is the free bytes by mount point.
+    `on_root` means its data is on the root disk although it has a data volume.
+    `queued` is how many seconds its WAL has waited for archiving, by backup repository.
     `lost_wal` is how many seconds ago it last lost a WAL file, by repository and reason.
     """
 
@@ -87,29 +92,33 @@ class HostReading:
     failover: AgentReading = field(default_factory=AgentReading)
 
     def free_at(self, path: str) -> float | None:
-        """Return the bytes that are left for a file; None when the host does not tell."""
+        """Return the free bytes of the file system that contains `path`, or None if the host does not report it."""
         above = [folder for folder in self.free if f"{path}/".startswith(f"{folder.rstrip('/')}/")]
         return self.free[max(above, key=len)] if above else None
 
 
 def read_host(web: Web, address: str) -> HostReading:
-    """Return what the exporter at an address says. Raises NoAnswer."""
+    """Fetch and parse the node exporter metrics at an address. Raises NoAnswer."""
     began = time.time()
     page = web.get(f"http://{address}:{PORT}/metrics")
     if page.status != 200:
-        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝（{page.status}）"))
+        raise NoAnswer(
+            Text(f"request failed with HTTP {page.status}", f"请求失败（HTTP {page.status}）"), code="probe-http-error"
+        )
     return parsed(page.body.decode(errors="replace"), time.time(), began)
 
 
 def parsed(text: str, now: float, began: float | None = None) -> HostReading:
-    """Return the reading in a page of metrics that was asked for at `began` and there at `now` (Unix time).
+    """Parse a metrics page that was requested at `started` and received at `now` (Unix times).
 
-    A clock is wrong only as far as it lies outside of the two. Raises NoAnswer when the page tells no time.
+    Clock skew is how far the host's time lies outside that interval. Raises NoAnswer if the page has no host time.
     """
     found = list(samples(text))
     clock = next((value for name, _, value in found if name == "node_time_seconds"), math.nan)
     if math.isnan(clock):
-        raise NoAnswer(Text("the metrics do not tell the host's time", "指标中没有主机时间"))
+        raise NoAnswer(
+            Text("the metrics do not include the host's time", "指标中没有主机时间"), code="metrics-time-missing"
+        )
     version = next((labels.get("version", "") for name, labels, _ in found if name == "node_exporter_build_info"), "")
     skew = max(clock - now, 0.0) + min(clock - (now if began is None else began), 0.0)
     free = {row["mountpoint"]: value for name, row, value in found if name == "node_filesystem_avail_bytes"}
@@ -132,7 +141,7 @@ def parsed(text: str, now: float, began: float | None = None) -> HostReading:
 
 
 def samples(text: str) -> Iterator[Sample]:
-    """Yield (name, labels, value) of each line that has one."""
+    """Yield (name, labels, value) for each sample in a Prometheus text page."""
     for line in text.splitlines():
         found = LINE.match(line)
         if found and not line.startswith("#"):

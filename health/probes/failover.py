@@ -34,7 +34,7 @@ class AgentReading:
 
 
 def parse_agent_metrics(samples: Sequence[tuple[str, dict[str, str], float]], host_time: float) -> AgentReading:
-    """Return the agent's report out of all samples of a host; ages are by the host's own clock."""
+    """Extract the agent's report from all samples of a host; ages are measured with the host's own clock."""
 
     def select(metric: str) -> dict[str, tuple[dict[str, str], float]]:
         return {labels.get("scope", ""): (labels, value) for name, labels, value in samples if name == metric}

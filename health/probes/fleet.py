@@ -1,4 +1,4 @@
-"""Who is asked for what: the hosts of a cloud by what they run, out of the inventory's variables."""
+"""The hosts of a cloud, built from the inventory variables and selectable by what they run."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ Variables = Mapping[str, Mapping[str, Any]]
 
 @dataclass(frozen=True)
 class Place:
-    """One host; `site` is where it stands, `service` what it belongs to; `active` when its site serves users.
+    """One host of the inventory, with its site, service and Ansible variables.
 
-    `own` are its variables.
+    `active` means that the host is at an active site rather than at the DR site.
     """
 
     host: str
@@ -28,13 +28,13 @@ class Place:
 
 @dataclass(frozen=True)
 class Fleet:
-    """The hosts in the order of the inventory."""
+    """All hosts of a cloud, in inventory order."""
 
     places: tuple[Place, ...]
 
     @classmethod
     def of(cls, variables: Variables, only: Collection[str] = ()) -> Self:
-        """Return all hosts, or those of some services."""
+        """Build a fleet from inventory variables: all hosts, or only those of the services in `only`."""
         rows = (
             Place(
                 host,
@@ -50,7 +50,7 @@ class Fleet:
         return cls(tuple(place for place in rows if not only or place.service in only))
 
     def running(self, part: str) -> tuple[Place, ...]:
-        """Return the hosts that have a variable of this name."""
+        """Return the hosts that define an inventory variable, which shows that they run the related component."""
         return tuple(place for place in self.places if part in place.own)
 
     def of_kind(self, kind: str) -> tuple[Place, ...]:
@@ -65,7 +65,7 @@ class Fleet:
         return self._by("patroni_scope")
 
     def stores(self) -> dict[str, tuple[Place, ...]]:
-        """Return the members of each consensus store."""
+        """Return the members of each etcd cluster."""
         return self._by("etcd_cluster")
 
     def _by(self, part: str) -> dict[str, tuple[Place, ...]]:

@@ -1,4 +1,4 @@
-"""Uses an object store over S3 with the operator's account, and asks its servers how they are."""
+"""Probes an object store: reads server status, and reads and writes objects over S3 with the operator's account."""
 
 from __future__ import annotations
 
@@ -25,9 +25,10 @@ VALID = timedelta(minutes=5)
 
 @dataclass(frozen=True)
 class ServerReading:
-    """`in_sync`: the others have all that it holds; `alone`: its site acknowledges writes without the others.
+    """The status that one object store server reports.
 
-    `takeover`: it does so by itself because the DR site was promoted; servers of older versions do not report it.
+    `in_sync` means all its objects are replicated. `alone` means its site acknowledges writes without replication.
+    `takeover` means it does so automatically because the DR site was promoted; older versions do not report this.
     """
 
     version: str
@@ -39,17 +40,21 @@ class ServerReading:
 
 
 def object_stores(fleet: Fleet, keys: Keys | None = None) -> dict[str, tuple[Place, ...]]:
-    """Return the servers of each store; given `keys`, not of a store that an older version set up for backups only."""
+    """Return the servers of each object store; with `keys`, skip older backup-only stores with no operator account."""
     places = fleet.running("object_store_port")
     names = (p.service for p in places if keys is None or secret_name(p.service, OPERATOR) in keys.passwords)
     return {name: tuple(place for place in places if place.service == name) for name in names}
 
 
 def read_server(web: Web, place: Place) -> ServerReading:
-    """Return what a server says of itself, once it has answered a signed S3 request. Raises NoAnswer."""
+    """Return a server's status; if it looks healthy, also check that it serves a signed request. Raises NoAnswer."""
     page = web.get(f"{_endpoint(place)}/_status")
     if page.status != 200:
-        raise NoAnswer(Text("its unit govcloud-objects is not running", "govcloud-objects 服务未运行"), shut=True)
+        raise NoAnswer(
+            Text("the govcloud-objects service is not running", "govcloud-objects 服务未运行"),
+            code="object-service-down",
+            shut=True,
+        )
     said = {"takeover": False, **page.document()}
     reading = ServerReading(*(said[field.name] for field in fields(ServerReading)))
     if reading.free_bytes and not reading.unreachable:
@@ -58,12 +63,12 @@ def read_server(web: Web, place: Place) -> ServerReading:
 
 
 def put_object(web: Web, place: Place, name: str, content: bytes) -> None:
-    """Write through one server. Raises NotReached when nothing was sent, else NoAnswer: it may be stored or not."""
+    """Upload an object through one server. Raises NotReached if nothing was sent, NoAnswer if it may be stored."""
     _request(web, place, "PUT", name, {200}, content)
 
 
 def copy_at(web: Web, place: Place, name: str) -> bytes | None:
-    """Return an object as the server's own site holds it, None when it has none. Raises NoAnswer."""
+    """Return an object from the replica at the server's own site, or None if it is not there. Raises NoAnswer."""
     page = _request(web, place, "GET", name, {200, 404}, headers=SITE_ONLY)
     return page.body if page.status == 200 else None
 
@@ -82,16 +87,19 @@ def _request(
     body: bytes | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> Page:
-    """Only the signature is obstore's: `web` knows the cloud's authority and the way through jump hosts."""
+    """Send a signed S3 request. obstore only signs it; `web` sends it, as it knows the cloud's CA and jump hosts."""
     if web.keys is None:
-        raise NoAnswer(UNTRUSTED)
+        raise NoAnswer(UNTRUSTED, code="probe-ca-missing")
     for secret in web.keys.passwords_of(secret_name(place.service, OPERATOR)):
         page = web.request(method, sign(_bucket(_endpoint(place), secret), method, name, VALID), body, headers)
         if page.status != 403:
             break
     if page.status not in expected:
         why = " ".join([str(page.status), *re.findall(r"<Code>(\w+)", page.body.decode(errors="replace"))])
-        raise NoAnswer(Text(f"{place.host} refused {method} ({why})", f"{place.host} 拒绝 {method}（{why}）"))
+        raise NoAnswer(
+            Text(f"{place.host} refused {method} ({why})", f"{place.host} 拒绝 {method}（{why}）"),
+            code="object-request-rejected",
+        )
     return page
 
 

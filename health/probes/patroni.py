@@ -1,4 +1,4 @@
-"""Reads what Patroni says of a database server, over its REST interface."""
+"""Reads the status of a database server from Patroni's REST API."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ PORT = 8008
 
 @dataclass(frozen=True)
 class Follower:
-    """A server that streams from this one: `sync_state` is sync, quorum, potential or async."""
+    """A standby that streams from this server; `sync_state` is sync, quorum, potential or async."""
 
     name: str
     state: str
@@ -22,10 +22,11 @@ class Follower:
 
 @dataclass(frozen=True)
 class PatroniReading:
-    """`role` is primary, replica or standby_leader; log positions are bytes, None where they do not apply.
+    """The status that Patroni reports for one server. `role` is primary, replica or standby_leader.
 
-    `replayed_at` is when the newest transaction that a copy has was committed; `at` is this machine's clock. `system`
-    is PostgreSQL's identifier of the data, the same in all copies; a copy `streams` while it is sent the log.
+    `written`, `received` and `replayed` are WAL positions in bytes, None where they do not apply. `replayed_at` is the
+    commit time of the last replayed transaction; `at` is the time of the reading on this machine. `system` is the
+    database system identifier, equal on all replicas. `streams` means the server is receiving WAL by streaming.
     """
 
     scope: str
@@ -47,12 +48,12 @@ class PatroniReading:
 
 
 def read_patroni(web: Web, address: str) -> PatroniReading:
-    """Return what the Patroni at an address says of its server. Raises NoAnswer."""
+    """Return the status that Patroni reports at an address. Raises NoAnswer."""
     return parsed(web.get(f"https://{address}:{PORT}/patroni").document(), datetime.now(UTC))
 
 
 def parsed(said: dict[str, Any], at: datetime) -> PatroniReading:
-    """Return the reading in the document of `GET /patroni`; what is missing in it is None, False or empty."""
+    """Parse the response to `GET /patroni`; missing fields become None, False or empty."""
     log, own = said.get("xlog") or {}, said.get("patroni") or {}
     stamp = log.get("replayed_timestamp")
     return PatroniReading(

@@ -1,4 +1,4 @@
-"""Reads from a database server what a commit waits for, and where its log goes."""
+"""Reads a PostgreSQL server's durability settings, WAL archiving status and replication slots."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from health.probes.database import Login, query
 from health.probes.ends import end_of
 from health.probes.web import UNTRUSTED, Web
 
-# Where the account that asks has a value of its own, it is not told the server's: its own is told instead.
+# If the probing account overrides synchronous_commit, pg_settings hides the server-wide value; only overrides show.
 ASK = """
 WITH here AS (
     SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END AS lsn
@@ -45,18 +45,18 @@ SELECT
 FROM here, pg_stat_archiver
 """
 FULL = re.compile("too many clients|connection slots are reserved|too many connections for")
-"""How a server refuses a login for lack of connections: its own, or those of the role or the database."""
+"""Matches the login errors for an exhausted connection limit of the server, the role or the database."""
 
 
 class Commits(NamedTuple):
-    """A value of synchronous_commit; `owner` is SYSTEM, `ROLE a`, `DATABASE b` or `ROLE a IN DATABASE b`."""
+    """A synchronous_commit setting. `owner` is its scope: SYSTEM, `ROLE a`, `DATABASE b` or `ROLE a IN DATABASE b`."""
 
     owner: str
     value: str
 
 
 class Slot(NamedTuple):
-    """`status` is reserved, extended, unreserved or lost; `held` are the bytes of log that it keeps on the disk."""
+    """A replication slot. `status` is reserved, extended, unreserved or lost; `held` is the retained WAL in bytes."""
 
     name: str
     status: str
@@ -65,10 +65,10 @@ class Slot(NamedTuple):
 
 @dataclass(frozen=True)
 class ServerReading:
-    """`standbys` is synchronous_standby_names.
+    """The durability settings and WAL status of one PostgreSQL server. `standbys` is synchronous_standby_names.
 
-    `archived` is how many seconds ago a piece of the log was archived, `failures` how many tries failed in all where
-    the last one did, `unarchived` the bytes of log from that piece on; None where that is not known.
+    `archived` is the seconds since a WAL segment was last archived and `unarchived` the bytes of WAL from that segment
+    on; both are None if unknown. `failures` is the total of failed archive attempts, or 0 if the last one succeeded.
     `xid_age` is the age of the oldest unfrozen transaction or multixact id in any database.
     """
 
@@ -85,7 +85,7 @@ class ServerReading:
 
 
 def read_server(web: Web, login: Login) -> ServerReading:
-    """Return what a server says of its commits and its log, asked with an application's account. Raises NoAnswer."""
+    """Query a server's durability settings and WAL status with an application's account. Raises NoAnswer."""
     commits, *log, slots, fsync, command, xid_age = _query(web, login, ASK)
     standbys, archives, archived, failures, unarchived = log
     settings, kept = tuple(Commits(*row) for row in commits), tuple(Slot(*row) for row in slots)
@@ -99,12 +99,14 @@ def probe_pooler(web: Web, login: Login) -> bool:
 
 def _query(web: Web, login: Login, statement: LiteralString) -> tuple[Any, ...]:
     if web.keys is None:
-        raise NoAnswer(UNTRUSTED)
+        raise NoAnswer(UNTRUSTED, code="probe-ca-missing")
     end = end_of(login.address, login.port)
     try:  # libpq would wait longer for a host that accepts no connection
         socket.create_connection((end.host, end.port), web.reach).close()
     except OSError as error:
         reason = error.strerror or str(error)
         shut = isinstance(error, ConnectionRefusedError)
-        raise NotReached(Text(f"no answer: {reason}", f"没有应答：{reason}"), shut=shut) from error
+        raise NotReached(
+            Text(f"no answer: {reason}", f"没有应答：{reason}"), code="database-connect-failed", shut=shut
+        ) from error
     return query(login, web.keys, statement, (), web.seconds)

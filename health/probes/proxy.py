@@ -1,4 +1,4 @@
-"""Reads where a site's proxy leads: the servers that each of its ways has up."""
+"""Reads a site's HAProxy statistics to find which servers are up in each backend."""
 
 from __future__ import annotations
 
@@ -16,24 +16,28 @@ SUMS = frozenset({"FRONTEND", "BACKEND"})
 
 @dataclass(frozen=True)
 class ProxyReading:
-    """The servers that are up by way, such as `citizen-db-write`."""
+    """The servers that are up in each HAProxy backend, by backend name (such as `citizen-db-write`)."""
 
     ways: Mapping[str, tuple[str, ...]]
 
 
 def read_proxy(web: Web, address: str) -> ProxyReading:
-    """Return where the proxy at an address leads. Raises NoAnswer."""
+    """Return the backend status of the HAProxy at an address. Raises NoAnswer."""
     page = web.get(f"http://{address}:{PORT}/;csv")
     if page.status != 200:
-        raise NoAnswer(Text(f"refused ({page.status})", f"被拒绝（{page.status}）"))
+        raise NoAnswer(
+            Text(f"request failed with HTTP {page.status}", f"请求失败（HTTP {page.status}）"), code="probe-http-error"
+        )
     return parsed(page.body.decode(errors="replace"))
 
 
 def parsed(text: str) -> ProxyReading:
-    """Return the reading in a page of statistics. Raises NoAnswer when it is none."""
+    """Parse HAProxy's CSV statistics. Raises NoAnswer if the text is in another format."""
     rows = list(csv.DictReader(text.removeprefix("# ").splitlines()))
     if not rows or not {"pxname", "svname", "status"} <= set(rows[0]):
-        raise NoAnswer(Text("the statistics cannot be read", "统计数据无法解读"))
+        raise NoAnswer(
+            Text("the HAProxy statistics cannot be parsed", "无法解析 HAProxy 统计数据"), code="proxy-stats-invalid"
+        )
     ways: dict[str, list[str]] = {row["pxname"]: [] for row in rows if row["svname"] == "BACKEND"}
     for row in rows:
         if row["pxname"] in ways and row["svname"] not in SUMS and row["status"].startswith("UP"):

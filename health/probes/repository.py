@@ -1,4 +1,4 @@
-"""Reads what a package repository serves."""
+"""Reads the package index of a package repository."""
 
 from __future__ import annotations
 
@@ -14,14 +14,17 @@ PACKAGE = re.compile(rb"^Package: ", re.MULTILINE)
 
 @dataclass(frozen=True)
 class RepositoryReading:
-    """How many Debian packages the index names."""
+    """The number of Debian packages in a repository's index."""
 
     packages: int
 
 
 def read_repository(web: Web, address: str) -> RepositoryReading:
-    """Return what the index at an address holds. Raises NoAnswer."""
+    """Count the packages in the index of the repository at an address. Raises NoAnswer."""
     page = web.get(f"https://{address}/Packages")
     if page.status != 200:
-        raise NoAnswer(Text(f"there is no index ({page.status})", f"没有软件包索引（{page.status}）"))
+        raise NoAnswer(
+            Text(f"the package index is unavailable (HTTP {page.status})", f"无法获取软件包索引（HTTP {page.status}）"),
+            code="package-index-unavailable",
+        )
     return RepositoryReading(len(PACKAGE.findall(page.body)))

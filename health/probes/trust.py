@@ -1,4 +1,4 @@
-"""What a probe trusts, and what it proves itself with."""
+"""The CA that probes trust, and the credentials they authenticate with."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Keys:
-    """The cloud's authority, an operator's certificate with its key (PEM, empty for none), passwords by account."""
+    """The credentials for probes: CA certificate, operator certificate and key (PEM, may be empty), and passwords."""
 
     authority: str = field(repr=False)
     certificate: str = field(default="", repr=False)
@@ -24,19 +24,19 @@ class Keys:
 
     @classmethod
     def of(cls, found: OperatorKeys) -> Self:
-        """Return what an operator's command proves itself with."""
+        """Build the probe credentials from the operator's secrets."""
         return cls(
             found.authority, found.operator.certificate, found.operator.key, found.passwords, found.other_passwords
         )
 
     def passwords_of(self, account: str) -> tuple[str, ...]:
-        """Return the passwords to try: a renewal that was cut short leaves hosts with either of two."""
+        """Return the passwords to try for an account; after an interrupted rotation, a host may have either of two."""
         own, other = self.passwords.get(account, ""), self.other_passwords.get(account)
         return (own, other) if other else (own,)
 
 
 def context(keys: Keys) -> ssl.SSLContext:
-    """Return a TLS context that trusts the cloud's authority alone, and presents the operator's certificate."""
+    """Return a TLS context that trusts only the cloud's CA and presents the operator's certificate."""
     made = ssl.create_default_context(cadata=keys.authority)
     if keys.certificate:
         with in_memory(keys.certificate + "\n" + keys.key) as path:
@@ -44,8 +44,8 @@ def context(keys: Keys) -> ssl.SSLContext:
     return made
 
 
-class in_memory:  # noqa: N801 - reads as the verb of a with statement
-    """Lend a text as a path that lies on no disk; gone at the end of the block."""
+class in_memory:  # noqa: N801 - named like a function because it is used as a context manager
+    """A context manager that exposes a text as an in-memory file and yields its path; nothing is written to disk."""
 
     def __init__(self, text: str) -> None:
         self._text = text

@@ -1,4 +1,4 @@
-"""Speaks HTTP with hosts by their addresses: TLS checked against the cloud's authority, every call limited in time."""
+"""The HTTP client for probes: addresses hosts by IP, verifies TLS with the cloud's CA and times out every call."""
 
 from __future__ import annotations
 
@@ -21,40 +21,41 @@ from inventories.dialling import End, refusal
 from stacks.connections import manager
 
 PORTS = {"http": 80, "https": 443}
-UNTRUSTED = Text("the cloud's certificate authority is not known here", "本机没有该云的证书颁发机构")
+UNTRUSTED = Text("the cloud's CA certificate is not available on this machine", "本机没有该云的 CA 证书")
 GONE = (ConnectionError, SSLEOFError, SSLZeroReturnError, RemoteDisconnected)
 REFUSED = "Connection refused"
 LARGEST = 4 << 20
-"""Bytes of an answer that are read."""
+"""Maximum number of bytes read from a response body."""
 
 
 @dataclass(frozen=True)
 class Page:
-    """An answer: its status code and its body."""
+    """An HTTP response: status code and body."""
 
     status: int
     body: bytes
 
     def document(self) -> Any:
-        """Return the body as JSON values. Raises NoAnswer when it is none."""
+        """Parse the body as JSON. Raises NoAnswer if it is not valid JSON."""
         try:
             return json.loads(self.body)
         except ValueError as error:
             raise NoAnswer(
-                Text(f"the answer ({self.status}) is not JSON", f"应答（{self.status}）不是 JSON")
+                Text(f"the response (HTTP {self.status}) is not JSON", f"响应（HTTP {self.status}）不是 JSON"),
+                code="probe-response-not-json",
             ) from error
 
 
 @dataclass(frozen=True)
 class Patience:
-    """Limits of one call: until a connection stands, and in all."""
+    """The connect timeout and total timeout of one request, in seconds."""
 
     reach_s: float
     total_s: float
 
 
 class Web:
-    """A client; `reach` limits connecting, `seconds` the handshake and each wait for data."""
+    """An HTTP client for probes. `connect_timeout` limits connecting; `seconds` the TLS handshake and each read."""
 
     def __init__(self, keys: Keys | None, seconds: float, reach: float | None = None) -> None:
         self.keys, self.seconds, self.reach = keys, seconds, seconds if reach is None else reach
@@ -63,20 +64,20 @@ class Web:
         self._limits = urllib3.Timeout(connect=self.reach, read=seconds)
 
     def get(self, url: str) -> Page:
-        """Return the answer to GET, whatever its status. Raises NoAnswer."""
+        """Send a GET request and return the response, whatever its status. Raises NoAnswer."""
         return self._call("GET", url, None)
 
     def post(self, url: str, document: Any, patience: Patience | None = None) -> Page:
-        """Return the answer to a POST of JSON, whatever its status. Raises NoAnswer, NotReached."""
+        """POST a JSON document and return the response, whatever its status. Raises NoAnswer, NotReached."""
         return self._call("POST", url, json.dumps(document).encode(), patience=patience)
 
     def send(self, method: str, url: str, document: Any, account: tuple[str, str]) -> Page:
-        """Return the answer to JSON sent with an account's name and password, whatever its status. Raises NoAnswer."""
+        """Send JSON with basic authentication and return the response, whatever its status. Raises NoAnswer."""
         proof = urllib3.make_headers(basic_auth=":".join(account))
         return self._call(method, url, json.dumps(document).encode(), proof)
 
     def request(self, method: str, url: str, body: bytes | None, headers: Mapping[str, str] | None = None) -> Page:
-        """Return the answer to a request with a body of any type, whatever its status. Raises NoAnswer, NotReached."""
+        """Send a raw body and return the response, whatever its status. Raises NoAnswer, NotReached."""
         return self._call(method, url, body, {"Content-Type": "application/octet-stream", **(headers or {})})
 
     def _call(
@@ -88,7 +89,7 @@ class Web:
         patience: Patience | None = None,
     ) -> Page:
         if url.startswith("https:") and self.keys is None:
-            raise NoAnswer(UNTRUSTED)
+            raise NoAnswer(UNTRUSTED, code="probe-ca-missing")
         headers = {**({"Content-Type": "application/json"} if body is not None else {}), **(more or {})}
         limits = urllib3.Timeout(patience.total_s, connect=patience.reach_s) if patience else self._limits
         target = parse_url(url)
@@ -99,16 +100,21 @@ class Web:
         except SSLError as error:
             if end.forwarded and isinstance(_cause(error), GONE):
                 raise unanswered(str(target.host), end) from error
-            raise NoAnswer(Text(f"TLS is refused: {_first(error)}", f"TLS 被拒绝：{_first(error)}")) from error
+            raise NoAnswer(
+                Text(f"the TLS connection failed: {_first(error)}", f"TLS 连接失败：{_first(error)}"),
+                code="probe-tls-failed",
+            ) from error
         except (HTTPError, OSError) as error:
             if end.forwarded and isinstance(_cause(error), GONE):
                 raise unanswered(str(target.host), end) from error
             kind = NotReached if isinstance(error, ConnectTimeoutError) else NoAnswer
             shut = isinstance(_cause(error), ConnectionRefusedError)
-            raise kind(Text(f"no answer: {_first(error)}", f"没有应答：{_first(error)}"), shut=shut) from error
+            raise kind(
+                Text(f"no answer: {_first(error)}", f"没有应答：{_first(error)}"), code="probe-no-response", shut=shut
+            ) from error
 
     def _send(self, method: str, target: Url, end: End, **words: Any) -> urllib3.BaseHTTPResponse:
-        """Send a request to where its host is reached; the certificate must be for the host itself."""
+        """Send a request to the host's endpoint, which may be a forward; the certificate must match the host itself."""
         words |= {"preload_content": False, "redirect": False}
         if end == End(str(target.host), target.port or PORTS[str(target.scheme)]):
             return self._pool.request(method, target.url, **words)
@@ -119,23 +125,26 @@ class Web:
 
 
 def unanswered(address: str, end: End) -> NoAnswer:
-    """Return what it means that ssh ends a connection that it carries: its jump host may have said why."""
+    """Return the error for a forwarded connection that ssh closed, with the jump host's reason if it gave one."""
     reason = refusal(address, end)
     if "prohibited" in reason:
         return NoAnswer(
             Text(
                 f"the jump host does not forward connections (AllowTcpForwarding, PermitOpen): {reason}",
                 f"跳板机不允许端口转发（AllowTcpForwarding、PermitOpen）：{reason}",
-            )
+            ),
+            code="jump-forwarding-prohibited",
         )
     said = reason or "the connection was closed"
     return NoAnswer(
-        Text(f"no answer behind the jump host: {said}", f"跳板机后没有应答：{said}"), shut=REFUSED in reason
+        Text(f"no answer through the jump host: {said}", f"经跳板机访问没有应答：{said}"),
+        code="forward-target-unreachable",
+        shut=REFUSED in reason,
     )
 
 
 def _first(error: BaseException) -> str:
-    """Return the innermost reason on one line, without addresses of objects in memory."""
+    """Return the root cause of an error as one line, without the memory addresses of Python objects."""
     cause = _cause(error)
     text = (cause.strerror if isinstance(cause, OSError) and cause.strerror else str(cause)).partition("\n")[0]
     text = text or type(cause).__name__

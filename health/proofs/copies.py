@@ -1,4 +1,4 @@
-"""Rows that an application was told are in every copy of its database."""
+"""Smoke tests that a write made through an application reaches every replica of its database."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from health.proofs.proof import Disproved, Proof
 from health.proofs.tools import Tools
 
 COPY_SECONDS = 2.0
-"""A synchronous copy has the log when a write is acknowledged; replaying it takes moments more."""
+"""Timeout for a synchronous standby, which already has the WAL of an acknowledged write and only has to replay it."""
 FOLLOW_SECONDS = 10.0
-"""How far a DR site may be behind a write when nothing else goes on."""
+"""Timeout for a write to reach the DR site on an otherwise idle cloud."""
 LOOK_AGAIN = 0.2
 
 
@@ -43,15 +43,19 @@ def _in_every_copy(tools: Tools, app: Place, copies: list[Place], seconds: float
         if time.monotonic() - began > seconds:
             names = ", ".join(copy.host for copy in missing)
             raise Disproved(
-                f"after {seconds:g} s receipt {number} is not in {names}",
+                f"receipt {number} did not reach {names} within {seconds:g} s",
                 f"{seconds:g} 秒后 {names} 中仍无回执 {number}",
             )
         time.sleep(LOOK_AGAIN)
     names, took = ", ".join(copy.host for copy in copies), time.monotonic() - began
-    return Text(f"receipt {number} is in {names} after {took:.1f} s", f"回执 {number} 在 {took:.1f} 秒内到达 {names}")
+    return Text(f"receipt {number} reached {names} in {took:.1f} s", f"回执 {number} 在 {took:.1f} 秒内到达 {names}")
 
 
 PROOFS = (
-    Rule("V02", Text("What counts in the city is in every copy of it.", "同城确认的写入在每份副本中。"), _copies),
-    Rule("V03", Text("The DR site follows.", "灾备中心持续跟进。"), _standbys),
+    Rule(
+        "V02",
+        Text("A commit reaches every replica at the active sites.", "已确认的写入到达生产中心的每个副本。"),
+        _copies,
+    ),
+    Rule("V03", Text("A commit is replicated to the DR site.", "已确认的写入复制到灾备中心。"), _standbys),
 )

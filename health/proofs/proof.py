@@ -1,4 +1,4 @@
-"""One proof: tried until it holds or the time is over."""
+"""Runs smoke tests in parallel, retrying each until it passes or the timeout expires."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from health.verdicts import Row, Verdict
 
 PAUSE = 1.0
 GRACE = 5.0
-"""For a try that is under way when the time is over."""
+"""Extra seconds for an attempt that is still running when the timeout expires."""
 
 
 class Disproved(Exception):
-    """The thing answered, and not as it must; it may still come right."""
+    """A smoke test got a wrong response. The test is retried, because the service may still converge."""
 
     def __init__(self, en: str, zh: str) -> None:
         super().__init__(en)
@@ -27,7 +27,10 @@ class Disproved(Exception):
 
 @dataclass(frozen=True)
 class Proof:
-    """`run` returns what it saw, or raises Disproved; anything else it raises leaves the answer unknown."""
+    """One smoke test. `run` returns a success message, or raises Disproved.
+
+    A refused connection also fails the test; any other error makes its result unknown.
+    """
 
     rule: str
     subject: str
@@ -36,7 +39,7 @@ class Proof:
 
 
 def prove(proofs: tuple[Proof, ...], seconds: float) -> tuple[Row, ...]:
-    """Try all proofs at once, each again until it holds, and return a row for each within about `seconds`."""
+    """Run all smoke tests in parallel, retrying each until it passes; return their results within about `seconds`."""
     until = time.monotonic() + seconds
     told = ask({number: partial(_insist, proof, until) for number, proof in enumerate(proofs)}, seconds + GRACE)
     return tuple(

@@ -1,4 +1,4 @@
-"""What proofs work with: the fleet, the readers, and a list of what they wrote, to take it away again."""
+"""The context that smoke tests share: hosts, clients, and a record of the test data to delete afterwards."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ REMOVE = "WITH gone AS (DELETE FROM applications WHERE client_key = ANY(%s) RETU
 
 @dataclass
 class Tools:
-    """`seconds` limits each call; `written` are the keys of applications by the database they are in."""
+    """The hosts, credentials and helper queries that smoke tests use.
+
+    `seconds` is the timeout of each call. `written` has the idempotency keys of the test submissions, by database.
+    """
 
     fleet: Fleet
     keys: Keys
@@ -35,21 +38,21 @@ class Tools:
 
     @property
     def apps(self) -> tuple[Place, ...]:
-        """Return the copies of applications that serve users."""
+        """Return the application instances at the active sites."""
         return tuple(place for place in self.fleet.running("app_database") if place.active)
 
     def applications(self) -> tuple[Place, ...]:
-        """Return one such copy of each application."""
+        """Return one active instance of each application."""
         return tuple({app.service: app for app in reversed(self.apps)}.values())
 
     def new_key(self, app: Place) -> str:
-        """Return the key of one application that a proof is going to make."""
+        """Return a new idempotency key for a test submission."""
         return f"verify-{app.host[:20]}-{secrets.token_hex(8)}"
 
     def receipt(self, app: Place, key: str, scan: bytes = b"") -> ReceiptReading:
-        """Apply through one copy of an application; what may have been received is taken away at the end.
+        """Submit a test form through one instance and return the receipt. Raises NoAnswer.
 
-        Raises NoAnswer.
+        The key is recorded for cleanup unless the submission certainly was not stored.
         """
         keys = self.written.setdefault(str(app.own["app_database"]), set())
         new = key not in keys
@@ -62,7 +65,7 @@ class Tools:
             raise
 
     def copies(self, app: Place) -> tuple[Place, ...]:
-        """Return the database servers that keep what an application is told, those at DR too."""
+        """Return all servers of an application's database, including those at the DR site."""
         wanted = app.own["app_database"]
         return tuple(
             place
@@ -71,7 +74,7 @@ class Tools:
         )
 
     def primary(self, app: Place) -> tuple[Place, PatroniReading]:
-        """Return who is primary now of an application's database in the city. Raises Disproved."""
+        """Return the current primary of an application's database at the active sites. Raises Disproved."""
         city = [place for place in self.copies(app) if not place.own["patroni_standby_of"]]
         told = ask({place: partial(read_patroni, self.web, place.address) for place in city}, self.seconds)
         found = [
@@ -81,7 +84,7 @@ class Tools:
         ]
         if len(found) != 1:
             names = ", ".join(place.host for place, _ in found) or "none"
-            raise Disproved(f"one primary is wanted, found: {names}", f"应有且仅有一个主库，现为：{names}")
+            raise Disproved(f"expected exactly one primary, found: {names}", f"应有且仅有一个主库，现为：{names}")
         return found[0]
 
     def holds(self, copy: Place, app: Place, number: str) -> bool:
@@ -89,18 +92,18 @@ class Tools:
         return bool(query(self._login(copy.address, app), self.keys, HOLDS, [number], self.seconds)[0])
 
     def leads_to_primary(self, proxy: Place, app: Place, port: int, *, pooled: bool = False) -> bool:
-        """Return whether a proxy's port leads to a server that takes writes. Raises NoAnswer."""
+        """Return whether a proxy port routes to a server that accepts writes. Raises NoAnswer."""
         question = "SELECT NOT pg_is_in_recovery()"
         login = replace(self._login(proxy.address, app, port), pooled=pooled)
         return bool(query(login, self.keys, question, [], self.seconds)[0])
 
     def tidy(self) -> tuple[Row, ...]:
-        """Take away what was written; a row for each database where that did not go well."""
+        """Delete the test data; return a result for each database where that failed."""
         left = {database: sorted(keys) for database, keys in self.written.items() if keys}
         return tuple(row for database, keys in left.items() if (row := self._tidy(database, keys)))
 
     def _tidy(self, database: str, keys: list[str]) -> Row | None:
-        reason: Text = Text("no way to the database", "无法访问数据库")
+        reason: Text = Text("the database is unreachable", "无法访问数据库")
         app = next(place for place in self.fleet.running("app_database") if place.own["app_database"] == database)
         for way in app.own["app_entrances"]:
             login = self._login(str(way["address"]), app, int(way["port"]))
@@ -111,7 +114,7 @@ class Tools:
             else:
                 return None
         message = Text(
-            f"applications of this check may remain ({', '.join(keys)}): {reason.en}",
+            f"test submissions may remain in the database ({', '.join(keys)}): {reason.en}",
             f"本次检查写入的申请可能仍在（{', '.join(keys)}）：{reason.zh}",
         )
         return Row("V09", Verdict.UNKNOWN, app.service, database, message)

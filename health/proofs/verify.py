@@ -1,4 +1,4 @@
-"""Each service of a cloud proves itself by use, after it was configured."""
+"""Smoke-tests every service of a cloud after it has been configured."""
 
 from __future__ import annotations
 
@@ -17,26 +17,26 @@ from health.proofs.tools import Tools
 from health.verdicts import Row, Verdict, exit_code
 
 CALL_SECONDS = 5.0
-"""For one call of a proof."""
+"""Timeout for a single request of a smoke test."""
 PATIENCE = 60.0
-"""For all of them: after a change, health checks and followers need some seconds to agree."""
+"""Timeout for all smoke tests together; after a change, health checks and replicas need time to converge."""
 PROOFS = tuple(sorted((rule for kind in kinds() for rule in kind.proofs), key=lambda rule: rule.id))
 
 
 @dataclass(frozen=True)
 class VerifyReport:
-    """A row per proof, in the order of their ids."""
+    """The results of the smoke tests, ordered by rule id."""
 
     rows: tuple[Row, ...]
 
     @property
     def exit_code(self) -> int:
-        """0 when every proof holds, 1 when one does not, 5 when one could not be tried."""
+        """0 if every smoke test passed, 1 if one failed, 5 if none failed but a result is unknown."""
         return exit_code(row.verdict for row in self.rows)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """Return one message for each proof that does not hold."""
+        """Return one error for each smoke test that did not pass."""
         return tuple(_message(row) for row in self.rows if row.verdict is not Verdict.PASS)
 
     def document(self) -> dict[str, Any]:
@@ -48,9 +48,9 @@ class VerifyReport:
 
 
 def verify(hosts: Variables, keys: Keys, seconds: float = PATIENCE, only: Collection[str] = ()) -> VerifyReport:
-    """Let every service prove itself, or those in `only`; `hosts` are the inventory's variables by host.
+    """Smoke-test all services, or those in `only`; `hosts` has the inventory variables by host.
 
-    Proofs run at once and are tried again until they hold, for about `seconds`. What they write, they take away.
+    The tests run in parallel and are retried for about `seconds`. Their test data is deleted afterwards.
     """
     everyone = Fleet.of(hosts)
     tools = Tools(everyone, keys, Web(keys, CALL_SECONDS), CALL_SECONDS)
@@ -62,7 +62,12 @@ def verify(hosts: Variables, keys: Keys, seconds: float = PATIENCE, only: Collec
 def _message(row: Row) -> GovcloudError:
     where = f"{row.subject} ({row.where})" if row.where else row.subject
     fix = Text(
-        "govcloud status shows the whole; then run deploy again", "可用 govcloud status 查看全貌，然后重新执行 deploy"
+        "run govcloud status to find the cause, then deploy again", "请用 govcloud status 查明原因，然后重新执行 deploy"
     )
     kind = AnswerNo if row.verdict is Verdict.FAIL else OutsideFailed
-    return kind(Text(f"{row.rule} {row.message.en}", f"{row.rule} {row.message.zh}"), where=where, fix=fix)
+    return kind(
+        Text(f"{row.rule} {row.message.en}", f"{row.rule} {row.message.zh}"),
+        code="smoke-test-not-passed",
+        where=where,
+        fix=fix,
+    )

@@ -36,13 +36,13 @@ class FailoverView:
 
     @property
     def count(self) -> FailoverCount | None:
-        """The most recent count; an agent that is cut off from etcd still reports an earlier one."""
+        """The most recent failover count; an agent that is cut off from etcd still reports an older one."""
         counts = (agent.counts[self.name] for agent in self.running.values() if self.name in agent.counts)
         return max(counts, key=lambda count: (count.total, count.remaining), default=None)
 
     def summary(self) -> Text:
         running, total, count = len(self.running), len(self.agents), self.count
-        en, zh = f"{running} of {total} agents run", f"{total} 个切换代理中有 {running} 个在运行"
+        en, zh = f"{running} of {total} agents running", f"{total} 个切换代理中有 {running} 个在运行"
         if count and count.last:
             last, at = count.last, _format_time(count.last.at)
             en += f"; automatic failovers: {count.total}, the last from {last.source} to {last.target} at {at}"

@@ -1,4 +1,4 @@
-"""Lines between the sites, as the hosts measure them, and the hosts' clocks."""
+"""Health rules for the WAN links between sites, as measured by the hosts, and for the hosts' clocks."""
 
 from __future__ import annotations
 
@@ -17,18 +17,19 @@ from health.status.view import Remark, failed, silence, unknown
 from topology.model import Link
 
 FRESH_SECONDS = 100.0
-"""Hosts measure every half minute; who missed three says nothing about now."""
+"""Maximum age of a usable measurement. Hosts measure every 30 seconds, so this allows three missed measurements."""
 WINDOW_SECONDS = 10.0
-"""Measurements of about the same time, of which the best counts."""
+"""The lowest round-trip time within this many seconds of the latest measurement is reported."""
 SLOW_FACTOR, SLOW_MS = 1.5, 1.0
 MOST_CLOCK_SECONDS = 5.0
 
 
 @dataclass(frozen=True)
 class LineView:
-    """The lines between two sites; `measured_ms` is the best round trip of those tried last, None when it was lost.
+    """The status of the links between two sites.
 
-    `age` is how many seconds ago the last was tried, None when no host tells of one.
+    `measured_ms` is the lowest recent round-trip time, or None if the latest ping was lost. `age` is the number of
+    seconds since the latest ping, or None if no host reported one.
     """
 
     one: str
@@ -46,7 +47,7 @@ class LineView:
 
     @property
     def carries(self) -> str:
-        """Return the link whose declared round trip is nearest to the measured one; an inference, no observation."""
+        """Return the link that probably carries the traffic: the one whose declared latency is nearest the measured."""
         if self.measured_ms is None or not self.links or self.slow:
             return ""
         return min(self.links, key=lambda name: abs(self.links[name] - (self.measured_ms or 0)))
@@ -58,10 +59,12 @@ class LineView:
 
     def summary(self) -> Text:
         if self.measured_ms is None:
-            return Text("not measured", "没有测量") if self.age is None else Text("nothing comes back", "没有回应")
+            return Text("not measured", "没有测量") if self.age is None else Text("no reply to pings", "ping 没有回应")
         trip = f"{self.measured_ms:.1f} ms"
         by = self.carries or "?"
-        return Text(f"up, {trip} there and back, by its latency over {by}", f"连通，往返 {trip}，按时延推断经 {by}")
+        return Text(
+            f"up, round trip {trip}, over {by} (inferred from latency)", f"连通，往返 {trip}，按时延推断经 {by}"
+        )
 
     def document(self) -> dict[str, Any]:
         return {
@@ -76,9 +79,10 @@ class LineView:
 
 @dataclass(frozen=True)
 class HostsView:
-    """Every host: whether its exporter answers, and how far its clock is from ours; `slow` are seconds of answers.
+    """The status of all hosts: each host's clock skew in seconds, or Unknown if its exporter did not respond.
 
-    `on_root` are those whose data are not on their volumes yet.
+    `slow` has the response times of slow hosts in seconds. `on_root` lists the hosts whose data is still on the root
+    disk instead of their volume.
     """
 
     clocks: Mapping[str, float | Unknown]
@@ -93,7 +97,7 @@ class HostsView:
         known = [skew for skew in self.clocks.values() if not isinstance(skew, Unknown)]
         worst = max((abs(skew) for skew in known), default=0.0)
         said = Text(
-            f"{len(known)} of {len(self.clocks)} answer, clocks within {worst:.1f} s",
+            f"{len(known)} of {len(self.clocks)} respond, clocks within {worst:.1f} s",
             f"{len(self.clocks)} 台中 {len(known)} 台应答，时钟偏差不超过 {worst:.1f} 秒",
         )
         if self.slow:
@@ -106,7 +110,7 @@ class HostsView:
         if self.on_root:
             count = len(self.on_root)
             said = Text(
-                f"{said.en}; data of {count} on the root disk: deploy --move-data",
+                f"{said.en}; {count} with data on the root disk: run deploy --move-data",
                 f"{said.zh}；{count} 台的数据仍在系统盘：deploy --move-data",
             )
         return said
@@ -124,7 +128,7 @@ class HostsView:
 
 
 def line_views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Iterator[LineView]:
-    """Yield a view per pair of sites; `links` are the declared ones by name."""
+    """Yield one view per pair of sites; `links` are the topology's links by name."""
     for one, other in combinations(fleet.sites, 2):
         trips = [trip for here, there in ((one, other), (other, one)) for trip in _trips(fleet, readings, here, there)]
         last = min(trips, key=lambda trip: trip.age, default=None)
@@ -133,7 +137,7 @@ def line_views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> I
 
 
 def _best(trips: list[RoundTrip], last: RoundTrip | None) -> float | None:
-    """Return the best round trip of about the time of the last one, in milliseconds; None when the last was lost."""
+    """Return the lowest round-trip time (ms) measured around the latest ping, or None if that ping was lost."""
     if last is None or last.seconds is None:
         return None
     near = [trip.seconds for trip in trips if trip.seconds is not None and trip.age <= last.age + WINDOW_SECONDS]
@@ -141,7 +145,7 @@ def _best(trips: list[RoundTrip], last: RoundTrip | None) -> float | None:
 
 
 def hosts_views(readings: Readings) -> Iterator[HostsView]:
-    """Yield the one view of all hosts."""
+    """Yield the single view that covers all hosts."""
     hosts = readings.of(read_host)
     clocks = {host: told if isinstance(told, Unknown) else told.skew for host, told in hosts.items()}
     on_root = tuple(host for host, told in hosts.items() if isinstance(told, HostReading) and told.on_root)
@@ -149,7 +153,7 @@ def hosts_views(readings: Readings) -> Iterator[HostsView]:
 
 
 def _trips(fleet: Fleet, readings: Readings, here: str, there: str) -> Iterator[RoundTrip]:
-    """Yield each fresh measurement that hosts of one site made of another."""
+    """Yield the recent round-trip measurements from the hosts of one site to another site."""
     for place in fleet.places:
         told = readings.of(read_host)[place.host]
         if place.site == here and isinstance(told, HostReading) and there in told.round_trips:
@@ -162,11 +166,11 @@ def _up(view: LineView) -> Iterator[Remark]:
     if view.measured_ms is None and view.age is not None:
         yield failed(
             "",
-            "nothing comes back between them: the lines are down, or one of the sites",
+            "pings between the sites get no reply: the links or one of the sites are down",
             "两中心之间没有回应：线路或其中一个中心中断",
         )
     elif view.age is None:
-        yield unknown("", Text("no host told of a fresh measurement", "没有主机报告近期测量"))
+        yield unknown("", Text("no host reported a recent measurement", "没有主机报告近期测量"))
 
 
 def _as_declared(view: LineView) -> Iterator[Remark]:
@@ -174,7 +178,7 @@ def _as_declared(view: LineView) -> Iterator[Remark]:
         declared = ", ".join(f"{name} {trip:g} ms" for name, trip in view.links.items())
         yield failed(
             "",
-            f"{view.measured_ms:.1f} ms there and back, declared: {declared}",
+            f"the round trip of {view.measured_ms:.1f} ms is slower than declared: {declared}",
             f"往返 {view.measured_ms:.1f} 毫秒，声明为：{declared}",
         )
 
@@ -188,14 +192,14 @@ def _answers(view: HostsView) -> Iterator[Remark]:
 def _in_time(view: HostsView) -> Iterator[Remark]:
     for host, skew in view.clocks.items():
         if not isinstance(skew, Unknown) and abs(skew) > MOST_CLOCK_SECONDS:
-            yield failed(host, f"its clock is {skew:+.0f} s off", f"其时钟偏差 {skew:+.0f} 秒")
+            yield failed(host, f"the clock is off by {skew:+.0f} s", f"时钟偏差 {skew:+.0f} 秒")
 
 
 LINE_RULES = (
     Rule("S61", Text("Sites reach each other.", "各中心之间连通。"), _up),
-    Rule("S62", Text("Lines are as fast as declared.", "线路时延与声明相符。"), _as_declared),
+    Rule("S62", Text("Link latency is as declared.", "线路时延与声明相符。"), _as_declared),
 )
 HOSTS_RULES = (
-    Rule("S71", Text("Every host tells how it is.", "每台主机都报告状态。"), _answers),
-    Rule("S72", Text("Clocks agree.", "时钟一致。"), _in_time),
+    Rule("S71", Text("Every host reports its metrics.", "每台主机都报告指标。"), _answers),
+    Rule("S72", Text("Host clocks are in sync.", "时钟一致。"), _in_time),
 )

@@ -1,4 +1,4 @@
-"""What the hosts of a cloud told within the time: each answer, or why there is none."""
+"""Runs the probes of all hosts in parallel and collects each response, or the reason why there is none."""
 
 from __future__ import annotations
 
@@ -17,27 +17,30 @@ from stacks.budget import SLOW_SECONDS
 
 Told = TypeVar("Told")
 Ask = Callable[[Mapping[Any, Callable[[], Any]], float], dict[Any, Any]]
-"""Asks questions at once within a limit of time in seconds."""
+"""A function that runs calls in parallel with an overall timeout in seconds, like `call_parallel`."""
 
 
 @dataclass(frozen=True)
 class Readings:
-    """`told` is by the reader that asked, then by host; `slow` are the seconds of answers that took long."""
+    """The results of one round of probes.
+
+    `responses` is keyed by probe function, then by host. `slow` has the response times of slow hosts in seconds.
+    """
 
     told: Mapping[Callable[..., Any], Mapping[Any, Any]] = field(default_factory=dict)
     slow: Mapping[str, float] = field(default_factory=dict)
 
     def of(self, reader: Callable[..., Told]) -> Mapping[Any, Told | Unknown]:
-        """Return what was told to a reader, by host, or by what else its questions are told apart."""
+        """Return the results of one probe function, by the key of each call (usually the host name)."""
         return self.told.get(reader, {})
 
 
 def read_all(
     fleet: Fleet, web: Web, seconds: float, asking: Ask = ask, readers: Collection[Callable[..., Any]] = ()
 ) -> Readings:
-    """Ask every host everything at once, or what some readers ask; over after `seconds`, whoever is dark.
+    """Run all probes, or only those in `readers`, in parallel; return within `seconds` even if hosts are unreachable.
 
-    `web` has the limits of each call.
+    The timeouts of the individual calls are set in `web`.
     """
     questions = [Question(read_host, place.host, (web, place.address)) for place in fleet.places]
     questions += [question for kind in kinds() for question in kind.questions(fleet, web)]
@@ -57,7 +60,7 @@ def read_all(
 
 
 def _timed(took: dict[str, float], reader: Callable[..., Told], key: Any, words: tuple[Any, ...]) -> Told:
-    """Return the answer; note how long the slowest of a host took."""
+    """Run one probe and record the longest response time of its host in `durations`."""
     began = time.monotonic()
     told = reader(*words)
     host = key if isinstance(key, str) else key[0]

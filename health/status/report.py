@@ -1,4 +1,4 @@
-"""How all services are: what the hosts told, and what the rules make of it."""
+"""Builds the report of `govcloud status`: probes all hosts and evaluates the health rules on the results."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ RULES: tuple[Rule, ...] = (
 
 @dataclass(frozen=True)
 class Seen:
-    """One thing that was looked at, and what does not pass of it."""
+    """A status view of one service, link or host group, together with the findings of its health rules."""
 
     view: View
     remarks: tuple[Row, ...]
@@ -44,7 +44,7 @@ class Seen:
 
 @dataclass(frozen=True)
 class HealthReport:
-    """Everything that was looked at, services first, then lines and hosts."""
+    """The result of `govcloud status`: all evaluated views, services first, then links and hosts."""
 
     seen: tuple[Seen, ...]
 
@@ -54,11 +54,11 @@ class HealthReport:
 
     @property
     def exit_code(self) -> int:
-        """0 when all is well, 1 when something is not, 5 when the worst is something unknown."""
+        """0 if everything is healthy, 1 if a rule failed, 5 if none failed but a result is unknown."""
         return exit_code(row.verdict for row in self.remarks)
 
     def document(self) -> dict[str, Any]:
-        """Return {kind: {name: {verdict, may_lose, versions, ...facts}}} and the remarks."""
+        """Return the JSON report: {kind: {name: {verdict, may_lose, versions, facts}}} and the findings."""
         things: dict[str, dict[str, Any]] = {}
         for one in self.seen:
             view = one.view
@@ -72,9 +72,9 @@ class HealthReport:
 
 
 def health_of(cloud: Cloud, hosts: Variables, keys: Keys | None, budget: Budget) -> HealthReport:
-    """Look at all services, lines and hosts within a budget; without keys, what needs TLS is unknown.
+    """Check all services, links and hosts within a time budget. Without credentials, TLS probes are unknown.
 
-    Who takes no connection is soon given up, who is slow has the time of an answer.
+    The connect timeout is short so that unreachable hosts fail fast; slow hosts get the full response timeout.
     """
     fleet = Fleet.of(hosts)
     web = Web(keys, max(budget.answers.values()), REACH_SECONDS)
@@ -82,7 +82,7 @@ def health_of(cloud: Cloud, hosts: Variables, keys: Keys | None, budget: Budget)
 
 
 def assess(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> HealthReport:
-    """Return what the rules make of readings; asks no host."""
+    """Evaluate the health rules on existing probe results, without contacting any host."""
     return HealthReport(tuple(_seen(view, rules) for view, rules in _views(fleet, readings, links)))
 
 

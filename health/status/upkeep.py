@@ -1,4 +1,4 @@
-"""What ages on hosts: packages, certificates, and a clock without a source."""
+"""The maintenance status of hosts: pending package updates, certificate expiry and time sources."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ LEAST_DAYS = 30
 
 @dataclass(frozen=True)
 class UpkeepView:
-    """`offered` are the newest versions in this machine's bundle, by release and package.
+    """The maintenance status of all hosts. `bundle_versions` has the newest local versions, by release and package.
 
-    A patch that waits is no failure: the cloud serves, and can be drilled.
+    A pending update is not a failure: the cloud still serves users, and drills can run.
     """
 
     systems: Mapping[str, System]
@@ -51,7 +51,7 @@ class UpkeepView:
 
     def _said(self) -> Iterator[Text]:
         if not all(self.offered.values()):
-            yield Text("no bundle here to compare packages with", "本机没有可供比对的软件包目录")
+            yield Text("no local bundle to compare package versions with", "本机没有可供比对的软件包目录")
         else:
             hosts, names = len(self.to_patch), sorted({name for host in self.systems for name in self.behind(host)})
             some = f" ({', '.join(names[:3])}{f', +{len(names) - 3}' * (len(names) > 3)})" * bool(names)
@@ -59,9 +59,9 @@ class UpkeepView:
             if count := len({name for host in self.systems for name in self.not_in_bundle(host)}):
                 yield Text(f"{count} packages are not in the bundle", f"{count} 个软件包不在软件包目录中")
         if days := [left for system in self.systems.values() for left in system.days_left.values()]:
-            yield Text(f"first certificate ends in {min(days):.0f} days", f"最早的证书 {min(days):.0f} 天后到期")
+            yield Text(f"next certificate expires in {min(days):.0f} days", f"最早的证书 {min(days):.0f} 天后到期")
         if count := sum(system.time_source is False for system in self.systems.values()):
-            yield Text(f"{count} clocks have no outside source", f"{count} 台主机的时钟没有外部时间源")
+            yield Text(f"{count} hosts have no external time source", f"{count} 台主机的时钟没有外部时间源")
 
     def document(self) -> dict[str, Any]:
         return {
@@ -78,7 +78,7 @@ class UpkeepView:
 
 
 def upkeep_of(fleet: Fleet, readings: Readings) -> UpkeepView:
-    """Return the view of the hosts that answered; reads the index of the bundle, where the inventory names one."""
+    """Return the maintenance status of the responding hosts; reads the bundle's index if the inventory names one."""
     told = readings.of(read_host).items()
     systems = {host: one.system for host, one in told if isinstance(one, HostReading) and one.system.release}
     bundle = next((Path(place.own["repository_bundle"]) for place in fleet.running("repository_bundle")), None)
@@ -94,8 +94,8 @@ def _certificates(view: UpkeepView) -> Iterator[Remark]:
         if (left := min(system.days_left.values(), default=LEAST_DAYS)) < LEAST_DAYS:
             yield failed(
                 host,
-                f"its certificate has {max(left, 0):.0f} days left: govcloud secrets renew",
-                f"其证书剩余 {max(left, 0):.0f} 天：govcloud secrets renew",
+                f"a certificate expires in {max(left, 0):.0f} days: run govcloud secrets renew",
+                f"证书剩余 {max(left, 0):.0f} 天：请执行 govcloud secrets renew",
             )
 
 
@@ -103,11 +103,13 @@ def _time_sources(view: UpkeepView) -> Iterator[Remark]:
     for host, system in view.systems.items():
         if system.time_declared and not system.time_source:
             yield failed(
-                host, "no time server sets its clock: chronyc sources", "没有时间服务器为其校时：chronyc sources"
+                host,
+                "the clock is not synchronized with a time server: see chronyc sources",
+                "时钟未与时间服务器同步：请查看 chronyc sources",
             )
 
 
 UPKEEP_RULES = (
-    Rule("S73", Text("Certificates have 30 days left.", "证书剩余有效期不少于 30 天。"), _certificates),
-    Rule("S74", Text("Declared time servers set the clocks.", "所声明的时间服务器在校时。"), _time_sources),
+    Rule("S73", Text("Certificates are valid for at least 30 days.", "证书剩余有效期不少于 30 天。"), _certificates),
+    Rule("S74", Text("Clocks sync with the declared time servers.", "时钟与所声明的时间服务器同步。"), _time_sources),
 )

@@ -1,4 +1,4 @@
-"""What a subject of `status` is: facts, and remarks of what does not pass."""
+"""The interface of a status view, and the findings that health rules report about one."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ Told = TypeVar("Told")
 
 
 class View(Protocol):
-    """One thing that is looked at; `name` is the service, cluster or line."""
+    """The observed state of one service, cluster or link, shown as one row of `govcloud status`."""
 
     @property
     def name(self) -> str: ...
@@ -22,20 +22,20 @@ class View(Protocol):
 
     @property
     def may_lose(self) -> int | None:
-        """Return how many of it may still be lost; None when that is not known or no question."""
+        """Return how many more failures it tolerates; None if that is unknown or does not apply."""
 
     @property
     def versions(self) -> tuple[str, ...]: ...
 
     def summary(self) -> Text:
-        """Return one line for people."""
+        """Return a one-line, human-readable summary."""
 
     def document(self) -> dict[str, Any]:
         """Return the facts as JSON values."""
 
 
 class Remark(NamedTuple):
-    """What a rule finds that does not pass: `where` is a host or site, empty for the whole."""
+    """A problem that a health rule found. `where` is a host or site, or empty if it concerns the whole service."""
 
     verdict: Verdict
     where: str
@@ -51,10 +51,10 @@ def unknown(where: str, reason: Text) -> Remark:
 
 
 def silence(where: str, told: Unknown) -> Remark:
-    """A host that says nobody listens there is known to be wrong; one that says nothing is not."""
+    """Return the finding for a failed probe: FAIL if the host refused the connection, otherwise UNKNOWN."""
     return Remark(Verdict.FAIL if told.shut else Verdict.UNKNOWN, where, told.reason)
 
 
 def known(told: Told | Unknown) -> Told | None:
-    """Return what was told, None for what is unknown."""
+    """Return the probe result, or None if it is Unknown."""
     return None if isinstance(told, Unknown) else told

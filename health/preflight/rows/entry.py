@@ -1,4 +1,4 @@
-"""Checks of the way in to a site's OpenStack: entry, services, roles."""
+"""Preflight checks of access to a site's OpenStack: login, API versions and Keystone roles."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ LEAST: dict[str, tuple[int, ...]] = {
     "compute": (2, 64),
     VOLUMES: (3,),
 }
-"""The oldest version that serves; Nova's is a microversion, as server groups are made with it."""
+"""The minimum version of each API. Nova's is the microversion with which server groups are created."""
 DUTIES = {
-    "manager": Text("who operates: runs the servers of departments", "运：管理各部门的服务器"),
-    "member": Text("who uses: builds in a department's project", "用：在部门项目内创建资源"),
-    "reader": Text("who supervises: sees everything, changes nothing", "管：只能查看"),
+    "manager": Text("a role for operators, who manage the departments' servers", "运：管理各部门的服务器"),
+    "member": Text("a role for users, who create resources in a department's project", "用：在部门项目内创建资源"),
+    "reader": Text("a read-only role for supervisors", "管：只能查看"),
 }
 
 INSTEAD = {"manager": ("member",)}
-"""Roles that do for another where Keystone lacks it."""
-WITHOUT_VOLUMES = Text("volume_gb: 0 where no volume is needed", "不需要数据卷之处写 volume_gb: 0")
+"""Roles to suggest as substitutes when Keystone lacks a role."""
+WITHOUT_VOLUMES = Text("set volume_gb: 0 where no volume is needed", "不需要数据卷之处写 volume_gb: 0")
 
 
 def _entry(needs: Needs, facts: Facts) -> Iterator[Remark]:
@@ -43,9 +43,15 @@ def _entry(needs: Needs, facts: Facts) -> Iterator[Remark]:
     if ADMIN not in login.roles:
         has = ", ".join(sorted(login.roles)) or "-"
         yield failed(
-            Text(f"the account of {entry} has the role {has}", f"条目 {entry} 的账户角色为 {has}"),
-            Text("the role admin: projects, quotas, flavors and routers are made with it", "admin 角色"),
-            Text("give the account the role admin", "请授予该账户 admin 角色"),
+            Text(
+                f"the account in the clouds.yaml entry {entry} has only these roles: {has}",
+                f"clouds.yaml 条目 {entry} 的账户角色为 {has}",
+            ),
+            Text(
+                "the admin role, to create projects, quotas, flavors and routers",
+                "admin 角色，用于创建项目、配额、规格和路由器",
+            ),
+            Text("grant the admin role to the account", "请授予该账户 admin 角色"),
         )
     yield from _region(entry, login)
     if facts.twins:
@@ -53,11 +59,14 @@ def _entry(needs: Needs, facts: Facts) -> Iterator[Remark]:
         yield failed(
             Text(f"{names} are regions of one Keystone", f"{names} 是同一 Keystone 的多个区域"),
             Text(
-                "a Keystone for each site: their groups, projects and users have the same names",
+                "a separate Keystone for each site, because all sites use the same group, project and user names",
                 "每个中心各有独立的 Keystone：各中心的组、项目和用户同名",
             ),
-            Text("an OpenStack that is entered without the other site", "请提供不依赖其他中心即可登录的 OpenStack"),
-            Text("keep one of them in the topology", "在拓扑中只保留其中一个中心"),
+            Text(
+                "provide an OpenStack whose login does not depend on the other site",
+                "请提供不依赖其他中心即可登录的 OpenStack",
+            ),
+            Text("keep only one of these sites in the topology", "在拓扑中只保留其中一个中心"),
         )
 
 
@@ -65,7 +74,7 @@ def _region(entry: str, login: Login) -> Iterator[Remark]:
     if len(login.regions) > 1 and login.region not in login.regions:
         there = ", ".join(login.regions)
         yield failed(
-            Text(f"its Keystone serves the regions {there}", f"其 Keystone 服务于多个区域：{there}"),
+            Text(f"the site's Keystone serves several regions: {there}", f"其 Keystone 服务于多个区域：{there}"),
             Text("the region of this site", "本中心所在的区域"),
             fix=Text(
                 f"clouds.yaml, {entry}: region_name: {login.regions[0]}",
@@ -79,7 +88,7 @@ def _services(needs: Needs, facts: Facts) -> Iterator[Remark]:
     for kind, least in LEAST.items():
         service = found.get(kind)
         if service is None and kind == VOLUMES and not needs.volumes_gb:
-            continue  # nothing there could be used
+            continue  # Cinder is not needed without volumes
         wanted = Text(f"{kind} {_dotted(least)} or newer", f"{kind} {_dotted(least)} 或更新版本")
         if service is None:
             yield _missing(needs, kind, wanted)
@@ -87,25 +96,25 @@ def _services(needs: Needs, facts: Facts) -> Iterator[Remark]:
             verdict = Verdict.UNKNOWN if isinstance(service, SiteUnreachable) else Verdict.FAIL
             yield Remark(verdict, service.what, fix=service.fix)
         elif (has := _version(service, least)) < least:
-            there = Text(f"{kind} is {_dotted(has)}", f"{kind} 版本为 {_dotted(has)}")
-            yield failed(there, wanted, Text("a newer OpenStack", "请升级 OpenStack"))
+            there = Text(f"the {kind} API version is {_dotted(has)}", f"{kind} 版本为 {_dotted(has)}")
+            yield failed(there, wanted, Text("upgrade OpenStack", "请升级 OpenStack"))
 
 
 def _missing(needs: Needs, kind: str, wanted: Text) -> Remark:
-    there = Text(f"the catalogue has no {kind}", f"服务目录中没有 {kind}")
+    there = Text(f"the service catalog has no {kind} endpoint", f"服务目录中没有 {kind}")
     if kind == VOLUMES:
         size = needs.volumes_gb
         wanted = Text(f"{wanted.en}, for {size} GiB of volumes", f"{wanted.zh}，用于 {size} GiB 数据卷")
     return failed(
         there,
         wanted,
-        Text(f"install it, or add it to the catalogue: {kind}", f"请安装该服务，或将其加入服务目录：{kind}"),
+        Text(f"install the {kind} service, or add it to the catalog", f"请安装该服务，或将其加入服务目录：{kind}"),
         WITHOUT_VOLUMES if kind == VOLUMES else NOTHING,
     )
 
 
 def _version(service: Service, least: tuple[int, ...]) -> tuple[int, ...]:
-    """Return the microversion where one is asked for."""
+    """Return the version to compare with `minimum`: the microversion if `minimum` is one, else the major version."""
     return service.micro or service.version if len(least) > 1 else service.version
 
 
@@ -122,7 +131,7 @@ def _roles(needs: Needs, facts: Facts) -> Iterator[Remark]:
         instead = next((one for one in (role, *INSTEAD.get(role, ())) if one in there), "")
         fix = Text(f"{needs.key}.roles: {{{role}: {instead}}}", f"{needs.key}.roles: {{{role}: {instead}}}")
         yield failed(
-            Text(f"there is no role {name}; there are {has}", f"没有角色 {name}；现有 {has}"),
+            Text(f"Keystone has no role {name}; existing roles: {has}", f"没有角色 {name}；现有 {has}"),
             DUTIES[role],
             Text(f"openstack role create {name}", f"openstack role create {name}"),
             fix if instead else NOTHING,
@@ -132,9 +141,9 @@ def _roles(needs: Needs, facts: Facts) -> Iterator[Remark]:
 ENTRY_CHECKS = (
     Check(
         "P01",
-        Text("entry", "登录"),
+        Text("login", "登录"),
         Text(
-            "An account with the role admin, by an entry of clouds.yaml; a Keystone of the site's own.",
+            "A clouds.yaml entry for an account with the admin role, and a Keystone that no other site shares.",
             "clouds.yaml 中的一个具有 admin 角色的账户；中心有自己的 Keystone。",
         ),
         _entry,
@@ -146,7 +155,7 @@ ENTRY_CHECKS = (
         Text("services", "服务"),
         Text(
             "Keystone v3, Nova (2.64 or newer), Neutron, Glance v2; Cinder v3 where servers have volumes.",
-            "Keystone v3、Nova(2.64 或更新)、Neutron、Glance v2；有数据卷时需要 Cinder v3。",
+            "Keystone v3、Nova（2.64 或更新）、Neutron、Glance v2；有数据卷时需要 Cinder v3。",
         ),
         _services,
         reads=("services",),

@@ -1,4 +1,4 @@
-"""Check of the images: a bootable disk in the format it claims, or an image that Glance has and departments may use."""
+"""The preflight check of images: a bootable file in the declared format, or a Glance image that all may use."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from stacks.names import is_id
 from topology.model import Image
 
 PRETENDING = "fake"
-"""The type of hypervisors that boot no disks: there a recipe for a base system is enough."""
+"""The type of Nova's fake hypervisor, which the lab uses. It boots no disks, so a recipe is enough as an image."""
 FOR_ALL = frozenset({"public", "community"})
 DISK = Text("a bootable disk, such as Debian's genericcloud image", "可启动的磁盘，例如 Debian 的 genericcloud 镜像")
 
@@ -26,17 +26,17 @@ def _images(needs: Needs, facts: Facts) -> Iterator[Remark]:
 
 
 def _stored(needs: Needs, name: str, wanted: str, images: tuple[StoredImage, ...]) -> Iterator[Remark]:
-    """Judge an image of Glance as the deployment looks it up: by its id, or the newest public one of the name."""
+    """Check a Glance image, looked up as the deployment does: by id, or as the newest public image with the name."""
     key = f"{needs.key}.images.{name}"
     found = [image for image in images if wanted in {image.id, image.name}]
     if not found:
         there = Text(f"Glance has no image {wanted}", f"Glance 中没有镜像 {wanted}")
-        needed = Text("an image that servers can be made from", "可用于创建服务器的镜像")
+        needed = Text("an image to create servers from", "可用于创建服务器的镜像")
         yield failed(
             there,
             needed,
-            Text(f"upload it as {wanted}", f"请上传并命名为 {wanted}"),
-            Text(f"{key}: its name or id", f"{key}：名称或 ID"),
+            Text(f"upload the image as {wanted}", f"请上传并命名为 {wanted}"),
+            Text(f"set {key} to the name or id of an existing image", f"将 {key} 设为已有镜像的名称或 ID"),
         )
         return
     allowed = FOR_ALL if is_id(wanted) else frozenset({"public"})
@@ -45,65 +45,72 @@ def _stored(needs: Needs, name: str, wanted: str, images: tuple[StoredImage, ...
         ask = f"openstack image set --public {image.id}"
         yield failed(
             Text(f"the image {wanted} is {image.visibility}", f"镜像 {wanted} 的可见性为 {image.visibility}"),
-            Text("public: departments build in projects of their own", "public：各部门在自己的项目中创建服务器"),
+            Text(
+                "a public image, because each department has its own project", "public：各部门在自己的项目中创建服务器"
+            ),
             Text(ask, ask),
         )
     if image.status != "active":
         there = Text(f"the image {wanted} is {image.status}", f"镜像 {wanted} 的状态为 {image.status}")
-        yield failed(there, Text("active", "active"), Text("activate it, or upload it again", "请激活或重新上传"))
+        yield failed(
+            there,
+            Text("an active image", "状态为 active 的镜像"),
+            Text("activate it, or upload it again", "请激活或重新上传"),
+        )
     yield from _small_flavors(needs, name, image.min_disk_gb, image.min_ram_mb)
 
 
 def _file(needs: Needs, name: str, image: Image, facts: Facts) -> Iterator[Remark]:
-    """Judge a file that would be uploaded."""
+    """Check a local image file that the deployment would upload."""
     file, key = facts.files[name], f"images.{name}"
     if file.kind == "recipe" and known(facts.hypervisors) == frozenset({PRETENDING}):
         return
     there = _told(image, file)
     if file.kind == "qcow2" and image.disk_format == "raw":
-        needed = Text("the format that it is in", "与文件一致的格式")
+        needed = Text("a disk_format that matches the file", "与文件一致的格式")
         yield failed(there, needed, fix=Text(f"{key}.disk_format: qcow2", f"{key}.disk_format: qcow2"))
     elif file.kind == "disk" and image.disk_format == "qcow2":
-        needed = Text("the format that it is in", "与文件一致的格式")
+        needed = Text("a disk_format that matches the file", "与文件一致的格式")
         yield failed(there, needed, fix=Text(f"{key}.disk_format: raw", f"{key}.disk_format: raw"))
     elif file.kind not in {"qcow2", "disk"}:
         own, given = f"{key}: {{file: images/NAME.qcow2, disk_format: qcow2}}", f"{needs.key}.images"
-        fix = Text(f"{own}; or {given}: {{{name}: one of Glance}}", f"{own}；或 {given}: {{{name}: Glance 已有的镜像}}")
+        fix = Text(f"{own}; or {given}: {{{name}: GLANCE_IMAGE}}", f"{own}；或 {given}: {{{name}: Glance 已有的镜像}}")
         yield failed(there, DISK, fix=fix)
     else:
         yield from _small_flavors(needs, name, file.disk_gb, 0)
 
 
 def _told(image: Image, file: ImageFile) -> Text:
-    """Return what the file is."""
+    """Describe an image file's declared and actual format."""
     words = {
         "qcow2": Text("a qcow2 disk", "qcow2 磁盘"),
         "disk": Text("a raw disk", "raw 磁盘"),
         "recipe": Text(
-            "a recipe for the lab's base system, which nothing else boots", "实验环境基础系统的配方，其他环境无法启动"
+            "a recipe for the lab's base system, which only the lab can boot",
+            "实验环境基础系统的配方，其他环境无法启动",
         ),
         "missing": Text("missing", "缺失"),
-        "other": Text("no bootable disk", "不是可启动的磁盘"),
+        "other": Text("not a bootable disk", "不是可启动的磁盘"),
     }
     what = words[file.kind]
     return Text(
-        f"{image.file}, declared {image.disk_format}, is {what.en}",
+        f"{image.file} (declared as {image.disk_format}) is {what.en}",
         f"{image.file}（声明为 {image.disk_format}）：{what.zh}",
     )
 
 
 def _small_flavors(needs: Needs, image: str, disk_gb: int, ram_mb: int) -> Iterator[Remark]:
-    """Yield servers whose flavor Nova refuses for the image."""
+    """Yield a finding for each server set whose flavor is below the image's minimum disk or memory."""
     for one in needs.servers:
         if one.image == image and (one.flavor.disk_gb < disk_gb or one.flavor.ram_gb * 1024 < ram_mb):
-            has = f"{one.flavor.disk_gb} GB, {one.flavor.ram_gb} GiB"
+            has = f"{one.flavor.disk_gb} GB disk, {one.flavor.ram_gb} GiB RAM"
             yield failed(
-                Text(f"servers of {one.name} have {has}", f"{one.name} 的服务器为 {has}"),
+                Text(f"the flavor of {one.name} has {has}", f"{one.name} 的规格为 {has}"),
                 Text(
                     f"{disk_gb} GB of disk and {ram_mb} MiB of memory for {image}",
                     f"{image} 需要磁盘 {disk_gb} GB、内存 {ram_mb} MiB",
                 ),
-                fix=Text(f"a larger flavor for {one.name}", f"为 {one.name} 使用更大的规格"),
+                fix=Text(f"use a larger flavor for {one.name}", f"为 {one.name} 使用更大的规格"),
             )
 
 

@@ -1,4 +1,4 @@
-"""Checks of how much fits into a site: quotas, capacity, compute hosts, volumes."""
+"""Preflight checks of a site's capacity: quotas, free resources, compute hosts and block storage."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from health.preflight.rows.entry import VOLUMES, WITHOUT_VOLUMES
 from stacks.inputs import DepartmentInputs, Quota
 
 UNLIMITED = -1
-ADMIN_PROJECT = Text("the administrator's project", "管理员项目")
+ADMIN_PROJECT = Text("the admin project", "管理员项目")
 
 
 def _quotas(needs: Needs, facts: Facts) -> Iterator[Remark]:
@@ -26,7 +26,7 @@ def _quotas(needs: Needs, facts: Facts) -> Iterator[Remark]:
 
 
 def _small_quotas(typed: DepartmentInputs, mine: list[Servers]) -> Iterator[Remark]:
-    """Compare what a department's servers take with what the topology lets it have."""
+    """Compare what a department's servers need with the quota that the topology gives the department."""
     quota: Quota = typed.quota
     floating = sum(len(one.servers) for one in typed.sets if one.floating)
     rows = (
@@ -43,13 +43,13 @@ def _small_quotas(typed: DepartmentInputs, mine: list[Servers]) -> Iterator[Rema
             key = f"departments.{typed.department}.quota"
             yield failed(
                 Text(f"{key}.{name} is {given}", f"{key}.{name} 为 {given}"),
-                Text(f"{needed} for its servers", f"其服务器需要 {needed}"),
+                Text(f"{needed} for the department's servers", f"其服务器需要 {needed}"),
                 fix=Text(f"{key}: {{{name}: {needed}}}", f"{key}: {{{name}: {needed}}}"),
             )
 
 
 def _allowance(needs: Needs, facts: Facts) -> Iterator[Remark]:
-    """Judge what a foundation takes from the quota of the administrator's own project."""
+    """Check that the admin project's Neutron quota covers the resources that the foundation creates."""
     wanted = needs.shared_objects
     if not wanted:
         return
@@ -59,11 +59,11 @@ def _allowance(needs: Needs, facts: Facts) -> Iterator[Remark]:
         if UNLIMITED < left < count:
             yield failed(
                 Text(
-                    f"{ADMIN_PROJECT.en} may make {left} more of {kind}",
-                    f"{ADMIN_PROJECT.zh} 还可创建 {left} 个 {kind}",
+                    f"{ADMIN_PROJECT.en} has {left} left of its {kind} quota",
+                    f"{ADMIN_PROJECT.zh}还可创建 {left} 个 {kind}",
                 ),
-                Text(f"{count} for what all departments share", f"各部门共用资源需要 {count} 个"),
-                Text(f"a larger quota of {kind} for that project", f"请提高该项目的 {kind} 配额"),
+                Text(f"{count} for the resources that all departments share", f"各部门共用资源需要 {count} 个"),
+                Text(f"raise that project's {kind} quota", f"请提高该项目的 {kind} 配额"),
             )
 
 
@@ -71,10 +71,10 @@ def _networks(needs: Needs, left: int | None) -> Iterator[Remark]:
     wanted = len(needs.ranges)
     if left is not None and left < wanted:
         yield failed(
-            Text(f"Neutron has {left} tenant networks left to give", f"Neutron 还可分配 {left} 个租户网络"),
+            Text(f"Neutron can allocate only {left} more tenant networks", f"Neutron 还可分配 {left} 个租户网络"),
             Text(f"{wanted} for departments and zones", f"各部门与网络区需要 {wanted} 个"),
             Text(
-                "a wider range (`network_vlan_ranges`, `vni_ranges` of ML2), or fewer networks that nobody needs",
+                "widen the ML2 range (`network_vlan_ranges` or `vni_ranges`), or delete unused networks",
                 "请扩大其范围（ML2 的 `network_vlan_ranges` 或 `vni_ranges`），或删除不再需要的网络",
             ),
         )
@@ -95,10 +95,10 @@ def _capacity(needs: Needs, rooms: tuple[Room, ...]) -> Iterator[Remark]:
         yield passed(Text(f"free: {_amounts(free)}", f"可用：{_amounts(free)}"))
         return
     yield failed(
-        Text(f"its compute hosts have {_amounts(free)} free", f"计算节点可用：{_amounts(free)}"),
-        Text(f"{_amounts(wanted)} for the servers still to be built", f"待建服务器需要 {_amounts(wanted)}"),
-        Text("more compute hosts, or another allocation ratio", "请增加计算节点，或调整超分比例"),
-        Text("fewer servers there, or smaller flavors", "减少该中心的服务器，或使用更小的规格"),
+        Text(f"the compute hosts have {_amounts(free)} free", f"计算节点可用：{_amounts(free)}"),
+        Text(f"{_amounts(wanted)} for the servers still to be created", f"待建服务器需要 {_amounts(wanted)}"),
+        Text("add compute hosts, or raise the allocation ratio", "请增加计算节点，或调整超分比例"),
+        Text("place fewer servers at this site, or use smaller flavors", "减少该中心的服务器，或使用更小的规格"),
     )
 
 
@@ -113,10 +113,10 @@ def _hosts(needs: Needs, facts: Facts) -> Iterator[Remark]:
         there = ", ".join(zones) or "-"
         yield failed(
             Text(
-                f"there is no availability zone {zone} with a compute host; there are {there}",
-                f"没有可用区 {zone}；现有 {there}",
+                f"there is no availability zone {zone} with a usable compute host; zones that have one: {there}",
+                f"可用区 {zone} 不存在或其中没有可用的计算节点；有可用计算节点的可用区：{there}",
             ),
-            Text("a zone that servers can be made in", "可创建服务器的可用区"),
+            Text("an availability zone in which servers can be created", "可创建服务器的可用区"),
             fix=Text(f"{needs.key}.availability_zone: {zones[0]}", f"{needs.key}.availability_zone: {zones[0]}")
             if zones
             else Text("", ""),
@@ -125,7 +125,7 @@ def _hosts(needs: Needs, facts: Facts) -> Iterator[Remark]:
     there_are = sum(1 for host in hosts if host.up and zone in {None, host.zone})
     if needs.servers:
         yield _apart(max(needs.servers, key=lambda one: one.count), there_are)
-    if needs.volumes_gb and VOLUMES in known(facts.services):  # that there is none is told of the services
+    if needs.volumes_gb and VOLUMES in known(facts.services):  # check P02 reports a missing Cinder
         yield from _volumes(needs, facts)
 
 
@@ -133,28 +133,28 @@ def _apart(largest: Servers, hosts: int) -> Remark:
     if hosts >= largest.count:
         return passed(Text(f"{hosts} compute hosts", f"{hosts} 个计算节点"))
     return failed(
-        Text(f"{hosts} compute host(s) take new servers", f"有 {hosts} 个计算节点可创建服务器"),
+        Text(f"{hosts} compute host(s) accept new servers", f"有 {hosts} 个计算节点可创建服务器"),
         Text(
-            f"{largest.count}: the servers of {largest.name} never share a host",
+            f"{largest.count} compute hosts: the servers of {largest.name} must not share one",
             f"{largest.count} 个：{largest.name} 的服务器不得位于同一节点",
         ),
-        Text("more compute hosts, or start those that are down", "请增加计算节点，或恢复停用的节点"),
-        Text(f"fewer servers for {largest.name} there", f"减少 {largest.name} 在该中心的服务器"),
+        Text("add compute hosts, or start those that are down", "请增加计算节点，或恢复停用的节点"),
+        Text(f"place fewer servers of {largest.name} at this site", f"减少 {largest.name} 在该中心的服务器"),
     )
 
 
 def _volumes(needs: Needs, facts: Facts) -> Iterator[Remark]:
     pools, wanted = known(facts.pools), sum(one.count * one.volume_gb for one in needs.unbegun)
     if not pools:
-        there = Text("Cinder has no volume back end", "Cinder 没有存储后端")
-        needed = Text("one for data volumes", "用于数据卷的存储后端")
-        yield failed(there, needed, Text("a running cinder-volume", "请启用 cinder-volume"), WITHOUT_VOLUMES)
+        there = Text("Cinder has no storage backend", "Cinder 没有存储后端")
+        needed = Text("a storage backend for data volumes", "用于数据卷的存储后端")
+        yield failed(there, needed, Text("start cinder-volume", "请启用 cinder-volume"), WITHOUT_VOLUMES)
         return
     told = [pool.free_gb for pool in pools if pool.free_gb is not None]
     if len(told) == len(pools) and sum(told) < wanted:
         there = Text(f"{sum(told):.0f} GiB are free in Cinder", f"Cinder 剩余 {sum(told):.0f} GiB")
         needed = Text(f"{wanted} GiB for data volumes", f"数据卷共需 {wanted} GiB")
-        yield failed(there, needed, Text("more block storage", "请扩充块存储"), WITHOUT_VOLUMES)
+        yield failed(there, needed, Text("add block storage", "请扩充块存储"), WITHOUT_VOLUMES)
 
 
 ROOM_CHECKS = (
@@ -162,8 +162,8 @@ ROOM_CHECKS = (
         "P06",
         Text("quotas and capacity", "配额与容量"),
         Text(
-            "Free virtual CPUs, memory and disk on the compute hosts for all servers; room in the administrator's"
-            " Neutron quota; a tenant network for each department and zone.",
+            "Free virtual CPUs, memory and disk on the compute hosts for all servers; enough Neutron quota in the"
+            " admin project; a tenant network for each department and zone.",
             "计算节点有足够的虚拟 CPU、内存与磁盘；管理员项目的 Neutron 配额有余量；"
             "每个部门与网络区各有一个租户网络可用。",
         ),
@@ -176,7 +176,7 @@ ROOM_CHECKS = (
         "P07",
         Text("compute hosts, volumes", "计算节点与存储"),
         Text(
-            "As many compute hosts as the largest set of equal servers; a volume back end where servers have volumes.",
+            "A compute host for each server of the largest server set; a storage backend if servers have volumes.",
             "计算节点数不少于最大一组同类服务器的台数；有数据卷时需要存储后端。",
         ),
         _hosts,

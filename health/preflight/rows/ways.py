@@ -1,4 +1,4 @@
-"""Checks of what the operator has: a way to the servers, the packages for them."""
+"""Preflight checks on the operator's side: SSH access to the servers, the package bundle, and the trial."""
 
 from __future__ import annotations
 
@@ -12,22 +12,23 @@ from health.preflight.needs import Needs
 from health.verdicts import Verdict
 
 UNTRIED = OutsideFailed(
-    Text("not tried: what fails above would stop it", "未试建：上述问题会使其失败"),
-    fix=Text("mend that first", "请先解决上述问题"),
+    Text("the trial was skipped because checks above failed", "未试建：上述问题会使其失败"),
+    code="trial-skipped",
+    fix=Text("fix those problems first", "请先解决上述问题"),
 )
 
 
 def _ways(needs: Needs, facts: Facts) -> Iterator[Remark]:
     way, key = facts.origin, f"{needs.key}.access"
     if isinstance(facts.trial, Trial):
-        yield passed(Text("the trial was entered", "试建的服务器已登录"))
+        yield passed(Text("the SSH login to the trial server succeeded", "已登录试建的服务器"))
         return
     if isinstance(way, GovcloudError):
-        yield failed(way.what, Text("a way to its servers for SSH", "以 SSH 登录其服务器的通路"), fix=way.fix)
+        yield failed(way.what, Text("SSH access to the site's servers", "以 SSH 登录其服务器的通路"), fix=way.fix)
         return
     needed = Text(
-        f"to come from {way.allowed}: servers accept SSH from there alone",
-        f"来自 {way.allowed}：服务器仅接受该网段的 SSH",
+        f"a source address in {way.allowed}: servers accept SSH only from there",
+        f"源地址位于 {way.allowed}：服务器仅接受该网段的 SSH",
     )
     if way.inside:
         yield passed(Text(f"from {way.address}", f"来自 {way.address}"))
@@ -35,7 +36,11 @@ def _ways(needs: Needs, facts: Facts) -> Iterator[Remark]:
         own = f"{key}: {{management: {way.address}/32}}"
         yield failed(way.reason, needed, fix=Text(f"{own}, or its whole network", f"{own}，或其所在网段"))
     elif needs.declared.access.jump or needs.declared.access.floating:
-        yield unknown(way.reason, needed, Text("is that so? `--try` finds out", "是否如此？`--try` 可验证"))
+        yield unknown(
+            way.reason,
+            needed,
+            Text("confirm the source address, or test it with `--try`", "请确认源地址，或用 `--try` 验证"),
+        )
     else:
         yield _unrouted(needs, way.reason)
 
@@ -44,7 +49,7 @@ def _unrouted(needs: Needs, reason: Text) -> Remark:
     blocks, ways = ", ".join(str(block) for block in needs.blocks), f"{needs.key}.access: {{jump: [USER@HOST]}}"
     return failed(
         reason,
-        Text("a way to its servers for SSH", "以 SSH 登录其服务器的通路"),
+        Text("SSH access to the site's servers", "以 SSH 登录其服务器的通路"),
         Text(f"routes to {blocks}", f"到 {blocks} 的路由"),
         Text(f"{ways}, or {{floating: true}}", f"{ways} 或 {{floating: true}}"),
     )
@@ -65,12 +70,15 @@ def _trial(needs: Needs, facts: Facts) -> Iterator[Remark]:
 def _bundle(needs: Needs, facts: Facts) -> Iterator[Remark]:
     if not facts.bundle:
         yield failed(
-            Text("the packages for the hosts are not on this machine", "本机没有主机所需的软件包"),
+            Text("the package bundle for the hosts is not on this machine", "本机没有主机所需的软件包"),
             Text(
-                f"a bundle for the hosts of {needs.cloud.name}, which have no way to the internet",
+                f"a bundle for the hosts of {needs.cloud.name}, which have no internet access",
                 f"{needs.cloud.name} 的软件包目录：其主机不能访问互联网",
             ),
-            fix=Text("govcloud bundle TOPOLOGY, on a connected machine", "请在联网机器上执行 govcloud bundle TOPOLOGY"),
+            fix=Text(
+                "run govcloud bundle TOPOLOGY on a machine with internet access",
+                "请在联网机器上执行 govcloud bundle TOPOLOGY",
+            ),
         )
 
 
@@ -78,7 +86,7 @@ TRIAL_CHECK = Check(
     "P11",
     Text("trial", "试建"),
     Text(
-        "With `--try`: one small server is built, entered by SSH and taken away.",
+        "With `--try`: one small server is created, logged in to over SSH, and deleted.",
         "使用 `--try` 时：新建一台小型服务器，以 SSH 登录后清除。",
     ),
     _trial,
@@ -87,9 +95,9 @@ TRIAL_CHECK = Check(
 WAY_CHECKS = (
     Check(
         "P09",
-        Text("way in", "登录通路"),
+        Text("SSH access", "SSH 访问"),
         Text(
-            "Routes from the operators' network to the subnets of departments, or SSH hosts to pass.",
+            "Routes from the operators' network to the department subnets, or SSH jump hosts.",
             "从运维网到各部门子网的路由，或可经过的 SSH 跳板机。",
         ),
         _ways,
@@ -98,7 +106,10 @@ WAY_CHECKS = (
     Check(
         "P10",
         Text("packages", "软件包"),
-        Text("Nothing of the site: `govcloud bundle` gathers them.", "无需中心提供：由 `govcloud bundle` 收集。"),
+        Text(
+            "Nothing from the site: `govcloud bundle` downloads the packages.",
+            "无需中心提供：由 `govcloud bundle` 收集。",
+        ),
         _bundle,
         applies=lambda needs: any(service.placement.get(needs.site) for service in needs.cloud.services.values()),
     ),
