@@ -1,4 +1,4 @@
-"""An inventory in the words of Ansible's script protocol, in which no value can be taken for a template."""
+"""Renders an inventory in Ansible's JSON formats, with all strings marked unsafe so that none is templated."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from inventories.dialling import Way
 
 USER = "debian"
 UNSAFE = "__ansible_unsafe"
-"""The one mark that ansible-core's inventory decoder honours; unmarked strings of host variables become templates."""
+"""The only marker that ansible-core's inventory decoder honors; it treats unmarked strings as templates."""
 
 
 @dataclass(frozen=True)
 class Door:
-    """How a host is entered: the private key and the known host keys, as files; `server` is Nova's id once built.
+    """The SSH connection settings of one host: private key file, known_hosts file, user and route.
 
-    `way` is None where it is entered at its planned address, straight.
+    `server` is the Nova server id, once it exists. `route` is None if the host is reached directly at its fixed IP.
     """
 
     key: Path
@@ -29,18 +29,18 @@ class Door:
     user: str = USER
     way: Way | None = None
     renewed_key: Path | None = None
-    """opens configured hosts after `secrets renew ssh-key`; `key` still opens new servers"""
+    """The key for configured hosts after `secrets renew ssh-key`; new servers still accept only `key`."""
 
 
 def document(inventory: Inventory, doors: Mapping[str, Door]) -> dict[str, Any]:
-    """Return what `--list` answers: groups, and the variables of every host below `_meta`."""
+    """Return the output of an inventory script's `--list`: the groups, and all host variables under `_meta`."""
     variables = {name: host_document(inventory, doors, name) for name in inventory.variables}
     groups = {name: {"hosts": list(hosts)} for name, hosts in inventory.groups.items()}
     return {"_meta": {"hostvars": variables}, "all": {"children": ["ungrouped", *groups]}, **groups}
 
 
 def playbook_document(inventory: Inventory, doors: Mapping[str, Door]) -> dict[str, Any]:
-    """Return the same as a file for `ansible-playbook -i`, which asks no program."""
+    """Return the inventory as a static document for `ansible-playbook -i`, so that no script has to run."""
     hosts = {name: host_document(inventory, doors, name) for name in inventory.variables}
     groups: dict[str, Any] = {
         name: {"hosts": {host: {} for host in members}} for name, members in inventory.groups.items()
@@ -49,13 +49,13 @@ def playbook_document(inventory: Inventory, doors: Mapping[str, Door]) -> dict[s
 
 
 def host_document(inventory: Inventory, doors: Mapping[str, Door], host: str) -> dict[str, Any]:
-    """Return what `--host` answers."""
+    """Return the output of an inventory script's `--host`: the variables of one host."""
     found: dict[str, Any] = unsafe({**connection(inventory, doors[host], host), **inventory.variables[host]})
     return found
 
 
 def connection(inventory: Inventory, door: Door, host: str) -> dict[str, str]:
-    """Return the variables of a host's SSH connection; a host whose key is not known is not talked to."""
+    """Return a host's Ansible SSH variables; they refuse a connection if the host key is unknown."""
     address = str(inventory.variables[host]["govcloud_address"])
     server = {} if door.server is None else {"govcloud_server": door.server}
     return {
@@ -68,7 +68,7 @@ def connection(inventory: Inventory, door: Door, host: str) -> dict[str, str]:
 
 
 def ssh_options(door: Door, address: str) -> list[str]:
-    """Return the options that every SSH connection of ours to the host at a planned address carries."""
+    """Return the ssh options for every connection to the host with this fixed IP address."""
     settings = [
         f'UserKnownHostsFile="{door.known_hosts}"',
         "GlobalKnownHostsFile=/dev/null",
@@ -84,7 +84,7 @@ def ssh_options(door: Door, address: str) -> list[str]:
 
 
 def unsafe(value: Any) -> Any:
-    """Return the value with every string in it marked: Ansible hands it on and never evaluates it."""
+    """Return the value with every string marked unsafe, so that Ansible never evaluates it as a template."""
     if isinstance(value, str):
         return {UNSAFE: value}
     if isinstance(value, Mapping):

@@ -1,4 +1,4 @@
-"""The private certificate authority of a cloud and the certificates it gives to hosts."""
+"""The private CA of a cloud, and the host certificates that it issues."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 CA_DAYS = 3650
 HOST_DAYS = 180
 RENEW_DAYS = 60
-"""A host certificate with fewer days left is issued anew."""
+"""A host certificate with fewer days left is reissued."""
 NO_ETCD = "no-etcd.invalid"
-"""A name in the certificates of hosts that are no clients of etcd."""
+"""A marker name in the certificates of hosts that must not access etcd."""
 _EARLIER = timedelta(days=1)
 
 
@@ -35,9 +35,9 @@ class Pair:
 
 
 def new_authority(cloud: str, now: datetime) -> Pair:
-    """Return a self-signed authority of the cloud."""
+    """Create a self-signed CA for the cloud."""
     key = ec.generate_private_key(ec.SECP256R1())
-    # Two authorities are trusted during a renewal, and some TLS libraries tell them apart by name only.
+    # Two CAs are trusted during a rotation, and some TLS libraries distinguish them only by name.
     name = _name(f"{cloud[:40]} internal CA {token_hex(4)}")
     usage = x509.KeyUsage(
         digital_signature=True, key_cert_sign=True, crl_sign=True, content_commitment=False, key_encipherment=False,
@@ -54,7 +54,7 @@ def new_authority(cloud: str, now: datetime) -> Pair:
 
 
 def new_certificate(authority: Pair, holder: str, names: Iterable[str], now: datetime, days: int = HOST_DAYS) -> Pair:
-    """Return a certificate for client and server use; `names` are host names and addresses."""
+    """Issue a certificate for client and server authentication; `names` are its host names and IP addresses."""
     signer, issuer = _signer(authority), x509.load_pem_x509_certificate(authority.certificate.encode())
     key = ec.generate_private_key(ec.SECP256R1())
     uses = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
@@ -70,10 +70,10 @@ def new_certificate(authority: Pair, holder: str, names: Iterable[str], now: dat
 
 
 def etcd_anchor(authority: Pair) -> str:
-    """Return the authority as etcd trusts it: with a name constraint that refuses certificates with NO_ETCD.
+    """Return the CA certificate for etcd to trust, with a name constraint that rejects certificates with NO_ETCD.
 
-    etcd's own means, accounts by certificate and allowed host names, break the JSON gateway that Patroni uses.
-    The result is the same each time, as etcd restarts when it changes.
+    etcd's own access controls (certificate-based users, allowed host names) break the JSON gateway that Patroni uses.
+    The result is deterministic, because etcd is restarted whenever it changes.
     """
     own, signer = x509.load_pem_x509_certificate(authority.certificate.encode()), _signer(authority)
     made = _builder(own.subject, own.subject, signer.public_key(), own.not_valid_before_utc + _EARLIER, CA_DAYS, 1)
@@ -89,14 +89,14 @@ def days_left(certificate: str, now: datetime) -> float:
 
 
 def names_in(certificate: str) -> tuple[str, ...]:
-    """Return the names and addresses that a PEM certificate is for."""
+    """Return the subject alternative names (host names and IP addresses) of a PEM certificate."""
     found = x509.load_pem_x509_certificate(certificate.encode())
     names = found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     return tuple(str(name.value) for name in names)
 
 
 def is_below(certificate: str, authority: str) -> bool:
-    """Return whether an authority signed a certificate, both PEM."""
+    """Return whether a CA signed a certificate; both are PEM."""
     found = x509.load_pem_x509_certificate(certificate.encode())
     try:
         found.verify_directly_issued_by(x509.load_pem_x509_certificate(authority.encode()))
@@ -108,14 +108,14 @@ def is_below(certificate: str, authority: str) -> bool:
 def _signer(authority: Pair) -> ec.EllipticCurvePrivateKey:
     signer = serialization.load_pem_private_key(authority.key.encode(), None)
     if not isinstance(signer, ec.EllipticCurvePrivateKey):
-        raise TypeError("the authority's key is not of the kind it is made with")
+        raise TypeError("the CA's private key is not an elliptic-curve key")
     return signer
 
 
 def _builder(
     subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, now: datetime, days: int, serial: int = 0
 ) -> x509.CertificateBuilder:
-    # Valid from a day before: a host whose clock is a little behind must not refuse it.
+    # Backdate by one day, so that a host whose clock is slightly behind accepts the certificate.
     return (
         x509.CertificateBuilder()
         .subject_name(subject)

@@ -1,4 +1,4 @@
-"""The clusters of a database: one over the active sites, one at each DR site, and the stores that decide for them."""
+"""Maps database hosts to Patroni clusters (one across the active sites, one per DR site) and their etcd members."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from topology.model import SiteRole
 
 
 def scope(register: Register, host: Host) -> str:
-    """Return the cluster a host belongs to: the service's, or that of its DR site."""
+    """Return a host's Patroni scope: the service name at an active site, or the standby cluster's at a DR site."""
     return host.service if register.role(host) is SiteRole.ACTIVE else standby_scope(host.service, host.site)
 
 
@@ -20,22 +20,22 @@ def standby_scope(service: str, site: str) -> str:
 
 
 def store(register: Register, host: Host) -> tuple[Host, ...]:
-    """Return the members of the consensus store that decides for a host's cluster."""
+    """Return the members of the etcd cluster that a host's Patroni cluster uses."""
     if register.role(host) is SiteRole.DR:
         return tuple(odd(register.of(host.service, host.site)))
     return register.of(used(register.cloud, host.service, "etcd"))
 
 
 def is_etcd_client(register: Register, host: Host) -> bool:
-    """Tell whether a host may speak to etcd: the settings module of its kind says `ETCD_CLIENT = True`."""
+    """Return whether a host may access etcd, which its kind's settings module declares with `ETCD_CLIENT = True`."""
     return bool(getattr(module_of("inventories.settings", register.service(host).kind), "ETCD_CLIENT", False))
 
 
 def odd(hosts: Sequence[Host]) -> Sequence[Host]:
-    """Return the hosts that hold a store of their own: an even number of voices decides no better than one less."""
+    """Drop the last host if their number is even: an even etcd cluster tolerates no more failures than one fewer."""
     return hosts if len(hosts) % 2 else hosts[:-1]
 
 
 def sql(name: str) -> str:
-    """Return a name that SQL takes without quotes."""
+    """Return the name with hyphens replaced by underscores, so that SQL accepts it without quotes."""
     return name.replace("-", "_")

@@ -1,4 +1,4 @@
-"""Reads host keys from the consoles of servers, as they show them when they first boot."""
+"""Collects SSH host keys from the Nova console logs, where servers print them on first boot."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from inventories.hostkeys import HostKeys, parse_console
 CALL_SECONDS = 20.0
 PAUSE_SECONDS = 3.0
 DEAD_ROUNDS = 3
-"""A site that did not answer so many times is given up."""
+"""Give up on a site after this many consecutive failed requests."""
 QUIET_SECONDS = 300.0
-"""A server whose console shows nothing new for so long does not boot; at a slow site, as long as the first one took."""
+"""Give up on a server whose console is idle this long; extended to the longest boot time seen at its site."""
 MOST_SECONDS = 3600.0
 ABOUT_SERVER = frozenset({404, 409})
-"""What Nova answers where one server has no console, or none yet; the site is well."""
+"""Nova statuses meaning that one server's console is missing or not ready, rather than that the site failed."""
 
 
 @dataclass(frozen=True)
 class Shown:
-    """A server whose console is to be read; one whose keys are `known` already is looked at once."""
+    """A server whose console log is to be read. If its keys are already `known`, the log is read only once."""
 
     host: str
     address: str
@@ -37,27 +37,29 @@ class Shown:
 
 
 ReadConsole = Callable[[str], str]
-"""Returns a server's console text by its id; raises what openstacksdk raises."""
+"""Returns a server's console log by server id; raises openstacksdk's exceptions."""
 Connect = Callable[[str], ReadConsole]
-"""Opens a site by its entry in clouds.yaml."""
+"""Connects to a site by the name of its clouds.yaml entry and returns a console reader."""
 
 
 @dataclass(frozen=True)
 class Collected:
+    """The host keys that were read from consoles, and the problems that were found."""
+
     keys: tuple[HostKeys, ...]
     failures: Mapping[str, GovcloudError]
-    """by host"""
+    """Why a host's keys could not be read, by host name."""
     stops: Mapping[str, Stop]
-    """By host: what its console says of a server that cannot be entered though it has shown its keys."""
+    """The boot problems of servers that printed their keys but cannot accept a login, by host name."""
 
 
 def collect(
     wanted: Mapping[str, Sequence[Shown]], limits: Mapping[str, float], stop: Event, connect: Connect | None = None
 ) -> Collected:
-    """Return the keys that servers show; `wanted` is by site's entry in clouds.yaml.
+    """Read the host keys of servers from their consoles; `wanted` is keyed by each site's clouds.yaml entry.
 
-    `limits` are the seconds a boot may take at a site; without one, a server has time while its console goes on.
-    Sites are asked at once, so that a dead one holds nobody up.
+    `limits` has each site's boot timeout in seconds; without one, a server is awaited while its console log grows.
+    Sites are polled in parallel, so that an unreachable site does not delay the others.
     """
     if not wanted:
         return Collected((), {}, {})
@@ -74,7 +76,7 @@ def collect(
 
 @dataclass
 class _Console:
-    """What is known of one console: its last text, since when, and why it cannot be read."""
+    """The polling state of one console: its latest text, when that last changed, and the last read error."""
 
     server: Shown
     since: float
@@ -82,8 +84,8 @@ class _Console:
     trouble: GovcloudError | None = None
 
     def look(self, read: ReadConsole) -> tuple[str, ...]:
-        """Return the keys it shows now. Raises what openstacksdk raises, but for what is about this server alone."""
-        from openstack.exceptions import HttpException  # noqa: PLC0415 - openstacksdk, only where a site is asked
+        """Read the console and return the host keys in it. Raises openstacksdk errors that concern the whole site."""
+        from openstack.exceptions import HttpException  # noqa: PLC0415 - load openstacksdk only when it is needed
 
         try:
             text = read(self.server.server)
@@ -99,7 +101,7 @@ class _Console:
 
 
 class _Site:
-    """Reads the consoles of one site until all have shown their keys or have had their time."""
+    """Polls the consoles of one site until every server has printed its host keys or timed out."""
 
     def __init__(self, entry: str, shown: Iterable[Shown], limit: float | None) -> None:
         self._entry, self._limit, self._began = entry, limit, time.monotonic()
@@ -127,7 +129,7 @@ class _Site:
         return Collected(tuple(self._found), self._failures, self._stops)
 
     def _look(self, read: ReadConsole) -> None:
-        """Look at every console once, up to the first where nobody answers: the next round begins behind that one."""
+        """Read every console once. An error ends the round, and the next round starts with the following console."""
         for console in tuple(self._waiting):
             self._waiting.remove(console)
             self._waiting.append(console)
@@ -143,7 +145,7 @@ class _Site:
                 self._waiting.remove(console)
 
     def _give_up(self) -> None:
-        """Give up the servers that have had their time."""
+        """Record a failure for each server that has timed out."""
         now = time.monotonic()
         whole = MOST_SECONDS if self._limit is None else self._limit
         for console in tuple(self._waiting):
@@ -157,18 +159,19 @@ class _Site:
 
 
 def _blamed(reason: GovcloudError | None, console: _Console) -> GovcloudError:
-    """Return why a server's keys are not known; what is wrong with its site is told of each of its hosts."""
+    """Return the error that explains a server's missing host keys; a site-wide error is repeated for each host."""
     if reason is None:
         return _silent(console)
-    return type(reason)(reason.what, where=console.server.host, fix=reason.fix)
+    return type(reason)(reason.what, code=reason.code, where=console.server.host, fix=reason.fix)
 
 
 def _refused(server: Shown, error: Exception) -> GovcloudError:
     reason = str(error).partition("\n")[0]
     return OutsideFailed(
-        Text(f"its console cannot be read: {reason}", f"无法读取其控制台：{reason}"),
+        Text(f"the server's console log cannot be read: {reason}", f"无法读取服务器控制台：{reason}"),
+        code="console-unreadable",
         fix=Text(
-            f"is it on? openstack server show {server.server}; then run the same command again",
+            f"check with openstack server show {server.server} that it is running, then run the command again",
             f"请用 openstack server show {server.server} 确认其已开机，然后重新执行",
         ),
     )
@@ -191,12 +194,13 @@ def _silent(console: _Console) -> GovcloudError:
     stop = stopped(console.text)
     return OutsideFailed(
         Text(
-            f"server {server} has not shown its host keys on its console: {stop.what.en}",
+            f"server {server} did not print its SSH host keys on the console: {stop.what.en}",
             f"服务器 {server} 未在控制台输出主机密钥：{stop.what.zh}",
         ),
+        code="host-keys-not-printed",
         where=console.server.host,
         fix=Text(
-            f"{stop.fix.en}; openstack console log show {server} has its words",
+            f"{stop.fix.en}; for details, see openstack console log show {server}",
             f"{stop.fix.zh}；详见 openstack console log show {server}",
         ),
     )

@@ -1,4 +1,4 @@
-"""What hosts prove themselves with: certificates and passwords of a cloud, renewed only where they must be."""
+"""The certificates and passwords of a cloud's hosts; existing ones are kept unless they need replacing."""
 
 from __future__ import annotations
 
@@ -31,28 +31,30 @@ from stacks.passwords import password
 from topology.kinds.object_store import store_of
 
 ACCOUNTS = ("superuser", "replication", "rewind")
-"""Accounts of every database service; the owners of databases come on top."""
+"""The accounts that every database service has, in addition to the owners of its databases."""
 OPERATOR = "restapi"
-"""What changes a cluster by Patroni's REST interface, together with an operator's certificate: one for the cloud."""
+"""The cloud-wide account for Patroni's REST API; changing a cluster also requires an operator certificate."""
 BACKUPS = "backups"
-"""The passphrase that seals backups: whoever restores one years later needs it as it was."""
+"""The name of the backup encryption passphrase. It is never rotated, so that old backups stay restorable."""
 SITE_SPREAD_DAYS, HOST_SPREAD_DAYS = 10, 7
 
 
 class Stage(StrEnum):
+    """The stages of a secret rotation, in order."""
+
     ANNOUNCE = "announce"
-    """hosts use the old secrets and accept the new ones too"""
+    """Hosts use the old secrets and also accept the new ones."""
     SWITCH = "switch"
-    """they use the new ones and still accept the old ones"""
+    """Hosts use the new secrets and still accept the old ones."""
     RETIRE = "retire"
-    """the old ones are refused"""
+    """Hosts refuse the old secrets."""
 
 
 @dataclass(frozen=True)
 class Renewal:
-    """A renewal under way, with the secrets that are accepted besides those in use.
+    """A secret rotation in progress: its stage, and the secrets that hosts accept in addition to those in use.
 
-    `ssh_key` is None where it is not renewed. `end_sessions` is the ISO time before which database sessions must end.
+    `ssh_key` is None if it is not being rotated. Database sessions opened before `end_sessions` (ISO time) are ended.
     """
 
     stage: Stage
@@ -64,10 +66,10 @@ class Renewal:
 
 @dataclass(frozen=True)
 class Credentials:
-    """`hosts` are certificates by host, `passwords` by account: `superuser`, or `archive.superuser` for one database.
+    """The secrets of a cloud: CA, host certificates by host name, passwords by account, and SSH key.
 
-    The database that a cloud began with has the plain names. `ssh_key` is empty while hosts are entered with the keys
-    that Nova made.
+    The first database service uses plain account names (`superuser`); later ones are prefixed (`archive.superuser`).
+    `ssh_key` is empty as long as hosts are accessed with the key pairs that Nova generated.
     """
 
     authority: Pair
@@ -83,7 +85,7 @@ class Credentials:
 
     @property
     def trusted(self) -> str:
-        """The certificates of all authorities, PEM."""
+        """The PEM certificates of all trusted CAs."""
         return "".join(pair.certificate for pair in self.authorities)
 
     @property
@@ -92,13 +94,13 @@ class Credentials:
 
     @property
     def ssh_keys(self) -> tuple[str, ...]:
-        """The keys that open hosts; an empty one stands for Nova's."""
+        """The SSH private keys that hosts accept; an empty string stands for Nova's key pairs."""
         other = self.renewal.ssh_key if self.renewal else None
         return (self.ssh_key,) if other is None else (self.ssh_key, other)
 
 
 def renewed(register: Register, before: Credentials | None, now: datetime) -> Credentials:
-    """Return the credentials that hosts need now: the old ones, except where missing, near their end or outdated."""
+    """Return the current secrets: keep the existing ones, and replace those that are missing, expiring or outdated."""
     old = before or Credentials(new_authority(register.cloud.name, now), {}, {})
     hosts = {
         host.name: _kept(old.hosts.get(host.name), old.authority, names_of(register, host), now)
@@ -109,14 +111,14 @@ def renewed(register: Register, before: Credentials | None, now: datetime) -> Cr
 
 
 def issue(register: Register, authority: Pair, host: Host, now: datetime) -> Pair:
-    """Return a new certificate. Those of different sites end days apart, so a missed renewal stops one site first."""
+    """Issue a host certificate. Expiry is staggered by site, so that a missed renewal affects one site first."""
     earlier = list(register.cloud.sites).index(host.site) * SITE_SPREAD_DAYS
     earlier += crc32(host.name.encode()) % HOST_SPREAD_DAYS
     return new_certificate(authority, host.name, names_of(register, host), now, HOST_DAYS - earlier)
 
 
 def names_of(register: Register, host: Host) -> tuple[str, ...]:
-    """Return what a host's certificate is for: itself, and the service's name where users come by that name."""
+    """Return the names in a host's certificate: its own and, for an application, the service's DNS name."""
     entrance = (f"{host.service}.{domain(register.cloud)}",) if register.service(host).kind == "app" else ()
     barred = () if is_etcd_client(register, host) else (NO_ETCD,)
     return (host.name, "localhost", host.address, "127.0.0.1", *entrance, *barred)
@@ -130,13 +132,13 @@ def _accounts(register: Register, before: Credentials | None) -> Iterator[str]:
         yield from (secret_name(store, account) for account in buckets(register.cloud, store))
     databases = tuple(register.cloud.of_kind("postgresql"))
     for database in databases[1:] if before is None else databases:
-        # a cluster keeps the passwords that it was made with: one that had certificates had them as well
+        # An existing cluster keeps its original passwords; a cluster exists if its hosts already have certificates.
         if before is None or not any(host.name in before.hosts for host in register.of(database)):
             yield from (f"{database}.{account}" for account in ACCOUNTS)
 
 
 def _of_database(register: Register, credentials: Credentials, database: str) -> dict[str, str]:
-    """Return the passwords that the servers of a database are told."""
+    """Return the passwords that the servers of a database service receive."""
     known = credentials.passwords
     own = {account: known.get(f"{database}.{account}") or known[account] for account in ACCOUNTS}
     owners = map(sql, users(register.cloud, database, "app"))
@@ -144,13 +146,13 @@ def _of_database(register: Register, credentials: Credentials, database: str) ->
 
 
 def _others(register: Register, credentials: Credentials, app: str) -> dict[str, str]:
-    """Return what an application tries as well during a renewal."""
+    """Return the fallback passwords that an application also tries during a rotation."""
     store, others = store_of(register.cloud, app) or "", credentials.other_passwords
     return {"database": others.get(sql(app), ""), "scans": others.get(secret_name(store, account_of(app)), "")}
 
 
 def extra_variables(register: Register, credentials: Credentials) -> dict[str, Any]:
-    """Return the variables that carry secrets, every string marked so that Ansible evaluates none."""
+    """Return the Ansible variables that contain secrets, with every string marked unsafe to prevent templating."""
     cloud = register.cloud
     found: dict[str, Any] = unsafe(
         {
@@ -176,18 +178,18 @@ def extra_variables(register: Register, credentials: Credentials) -> dict[str, A
 
 
 def secret_texts(credentials: Credentials) -> tuple[str, ...]:
-    """Return every text that must appear nowhere: passwords, and the body of each private key."""
+    """Return the strings that must never appear in output: all passwords, and the secret lines of each private key."""
     keys = (line for pair in (*credentials.authorities, *credentials.hosts.values()) for line in key_body(pair.key))
     return (*credentials.passwords.values(), *credentials.other_passwords.values(), *keys)
 
 
 def key_body(key: str) -> Iterable[str]:
-    """Return the lines of a PEM key that hold what is private in it; the third is the public half."""
+    """Return the two lines of a PEM key that contain the private part; the third line is the public key."""
     return [line for line in key.splitlines() if line and not line.startswith("-----")][:2]
 
 
 def _kept(pair: Pair | None, authority: Pair, names: tuple[str, ...], now: datetime) -> Pair | None:
-    """Return a certificate that still serves, None for one that does not."""
+    """Return the certificate if it is still valid for these names and CA and not due for renewal, otherwise None."""
     if pair is None or set(names_in(pair.certificate)) != set(names):
         return None
     timely = RENEW_DAYS <= days_left(pair.certificate, now) <= HOST_DAYS + 1
@@ -195,5 +197,5 @@ def _kept(pair: Pair | None, authority: Pair, names: tuple[str, ...], now: datet
 
 
 def _passwords(wanted: Iterable[str], known: Mapping[str, str]) -> dict[str, str]:
-    """Return a password for each account; one that is no longer wanted is kept, it may be wanted again."""
+    """Return a password for each account. Passwords of removed accounts are kept in case the accounts return."""
     return {**known, **{name: known.get(name) or password() for name in wanted}}

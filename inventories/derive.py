@@ -1,4 +1,4 @@
-"""Derives the inventory of a cloud: the variables of every host and the groups it is in."""
+"""Derives the Ansible inventory from the topology: each host's variables and groups."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from topology.derived.service_kind import module_of
 
 
 class Settings(Protocol):
-    """What the module of a kind offers: the variables of its hosts, and the roles that these are for."""
+    """The interface of a service kind's settings module: its hosts' variables, and the Ansible roles that use them."""
 
     ROLES: tuple[str, ...]
 
@@ -22,7 +22,7 @@ class Settings(Protocol):
 
 @dataclass(frozen=True)
 class Inventory:
-    """`variables` by host, `groups` with their hosts; both in the order of the file."""
+    """An Ansible inventory: the variables of each host and the hosts of each group, in topology order."""
 
     hosts: tuple[Host, ...]
     variables: Mapping[str, Mapping[str, Any]]
@@ -30,9 +30,9 @@ class Inventory:
 
 
 def derive(register: Register, bundle: Path | None = None, volumes: Mapping[str, str] | None = None) -> Inventory:
-    """Return the inventory; `volumes` are the ids of those that are built, by host. Pure.
+    """Derive the inventory without any I/O; `volumes` has the ids of the existing data volumes, by host.
 
-    Raises InputInvalid where the topology leaves open who stands on what, or asks for what no cluster can keep.
+    Raises InputInvalid if a service dependency is ambiguous, or a cluster cannot meet what the topology requires.
     """
     register = replace(register, bundle=bundle)
     built = volumes or {}
@@ -45,7 +45,7 @@ def derive(register: Register, bundle: Path | None = None, volumes: Mapping[str,
 
 
 def settings_of(kind: str) -> Settings:
-    """Return the module of a kind."""
+    """Return the settings module of a service kind."""
     found: Settings = module_of("inventories.settings", kind)
     return found
 

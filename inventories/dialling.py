@@ -1,4 +1,4 @@
-"""Where each connection to a host goes: straight to its address, to its floating one, or through a jump host."""
+"""Routes connections to hosts: directly to the fixed IP, to a floating IP, or through an SSH port forward."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from inventories.owned import END
 
 HERE = "127.0.0.1"
 LOOK_SECONDS = 2.0
-"""How long a connection to a jump host counts as alive, or as refused, before it is looked at again."""
+"""How long the result of checking a jump host connection is cached."""
 TRIES = 3
-"""A port that was free may be taken before ssh listens at it."""
+"""Attempts to open a forward; another process may take the free port before ssh listens on it."""
 
 
 @dataclass(frozen=True)
 class Way:
-    """How a host is reached: at which address, and through which jump hosts."""
+    """The route to a host: the address to connect to, and the jump hosts to pass through, if any."""
 
     address: str
     jump: Jump | None = None
@@ -32,7 +32,10 @@ class Way:
 
 @dataclass(frozen=True)
 class End:
-    """Where to connect to; `forwarded` when ssh carries it on: TCP alone, and whoever answers here is only ssh."""
+    """The address and port to connect to.
+
+    If `forwarded`, this is a local SSH forward: it carries only TCP, and connecting succeeds even if the host is down.
+    """
 
     host: str
     port: int
@@ -40,23 +43,23 @@ class End:
 
 
 class Forwards:
-    """The ports of hosts behind one chain of jump hosts, brought here over one connection that ssh keeps."""
+    """The local port forwards to hosts behind one chain of jump hosts, sharing one SSH master connection."""
 
     def __init__(self, jump: Jump, made: Path) -> None:
-        """`made` lists the forwards, in this process's own folder: they are taken away when it ends."""
+        """`record` is a file in this process's directory that lists the forwards, to cancel them when it exits."""
         self.jump = jump
         self._lock, self._looked = Lock(), 0.0
         self._refusal: OutsideFailed | None = None
         self._ports: dict[tuple[str, int], int] = {}
         self._turns: dict[tuple[str, int], Lock] = {}
         self._made = made
-        # The connection may be one that the operator keeps himself.
+        # Cancel only the forwards: the master connection may be the operator's own and must stay open.
         cancel = shlex.join(("xargs", "-r", *jump.ssh("-O", "cancel")))
         with made.with_name(END).open("a", encoding="utf-8") as end:
             end.write(f"{cancel} < {shlex.quote(str(made))}\n")
 
     def port(self, address: str, port: int) -> int:
-        """Return the port of this machine that leads to a host's. Raises OutsideFailed when there is no way through."""
+        """Return the local port that forwards to a host's port. Raises OutsideFailed if the jump host is unusable."""
         with self._lock:
             self._keep()
         with self._turns.setdefault((address, port), Lock()):
@@ -65,7 +68,7 @@ class Forwards:
             return self._ports[address, port]
 
     def _keep(self) -> None:
-        """See to it that the connection stands; one that was lost took its forwards along."""
+        """Ensure that the master connection is open; if it was lost, its forwards are gone too."""
         if time.monotonic() > self._looked + LOOK_SECONDS:
             self._refusal = None
             if not self._looked or run(self.jump.ssh("-O", "check")) is not None:
@@ -88,16 +91,18 @@ class Forwards:
                     made.write(f"-L {HERE}:{here}:{target}\n")
                 return here
         raise OutsideFailed(
-            Text(f"ssh forwards no port: {said}", f"ssh 无法转发端口：{said}"), where=self.jump.hosts[-1]
+            Text(f"ssh could not forward a port: {said}", f"ssh 无法转发端口：{said}"),
+            code="port-forward-failed",
+            where=self.jump.hosts[-1],
         )
 
 
 _ways: dict[str, tuple[str, Forwards | None]] = {}
-"""By planned address: the address to connect to, and who forwards; a host that is not in it is reached as it is."""
+"""The address to connect to and the forwarder, by fixed IP. Hosts that are not listed are reached directly."""
 
 
 def follow(ways: Mapping[str, Way], folder: Path) -> None:
-    """Let every connection of this process take these ways, by planned address; `folder` is this process's own."""
+    """Use these routes (by fixed IP) for all connections of this process; `folder` is the process's own directory."""
     jumps = dict.fromkeys(way.jump for way in ways.values() if way.jump)
     chains = {jump: Forwards(jump, folder / f"forwards-{n}") for n, jump in enumerate(jumps)}
     _ways.clear()
@@ -111,9 +116,9 @@ def follow(ways: Mapping[str, Way], folder: Path) -> None:
 
 
 def end_of(address: str, port: int) -> End:
-    """Return where to connect to for a port of the host at a planned address.
+    """Return the endpoint to connect to for a port of the host with this fixed IP.
 
-    Raises OutsideFailed when its jump host lets nobody through.
+    Raises OutsideFailed if the host's jump host is unusable.
     """
     if address not in _ways:
         return End(address, port)
@@ -122,13 +127,13 @@ def end_of(address: str, port: int) -> End:
 
 
 def refusal(address: str, end: End) -> str:
-    """Return what a jump host said of the last connection to this end that came to nothing; empty for nothing."""
+    """Return the jump host's reason for the last failed connection to this endpoint; empty if it gave none."""
     forwards = _ways.get(address, ("", None))[1]
     return forwards.jump.refusal(end.port) if forwards and end.forwarded else ""
 
 
 def is_forwarded(address: str) -> bool:
-    """Return whether ssh carries connections to a host: then one that stands here does not mean that it answers."""
+    """Return whether a host is reached through an SSH forward, where connecting does not prove that it is up."""
     return address in _ways and _ways[address][1] is not None
 
 

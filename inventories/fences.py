@@ -1,4 +1,4 @@
-"""The rules by which a host shuts a lost site out; each host has them ready for the day when they are needed."""
+"""The nftables rules with which a host fences a failed site. They are installed on every host in advance."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ Networks = Mapping[str, Sequence[IPv4Network]]
 """The networks of each site."""
 MARK = "govcloud_fence_"
 FIRST = -310
-"""Before every other filter: a fence must not depend on what else a host lets in."""
+"""Runs before every other filter, so that a fence does not depend on the host's other firewall rules."""
 RULES = """\
 add table inet {table}
 delete table inet {table}
@@ -27,11 +27,11 @@ table inet {table} {{
   }}
 }}
 """
-"""SSH stays open: whoever sets a fence must be able to lift it, wherever he sits."""
+"""SSH stays open, so that an operator at any site can lift the fence again."""
 
 
 def networks_of(hosts: Register) -> dict[str, tuple[IPv4Network, ...]]:
-    """Return the networks of each site, but for edge zones whose addresses there the topology does not say."""
+    """Return the networks of each site, except edge zones whose addresses the topology does not specify."""
     cloud, addresses = hosts.cloud, hosts.addresses
     said = {site: [zone for zone in cloud.zones if addresses.given.get((zone, site), site)] for site in cloud.sites}
     return {
@@ -41,11 +41,11 @@ def networks_of(hosts: Register) -> dict[str, tuple[IPv4Network, ...]]:
 
 
 def table_of(site: str) -> str:
-    """Return the name of the table that shuts a site out."""
+    """Return the name of the nftables table that fences a site."""
     return MARK + site.replace("-", "_")
 
 
 def rules_of(site: str, networks: Networks) -> str:
-    """Return what `nft -f` takes to shut a site out; taken twice it is the same."""
+    """Return the idempotent `nft -f` script that fences a site."""
     refused = ", ".join(map(str, networks[site]))
     return RULES.format(table=table_of(site), first=FIRST, networks=f"{{ {refused} }}")

@@ -1,4 +1,4 @@
-"""A folder by which hosts are entered without this tool: addresses, keys, ssh settings, an inventory for Ansible."""
+"""Exports a directory for reaching the hosts without govcloud: addresses, keys, ssh config and inventory."""
 
 from __future__ import annotations
 
@@ -34,15 +34,16 @@ exit "$failed"
 
 
 def write_folder(opened: Opened, folder: Path) -> tuple[str, ...]:
-    """Write the folder and return the hosts that it lets into; all paths in it are relative, so that it can be moved.
+    """Write the access directory and return the hosts it covers. Its paths are relative, so it can be moved.
 
-    Raises InputInvalid where something lies there already, GateRefused while no host is built.
+    Raises InputInvalid if the path already exists, and GateRefused if no host has been deployed yet.
     """
     hosts = [host for host in opened.register.hosts if opened.doors[host.name].key.exists()]
     known = opened.home.folder / KNOWN_HOSTS
     if not hosts or not known.exists():
         raise GateRefused(
-            Text("no host of this cloud is built and known yet", "该云尚无已建成并确认过密钥的主机"),
+            Text("no host of this cloud is deployed with a known host key yet", "该云尚无已部署并确认过主机密钥的主机"),
+            code="no-accessible-hosts",
             where=opened.cloud.name,
             fix=Text("run govcloud deploy first", "请先运行 govcloud deploy"),
         )
@@ -51,9 +52,10 @@ def write_folder(opened: Opened, folder: Path) -> tuple[str, ...]:
         (folder / "keys").mkdir(mode=0o700)
     except FileExistsError as error:
         raise InputInvalid(
-            Text("there is something of this name already", "该名称已被占用"),
+            Text("the path already exists", "该路径已存在"),
+            code="access-directory-exists",
             where=str(folder),
-            fix=Text("name a new folder, or remove this one first", "请指定新的目录，或先删除原目录"),
+            fix=Text("choose a new directory, or remove this one first", "请指定新的目录，或先删除原目录"),
         ) from error
     doors = {name: _moved(door) for name, door in opened.doors.items()}
     for host in hosts:
@@ -69,14 +71,14 @@ def write_folder(opened: Opened, folder: Path) -> tuple[str, ...]:
 
 
 def _moved(door: Door) -> Door:
-    """Return how a host is entered from within the folder."""
+    """Return a host's SSH settings with paths relative to the access directory."""
     way = door.way and replace(door.way, jump=door.way.jump and Jump(door.way.jump.hosts, CONFIG))
     renewed = door.renewed_key and Path("keys") / door.renewed_key.name
     return replace(door, renewed_key=renewed, key=Path("keys") / door.key.name, known_hosts=Path(KNOWN_HOSTS), way=way)
 
 
 def _settings(hosts: list[Host], doors: Mapping[str, Door]) -> Iterator[str]:
-    """Yield ssh's settings for each host by its name; what the reader's own say of jump hosts holds."""
+    """Yield the lines of ssh_config: one block per host, then includes of the user's own config for jump hosts."""
     for host in hosts:
         door = doors[host.name]
         way = door.way

@@ -1,4 +1,4 @@
-"""The host keys of servers: read from their consoles, kept in a known_hosts file that remembers which server it was."""
+"""Parses SSH host keys from console logs and stores them in a known_hosts file, with each server's id."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _WORDS = 5
 
 @dataclass(frozen=True)
 class HostKeys:
-    """The keys (`type base64`) that a server showed on its console."""
+    """The SSH host keys (`type base64`) that a server printed on its console."""
 
     host: str
     address: str
@@ -27,7 +27,7 @@ class HostKeys:
 
 
 def parse_console(text: str) -> tuple[str, ...]:
-    """Return the keys of the last whole block that cloud-init wrote to a console; empty when there is none yet."""
+    """Return the keys in the last complete host key block that cloud-init printed; empty if there is none yet."""
     _, begun, rest = text.rpartition(BEGIN)
     block, ended, _ = rest.partition(END)
     if not begun or not ended:
@@ -38,7 +38,7 @@ def parse_console(text: str) -> tuple[str, ...]:
 
 
 def _holds(kind: str, blob: str) -> bool:
-    """Return whether a key's data says itself that it is of this kind."""
+    """Return whether the key type encoded in a base64 key matches `kind`."""
     try:
         data = base64.b64decode(blob, validate=True)
     except binascii.Error:
@@ -48,13 +48,13 @@ def _holds(kind: str, blob: str) -> bool:
 
 
 class KnownHosts:
-    """The file of all host keys of a cloud: `address type key host server`, read by ssh as it stands."""
+    """A cloud's known_hosts file. Each line is `address type key host server`; ssh ignores the last two fields."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
     def read(self) -> dict[str, HostKeys]:
-        """Return the keys by host; a line that is not ours is left out."""
+        """Return the keys by host name, ignoring lines in another format."""
         if not self.path.exists():
             return {}
         found: dict[str, HostKeys] = {}
@@ -67,15 +67,15 @@ class KnownHosts:
         return found
 
     def unknown(self, servers: Mapping[str, tuple[str, str]]) -> tuple[str, ...]:
-        """Return the hosts (host -> address, server id) whose present server has not shown its keys yet.
+        """Return the hosts whose current server has no recorded keys; `servers` maps host to (address, server id).
 
-        A console shows them once, at the first boot: they hold as long as the server is the same.
+        A server prints its keys only on first boot, so recorded keys stay valid as long as its id is unchanged.
         """
         known = self.read()
         return tuple(host for host, (_, server) in servers.items() if host not in known or known[host].server != server)
 
     def follow(self, servers: Mapping[str, tuple[str, str]]) -> None:
-        """Put down the present addresses of servers that are known."""
+        """Update the recorded address of each known server whose address has changed."""
         known = self.read()
         moved = [
             replace(known[host], address=address)
@@ -90,7 +90,7 @@ class KnownHosts:
         self.keep([HostKeys(host, "", "", ())])
 
     def keep(self, fresh: Iterable[HostKeys]) -> None:
-        """Put these keys in the place of what was known of their hosts and addresses."""
+        """Store these keys, replacing existing entries for the same hosts or addresses."""
         new = {keys.host: keys for keys in fresh}
         taken = {keys.address for keys in new.values()}
         kept = {host: keys for host, keys in self.read().items() if keys.address not in taken}

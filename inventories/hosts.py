@@ -1,4 +1,4 @@
-"""The hosts of a cloud: every service server, with its planned address."""
+"""Lists the hosts of a cloud: every server of every service, with its planned fixed IP address."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ MIB_PER_GIB = 1024
 
 @dataclass(frozen=True)
 class Host:
-    """One service server; `number` counts from 1 within its service and site."""
+    """One server of a service, as planned from the topology; `number` counts from 1 within its service and site."""
 
     name: str
     site: str
@@ -33,15 +33,15 @@ class Host:
 
     @property
     def peer(self) -> dict[str, Any]:
-        """The host as other hosts know it."""
+        """The host's name and address, as used in other hosts' variables."""
         return {"name": self.name, "address": self.address}
 
 
 @dataclass(frozen=True)
 class Register:
-    """All hosts of a cloud, in the order of the file: by service, site and number.
+    """All planned hosts of a cloud, in topology order: by service, site and number.
 
-    `bundle` is the controller's folder of packages, None as long as there is none.
+    `bundle` is the package directory on the Ansible controller, or None if there is none yet.
     """
 
     cloud: Cloud
@@ -54,11 +54,11 @@ class Register:
         return {host.name: host for host in self.hosts}
 
     def of(self, service: str, site: str | None = None) -> tuple[Host, ...]:
-        """Return the hosts of a service, at one site or all."""
+        """Return the hosts of a service, at one site or at all sites."""
         return tuple(h for h in self.hosts if h.service == service and site in {None, h.site})
 
     def of_role(self, service: str, role: SiteRole) -> tuple[Host, ...]:
-        """Return the hosts of a service at the sites of a role."""
+        """Return the hosts of a service at the active sites or at the DR sites, according to `role`."""
         return tuple(h for h in self.of(service) if self.cloud.sites[h.site].role is role)
 
     def of_kind(self, kind: str) -> tuple[Host, ...]:
@@ -74,15 +74,15 @@ class Register:
         return self.cloud.sites[host.site].role
 
     def near(self, site: str) -> tuple[str, ...]:
-        """Return all sites, this one first, the others in the order of the file."""
+        """Return all site names: this site first, then the others in topology order."""
         return (site, *(other for other in self.cloud.sites if other != site))
 
 
 def register(cloud: Cloud, addresses: AddressPlan) -> Register:
-    """Return the cloud's hosts.
+    """Build the registry of a cloud's hosts.
 
-    Raises InputInvalid where two of them would get one name (a cluster with such members can silently lose its
-    synchronous copy), or a service is placed at a site where its department does not live.
+    Raises InputInvalid if two hosts would get the same name (Patroni could then silently lose its synchronous
+    standby), or if a service is placed at a site that its department does not use.
     """
     hosts = tuple(host for name in cloud.services for host in _of_service(cloud, addresses, name))
     seen: dict[str, Host] = {}
@@ -114,6 +114,7 @@ def _double(one: Host, other: Host) -> InputInvalid:
             f"services {other.service} and {one.service} would both have a member named {one.name}",
             f"服务 {other.service} 与 {one.service} 会有同名成员 {one.name}",
         ),
+        code="host-name-duplicate",
         where=f"services.{one.service}",
         fix=Text("rename one of the two services", "请重命名其中一个服务"),
     )
@@ -122,9 +123,10 @@ def _double(one: Host, other: Host) -> InputInvalid:
 def _homeless(service: str, site: str, department: str) -> InputInvalid:
     return InputInvalid(
         Text(
-            f"it is placed at {site}, where its department {department} does not live",
-            f"它部署在 {site}，而所属部门 {department} 不在那里",
+            f"the service is placed at {site}, which is not a site of its department {department}",
+            f"该服务部署在 {site}，但其所属部门 {department} 未使用该中心",
         ),
+        code="department-not-at-site",
         where=f"services.{service}.placement",
         fix=Text(
             f"add {site} to the sites of {department}, or place the service elsewhere",

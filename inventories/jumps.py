@@ -1,4 +1,4 @@
-"""Jump hosts: ssh passes them with the operator's own settings and known hosts, and keeps one connection to each."""
+"""Connects to SSH jump hosts with the operator's own config and known_hosts, keeping one master connection each."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from inventories.runtime import write_private
 
 CONFIG = "ssh_config"
 OWN = ("~/.ssh/config", "/etc/ssh/ssh_config")
-"""What holds of a jump host where the operator has said something of it."""
+"""The operator's ssh config files, whose settings for a jump host override the defaults here."""
 SOCKET_ROOM = 107 - len("/") - 40 - len(".0123456789abcdef")
-"""Characters for the folder of ssh's sockets, whose names are hashes; the kernel allows 107 in all."""
+"""Maximum path length of the control socket directory: the kernel's 107 characters minus ssh's socket name."""
 OPEN_SECONDS = 20.0
 LONGEST_LOG = 1 << 20
 LENT = ("HOME", "PATH", "USER", "SSH_AUTH_SOCK", "KRB5CCNAME")
 SETTINGS = """\
-# Written by govcloud: how jump hosts are entered. What your own configuration says of them holds.
+# Written by govcloud: settings for jump hosts. Your own ssh config overrides the defaults under `Host *`.
 BatchMode yes
 StrictHostKeyChecking yes
 {own}
@@ -41,29 +41,29 @@ _UNKNOWN_KEY = re.compile(r"No \S+ host key is known for (\S+) and")
 
 @dataclass(frozen=True)
 class Jump:
-    """The jump hosts of a site in order, as `user@host:port`; `config` is the ssh configuration they are entered by."""
+    """A site's chain of jump hosts, each as `user@host:port`; `config` is the ssh config file to use for them."""
 
     hosts: tuple[str, ...]
     config: Path
 
     @property
     def log(self) -> Path:
-        """Where ssh writes what became of each connection that it forwards."""
+        """The file where ssh logs the outcome of each forwarded connection."""
         return self.config.with_name(f"{sha256(','.join(self.hosts).encode()).hexdigest()[:12]}.log")
 
     @property
     def options(self) -> tuple[str, ...]:
-        """What ssh is told to pass them on its way to a server."""
+        """The ssh options for reaching a server through these jump hosts."""
         return ("-F", str(self.config), "-J", ",".join(self.hosts))
 
     def ssh(self, *words: str) -> tuple[str, ...]:
-        """Return the command of an ssh that goes no further than the last of them."""
+        """Return the ssh command line that connects to the last jump host itself."""
         *before, last = self.hosts
         through = ("-J", ",".join(before)) if before else ()
         return ("ssh", "-F", str(self.config), *through, f"ssh://{last}", *words)
 
     def refusal(self, port: int) -> str:
-        """Return why the last connection to a forwarded port here got no further; empty when ssh does not say."""
+        """Return why the last connection to a forwarded local port failed; empty if ssh logged no reason."""
         if not self.log.exists():
             return ""
         text = self.log.read_text(encoding="utf-8", errors="replace")
@@ -76,12 +76,13 @@ class Jump:
 
 
 def write_config(folder: Path) -> Path:
-    """Write the configuration into a folder in memory, where the sockets lie too, and return its path."""
+    """Write the ssh config into a tmpfs directory, which also holds the control sockets, and return its path."""
     if len(str(folder)) > SOCKET_ROOM:
         raise InputInvalid(
-            Text("the path is too long for the sockets of ssh", "路径过长，ssh 无法在其中建立套接字"),
+            Text("the path is too long for ssh control sockets", "路径过长，ssh 无法在其中建立套接字"),
+            code="socket-path-too-long",
             where=str(folder),
-            fix=Text("set XDG_RUNTIME_DIR to a shorter one", "请把 XDG_RUNTIME_DIR 设为更短的路径"),
+            fix=Text("set XDG_RUNTIME_DIR to a shorter path", "请把 XDG_RUNTIME_DIR 设为更短的路径"),
         )
     path = folder / CONFIG
     write_private(path, SETTINGS.format(folder=folder, own="\n".join(f"Include {file}" for file in OWN)))
@@ -89,9 +90,9 @@ def write_config(folder: Path) -> Path:
 
 
 def open_jump(jump: Jump) -> None:
-    """Connect to each of the jump hosts in order, unless that connection is there. Raises OutsideFailed."""
+    """Open a master connection to each jump host in order, reusing existing ones. Raises OutsideFailed."""
     for count in range(1, len(jump.hosts) + 1):
-        near = replace(jump, hosts=jump.hosts[:count])  # ssh keeps to itself what hops say that it passes on the way
+        near = replace(jump, hosts=jump.hosts[:count])  # one hop at a time: ssh hides errors of intermediate hops
         begun = near.log.stat().st_size if near.log.exists() else 0
         if begun > LONGEST_LOG:
             os.truncate(near.log, 0)
@@ -102,7 +103,7 @@ def open_jump(jump: Jump) -> None:
 
 
 def run(command: Sequence[str]) -> str | None:
-    """Run an ssh of ours; return None when it did what it was told, else what it said."""
+    """Run an ssh command; return None on success, otherwise its error output."""
     try:
         done = subprocess.run(
             command,
@@ -118,12 +119,12 @@ def run(command: Sequence[str]) -> str | None:
 
 
 def environment() -> dict[str, str]:
-    """Return what an ssh of ours is told of our environment: where keys and tickets are, no secret."""
+    """Return the environment for ssh: only the variables that locate keys and Kerberos tickets, and no secrets."""
     return {name: os.environ[name] for name in LENT if name in os.environ} | {"LC_ALL": "C"}
 
 
 def _barred(jump: Jump, said: str) -> OutsideFailed:
-    """Return why there is no way through, and what the operator does about it."""
+    """Return the error for a failed jump host connection, with the command the operator can run to fix or test it."""
     way = " > ".join(jump.hosts)
     *before, last = jump.hosts
     by_hand = " ".join(("ssh", *(("-J", ",".join(before)) if before else ()), f"ssh://{last}"))
@@ -131,17 +132,19 @@ def _barred(jump: Jump, said: str) -> OutsideFailed:
         host = unknown[1]
         return OutsideFailed(
             Text(
-                f"the key of jump host {host} is not in your known_hosts",
+                f"the host key of jump host {host} is not in your known_hosts",
                 f"您的 known_hosts 中没有跳板机 {host} 的密钥",
             ),
+            code="jump-host-key-unknown",
             fix=Text(
-                f"enter it once by hand, compare its fingerprint with what its owner says, and accept it: {by_hand}",
+                f"log in once manually, verify the fingerprint with the host's owner, and accept it: {by_hand}",
                 f"请手工登录一次，与其管理方核对指纹后接受：{by_hand}",
             ),
         )
     lines = [line.strip() for line in said.splitlines() if not _AFTERMATH.match(line)]
     reason = lines[-1] if lines else "no answer"
     return OutsideFailed(
-        Text(f"no way through {way}: {reason}", f"无法通过跳板机 {way}：{reason}"),
-        fix=Text(f"this must work without a question: {by_hand}", f"以下命令须无需交互即可成功：{by_hand}"),
+        Text(f"cannot connect through jump host {way}: {reason}", f"无法通过跳板机 {way}：{reason}"),
+        code="jump-connection-failed",
+        fix=Text(f"make sure this command works without a prompt: {by_hand}", f"以下命令须无需交互即可成功：{by_hand}"),
     )

@@ -1,4 +1,4 @@
-"""What an operator's command proves itself with at the services of a cloud."""
+"""The credentials with which an operator's command authenticates to the services of a cloud."""
 
 from __future__ import annotations
 
@@ -21,24 +21,24 @@ OPERATOR_DAYS = 1
 
 @dataclass(frozen=True)
 class OperatorKeys:
-    """`certificate` is made for this command and kept nowhere; `passwords` are by account."""
+    """The CA bundle, client certificate and passwords for one command. The certificate is never stored."""
 
     authority: str
     operator: Pair
     passwords: Mapping[str, str] = field(repr=False)
     other_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """during a renewal, what a host may have instead"""
+    """During a rotation, the alternative passwords that a host may have."""
 
 
 def vault_of(opened: Opened, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:
-    """Return the keeper of a cloud's credentials."""
+    """Return the vault that stores a cloud's secrets."""
     return _vault(opened.home, environ, note)
 
 
 def operator_keys(home: Home, environ: Mapping[str, str], note: Callable[[Text], None]) -> OperatorKeys | None:
-    """Return keys for one command, None while the cloud has no credentials; makes none.
+    """Issue credentials for one command; return None if the cloud has no secrets yet, without creating any.
 
-    Raises InputInvalid when the passphrase does not open them.
+    Raises InputInvalid if the passphrase does not decrypt the secrets.
     """
     kept = read_credentials(home, environ, note)
     if kept is None:
@@ -48,7 +48,7 @@ def operator_keys(home: Home, environ: Mapping[str, str], note: Callable[[Text],
 
 
 def read_credentials(home: Home, environ: Mapping[str, str], note: Callable[[Text], None]) -> Credentials | None:
-    """Return what is kept, None while the cloud has no credentials."""
+    """Return the stored secrets, or None if the cloud has none yet."""
     look(home, note)
     return _vault(home, environ, note).read(()) if (home.folder / SECRETS).exists() else None
 

@@ -1,4 +1,4 @@
-"""Opens the inventory of a cloud: derived from its topology, with the doors to what is built of it."""
+"""Loads a cloud's inventory from its topology and stack outputs, including the SSH settings of each host."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ KNOWN_HOSTS = "known_hosts"
 PLAIN_PATH = re.compile(r"^[A-Za-z0-9_./+-]+$")
 
 FindBundle = Callable[[Cloud, Path], Path | None]
-"""Returns the folder of packages for a cloud, whose topology lies in the given folder; None when there is none."""
+"""Returns the package bundle directory for a cloud and the directory of its topology, or None if there is none."""
 
 
 def no_bundle(_: Cloud, __: Path) -> Path | None:
@@ -42,7 +42,7 @@ def no_bundle(_: Cloud, __: Path) -> Path | None:
 
 @dataclass(frozen=True)
 class Opened:
-    """A cloud's inventory on this machine; `folder` is where the files of its runs lie."""
+    """A cloud's inventory with its deployed resources and SSH targets; `folder` is the runtime directory."""
 
     register: Register
     inventory: Inventory
@@ -64,14 +64,14 @@ def open_inventory(
     *,
     owner: int | None = None,
 ) -> Opened:
-    """Read the topology and what was built, lay the departments' private keys in memory.
+    """Load the topology and stack outputs, and write the departments' private keys to a tmpfs directory.
 
-    They are gone when this process ends, or are left to another process, the `owner`, that goes on to use them.
+    The keys are removed when this process exits, or are left for the process `owner` if one is given.
 
     Raises:
         TopologyInvalid: the topology has errors.
-        InputInvalid: it leaves open who stands on what; the passphrase does not open the state.
-        GateRefused: the passphrase is missing, or no folder is in memory only.
+        InputInvalid: a service dependency is ambiguous, or the passphrase does not decrypt the state.
+        GateRefused: the passphrase is missing, or no tmpfs directory is available.
     """
     cloud = load_cloud(source)
     return open_hosts(register(cloud, plan_for(cloud, source)), source, environ, note, find_bundle, owner=owner)
@@ -86,7 +86,7 @@ def open_hosts(
     *,
     owner: int | None = None,
 ) -> Opened:
-    """Return the same of a topology that is read already."""
+    """Like `open_inventory`, for a topology that is already loaded."""
     beside = source if source.is_dir() else source.parent
     home = home_of(hosts.cloud.name, environ)
     found = built(hosts, outputs_of(home, beside, environ, note))
@@ -98,9 +98,9 @@ def open_hosts(
 
 
 def _renewed_key(home: Home, folder: Path, environ: Mapping[str, str], note: Callable[[Text], None]) -> Path | None:
-    """Write the cloud's own SSH key into a folder in memory; None where it has none."""
+    """Write the cloud's rotated SSH key to a tmpfs directory and return its path; None if there is no such key."""
     path = home.folder / SECRETS
-    # Without such a key, hosts can be entered even when this file is damaged.
+    # Decrypt only if there is a rotated key, so that hosts otherwise stay accessible when this file is damaged.
     if not path.exists() or b'"ssh_key"' not in path.read_bytes():
         return None
     kept = Vault(path, open_secrets(home, environ, note)).read(())
@@ -111,13 +111,13 @@ def _renewed_key(home: Home, folder: Path, environ: Mapping[str, str], note: Cal
 
 
 def use_doors(opened: Opened) -> None:
-    """Let this process reach the services of hosts by the ways by which they are entered."""
+    """Route this process's connections to host services the same way as SSH connections to those hosts."""
     ways = {host.address: door.way for host in opened.register.hosts if (door := opened.doors[host.name]).way}
     follow(ways, own_folder(opened.folder))
 
 
 def use_ways(hosts: Register, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]) -> None:
-    """Let this process reach the services of hosts as `sites.*.access` says; without any access it costs nothing."""
+    """Route this process's connections as `sites.*.access` specifies; reads no state unless floating IPs are used."""
     access = [site.access for site in hosts.cloud.sites.values()]
     home, entrances = home_of(hosts.cloud.name, environ), {}
     if any(one.floating for one in access):
@@ -132,7 +132,7 @@ def use_ways(hosts: Register, source: Path, environ: Mapping[str, str], note: Ca
 
 
 def _ways(hosts: Register, entrances: Mapping[str, str], place: Path) -> dict[str, Way]:
-    """Return by name how hosts are reached that are not reached straight at their planned address."""
+    """Return the routes, by host name, of the hosts that are reached by floating IP or through jump hosts."""
     sites = hosts.cloud.sites
     config = write_config(place) if any(site.access.jump for site in sites.values()) else place
     jumps = {name: Jump(site.access.jump, config) for name, site in sites.items() if site.access.jump}
@@ -144,12 +144,12 @@ def _ways(hosts: Register, entrances: Mapping[str, str], place: Path) -> dict[st
 
 
 def runtime_name(home: Home) -> str:
-    """Return the name of a cloud's runtime folder: one for each home, as there is one lock for each."""
+    """Return the name of a cloud's runtime directory; like the lock, it is unique per state directory."""
     return f"{home.cloud}-{sha256(str(home.folder).encode()).hexdigest()[:8]}"
 
 
 def outputs_of(home: Home, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]) -> Outputs:
-    """Return what answers for the outputs of stacks; nothing is opened or written as long as nothing was built."""
+    """Return a function that reads a stack's outputs; it opens and writes nothing for a stack that is not deployed."""
     look(home, note)
     records = known_stacks(home)
 
@@ -157,10 +157,10 @@ def outputs_of(home: Home, source: Path, environ: Mapping[str, str], note: Calla
         if stack not in records:
             return {}
         if records[stack].engine == PULUMI:
-            from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only where it is used
+            from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - load the Pulumi SDK only if used
 
             return pulumi_engine(home, source).outputs(stack)
-        from stacks.engine.state import StackState  # noqa: PLC0415 - only where something was built
+        from stacks.engine.state import StackState  # noqa: PLC0415 - needed only for a deployed stack
 
         return StackState.open(home.states, stack, open_secrets(home, environ, note)).outputs()
 
@@ -168,7 +168,7 @@ def outputs_of(home: Home, source: Path, environ: Mapping[str, str], note: Calla
 
 
 def _doors(hosts: Register, found: Built, home: Home, folder: Path, renewed_key: Path | None) -> dict[str, Door]:
-    """Write each department's key into a folder in memory and return how each host is entered."""
+    """Write each department's private key to a tmpfs directory and return the SSH target of each host."""
     _refuse_odd(folder)
     _refuse_odd(home.folder)
     for (site, department), key in found.keys.items():
@@ -192,16 +192,17 @@ def _key_file(folder: Path, site: str, department: str) -> Path:
 
 
 def _refuse_odd(folder: Path) -> None:
-    """Refuse a path that ssh or Ansible would take apart or expand."""
+    """Raise InputInvalid for a path that ssh or Ansible would split or expand."""
     if not PLAIN_PATH.match(str(folder)):
         raise InputInvalid(
             Text(
-                "ssh cannot be told of this path: use letters, digits and . _ + - only",
+                "ssh cannot use this path: only letters, digits and . _ + - are allowed",
                 "ssh 无法使用该路径：仅限字母、数字及 . _ + -",
             ),
+            code="ssh-path-unsupported",
             where=str(folder),
             fix=Text(
-                "set GOVCLOUD_HOME or XDG_RUNTIME_DIR to a plain path",
+                "set GOVCLOUD_HOME or XDG_RUNTIME_DIR to a path without special characters",
                 "请把 GOVCLOUD_HOME 或 XDG_RUNTIME_DIR 设为普通路径",
             ),
         )

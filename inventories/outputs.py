@@ -1,4 +1,4 @@
-"""What building gave: the servers of the hosts, and the private keys that open them."""
+"""Reads what has been deployed from the stack outputs: server ids, SSH private keys, floating IPs and volumes."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ from stacks import names
 from stacks.engine.values import reveal
 
 Outputs = Callable[[str], Mapping[str, Any]]
-"""Returns a stack's outputs by its name, secrets marked; empty when it was never built."""
+"""Returns a stack's outputs by stack name, with secrets marked; empty if the stack was never deployed."""
 
 
 @dataclass(frozen=True)
 class Built:
-    """`servers` are Nova's ids by host, `keys` private keys in OpenSSH form by (site, department).
+    """The deployed resources of a cloud's hosts.
 
-    `entrances` are the floating addresses of hosts that are entered by one, `volumes` the ids of hosts' data volumes.
+    `servers` (Nova ids), `floating_ips` and `volumes` (data volume ids) are by host name. `keys` has the OpenSSH
+    private keys by (site, department).
     """
 
     servers: Mapping[str, str]
@@ -28,7 +29,7 @@ class Built:
 
 
 def built(register: Register, outputs: Outputs) -> Built:
-    """Return what is built of the hosts; one that was built at another address does not count."""
+    """Return the hosts' deployed resources, ignoring servers whose address differs from the planned one."""
     servers: dict[str, str] = {}
     keys: dict[tuple[str, str], str] = {}
     entrances: dict[str, str] = {}

@@ -1,4 +1,4 @@
-"""Folders in memory that belong to one process, and go with it however it ends."""
+"""Per-process tmpfs directories that are removed when their process exits, even if it is killed."""
 
 from __future__ import annotations
 
@@ -10,20 +10,20 @@ from inventories.runtime import sweep
 
 PREFIX = "of-"
 END = "end"
-"""What is to be done as well when the process ends: a file of shell lines in its folder."""
+"""The name of a shell script in the directory that is run when the process exits."""
 GUARD = f'read -r _; [ ! -f "$1/{END}" ] || sh "$1/{END}"; rm -rf -- "$1"'
-"""Waits on a pipe that only the owner holds: it closes with the owner, also after `kill -9`."""
+"""The cleanup command. It waits on a pipe that only the owner holds, which closes even after `kill -9`."""
 
 
 def own_folder(place: Path) -> Path:
-    """Return this process's folder below `place`; it is removed when this process ends, however that comes about."""
+    """Return this process's directory under `parent`; it is removed when the process exits for any reason."""
     folder = folder_of(place, os.getpid())
     _guard(folder)
     return folder
 
 
 def folder_of(place: Path, owner: int) -> Path:
-    """Return the folder of a process below `place`; the next run after its end removes it."""
+    """Return another process's directory under `parent`; the first run after that process exits removes it."""
     clear_orphans(place)
     folder = place / f"{PREFIX}{owner}-{_started(owner)}"
     folder.mkdir(mode=0o700, exist_ok=True)
@@ -31,8 +31,8 @@ def folder_of(place: Path, owner: int) -> Path:
 
 
 def clear_orphans(place: Path) -> None:
-    """Remove the folders of processes that are gone; a number that was given to another process is no owner."""
-    for key in place.glob("*.key"):  # earlier versions laid keys here for good
+    """Remove the directories of processes that have exited; start times detect reused process ids."""
+    for key in place.glob("*.key"):  # earlier versions left keys here permanently
         key.unlink(missing_ok=True)
     for folder in place.glob(f"{PREFIX}*"):
         owner, _, started = folder.name.removeprefix(PREFIX).partition("-")
@@ -41,13 +41,13 @@ def clear_orphans(place: Path) -> None:
 
 
 def asker() -> int:
-    """Return whose work a command is part of that ends at once: the job's first process, else the one that began it."""
+    """Return the process that a short-lived command works for: its process group leader, otherwise its parent."""
     leader = os.getpgrp()
     return leader if leader != os.getpid() and _started(leader) else os.getppid()
 
 
 def _started(process: int) -> str:
-    """Return when a process began, in ticks since the machine did; empty when it is gone."""
+    """Return a process's start time in clock ticks since boot; empty if it has exited."""
     try:
         told = Path(f"/proc/{process}/stat").read_text(encoding="utf-8", errors="replace")
     except OSError:
@@ -58,7 +58,7 @@ def _started(process: int) -> str:
 
 @cache
 def _guard(folder: Path) -> None:
-    """Start the process that removes a folder of ours; it hears of our end alone, and holds nothing of ours open."""
+    """Spawn a detached process that removes the directory when this one exits; it inherits only the pipe."""
     heard, _held = os.pipe()
     null = os.open(os.devnull, os.O_RDWR)
     try:

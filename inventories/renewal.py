@@ -1,6 +1,6 @@
-"""Replaces the secrets of a running cloud in three stages.
+"""Rotates the secrets of a running cloud in three stages.
 
-Hosts that are one stage apart accept each other. So a stage may begin only when every host has finished the one before.
+Hosts that are one stage apart accept each other, so a stage may begin only when every host has finished the last one.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from stacks.passwords import password
 
 SECRETS = ("certificates", "authority", "passwords", "ssh-key")
 ANNOUNCE_DAYS, SWITCH_DAYS = 365, 90
-"""With so many days left of an authority, its successor is announced, and taken into use, without being asked for."""
+"""The CA's remaining days at which a new CA is automatically announced, and then put into use."""
 
 
 def due(register: Register, before: Credentials | None, now: datetime) -> Credentials:
-    """Return the credentials with all renewed that is near its end."""
+    """Return the secrets with everything that is close to expiry renewed; starts a CA rotation when one is due."""
     found = renewed(register, before, now)
     if not found.renewal and days_left(found.authority.certificate, now) < ANNOUNCE_DAYS:
         found = begin(register, found, {"authority"}, now)
     if days_left(found.authority.certificate, now) <= 0:
-        # Nothing works with an expired authority, so no stage could be finished under it.
+        # With an expired CA no rotation stage could complete, so replace it at once.
         coming = found.authorities[-1]
         valid = coming if days_left(coming.certificate, now) > 0 else new_authority(register.cloud.name, now)
         renewal = found.renewal and replace(found.renewal, authority=None)
@@ -37,17 +37,21 @@ def due(register: Register, before: Credentials | None, now: datetime) -> Creden
 
 
 def is_urgent(credentials: Credentials, now: datetime) -> bool:
-    """Tell whether a renewal must go on although nobody asked for its next stage."""
+    """Return whether a CA expires so soon that the rotation must advance without being requested."""
     return any(days_left(pair.certificate, now) < SWITCH_DAYS for pair in credentials.authorities)
 
 
 def begin(register: Register, old: Credentials, secrets: Collection[str], now: datetime) -> Credentials:
-    """Return the first stage of renewing some of SECRETS. Raises GateRefused while another renewal is under way."""
+    """Start rotating the named kinds of secrets. Raises GateRefused while another rotation is in progress."""
     if set(secrets) == {"certificates"}:
         return _reissued(register, old, now)
     if old.renewal:
         raise GateRefused(
-            Text(f"a renewal is under way, at stage {old.renewal.stage}", f"已有轮换进行中，阶段：{old.renewal.stage}"),
+            Text(
+                f"a secret rotation is already in progress, at stage {old.renewal.stage}",
+                f"已有轮换进行中，阶段：{old.renewal.stage}",
+            ),
+            code="rotation-in-progress",
             where=register.cloud.name,
             fix=Text("finish it first: `govcloud secrets renew PATH`", "请先完成：`govcloud secrets renew PATH`"),
         )
@@ -61,7 +65,7 @@ def begin(register: Register, old: Credentials, secrets: Collection[str], now: d
 
 
 def advance(register: Register, old: Credentials, now: datetime) -> Credentials:
-    """Return the next stage."""
+    """Return the secrets for the next stage of the rotation."""
     other = old.renewal
     if other is None or other.stage is Stage.RETIRE:
         return replace(old, renewal=None)
@@ -80,6 +84,6 @@ def advance(register: Register, old: Credentials, now: datetime) -> Credentials:
 
 
 def _reissued(register: Register, credentials: Credentials, now: datetime) -> Credentials:
-    """A new certificate marks a host as to be configured, and makes Patroni read the authorities again."""
+    """Reissue all host certificates, which marks every host for reconfiguration and makes Patroni reload the CAs."""
     hosts = {host.name: issue(register, credentials.authority, host, now) for host in register.hosts}
     return replace(credentials, hosts=hosts)

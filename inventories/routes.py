@@ -1,4 +1,4 @@
-"""The subnets of departments, and the router of its site that each is reached through."""
+"""Lists the department subnets and the next hop of each, for the network team's routing tables."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class Subnet:
-    """What a department has in a zone of a site."""
+    """The subnet of one department in one zone of a site."""
 
     site: str
     zone: str
@@ -31,7 +31,7 @@ class Subnet:
 
 
 def subnets(cloud: Cloud, addresses: AddressPlan) -> tuple[Subnet, ...]:
-    """Return every subnet of a department, by site, department and zone in the order of the file."""
+    """Return all department subnets in topology order: by site, department and zone."""
     return tuple(
         Subnet(site, zone, department, addresses.subnet(zone, site, department))
         for site in cloud.sites
@@ -43,7 +43,7 @@ def subnets(cloud: Cloud, addresses: AddressPlan) -> tuple[Subnet, ...]:
 
 @dataclass(frozen=True)
 class Route:
-    """`next_hop` is the address of the department's router in the external network; None when it is not known."""
+    """The route to one subnet; `next_hop` is the external address of the department's router, None if unknown."""
 
     subnet: Subnet
     built: bool
@@ -52,7 +52,7 @@ class Route:
 
 @dataclass(frozen=True)
 class RoutesReport:
-    """What a network team enters into its routers; `messages` say which sites did not tell their next hops."""
+    """The routes for a network team to configure; `messages` has the errors of sites that could not be queried."""
 
     cloud: str
     routes: tuple[Route, ...]
@@ -60,7 +60,7 @@ class RoutesReport:
 
     @property
     def exit_code(self) -> int:
-        """0, or the code of the worst trouble with a site."""
+        """0, or the highest exit code among the site errors."""
         return max((error.exit_code for error in self.messages), default=0)
 
     def document(self) -> dict[str, Any]:
@@ -79,7 +79,7 @@ class RoutesReport:
 
 
 Ask = Callable[..., Mapping[str, Any]]
-"""Asks sites as `stacks.rollout.sites.ask_all` does."""
+"""A function that queries several sites, like `stacks.rollout.sites.query_sites`."""
 
 
 def routes(
@@ -89,7 +89,7 @@ def routes(
     note: Callable[[Text], None],
     ask: Ask = ask_all,
 ) -> RoutesReport:
-    """Return the routes to the departments of these sites, or of all; Neutron is read, nothing is changed."""
+    """Return the routes to the department subnets of these sites, or of all sites. Only reads from Neutron."""
     workspace = open_workspace(source, environ, tuple(sites))
     cloud = workspace.cloud
     wanted = [subnet for subnet in subnets(cloud, workspace.addresses) if subnet.site in workspace.sites]
@@ -112,13 +112,13 @@ def routes(
 
 
 def _network(outputs: Mapping[str, Any], zone: str) -> Mapping[str, Any]:
-    """Return the ids of what a department has in a zone, empty before it is built."""
+    """Return the resource ids of a department's network in a zone; empty if it is not deployed."""
     found: Mapping[str, Any] = (outputs.get("networks") or {}).get(zone) or {}
     return found
 
 
 def _gateways(_: str, connection: Any) -> dict[str, str]:
-    """Return the address of each router in its external network, by id."""
+    """Return the external IPv4 address of each router, by router id."""
     found = {}
     for router in connection.network.routers():
         fixed = (router.external_gateway_info or {}).get("external_fixed_ips") or ()

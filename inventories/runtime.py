@@ -1,4 +1,4 @@
-"""The runtime folder: in memory only, its owner's only; where keys and passwords lie in clear while they are used."""
+"""The runtime directory: a private tmpfs directory that holds decrypted keys and passwords while they are in use."""
 
 from __future__ import annotations
 
@@ -15,24 +15,25 @@ IN_MEMORY = frozenset({"tmpfs", "ramfs"})
 
 
 def runtime_folder(name: str, environ: Mapping[str, str], places: tuple[Path, ...] | None = None) -> Path:
-    """Return the runtime folder of this name, made with mode 0700 below the first place that is in memory.
+    """Create the named runtime directory (mode 0700) under the first of XDG_RUNTIME_DIR, /run, /dev/shm on tmpfs.
 
-    Places are XDG_RUNTIME_DIR, /run and /dev/shm. Raises GateRefused when none of them is, or another user owns it.
+    Raises GateRefused if none of them is usable, or if another user owns or can access the directory.
     """
     for place in _places(environ) if places is None else places:
         if place.is_dir() and os.access(place, os.W_OK | os.X_OK) and file_system(place) in IN_MEMORY:
             return _private(_private(place / f"govcloud-{os.getuid()}") / name)
     raise GateRefused(
         Text(
-            "no folder in memory (tmpfs) to lay keys in while they are used",
+            "no writable tmpfs directory was found to hold decrypted keys",
             "没有可暂存密钥的内存目录（tmpfs）",
         ),
-        fix=Text("set XDG_RUNTIME_DIR to a folder on tmpfs", "请把 XDG_RUNTIME_DIR 设为 tmpfs 上的目录"),
+        code="tmpfs-unavailable",
+        fix=Text("set XDG_RUNTIME_DIR to a directory on tmpfs", "请把 XDG_RUNTIME_DIR 设为 tmpfs 上的目录"),
     )
 
 
 def file_system(path: Path) -> str:
-    """Return the type of the file system that a path lies on; empty when it cannot be told."""
+    """Return the type of the file system that contains a path; empty if it cannot be determined."""
     found, best = "", -1
     target = path.resolve()
     for mount, kind in _mounts():
@@ -42,7 +43,7 @@ def file_system(path: Path) -> str:
 
 
 def write_private(path: Path, text: str) -> None:
-    """Write a file of mode 0600; a reader sees the old text or the new one, whole."""
+    """Atomically write a file with mode 0600."""
     fresh = path.with_name(f".{path.name}.{os.getpid()}")
     with os.fdopen(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(text)
@@ -50,7 +51,7 @@ def write_private(path: Path, text: str) -> None:
 
 
 def sweep(folder: Path) -> None:
-    """Remove what an earlier run left in a folder, the folder too."""
+    """Remove a directory and its contents, ignoring errors."""
     shutil.rmtree(folder, ignore_errors=True)
 
 
@@ -58,7 +59,7 @@ def _places(environ: Mapping[str, str]) -> Iterator[Path]:
     if environ.get("XDG_RUNTIME_DIR"):
         yield Path(environ["XDG_RUNTIME_DIR"])
     yield Path("/run")
-    yield Path("/dev/shm")  # noqa: S108 - checked to be in memory; the folder in it must be ours alone
+    yield Path("/dev/shm")  # noqa: S108 - the caller checks for tmpfs and uses a private subdirectory
 
 
 def _private(folder: Path) -> Path:
@@ -67,7 +68,8 @@ def _private(folder: Path) -> Path:
     ours = stat.S_ISDIR(found.st_mode) and found.st_uid == os.getuid()
     if not ours or found.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
         raise GateRefused(
-            Text("others can read or own the runtime folder", "运行时目录属于他人或可被他人读取"),
+            Text("another user owns or can access the runtime directory", "运行时目录属于他人或可被他人读取"),
+            code="runtime-directory-insecure",
             where=str(folder),
             fix=Text("remove it, then run again", "请删除该目录后重试"),
         )

@@ -1,4 +1,4 @@
-"""The SSH key that takes the place of Nova's on service hosts once it has been renewed."""
+"""The SSH key that replaces Nova's key pairs on service hosts after a key rotation."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ def new_ssh_key() -> str:
 
 
 def public_key(private: str) -> str:
-    """Return the line for authorized_keys of a private key in OpenSSH or PEM form."""
+    """Return the authorized_keys line for a private key in OpenSSH or PEM format."""
     load = formats.load_ssh_private_key if "OPENSSH" in private else formats.load_pem_private_key
     public = load(private.encode(), None).public_key()
     return public.public_bytes(formats.Encoding.OpenSSH, formats.PublicFormat.OpenSSH).decode()
 
 
 def ssh_variables(accepted: Collection[str], from_nova: Iterable[str]) -> dict[str, list[str]]:
-    """Return the public keys that hosts accept and refuse; an empty accepted key stands for all of Nova's."""
+    """Return the public keys that hosts accept and revoke; an empty string in `accepted` stands for Nova's keys."""
     return {
         "base_ssh_keys": [public_key(key) for key in accepted if key],
         "base_ssh_revoked": [] if "" in accepted else sorted(map(public_key, from_nova)),

@@ -1,4 +1,4 @@
-"""Which service a service stands on: the one it lists, else the only one of that kind."""
+"""Resolves service dependencies: the service named under `uses`, otherwise the only one of the required kind."""
 
 from __future__ import annotations
 
@@ -9,11 +9,15 @@ from topology.model import Cloud
 
 
 def used(cloud: Cloud, service: str, kind: str) -> str:
-    """Return the service of `kind` that `service` uses; InputInvalid when none or several could be meant."""
+    """Return the service of `kind` that `service` depends on. Raises InputInvalid if there is none or several."""
     found = used_by_choice(cloud, service, kind)
     if found is None:
         raise InputInvalid(
-            Text(f"it needs a service of kind {kind}, and the cloud has none", f"它需要 {kind} 类服务，但云中没有"),
+            Text(
+                f"the service needs a service of kind {kind}, but the topology has none",
+                f"该服务依赖 {kind} 类服务，但拓扑中没有",
+            ),
+            code="service-dependency-missing",
             where=f"services.{service}",
             fix=Text(f"add a service with kind: {kind}", f"请添加 kind: {kind} 的服务"),
         )
@@ -21,15 +25,16 @@ def used(cloud: Cloud, service: str, kind: str) -> str:
 
 
 def used_by_choice(cloud: Cloud, service: str, kind: str) -> str | None:
-    """Return as `used` does, None when the cloud has no service of that kind."""
+    """Like `require_dependency`, but return None if the cloud has no service of that kind."""
     found = candidates(cloud, service, kind)
     if len(found) > 1:
         listed = ", ".join(found)
         raise InputInvalid(
             Text(
-                f"it could stand on several services of kind {kind}: {listed}",
+                f"the dependency is ambiguous: several services have kind {kind}: {listed}",
                 f"可用的 {kind} 类服务不止一个：{listed}",
             ),
+            code="service-dependency-ambiguous",
             where=f"services.{service}.uses",
             fix=Text("name one of them under uses", "请在 uses 中指明一个"),
         )
@@ -37,6 +42,6 @@ def used_by_choice(cloud: Cloud, service: str, kind: str) -> str | None:
 
 
 def users(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
-    """Return the services of `kind` that use this one, in the order of the file."""
+    """Return the services of `kind` that depend on `service`, in topology order."""
     own = cloud.services[service].kind
     return tuple(name for name in cloud.of_kind(kind) if used(cloud, name, own) == service)

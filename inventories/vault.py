@@ -1,4 +1,4 @@
-"""Keeps the credentials of a cloud in one file, sealed with the cloud's passphrase."""
+"""Stores the secrets of a cloud in one file, encrypted with the cloud's passphrase."""
 
 from __future__ import annotations
 
@@ -16,23 +16,23 @@ from stacks.engine.secrets import Secrets
 from stacks.engine.values import reveal, wrap
 
 SECRETS = "secrets.json"
-"""The file in the cloud's folder."""
+"""The name of the secrets file in the cloud's state directory."""
 VERSION = 1
 
 
 class Vault:
-    """The file; certificates in it are readable, keys and passwords sealed."""
+    """A cloud's secrets file. Private keys and passwords in it are encrypted; certificates are in plain text."""
 
     def __init__(self, path: Path, secrets: Secrets) -> None:
         self.path = path
         self._secrets = secrets
 
     def read(self, configured: Iterable[str]) -> Credentials | None:
-        """Return what is kept, None before the first time.
+        """Return the stored secrets, or None if none have been created yet.
 
         Raises:
-            GateRefused: there is nothing although hosts were configured: new secrets would lock them out.
-            InputInvalid: the file is damaged, or the passphrase does not open it.
+            GateRefused: the file is missing although hosts are configured; new secrets would not match theirs.
+            InputInvalid: the file is damaged, or the passphrase does not decrypt it.
         """
         try:
             text = self.path.read_text(encoding="utf-8")
@@ -41,7 +41,7 @@ class Vault:
             return None
         try:
             data = json.loads(text)
-            # A file that was sealed under another salt is still ours if the passphrase is.
+            # Use the file's own salt: it may differ from the state's while the passphrase is the same.
             return _parsed(reveal(self._secrets.with_salt(str(data["salt"])).open(data["credentials"])))
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             raise self._damaged() from error
@@ -50,7 +50,7 @@ class Vault:
             raise
 
     def write(self, credentials: Credentials) -> None:
-        """Make the credentials durable; killed at any point, the old file or the new one is there, whole."""
+        """Write the secrets atomically and durably; a crash leaves either the old file or the new one."""
         self._secrets.prove()
         sealed = self._secrets.seal(_document(credentials))
         text = json.dumps({"version": VERSION, "salt": self._secrets.salt, "credentials": sealed}, indent=1)
@@ -62,18 +62,20 @@ class Vault:
         count = len(configured)
         raise GateRefused(
             Text(
-                f"the secrets of this cloud are missing, and {count} host(s) run with them; no new ones were made",
+                f"the secrets file is missing, but {count} host(s) use its secrets; no new secrets were generated",
                 f"该云的密钥文件缺失，而已有 {count} 台主机在使用；没有生成新的密钥",
             ),
+            code="secrets-file-missing",
             where=str(self.path),
-            fix=Text("restore the file from its copy", "请用副本恢复该文件"),
+            fix=Text("restore the file from a backup", "请从备份恢复该文件"),
         )
 
     def _damaged(self) -> InputInvalid:
         return InputInvalid(
-            Text("the secrets file is damaged; it was left as it is", "密钥文件已损坏；未做改动"),
+            Text("the secrets file is damaged; it was not modified", "密钥文件已损坏；未做改动"),
+            code="secrets-file-damaged",
             where=str(self.path),
-            fix=Text("restore it from its copy", "请用副本恢复该文件"),
+            fix=Text("restore the file from a backup", "请从备份恢复该文件"),
         )
 
 

@@ -1,1 +1,1 @@
-"""The variables of hosts, a module per subject."""
+"""The Ansible variables of hosts, with one module per service kind or shared concern."""

@@ -1,4 +1,4 @@
-"""Applications: where their data is, and the ways to it, the own site's first."""
+"""Ansible variables for application hosts: their database proxies and object store endpoints, local site first."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Backups: each database cluster keeps its log and base backups at two object-store hosts, one in another city."""
+"""Ansible variables for pgBackRest: each database cluster backs up to two object-store hosts, one in another city."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from topology.derived.backup_sites import backup_sites, no_backup_site
 from topology.language.time_zones import in_zone
 from topology.review.context import held_gb
 
-# a constant of role backup, which installs it: the stanza comes from a file there, no value of ours meets a shell;
-# pgBackRest refuses a command without its name in it
+# The `backup` role installs this script. It reads the stanza from a file, so no topology value reaches a shell.
+# pgBackRest requires the archive command to contain the word "pgbackrest".
 ARCHIVE_COMMAND = "/usr/local/lib/govcloud/pgbackrest-archive %p"
 KEEP_FULL = 2
 FULL, SECOND_FULL = "Sun *-*-* 01:30", "Wed *-*-* 01:30"
-"""Only one repository can read a cluster at a time, so the two make their weekly full backups on different days."""
+"""Only one repository can back up a cluster at a time, so the two take their full backups on different days."""
 DAILY_FULL, DAILY_KEEP_DAYS = "*-*-* 01:30", 7
 INCREMENTAL = "*-*-* 02:30"
 MOST_PROCESSES = 8
@@ -25,9 +25,9 @@ LEAST_QUEUE_GB = 16
 
 
 def repository(register: Register, host: Host) -> Host | None:
-    """Return where a database host's backups go: the first server of the store that is far enough for its tier.
+    """Return a database host's remote repository: the first object store server far enough away for its tier.
 
-    None when the cloud has no object store. Raises InputInvalid when no server of it is far enough.
+    Returns None if the cloud has no object store. Raises InputInvalid if none of its servers is far enough away.
     """
     store = used_by_choice(register.cloud, host.service, "object-store")
     if store is None:
@@ -36,12 +36,12 @@ def repository(register: Register, host: Host) -> Host | None:
     away = [other for other in register.of(store) if other.site in sites]
     if not away:
         what, fix = no_backup_site(register.cloud, host.service, host.site, store)
-        raise InputInvalid(what, where=f"services.{host.service}", fix=fix)
+        raise InputInvalid(what, code="backup-site-missing", where=f"services.{host.service}", fix=fix)
     return away[0]
 
 
 def repositories(register: Register, host: Host) -> list[Host]:
-    """Return all hosts that keep the backups of a host's cluster: the one in another city, and the nearest other."""
+    """Return the backup repository hosts of a host's cluster: the one in another city, and the nearest other one."""
     store = used_by_choice(register.cloud, host.service, "object-store")
     if store is None:
         return []
@@ -60,13 +60,13 @@ def repositories(register: Register, host: Host) -> list[Host]:
 
 
 def archives(register: Register, service: str) -> list[list[str]]:
-    """Return each repository host and stanza with WAL of a service: whichever cluster leads writes to its own."""
+    """Return every [repository host, stanza] that may hold a service's WAL; each cluster archives to its own."""
     clusters = {scope(register, host): host for host in register.of(service)}
     return [[place.name, stanza] for stanza, host in clusters.items() for place in repositories(register, host)]
 
 
 def client(register: Register, host: Host) -> dict[str, Any]:
-    """Return what a database host is told of its backups."""
+    """Return the backup variables of a database host."""
     target = repository(register, host)
     if target is None:
         return {}
@@ -84,7 +84,7 @@ def client(register: Register, host: Host) -> dict[str, Any]:
 
 
 def server(register: Register, host: Host) -> dict[str, Any]:
-    """Return what a host that keeps backups is told."""
+    """Return the backup variables of a repository host."""
     stanzas: dict[str, list[Host]] = {}
     for client in register.of_kind("postgresql"):
         if host in repositories(register, client):
@@ -100,7 +100,7 @@ def server(register: Register, host: Host) -> dict[str, Any]:
 
 
 def count_processes(register: Register, database: Host) -> int:
-    """Return how many processes may compress on a database host: half of its CPUs stay with the clients."""
+    """Return the number of compression processes for a database host, leaving half of its CPUs for clients."""
     return max(1, min(MOST_PROCESSES, register.service(database).flavor.vcpus // 2))
 
 

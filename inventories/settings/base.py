@@ -1,4 +1,4 @@
-"""What every host is told: who it is, whom it knows, where its packages come from, who may enter."""
+"""Ansible variables for every host: identity, peers, package repositories, access groups and fence rules."""
 
 from __future__ import annotations
 
@@ -53,20 +53,20 @@ def _base(register: Register, host: Host) -> dict[str, Any]:
 
 
 def _fences(register: Register, host: Host) -> dict[str, str]:
-    """Return the rules that shut out each other site, by the name of their table."""
+    """Return the nftables rules that fence each other site, by table name."""
     networks = networks_of(register)
     return {table_of(site): rules_of(site, networks) for site in networks if site != host.site}
 
 
 def _time(register: Register, host: Host) -> dict[str, list[str]]:
-    """Return the time servers of the site for its repositories, which keep the cloud's time; without any, for all."""
+    """Return the site's NTP servers for its repository hosts, which relay the time; for every host if it has none."""
     servers = register.cloud.sites[host.site].time_servers
     keepers = {other.name for other in register.of_kind("repository") if other.site == host.site}
     return {"base_time_servers": list(servers)} if servers and (host.name in keepers or not keepers) else {}
 
 
 def _repositories(register: Register, site: str) -> list[dict[str, str]]:
-    """Return every repository, the site's own first."""
+    """Return all package repositories, those of the local site first."""
     hosts = register.of_kind("repository")
     return [
         {"site": near, "name": host.name, "url": f"https://{host.name}"}

@@ -1,4 +1,4 @@
-"""Data volumes: what a host keeps on the one that its service declares."""
+"""Ansible variables for mounting a host's data volume."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from inventories.hosts import Host, Register
 
 @dataclass(frozen=True)
 class Data:
-    """Where services of a kind keep their data, and the units that must not start without them."""
+    """The data directory of a service kind, and the systemd units that must not start unless it is mounted."""
 
     path: str
     units: tuple[str, ...]
 
 
 def variables(register: Register, host: Host, volume: str | None, data: Data | None) -> dict[str, Any]:
-    """Return where the volume belongs; nothing where none is built, or the kind keeps nothing."""
+    """Return the mount variables; empty if the volume does not exist or the service kind stores no data."""
     if volume is None or data is None:
         return {}
     return {

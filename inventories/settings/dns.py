@@ -1,4 +1,4 @@
-"""Entrances: the names of the applications, answered at every site with addresses that are well."""
+"""Ansible variables for the DNS (GSLB) servers, which resolve each application's name to healthy instances."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
 
 
 def domain(cloud: Cloud) -> str:
-    """Return the domain below which the cloud's services are found."""
+    """Return the DNS domain of the cloud's services."""
     return f"{cloud.name}.internal"
 
 
 def _name(register: Register, app: str) -> dict[str, Any]:
-    """Return one name; `groups` are addresses in order of preference: the active sites', else those at DR."""
+    """Return the settings of one DNS name; `groups` lists the active sites' addresses, then the DR fallback."""
     roles = (SiteRole.ACTIVE, SiteRole.DR)
     groups = [[host.address for host in register.of_role(app, role)] for role in roles]
     return {"name": app, "port": HEALTH_PORT, "path": HEALTH_PATH, "groups": groups}

@@ -1,4 +1,4 @@
-"""Consensus stores: the cloud's quorum over its sites, and one of its own for each standby database."""
+"""Ansible variables for etcd: the cluster that spans the sites, and the local one of each standby database."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
 
 
 def member(register: Register, host: Host, cluster: str, members: Sequence[Host]) -> dict[str, Any]:
-    """Return the variables of one member of a store."""
+    """Return the variables of one etcd member."""
     heartbeat, election = timings(longest_round_trip(register.cloud, [m.site for m in members], f"services.{cluster}"))
     return {
         "etcd_name": host.name,
@@ -35,15 +35,16 @@ def member(register: Register, host: Host, cluster: str, members: Sequence[Host]
 
 
 def timings(round_trip_ms: float) -> tuple[int, int]:
-    """Return heartbeat and election timeout in milliseconds. Raises InputInvalid when etcd would not accept them."""
+    """Return the heartbeat interval and election timeout in ms. Raises InputInvalid if they exceed etcd's limit."""
     heartbeat, election = store_timings(round_trip_ms)
     if election > MOST_ELECTION_MS:
         raise InputInvalid(
             Text(
-                f"members {round_trip_ms:g} ms apart need an election timeout of {election} ms, etcd takes at most "
-                f"{MOST_ELECTION_MS}",
+                f"a round trip of {round_trip_ms:g} ms between members needs an election timeout of {election} ms, "
+                f"but etcd allows at most {MOST_ELECTION_MS} ms",
                 f"成员往返 {round_trip_ms:g} 毫秒，选举超时需 {election} 毫秒，超过 etcd 上限 {MOST_ELECTION_MS}",
             ),
+            code="etcd-latency-too-high",
             where="links",
             fix=Text("check latency_ms of the links", "请检查线路的 latency_ms"),
         )

@@ -1,4 +1,4 @@
-"""Proxies: beside each entrance, the site's way to the primary and to the replicas."""
+"""Ansible variables for HAProxy, which runs on each DNS host and routes to the database primary and replicas."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Measurements: round trips from every host to one host of each other site."""
+"""Ansible variables for latency measurement: every host pings one host at each other site."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Monitoring servers: what Prometheus scrapes and probes, and where alerts go."""
+"""Ansible variables for monitoring servers: Prometheus scrape and probe targets, and the alert webhook."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def _scrape(host: Host, job: str, scheme: str, port: int, **labels: str) -> dict
 
 
 def _probe(host: Host, job: str, module: str, target: str, **labels: str) -> dict[str, Any]:
-    """Return a target that is asked through the monitoring server's blackbox exporter."""
+    """Return a target that is probed through the monitoring server's blackbox exporter."""
     through = {"__metrics_path__": "/probe", "__param_module": module, "__param_target": target}
     return _scrape(host, job, "http", 0, **through, **labels) | {"targets": ["127.0.0.1:9115"]}
 

@@ -1,4 +1,4 @@
-"""Object stores: which server holds which copy, the accounts, and the backups of databases beside them."""
+"""Ansible variables for object store hosts: replica placement, accounts, and the database backups they hold."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from topology.model import Cloud, SiteRole
 ROLES = ("object_store", "backup")
 DATA = Data("/var/lib/pgbackrest", ("pgbackrest",))
 OPERATOR, CHECKS = "operator", "checks"
-"""The account and the bucket of proofs and drills."""
+"""The account and the bucket that smoke tests and drills use."""
 SCANS = "scans"
 PATRONI_PORT = 8008
 
@@ -28,12 +28,12 @@ def access_key(account: str) -> str:
 
 
 def secret_name(store: str, account: str) -> str:
-    """Return the name of an account's secret key among the passwords of a cloud."""
+    """Return the name under which an account's S3 secret key is stored among the cloud's passwords."""
     return f"{store}/{account}"
 
 
 def buckets(cloud: Cloud, store: str) -> dict[str, str]:
-    """Return the accounts of a store, each with the bucket that is created for it."""
+    """Return the bucket of each account of an object store."""
     return {OPERATOR: CHECKS, **{account_of(app): SCANS for app in apps_of(cloud, store)}}
 
 
@@ -53,10 +53,10 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
 
 
 def find_takeover_databases(register: Register, host: Host) -> list[Host]:
-    """Return the database hosts whose promotion tells a store's server at a DR site that its site has taken over.
+    """Return the database hosts that an object store server at a DR site watches to detect a DR failover.
 
-    They are those of the store's apps or, if these have none there, those that keep their backups in the store.
-    Patroni is reachable from its own zone only.
+    These are the databases of the store's applications or, if there are none, those that back up to the store.
+    Only hosts in the same site and zone qualify, because Patroni is reachable only from its own zone.
     """
     cloud = register.cloud
     if cloud.sites[host.site].role is not SiteRole.DR:

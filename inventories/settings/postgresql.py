@@ -1,4 +1,4 @@
-"""Databases: one cluster over the active sites, a standby cluster of its own at each DR site."""
+"""Ansible variables for Patroni: one cluster across the active sites, and a standby cluster at each DR site."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
 
 
 def databases(register: Register, service: str) -> list[dict[str, str]]:
-    """Return a database for each application that keeps its data here."""
+    """Return the name and owner of a database for each application that uses this service."""
     return [{"name": sql(app), "owner": sql(app)} for app in users(register.cloud, service, "app")]
 
 
@@ -84,7 +84,7 @@ def _primary(register: Register, host: Host) -> dict[str, Any]:
     service = register.service(host)
     tier = register.cloud.tiers[service.tier] if service.tier else None
     remote = dict.fromkeys(other.site for other in _remote(register, host.service))
-    # Patroni knows no sites: only more copies than the primary has beside it are sure to include another site.
+    # Patroni is unaware of sites. Requiring more standbys than share the primary's site forces one to be remote.
     most = max(service.placement[other.site] for other in _city(register, host.service))
     return {
         "patroni_synchronous": service.sync == "city",
@@ -107,7 +107,7 @@ def _standby(register: Register, host: Host) -> dict[str, Any]:
 
 
 def _store(register: Register, host: Host) -> dict[str, Any]:
-    """Return the variables of the store that a DR host holds itself; nothing for others."""
+    """Return the etcd variables of a DR host that runs its standby cluster's etcd; empty for other hosts."""
     members = store(register, host)
     if register.role(host) is SiteRole.ACTIVE or host not in members:
         return {}
@@ -126,9 +126,10 @@ def _refuse_no_primary(register: Register, service: str) -> None:
     if not _city(register, service):
         raise InputInvalid(
             Text(
-                "no server of this database is at an active site: none could be primary",
-                "该数据库在活动中心没有服务器，无主可选",
+                "the database has no server at an active site, so none can be primary",
+                "该数据库在生产中心没有服务器，无法选出主库",
             ),
+            code="database-without-active-site",
             where=f"services.{service}.placement",
-            fix=Text("place it at an active site", "请部署到至少一个活动中心"),
+            fix=Text("place at least one server at an active site", "请部署到至少一个生产中心"),
         )

@@ -1,4 +1,4 @@
-"""Package repositories: what they serve is filled from a bundle on the controller."""
+"""Ansible variables for package repositories, which are filled from the bundle on the Ansible controller."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What every host does for monitoring, if the cloud has any: it ships its logs, and a database exports metrics."""
+"""Ansible variables for log shipping and the PostgreSQL exporter; set only if the cloud has monitoring."""
 
 from __future__ import annotations
 
