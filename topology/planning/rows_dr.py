@@ -43,8 +43,8 @@ PROMOTE_DR = Rule(
     predicted_s=1.8,
     timeout_s=30.0,
     reason=Text(
-        "writes that the city acknowledged but had not replicated are lost; the city must not resume writing by itself",
-        "同城已确认但尚未复制的数据会丢失，且同城不得自行恢复写入",
+        "what the city acknowledged and had not sent is lost, and the city must not write again by itself",
+        "城内已确认但尚未送达的数据会丢失，且城内不得自行恢复写入",
     ),
 )
 STOP_CITY = replace(
@@ -62,9 +62,8 @@ STOP_CITY = replace(
     usual_s=0.0,
     serves=True,
     reason=Text(
-        "the city would accept writes within seconds of reconnecting, so its databases stay stopped "
-        "until they are configured as standbys",
-        "同城线路一旦恢复，数秒内就会自行写入：在配置为备库之前，数据库须保持停止",
+        "a city that finds its links again resumes within seconds: its databases stay stopped until they follow",
+        "城内线路一旦恢复，数秒内就会自行写入：在其转为跟随之前，数据库须保持停止",
     ),
 )
 UNFENCE_STOPPED = Rule(
@@ -79,7 +78,7 @@ UNFENCE_STOPPED = Rule(
     predicted_s=0.3,
     timeout_s=5.0,
     serves=True,
-    reason=Text("all databases in the city are stopped, so unfencing is safe", "同城数据库均已停止，可安全解除隔离"),
+    reason=Text("every database of the city is stopped", "城内数据库均已停止"),
 )
 COMPARE_FORKS = Rule(
     id="compare-forks",
@@ -94,7 +93,7 @@ COMPARE_FORKS = Rule(
     timeout_s=30.0,
     serves=True,
     reason=Text(
-        "both clusters can use the same timeline ID after branching at different points, so branch points are compared",
+        "two sides can pick the same timeline number at different points: only the fork positions tell",
         "两侧可能在不同位置分叉却取得相同的时间线编号：只有分叉位置可信",
     ),
 )
@@ -128,8 +127,8 @@ REBUILD_CITY = Rule(
     timeout_s=3600.0,
     serves=True,
     reason=Text(
-        "diverged timelines cannot be merged, so the city's replicas are rebuilt from the DR primary",
-        "已分叉的时间线无法合并：同城副本须以灾备主库为准重建",
+        "histories that parted cannot be joined: the city's copies are made anew from the DR primary",
+        "已分叉的历史无法合并：城内副本须以灾备主库为准重建",
     ),
 )
 
@@ -158,8 +157,8 @@ ATTACH_CITY = Rule(
     timeout_s=300.0,
     serves=True,
     reason=Text(
-        "the city cluster is configured as a standby of the DR site before any of its databases starts",
-        "先将同城集群配置为灾备中心的备用集群，再启动任何数据库",
+        "the city's configuration says whom it follows before any of its databases starts",
+        "先在城内集群配置中写明跟随对象，再启动任何数据库",
     ),
 )
 DEMOTE_DR = Rule(
@@ -177,8 +176,8 @@ DEMOTE_DR = Rule(
     predicted_s=0.5,
     timeout_s=60.0,
     reason=Text(
-        "the DR primary shuts down cleanly and sends its last WAL record while all city nodes are streaming",
-        "在同城全部节点均处于流复制时，灾备主库正常停止并发送最后一条 WAL 记录",
+        "the DR primary ends cleanly and ships its last record while the whole city is streaming",
+        "在城内全部节点跟随时，灾备主库正常停止并发送最后一条日志",
     ),
 )
 
@@ -200,8 +199,8 @@ PROMOTE_CITY = Rule(
     predicted_s=10.0,
     timeout_s=30.0,
     reason=Text(
-        "no data is lost: once the DR database has restarted, the city is confirmed to have its last WAL record",
-        "灾备库重新运行后可确认：同城已有其最后一条 WAL 记录，不会丢失数据",
+        "the city has the DR site's last record, known once that one runs again, so nothing is lost",
+        "灾备库重新运行后可确认：城内已有其最后一条日志，不会丢失",
     ),
 )
 CITY_STEPS_DOWN = Rule(
@@ -220,9 +219,7 @@ CITY_STEPS_DOWN = Rule(
     consent=Consent.START,
     predicted_s=0.6,
     timeout_s=60.0,
-    reason=Text(
-        "a clean shutdown sends the last WAL record to the DR site", "正常停止并将最后一条 WAL 记录送达灾备中心"
-    ),
+    reason=Text("the clean stop ships the last record to the DR site", "正常停止并将最后一条日志送达灾备中心"),
 )
 DR_TAKES_OVER = replace(
     PROMOTE_DR,
@@ -232,8 +229,8 @@ DR_TAKES_OVER = replace(
     consent=Consent.START,
     predicted_s=3.9,
     reason=Text(
-        "the DR site has the city's last WAL record, and the city cluster is already a standby",
-        "灾备中心已有同城最后一条 WAL 记录，且同城集群已转为备用集群",
+        "the DR site has the city's last record, and the city follows already",
+        "灾备中心已有城内最后一条日志，且城内已转为跟随",
     ),
 )
 CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, routed(Side.DR), VERIFY_WRITE)

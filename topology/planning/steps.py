@@ -88,6 +88,7 @@ class Rule:
     that started with a different value cannot be resumed.
     `usual_s` is the measured duration if `predicted_s` adds time for a manual check; 0 means the same as `predicted_s`.
     `serves` is true if clients are still served during the step, so that it does not mark the start of an outage.
+    `reason` is hashed into the plan digest that approvers sign, so rewording it changes that digest.
     """
 
     id: str
