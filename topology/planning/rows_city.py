@@ -33,8 +33,8 @@ SWITCH = Rule(
     predicted_s=2.4,
     timeout_s=30.0,
     reason=Text(
-        "a clean demotion ships everything before the synchronous copy takes over",
-        "先正常降级并发送全部日志，再由同步副本接管",
+        "the primary shuts down cleanly and sends all its WAL before the synchronous standby is promoted",
+        "主库先正常降级并发送全部 WAL，再由同步备库接管",
     ),
 )
 RELEASE_LEASE = Rule(
@@ -51,8 +51,8 @@ RELEASE_LEASE = Rule(
     predicted_s=1.6,
     timeout_s=15.0,
     reason=Text(
-        "one transaction compares the copies and the lease, then hands it to the synchronous copy",
-        "一个事务内比对同步副本与租约，再交给同步副本",
+        "one etcd transaction verifies the synchronous standbys and the lease, then gives the lease to the standby",
+        "在一个 etcd 事务内核对同步备库与租约，再将租约交给同步备库",
     ),
 )
 AWAIT_LEASE = Rule(
@@ -67,8 +67,8 @@ AWAIT_LEASE = Rule(
     predicted_s=22.4,
     timeout_s=60.0,
     reason=Text(
-        "the old primary demotes itself before its lease runs out, then the synchronous copy takes it",
-        "旧主库在租约到期前自行降级，随后由同步副本取得租约",
+        "the old primary demotes itself before its lease expires; the synchronous standby then acquires the lease",
+        "旧主库在租约到期前自行降级，随后由同步备库取得租约",
     ),
 )
 
@@ -93,8 +93,8 @@ FORCE_STORE = Rule(
     predicted_s=2.4,
     timeout_s=30.0,
     reason=Text(
-        "a member restarted alone destroys a majority that lives: only after both others are proven off",
-        "单独重启一个成员会摧毁仍然存活的多数派：必须先证明另外两个中心已停止",
+        "forcing a single-member etcd cluster is unsafe while a quorum is alive, so both other sites must be off first",
+        "多数派仍存活时，强制以单成员方式重启 etcd 并不安全：必须先确认另外两个中心已停止",
     ),
 )
 TAKE_LEASE = replace(
@@ -105,7 +105,8 @@ TAKE_LEASE = replace(
     predicted_s=0.8,
     timeout_s=30.0,
     reason=Text(
-        "the survivor's own record of the copies is no proof by itself; with both others off it is the best there is",
+        "the surviving site's record of synchronous standbys may be stale, but with both other sites off "
+        "it is the best evidence available",
         "幸存中心自己的同步记录本身不足为凭；在另外两个中心已停止时，它是现有的最好依据",
     ),
 )
@@ -119,7 +120,7 @@ STOP_LOST = replace(
     predicted_s=5.0,
     usual_s=0.0,
     reason=Text(
-        "a database that was off only because its server was resumes with it: it is kept stopped on its own host",
+        "a database that stopped with its server would restart with it, so it is kept stopped on its host",
         "仅因服务器关机而停止的数据库会随服务器恢复运行：须在其主机上将其停住",
     ),
 )
@@ -135,8 +136,8 @@ WIPE_MEMBER = Rule(
     predicted_s=2.0,
     timeout_s=60.0,
     reason=Text(
-        "two old members that meet behind the fence are a second majority: their data goes before any link returns",
-        "两个旧成员若在隔离之后相遇会形成第二个多数派：须在任何线路恢复之前清除其数据",
+        "two old etcd members could reconnect and form a second quorum, so their data is wiped before unfencing",
+        "两个旧 etcd 成员重新连通后会形成第二个多数派：须在解除隔离之前清除其数据",
     ),
 )
 UNFENCE_WIPED = replace(
@@ -144,7 +145,8 @@ UNFENCE_WIPED = replace(
     id="unfence-wiped",
     guard=looks.both(looks.leads, looks.is_off, looks.lost_are_rid_of_old),
     reason=Text(
-        "its database is stopped and its member wiped: it can do no harm", "数据库已停、成员已清除，不会造成危害"
+        "the site's database is stopped and its etcd member is wiped, so unfencing is safe",
+        "该中心的数据库已停止、etcd 成员已清除，可安全解除隔离",
     ),
 )
 ADD_MEMBER = Rule(
@@ -159,8 +161,8 @@ ADD_MEMBER = Rule(
     predicted_s=5.0,
     timeout_s=60.0,
     reason=Text(
-        "one at a time, by the running store; the second is refused for about 5 s and tried again",
-        "由运行中的仲裁服务逐个加入；第二个成员会被拒绝约 5 秒，需重试",
+        "members join the running etcd cluster one at a time; the second is rejected for about 5 s and is retried",
+        "成员逐个加入运行中的 etcd 集群；第二个成员会被拒绝约 5 秒，随后重试",
     ),
 )
 START = Rule(
@@ -174,7 +176,7 @@ START = Rule(
     consent=Consent.START,
     predicted_s=5.0,
     timeout_s=60.0,
-    reason=Text("it joins as a follower of the primary that leads now", "以当前主库的跟随者身份加入"),
+    reason=Text("the database rejoins as a standby of the current primary", "数据库以当前主库的备库身份重新加入"),
 )
 
 
@@ -190,7 +192,8 @@ UNFENCE_STANDING = replace(
     guard=looks.nobody_took_over,
     expect=stands,
     reason=Text(
-        "nobody was promoted behind the fence: the lease still decides", "隔离之后无人被提升：仍由租约决定主库"
+        "no database was promoted during the fencing, so the lease still determines the primary",
+        "隔离期间没有数据库被提升：仍由租约决定主库",
     ),
 )
 START_STOPPED = replace(
@@ -199,7 +202,8 @@ START_STOPPED = replace(
     guard=looks.both(looks.nobody_took_over, looks.city_decides, looks.is_not_fenced),
     done=looks.opposite(looks.is_stopped),
     reason=Text(
-        "it was stopped for a take-over that never came: whoever has the lease, or had every write, leads again",
+        "the database was stopped for a takeover that did not happen; the node that holds the lease, "
+        "or has all writes, becomes primary again",
         "为接管而停止，但接管并未发生：由持有租约或拥有全部写入的一方重新成为主库",
     ),
 )

@@ -43,8 +43,8 @@ PROMOTE_DR = Rule(
     predicted_s=1.8,
     timeout_s=30.0,
     reason=Text(
-        "what the city acknowledged and had not sent is lost, and the city must not write again by itself",
-        "城内已确认但尚未送达的数据会丢失，且城内不得自行恢复写入",
+        "writes that the city acknowledged but had not replicated are lost; the city must not resume writing by itself",
+        "同城已确认但尚未复制的数据会丢失，且同城不得自行恢复写入",
     ),
 )
 STOP_CITY = replace(
@@ -62,8 +62,9 @@ STOP_CITY = replace(
     usual_s=0.0,
     serves=True,
     reason=Text(
-        "a city that finds its links again resumes within seconds: its databases stay stopped until they follow",
-        "城内线路一旦恢复，数秒内就会自行写入：在其转为跟随之前，数据库须保持停止",
+        "the city would accept writes within seconds of reconnecting, so its databases stay stopped "
+        "until they are configured as standbys",
+        "同城线路一旦恢复，数秒内就会自行写入：在配置为备库之前，数据库须保持停止",
     ),
 )
 UNFENCE_STOPPED = Rule(
@@ -78,7 +79,7 @@ UNFENCE_STOPPED = Rule(
     predicted_s=0.3,
     timeout_s=5.0,
     serves=True,
-    reason=Text("every database of the city is stopped", "城内数据库均已停止"),
+    reason=Text("all databases in the city are stopped, so unfencing is safe", "同城数据库均已停止，可安全解除隔离"),
 )
 COMPARE_FORKS = Rule(
     id="compare-forks",
@@ -93,7 +94,7 @@ COMPARE_FORKS = Rule(
     timeout_s=30.0,
     serves=True,
     reason=Text(
-        "two sides can pick the same timeline number at different points: only the fork positions tell",
+        "both clusters can use the same timeline ID after branching at different points, so branch points are compared",
         "两侧可能在不同位置分叉却取得相同的时间线编号：只有分叉位置可信",
     ),
 )
@@ -127,8 +128,8 @@ REBUILD_CITY = Rule(
     timeout_s=3600.0,
     serves=True,
     reason=Text(
-        "histories that parted cannot be joined: the city's copies are made anew from the DR primary",
-        "已分叉的历史无法合并：城内副本须以灾备主库为准重建",
+        "diverged timelines cannot be merged, so the city's replicas are rebuilt from the DR primary",
+        "已分叉的时间线无法合并：同城副本须以灾备主库为准重建",
     ),
 )
 
@@ -157,8 +158,8 @@ ATTACH_CITY = Rule(
     timeout_s=300.0,
     serves=True,
     reason=Text(
-        "the city's configuration says whom it follows before any of its databases starts",
-        "先在城内集群配置中写明跟随对象，再启动任何数据库",
+        "the city cluster is configured as a standby of the DR site before any of its databases starts",
+        "先将同城集群配置为灾备中心的备用集群，再启动任何数据库",
     ),
 )
 DEMOTE_DR = Rule(
@@ -176,8 +177,8 @@ DEMOTE_DR = Rule(
     predicted_s=0.5,
     timeout_s=60.0,
     reason=Text(
-        "the DR primary ends cleanly and ships its last record while the whole city is streaming",
-        "在城内全部节点跟随时，灾备主库正常停止并发送最后一条日志",
+        "the DR primary shuts down cleanly and sends its last WAL record while all city nodes are streaming",
+        "在同城全部节点均处于流复制时，灾备主库正常停止并发送最后一条 WAL 记录",
     ),
 )
 
@@ -199,8 +200,8 @@ PROMOTE_CITY = Rule(
     predicted_s=10.0,
     timeout_s=30.0,
     reason=Text(
-        "the city has the DR site's last record, known once that one runs again, so nothing is lost",
-        "灾备库重新运行后可确认：城内已有其最后一条日志，不会丢失",
+        "no data is lost: once the DR database has restarted, the city is confirmed to have its last WAL record",
+        "灾备库重新运行后可确认：同城已有其最后一条 WAL 记录，不会丢失数据",
     ),
 )
 CITY_STEPS_DOWN = Rule(
@@ -219,7 +220,9 @@ CITY_STEPS_DOWN = Rule(
     consent=Consent.START,
     predicted_s=0.6,
     timeout_s=60.0,
-    reason=Text("the clean stop ships the last record to the DR site", "正常停止并将最后一条日志送达灾备中心"),
+    reason=Text(
+        "a clean shutdown sends the last WAL record to the DR site", "正常停止并将最后一条 WAL 记录送达灾备中心"
+    ),
 )
 DR_TAKES_OVER = replace(
     PROMOTE_DR,
@@ -229,8 +232,8 @@ DR_TAKES_OVER = replace(
     consent=Consent.START,
     predicted_s=3.9,
     reason=Text(
-        "the DR site has the city's last record, and the city follows already",
-        "灾备中心已有城内最后一条日志，且城内已转为跟随",
+        "the DR site has the city's last WAL record, and the city cluster is already a standby",
+        "灾备中心已有同城最后一条 WAL 记录，且同城集群已转为备用集群",
     ),
 )
 CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, routed(Side.DR), VERIFY_WRITE)

@@ -58,8 +58,8 @@ def routed(side: Side) -> Rule:
         predicted_s=1.0,
         timeout_s=20.0,
         reason=Text(
-            "proxies and the entrance follow the side that was decided on, never a health check alone",
-            "代理与统一入口只跟随已决定的一侧，不单凭健康检查",
+            "DNS and the database proxies switch clusters only on an explicit decision, never on a health check alone",
+            "全局负载均衡与数据库代理只按明确的决定切换集群，不单凭健康检查",
         ),
     )
 
@@ -105,8 +105,8 @@ FENCE = Rule(
     predicted_s=0.3,
     timeout_s=5.0,
     reason=Text(
-        "no promotion before the hosts of all other sites refuse what comes from the lost one, and list that back",
-        "在其余各中心的主机拒绝并丢弃来自失效中心的流量并回读确认之前，不得提升新主库",
+        "before any promotion, the hosts of all other sites must block the lost site's traffic and confirm it",
+        "提升新主库之前，其余各中心的主机须先阻断来自失效中心的流量，并回读确认",
     ),
 )
 PROVE_OFF = Rule(
@@ -124,7 +124,7 @@ PROVE_OFF = Rule(
     usual_s=2.0,
     timeout_s=900.0,
     reason=Text(
-        "two lost sites may still have a majority between them: a fence on our side does not stop them, being off does",
+        "two lost sites may still form a quorum and accept writes; fencing cannot stop that, so they must be off",
         "两个失效中心之间仍可能构成多数派：仅在本侧隔离并不能阻止它们写入，必须证明其已停止",
     ),
 )
@@ -140,7 +140,7 @@ VERIFY_WRITE = Rule(
     predicted_s=1.0,
     timeout_s=30.0,
     reason=Text(
-        "only a write that a client got acknowledged proves that the service is back",
+        "only an acknowledged client write shows that the service has recovered",
         "只有客户端得到确认的写入才能证明服务已恢复",
     ),
 )
@@ -156,8 +156,8 @@ UNFENCE = Rule(
     predicted_s=0.3,
     timeout_s=5.0,
     reason=Text(
-        "the lease names the new primary, so the returning site follows it and rewinds",
-        "租约已指向新主库，恢复的中心将跟随并回退到一致",
+        "the new primary holds the lease, so the returning site rewinds and rejoins as a standby",
+        "新主库已持有租约，恢复的中心将回退并以备库身份重新加入",
     ),
 )
 AWAIT_COPY = Rule(
@@ -174,7 +174,7 @@ AWAIT_COPY = Rule(
     predicted_s=12.0,
     timeout_s=120.0,
     reason=Text(
-        "the next failure is survived without loss only when a synchronous copy exists again",
-        "只有重新具备同步副本，下一次故障才不会丢失数据",
+        "a synchronous standby is needed again so that the next failure loses no data",
+        "只有重新具备同步备库，下一次故障才不会丢失数据",
     ),
 )
