@@ -1,0 +1,1 @@
+"""The base layer, which every other package may import: errors, text, console, polling, files and locks."""

@@ -1,4 +1,4 @@
-"""How govcloud speaks on a terminal: language, JSON, colour, tables, questions, failures."""
+"""Terminal output: language selection, JSON, tables, prompts and errors."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
 from govcloud.text import NOTHING, Text
 
 if TYPE_CHECKING:
-    from rich.console import Console
+    from rich.console import Console as RichConsole
     from rich.table import Table as RichTable
 
 Cell = str | Text
@@ -29,7 +29,7 @@ WATCH_SECONDS = 5.0
 
 @dataclass(frozen=True)
 class Table:
-    """Rows of text under headings; a cell is a plain string or a Text in both languages."""
+    """A table to print. A cell is a plain string or a bilingual Text."""
 
     columns: tuple[Text, ...]
     rows: tuple[tuple[Cell, ...], ...]
@@ -37,23 +37,23 @@ class Table:
 
 
 class Report(Protocol):
-    """What a command found or did."""
+    """The result of a command, which can be printed as JSON or as tables."""
 
     @property
     def exit_code(self) -> int: ...
 
     @property
     def messages(self) -> Sequence[GovcloudError]:
-        """Return what went wrong, one entry for each thing the user must know."""
+        """Return the errors to show to the user."""
 
     def document(self) -> dict[str, Any]:
         """Return the report as JSON values."""
 
 
 def language(environ: Mapping[str, str], asked: str | None = None, terminal: TextIO | None = None) -> str:
-    """Return "zh" or "en": the one asked for, else the first of LC_ALL, LC_MESSAGES, LANG that is set.
+    """Return "zh" or "en": the requested language, else that of LC_ALL, LC_MESSAGES or LANG.
 
-    A terminal whose encoding has no Chinese is spoken to in English unless it is asked for.
+    Unless Chinese is requested, English is used on a terminal whose encoding cannot show Chinese.
     """
     if asked:
         return asked
@@ -62,7 +62,7 @@ def language(environ: Mapping[str, str], asked: str | None = None, terminal: Tex
 
 
 def _holds(text: str, stream: TextIO | None) -> bool:
-    """Tell whether a stream's encoding has all characters of a text; one without an encoding holds everything."""
+    """Return whether the stream's encoding can represent the text. A stream without an encoding can."""
     try:
         text.encode(getattr(stream, "encoding", None) or "utf-8")
     except UnicodeEncodeError:
@@ -71,13 +71,13 @@ def _holds(text: str, stream: TextIO | None) -> bool:
 
 
 def _is_utf8(stream: TextIO) -> bool:
-    """Tell whether a stream writes UTF-8; one without an encoding keeps text as it is."""
+    """Return whether the stream writes UTF-8 or has no encoding."""
     encoding = getattr(stream, "encoding", None)
     return encoding is None or codecs.lookup(encoding).name == "utf-8"
 
 
 def _escaped(error: UnicodeError) -> tuple[str, int]:
-    """Write the characters that an encoding lacks as JSON does, by their numbers: there it is the same text."""
+    """Codec error handler: write unencodable characters as JSON escapes, so that JSON output keeps its meaning."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
     return json.dumps(error.object[error.start : error.end])[1:-1], error.end
@@ -88,19 +88,19 @@ codecs.register_error(ESCAPED, _escaped)
 
 
 def _forgiving(stream: TextIO) -> TextIO:
-    """Return the stream, which from now on takes any text."""
+    """Configure the stream to escape unencodable characters instead of raising, and return it."""
     if isinstance(stream, TextIOWrapper):
         stream.reconfigure(errors=ESCAPED)
     return stream
 
 
 def printable(text: str) -> str:
-    """Return `text` without what does not show, so that no API answer steers a terminal or reads as something else."""
+    """Remove control and invisible characters, so that text from an API cannot control the terminal."""
     return "".join(one for one in text if one in "\n\t" or category(one) not in {"Cc", "Cf", "Zl", "Zp"})
 
 
 class Voice:
-    """One command's way to speak: answers on stdout, everything else on stderr."""
+    """The output of one command: results go to stdout, progress and errors to stderr."""
 
     def __init__(
         self,
@@ -115,31 +115,31 @@ class Voice:
         self.out, self.err = _forgiving(out or sys.stdout), _forgiving(err or sys.stderr)
 
     def say(self, text: Text | str) -> None:
-        """Print one line of the answer; silent with --json, where the document is the answer."""
+        """Print one line of the result on stdout. Prints nothing with --json."""
         if not self.as_json:
             self._write(self.out, self._words(text) + "\n")
 
     def note(self, text: Text | str) -> None:
         """Print one line of progress or advice on stderr."""
-        # A log on a full disk must not end what it tells of.
+        # If stderr is a log file on a full disk, the operation must still continue.
         with suppress(OSError):
             self._write(self.err, self._words(text) + "\n")
 
     def document(self, document: Any) -> None:
-        """Print the one JSON document of this command; silent without --json."""
+        """Print the command's JSON document. Prints nothing without --json."""
         if self.as_json:
             self.raw(json.dumps(document, ensure_ascii=False, indent=2, default=str))
 
     def raw(self, text: str) -> None:
-        """Print a JSON text that is the answer in any mode: a schema, a SARIF document, an exported state.
+        """Print JSON text with or without --json, such as a schema, a SARIF document or an exported state.
 
-        JSON is UTF-8, so for a terminal with another encoding it is kept to ASCII.
+        If stdout is not UTF-8, the text is escaped to ASCII so that it remains valid JSON.
         """
         sound = text if _is_utf8(self.out) else text.encode("ascii", ESCAPED).decode()
         self._write(self.out, sound if sound.endswith("\n") else sound + "\n")
 
     def table(self, table: Table, stream: TextIO | None = None) -> None:
-        """Print a table on stdout, unless --json claims it, or on the given stream."""
+        """Print a table on the given stream, or on stdout unless --json is set."""
         if not table.rows or (self.as_json and stream is None):
             return
         target = stream or self.out
@@ -149,7 +149,7 @@ class Voice:
         guarded(target, lambda: self.rich(target).print(drawn))
 
     def drawn(self, table: Table) -> RichTable:
-        """Return a table as Rich draws it, in this voice's language."""
+        """Convert a table to a Rich table in the selected language."""
         from rich.table import Table as RichTable  # noqa: PLC0415 - --help must not pay for Rich
 
         drawn = RichTable(box=None, pad_edge=False)
@@ -160,7 +160,7 @@ class Voice:
         return drawn
 
     def report(self, report: Report, tables: Callable[[Any], Iterable[Table]]) -> int:
-        """Print a report as its document or its tables and return its exit code."""
+        """Print a report as JSON or as tables, and return its exit code."""
         self.document(report.document())
         if not self.as_json:
             for table in tables(report):
@@ -170,9 +170,10 @@ class Voice:
         return report.exit_code
 
     def again(self, show: Callable[[], int], *, watch: bool) -> int:
-        """Show once, or with `watch` again and again, on a clean screen where there is one, until Ctrl-C."""
+        """Call `show` once or, with `watch`, repeatedly until Ctrl-C, clearing the terminal in between."""
         if watch and self.as_json:
-            raise WrongUsage(Text("--watch and --json do not go together", "--watch 与 --json 不能同时使用"))
+            what = Text("--watch and --json cannot be used together", "--watch 与 --json 不能同时使用")
+            raise WrongUsage(what, code="watch-with-json")
         code = show()
         while watch:
             time.sleep(WATCH_SECONDS)
@@ -182,12 +183,12 @@ class Voice:
         return code
 
     def ask(self, question: Text, *, expect: str = "yes") -> bool:
-        """Return whether the user typed `expect`; the caller has checked that there is a terminal."""
+        """Prompt and return whether the user typed `expect`. The caller must check that stdin is a terminal."""
         self._write(self.err, f"{self._words(question)} ")
         return sys.stdin.readline().strip() == expect
 
     def fail(self, error: GovcloudError) -> int:
-        """Print what went wrong and return the exit code."""
+        """Print an error and return its exit code."""
         if self.debug:
             traceback.print_exception(error, file=self.err)
         if isinstance(error, TopologyInvalid):
@@ -197,12 +198,12 @@ class Voice:
         self.document(failure_document(error, self.lang))
         return error.exit_code
 
-    def rich(self, stream: TextIO) -> Console:
+    def rich(self, stream: TextIO) -> RichConsole:
         """Return a Rich console: no markup from data, no colour when piped or with NO_COLOR, no wrapping when piped."""
-        from rich.console import Console  # noqa: PLC0415 - --help must not pay for Rich
+        from rich.console import Console as RichConsole  # noqa: PLC0415 - --help must not pay for Rich
 
         tty = stream.isatty()
-        return Console(
+        return RichConsole(
             file=stream,
             force_terminal=tty,
             no_color=not tty or "NO_COLOR" in os.environ,
@@ -224,7 +225,7 @@ class Voice:
 
 
 def guarded(stream: TextIO, write: Callable[[], None]) -> None:
-    """Write to `stream`; a reader or a terminal that went away must not end the work that is being reported."""
+    """Call `write`, and discard further output if the pipe or terminal is closed, so that the operation continues."""
     try:
         write()
     except OSError as error:
@@ -236,16 +237,11 @@ def guarded(stream: TextIO, write: Callable[[], None]) -> None:
 
 
 def failure_document(error: GovcloudError, lang: str) -> dict[str, Any]:
-    """Return {ok: false, exit_code, error: {kind, where, what, fix}, findings?}."""
+    """Return the JSON document of a failed command: {ok: false, exit_code, error, findings?}."""
     document: dict[str, Any] = {
         "ok": False,
         "exit_code": error.exit_code,
-        "error": {
-            "kind": type(error).__name__,
-            "where": error.where,
-            "what": error.what.say(lang),
-            "fix": error.fix.say(lang),
-        },
+        "error": error.document(lang),
     }
     if isinstance(error, TopologyInvalid):
         document["findings"] = [finding.document() for finding in error.findings]

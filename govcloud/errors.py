@@ -1,22 +1,24 @@
-"""The errors a user can meet, each with the exit code that scripts rely on.
+"""The errors that govcloud reports, each with an exit code and an error code that scripts can rely on.
 
-GovcloudError                5  root; never raised itself
-├── AnswerNo                 1  the question was answered: no (error findings, failed verdict, drift)
-├── WrongUsage               2  the words of the command are off
-├── InputInvalid             3  input cannot be read or is invalid
-│   └── TopologyInvalid      3  carries every Finding of the run
-├── GateRefused              4  a gate said no (policy, approval, stale plan, window, lock, unsafe state)
-│   └── StateMissing         4  what stands at a site was built with a state that is not here
-├── OutsideFailed            5  something outside failed, the rest was done
-│   └── SiteUnreachable      5  a site's API does not answer
-├── OutcomeUnknown           6  it may or may not have happened
-└── Interrupted            130  stopped by the user, state sound
+GovcloudError                5  base class, never raised itself
+├── AnswerNo                 1  a check ran and failed (error findings, a failed drill, drift)
+├── WrongUsage               2  invalid command-line arguments
+├── InputInvalid             3  an input file is unreadable or invalid
+│   └── TopologyInvalid      3  the topology has errors; `findings` lists all of them
+├── GateRefused              4  a safety check refused the operation (policy, approval, stale plan, lock)
+│   └── StateMissing         4  resources exist at a site, but their state is not on this machine
+├── OutsideFailed            5  an external system failed
+│   └── SiteUnreachable      5  a site's OpenStack API does not respond
+├── OutcomeUnknown           6  an operation may or may not have taken effect
+└── Interrupted            130  stopped by the user; the state is consistent
+
+The class names appear in JSON output as `error.kind`, so they cannot change. docs/error-codes.md lists the codes.
 """
 
 from __future__ import annotations
 
 import errno
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from govcloud.text import NOTHING, Text
 
@@ -27,10 +29,13 @@ if TYPE_CHECKING:
 
 
 class GovcloudError(Exception):
-    """What went wrong, where, and what to do next; `exit_code` is part of the command-line contract."""
+    """An error to show to the user: what happened, where, and how to fix it.
+
+    `code` identifies the cause and stays the same when the message is reworded or translated.
+    """
 
     exit_code = 5
-    code = "error"
+    code = "unspecified-error"
 
     def __init__(self, what: Text, *, code: str = "", where: str = "", fix: Text = NOTHING) -> None:
         super().__init__(what.en)
@@ -38,25 +43,45 @@ class GovcloudError(Exception):
         self.what, self.where, self.fix = what, where, fix
 
     def say(self, lang: str) -> str:
-        """Return one to three lines: `where: what`, then what to do next."""
+        """Return the message in `lang` as `where: what`, followed by the fix on a second line."""
         head = f"{self.where}: {self.what.say(lang)}" if self.where else self.what.say(lang)
         fix = self.fix.say(lang)
         return f"{head}\n  -> {fix}" if fix else head
 
+    def document(self, lang: str) -> dict[str, Any]:
+        """Return the error as JSON values, with its texts in `lang`."""
+        return {
+            "kind": type(self).__name__,
+            "code": self.code,
+            "where": self.where,
+            "what": self.what.say(lang),
+            "fix": self.fix.say(lang),
+        }
+
 
 class AnswerNo(GovcloudError):
+    """A check ran to its end and failed."""
+
     exit_code = 1
 
 
 class WrongUsage(GovcloudError):
+    """The command-line arguments are invalid."""
+
     exit_code = 2
 
 
 class InputInvalid(GovcloudError):
+    """An input file is unreadable or invalid."""
+
     exit_code = 3
 
 
 class TopologyInvalid(InputInvalid):
+    """The topology has errors, which `findings` lists."""
+
+    code = "topology-invalid"
+
     def __init__(self, findings: Sequence[Finding]) -> None:
         count = len(findings)
         super().__init__(Text(f"the topology has {count} error(s)", f"拓扑文件有 {count} 处错误"))
@@ -64,44 +89,52 @@ class TopologyInvalid(InputInvalid):
 
 
 class GateRefused(GovcloudError):
+    """A safety check refused the operation."""
+
     exit_code = 4
 
 
 class StateMissing(GateRefused):
-    pass
+    """Resources exist at a site, but the state that describes them is not on this machine."""
 
 
 class OutsideFailed(GovcloudError):
+    """An external system failed, such as an API, a host or the disk."""
+
     exit_code = 5
 
 
 class SiteUnreachable(OutsideFailed):
-    pass
+    """A site's OpenStack API does not respond."""
 
 
 class OutcomeUnknown(GovcloudError):
+    """An operation may or may not have taken effect."""
+
     exit_code = 6
 
 
 class Interrupted(GovcloudError):
+    """The user stopped the command."""
+
     exit_code = 130
 
 
-_BAD_PATH = (FileNotFoundError, PermissionError, IsADirectoryError, NotADirectoryError, FileExistsError)
+_PATH_ERRORS = (FileNotFoundError, PermissionError, IsADirectoryError, NotADirectoryError, FileExistsError)
 
 
 def of_system(error: OSError) -> GovcloudError:
-    """Return what a refusal of the operating system means to the user; `error` is its cause."""
+    """Convert an operating system error into an error for the user, with the original as its cause."""
     where, reason = str(error.filename or ""), error.strerror or str(error) or type(error).__name__
     failure: GovcloudError
-    if isinstance(error, _BAD_PATH):
+    if isinstance(error, _PATH_ERRORS):
         fix = Text("check the path and its permissions", "请检查路径及其权限")
-        failure = InputInvalid(Text(reason, reason), where=where, fix=fix)
+        failure = InputInvalid(Text(reason, reason), code="path-unusable", where=where, fix=fix)
     elif error.errno in {errno.ENOSPC, errno.EDQUOT}:
-        what = Text("no space left on the disk; nothing is lost", "磁盘空间不足；没有数据丢失")
+        what = Text("no space left on the disk; no data was lost", "磁盘空间不足；没有数据丢失")
         fix = Text("free some space and run the command again", "请清理磁盘后重新执行命令")
-        failure = OutsideFailed(what, where=where, fix=fix)
+        failure = OutsideFailed(what, code="local-disk-full", where=where, fix=fix)
     else:
-        failure = OutsideFailed(Text(reason, reason), where=where)
+        failure = OutsideFailed(Text(reason, reason), code="system-call-failed", where=where)
     failure.__cause__ = error
     return failure

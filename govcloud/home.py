@@ -1,18 +1,17 @@
-"""Where the state of clouds lives on this machine, and the passphrase that seals it."""
+"""The local state directory of each cloud, and the passphrase that encrypts its secrets."""
 
 from __future__ import annotations
 
 import os
 import secrets
 import stat
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from govcloud.errors import GateRefused, InputInvalid
+from govcloud.files import naming, sync_folder
 from govcloud.text import Text
-from stacks.engine.journal import sync_folder
 
 PASSPHRASE_FILES = ("GOVCLOUD_PASSPHRASE_FILE", "PULUMI_CONFIG_PASSPHRASE_FILE")
 PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"  # noqa: S105 - the name of a variable
@@ -20,7 +19,7 @@ PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"  # noqa: S105 - the name of a variable
 
 @dataclass(frozen=True)
 class Home:
-    """The folders of one cloud; nothing exists until it is first written to."""
+    """The paths of one cloud's local state. Nothing is created until the first write."""
 
     root: Path
     cloud: str
@@ -60,28 +59,6 @@ def home_of(cloud: str, environ: Mapping[str, str]) -> Home:
     return Home(root_folder(environ), cloud)
 
 
-@contextmanager
-def naming(path: Path) -> Iterator[None]:
-    """Let an OSError that names no file, such as that of a full disk, name this one."""
-    try:
-        yield
-    except OSError as error:
-        error.filename = error.filename or str(path)
-        raise
-
-
-def write_durably(path: Path, data: bytes) -> None:
-    """Write a file of the owner's alone; killed at any point, the old one or the new one is there, whole."""
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    fresh = path.with_name(f"{path.name}.new")
-    with naming(path), os.fdopen(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
-        file.write(data)
-        file.flush()
-        os.fsync(file.fileno())
-    fresh.replace(path)
-    sync_folder(path.parent)
-
-
 def clouds_at(root: Path) -> tuple[str, ...]:
     """Return the names of the clouds that have state here."""
     folder = root / "stacks"
@@ -90,7 +67,7 @@ def clouds_at(root: Path) -> tuple[str, ...]:
 
 @dataclass(frozen=True)
 class Passphrase:
-    """`made` is the key file when it was generated just now, so that the user can be told once."""
+    """The state passphrase. `generated_file` is set if it was just generated, so that the user can be informed."""
 
     text: str
     made: Path | None = None
@@ -100,11 +77,13 @@ class Passphrase:
 
 
 def passphrase(home: Home, environ: Mapping[str, str]) -> Passphrase:
-    """Return the passphrase from a file named in the environment, the environment, or the key file of the home.
+    """Return the passphrase from a file named in the environment, the environment, or the key file.
+
+    If there is neither a passphrase nor any state, a new key file is generated.
 
     Raises:
-        InputInvalid: the named file cannot be read or is empty.
-        GateRefused: others can read the key file, or it is missing although there is state to be opened.
+        InputInvalid: the named file is unreadable or empty.
+        GateRefused: other users can read the key file, or state exists and the key file is missing.
     """
     if given := _given(home, environ):
         return Passphrase(given)
@@ -114,7 +93,7 @@ def passphrase(home: Home, environ: Mapping[str, str]) -> Passphrase:
 
 
 def brought_passphrase(home: Home, environ: Mapping[str, str]) -> str:
-    """Return the passphrase of a cloud that others have sealed; raises as `passphrase` does, and makes none."""
+    """Like `load_or_create_passphrase`, but never generates one; for state that another machine encrypted."""
     if given := _given(home, environ):
         return given
     raise _missing(home)
@@ -129,11 +108,11 @@ def _given(home: Home, environ: Mapping[str, str]) -> str:
 
 def _missing(home: Home) -> GateRefused:
     return GateRefused(
-        Text("the passphrase that seals this cloud's state is not here", "找不到封存该云状态的口令"),
+        Text("the passphrase for this cloud's state was not found", "找不到该云状态的加密口令"),
+        code="passphrase-missing",
         where=str(home.key),
         fix=Text(
-            "restore the key file, or set GOVCLOUD_PASSPHRASE_FILE",
-            "请恢复密钥文件，或设置 GOVCLOUD_PASSPHRASE_FILE",
+            "restore the key file, or set GOVCLOUD_PASSPHRASE_FILE", "请恢复密钥文件，或设置 GOVCLOUD_PASSPHRASE_FILE"
         ),
     )
 
@@ -141,7 +120,8 @@ def _missing(home: Home) -> GateRefused:
 def _private_line(path: Path) -> str:
     if path.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
         raise GateRefused(
-            Text("others may read the key file", "密钥文件可被他人读取"),
+            Text("the key file is readable by other users", "密钥文件可被其他用户读取"),
+            code="passphrase-file-exposed",
             where=str(path),
             fix=Text(f"chmod 600 {path}", f"chmod 600 {path}"),
         )
@@ -152,14 +132,17 @@ def _line(path: Path) -> str:
     try:
         text = path.read_text(encoding="utf-8").strip()
     except (OSError, UnicodeDecodeError) as error:
-        raise InputInvalid(Text("the passphrase file cannot be read", "无法读取口令文件"), where=str(path)) from error
+        what = Text("the passphrase file cannot be read", "无法读取口令文件")
+        raise InputInvalid(what, code="passphrase-file-unreadable", where=str(path)) from error
     if not text:
-        raise InputInvalid(Text("the passphrase file is empty", "口令文件为空"), where=str(path))
+        raise InputInvalid(
+            Text("the passphrase file is empty", "口令文件为空"), code="passphrase-file-empty", where=str(path)
+        )
     return text
 
 
 def _generate(path: Path) -> str:
-    """Write a new key durably before anything is sealed with it."""
+    """Generate a key file and flush it to disk before anything is encrypted with it."""
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     text = secrets.token_urlsafe(32)
     fresh = path.with_name(f".{path.name}.{os.getpid()}")

@@ -1,4 +1,4 @@
-"""What ends a command interrupts it: Ctrl-C, a lost terminal, a cancelled job; but not amid what must be whole."""
+"""Turns termination signals into KeyboardInterrupt, and defers them during work that must not be interrupted."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 
 class _Heed:
-    """`left` is how many signals may interrupt the main thread now, `waits` whether one came that might not."""
+    """Signal handler. `remaining` signals may still interrupt; `is_pending` means that a further one was deferred."""
 
     def __init__(self) -> None:
         self.left, self.waits = math.inf, False
@@ -29,7 +29,7 @@ _HEED = _Heed()
 
 
 def listen() -> None:
-    """Let every signal that ends a process interrupt this one; one that is ignored, as nohup has it, stays ignored."""
+    """Handle every termination signal like Ctrl-C. A signal that is ignored, as under nohup, stays ignored."""
     for number in SIGNALS:
         if signal.getsignal(number) is not signal.SIG_IGN:
             signal.signal(number, _HEED)
@@ -37,7 +37,7 @@ def listen() -> None:
 
 @contextmanager
 def interruptions(most: int) -> Iterator[None]:
-    """Let so many signals interrupt the block; one too many interrupts after it, where that may be interrupted."""
+    """Allow `limit` signals to interrupt the block. Any further signal is deferred until after the block."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -52,7 +52,7 @@ def interruptions(most: int) -> Iterator[None]:
 
 
 def act_or_undo(act: Callable[[], object], undo: Callable[[BaseException], object]) -> None:
-    """Act; where that fails or is interrupted, undo it, which nothing interrupts, and pass on what happened."""
+    """Call `act`. If it fails or is interrupted, call `undo` with signals deferred, then raise the error again."""
     with interruptions(0):
         try:
             with interruptions(1):

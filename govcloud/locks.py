@@ -1,4 +1,4 @@
-"""One writer per cloud: a lock that names its holder and dies with it."""
+"""File locks, which the kernel releases when their process dies. A cloud's lock also records who holds it."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import fcntl
 import json
 import os
 import socket
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
@@ -14,17 +13,18 @@ from datetime import datetime
 from pathlib import Path
 
 from govcloud.errors import GateRefused
-from govcloud.home import naming
+from govcloud.files import naming
+from govcloud.polling import poll
 from govcloud.text import Text
 
 LOOKING = "a look at the shared store"
-"""The command of one that brings here what others did: who comes meanwhile waits so many seconds for it."""
+"""The command recorded by a short read of the state backend. Other commands wait for it instead of failing."""
 LOOK_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
 class Holder:
-    """Who holds a lock; `since` is ISO 8601."""
+    """The process that holds a lock, as stored in the lock file. `since` is an ISO 8601 time."""
 
     pid: int
     host: str
@@ -38,10 +38,10 @@ class Holder:
 
 @contextmanager
 def hold(path: Path, command: str) -> Iterator[None]:
-    """Hold the lock while the block runs; the kernel frees it when the process dies, however it dies.
+    """Hold a cloud's lock during the block, recording `command` as its holder.
 
     Raises:
-        GateRefused: another process holds it; the message names the holder.
+        GateRefused: another process holds the lock; the message names it.
     """
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
     try:
@@ -54,22 +54,27 @@ def hold(path: Path, command: str) -> Iterator[None]:
         os.close(descriptor)
 
 
+def try_lock(descriptor: int, *, shared: bool = False) -> bool:
+    """Lock an open file without waiting, and return whether that succeeded. Closing the file releases the lock."""
+    try:
+        fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
+
+
 def _lock(descriptor: int, path: Path) -> None:
-    until = time.monotonic() + LOOK_SECONDS
-    while True:
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            who = holder(path)
-            if who is None or who.command != LOOKING or time.monotonic() > until:
-                raise _refusal(path) from None
-            time.sleep(0.05)
-        else:
+    for _ in poll(LOOK_SECONDS, 0.05):
+        if try_lock(descriptor):
             return
+        who = holder(path)
+        if who is None or who.command != LOOKING:
+            break
+    raise _refusal(path)
 
 
 def holder(path: Path) -> Holder | None:
-    """Return who wrote the lock file last, None when nobody did or the text is not whole."""
+    """Return the holder recorded in the lock file, or None if the file is empty or incomplete."""
     try:
         return Holder(**json.loads(path.read_text(encoding="utf-8")))
     except (OSError, ValueError, TypeError):
@@ -84,9 +89,10 @@ def myself(command: str) -> Holder:
 def _refusal(path: Path) -> GateRefused:
     who = holder(path) or "?"
     return GateRefused(
-        Text(f"another command is at work on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
+        Text(f"another command is running on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
+        code="cloud-locked",
         where=str(path),
-        fix=Text("wait for it to end, then run again", "请等待其结束后重试"),
+        fix=Text("wait for it to finish, then try again", "请等待其结束后重试"),
     )
 
 

@@ -1,4 +1,4 @@
-"""Asks many questions at once, all within one limit of time; what does not answer is unknown, with its reason."""
+"""Concurrent calls with a shared timeout."""
 
 from __future__ import annotations
 
@@ -7,19 +7,19 @@ from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
 from queue import Empty, SimpleQueue
 from threading import Thread
-from typing import TypeVar
+from typing import Generic, TypeVar
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
 
 Key = TypeVar("Key", bound=Hashable)
-Told = TypeVar("Told")
+Value = TypeVar("Value")
 
 
 class NoAnswer(OutsideFailed):
-    """What was asked did not answer, or not in a way that can be understood.
+    """A remote service did not respond, or its response could not be understood.
 
-    `shut` when the host itself said that nobody listens there.
+    `is_refused` is true if the host is up but refused the connection.
     """
 
     def __init__(self, what: Text, *, code: str = "", shut: bool = False) -> None:
@@ -28,45 +28,74 @@ class NoAnswer(OutsideFailed):
 
 
 class NotReached(NoAnswer):
-    """No connection came about, so nothing was sent."""
+    """No connection was established, so the request was certainly not sent."""
 
 
 @dataclass(frozen=True)
 class Unknown:
-    """Not known, and why; never a pass. `shut` when the host is there and nobody listens."""
+    """The result of a probe that failed or timed out. It never counts as a pass.
+
+    `is_refused` is true if the host is up but refused the connection.
+    """
 
     reason: Text
     shut: bool = False
 
 
-def ask(questions: Mapping[Key, Callable[[], Told]], seconds: float) -> dict[Key, Told | Unknown]:
-    """Return the answer to each question, Unknown for one that fails or is open after `seconds`.
+class BackgroundCalls(Generic[Key, Value]):
+    """Calls that run concurrently from the moment this object is created.
 
-    A question that is still open then is left behind in its thread; each must end by a limit of its own.
+    The threads are daemons, so a call that hangs on an unreachable site does not keep the command from exiting.
+    A call cannot be cancelled, so each needs a timeout of its own.
     """
-    answers: SimpleQueue[tuple[Key, Told | Unknown]] = SimpleQueue()
-    until = time.monotonic() + seconds
-    for key, question in questions.items():
-        Thread(target=answer_into, args=(answers, key, question), daemon=True).start()
-    found: dict[Key, Told | Unknown] = {}
-    while len(found) < len(questions):
+
+    def __init__(self, calls: Mapping[Key, Callable[[], Value]]) -> None:
+        self._results: SimpleQueue[tuple[Key, Value | Exception]] = SimpleQueue()
+        self.pending = set(calls)
+        """The keys whose results have not been taken yet."""
+        for key, call in calls.items():
+            Thread(target=self._run, args=(key, call), daemon=True).start()
+
+    def take_next(self, timeout_s: float | None) -> tuple[Key, Value | Exception] | None:
+        """Return the next finished call's key with its result or exception; None if none finishes in time."""
+        if not self.pending:
+            return None
         try:
-            key, told = answers.get(timeout=max(0.0, until - time.monotonic()))
+            key, result = self._results.get(timeout=None if timeout_s is None else max(0.0, timeout_s))
         except Empty:
-            break
-        found[key] = told
-    silent = Unknown(Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答"))
-    return {key: found.get(key, silent) for key in questions}
+            return None
+        self.pending.remove(key)
+        return key, result
+
+    def collect(self, timeout_s: float | None) -> dict[Key, Value | Exception]:
+        """Return the result or exception of each pending call that finishes within the timeout."""
+        deadline = None if timeout_s is None else time.monotonic() + timeout_s
+        return dict(iter(lambda: self.take_next(None if deadline is None else deadline - time.monotonic()), None))
+
+    def _run(self, key: Key, call: Callable[[], Value]) -> None:
+        try:
+            self._results.put((key, call()))
+        except Exception as error:  # noqa: BLE001 - returned to the caller, which decides what it means
+            self._results.put((key, error))
 
 
-def answer_into(answers: SimpleQueue[tuple[Key, Told | Unknown]], key: Key, question: Callable[[], Told]) -> None:
-    """Put the answer to a question, Unknown when it fails."""
-    try:
-        answers.put((key, question()))
-    except NoAnswer as error:
-        answers.put((key, Unknown(error.what, error.shut)))
-    except GovcloudError as error:
-        answers.put((key, Unknown(error.what)))
-    except Exception as error:  # noqa: BLE001 - one odd answer of the world must not hide all others
-        detail = f"{type(error).__name__}: {error}"
-        answers.put((key, Unknown(Text(f"the answer cannot be read: {detail}", f"应答无法解读：{detail}"))))
+def ask(calls: Mapping[Key, Callable[[], Value]], seconds: float) -> dict[Key, Value | Unknown]:
+    """Run the calls concurrently and return each result, or Unknown for a call that fails or exceeds the timeout."""
+    results = BackgroundCalls(calls).collect(seconds)
+    timed_out = Unknown(Text(f"no response within {seconds:g} s", f"{seconds:g} 秒内没有应答"))
+    return {key: convert_failure(results[key]) if key in results else timed_out for key in calls}
+
+
+def convert_failure(result: Value | Exception) -> Value | Unknown:
+    """Return a call's result unchanged, or Unknown with the reason if it is an exception."""
+    if isinstance(result, GovcloudError):
+        return Unknown(result.what, isinstance(result, NoAnswer) and result.shut)
+    if isinstance(result, Exception):
+        return Unknown(describe_unexpected(result))
+    return result
+
+
+def describe_unexpected(error: Exception) -> Text:
+    """Describe an exception that a call was not prepared for, which usually comes from a malformed response."""
+    detail = f"{type(error).__name__}: {error}"
+    return Text(f"unreadable response: {detail}", f"应答无法解读：{detail}")

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.errors import GateRefused, InputInvalid
-from govcloud.home import write_durably
+from govcloud.files import write_durably
 from govcloud.text import Text
 from inventories.authority import Pair
 from inventories.credentials import Credentials, Renewal, Stage

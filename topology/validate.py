@@ -14,8 +14,8 @@ from topology.diagnostics.findings import Finding, Place, Severity
 from topology.language.source import linked_folders, printable
 from topology.language.text_rules import LINKED
 from topology.load import read
-from topology.review import Reviewed, Unseen, review
 from topology.review.acceptance import Acceptance, accept
+from topology.review.run import Reviewed, Unseen, review
 
 _FIRST = Unseen(Text("the design, until the errors are fixed", "设计评审：请先更正错误"), frozenset())
 

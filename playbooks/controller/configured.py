@@ -11,7 +11,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
-from govcloud.home import write_durably
+from govcloud.files import write_durably
 from inventories.opening import Opened
 
 CONFIGURED = "configured.json"

@@ -8,7 +8,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from govcloud.errors import InputInvalid
-from govcloud.home import Home, write_durably
+from govcloud.files import write_durably
+from govcloud.home import Home
 from govcloud.text import Text
 from playbooks.controller.bundle.recipe import read_recipe
 from topology.model import Cloud

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.files import sync_folder
 from govcloud.text import Text
 
 Record = dict[str, Any]
@@ -185,12 +186,3 @@ class Journal:
             if self._fd >= 0:
                 os.close(self._fd)
                 self._fd = -1
-
-
-def sync_folder(folder: Path) -> None:
-    """Fsync a directory so that a file creation or rename in it is durable."""
-    fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(fd)
-    finally:
-        os.close(fd)

@@ -12,10 +12,11 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.errors import InputInvalid
+from govcloud.files import sync_folder
 from govcloud.text import Text
 from stacks.engine import deployment
 from stacks.engine.deployment import Intent, Resource
-from stacks.engine.journal import Journal, Record, no_room, read, state_files, sync_folder
+from stacks.engine.journal import Journal, Record, no_room, read, state_files
 from stacks.engine.secrets import Secrets
 from stacks.engine.urns import STACK_TYPE, provider_urn
 

@@ -13,13 +13,14 @@ from typing import Any
 
 import pulumi
 
+from govcloud.files import sync_folder
 from stacks import names
 from stacks.access import read_access
 from stacks.engine.deployment import Resource
 from stacks.engine.events import Op, Outcome
 from stacks.engine.host import Program
 from stacks.engine.host import run as run_program
-from stacks.engine.journal import state_files, sync_folder
+from stacks.engine.journal import state_files
 from stacks.engine.provider import Connect
 from stacks.engine.request import Mode, Recall, RunRequest
 from stacks.engine.secrets import Secrets

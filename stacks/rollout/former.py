@@ -6,9 +6,10 @@ import shutil
 from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 
+from govcloud.files import sync_folder
 from govcloud.home import Home
 from govcloud.text import Text
-from stacks.engine.journal import state_files, sync_folder
+from stacks.engine.journal import state_files
 from stacks.rollout.engines import EMBEDDED
 from stacks.rollout.records import Record, Records
 from stacks.rollout.workspace import Workspace

@@ -9,7 +9,7 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Any
 
-from govcloud.home import write_durably
+from govcloud.files import write_durably
 
 
 class Result(StrEnum):

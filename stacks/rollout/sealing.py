@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from govcloud.home import Home, passphrase, write_durably
+from govcloud.files import write_durably
+from govcloud.home import Home, passphrase
 from govcloud.text import Text
 from stacks.engine.secrets import Secrets
 

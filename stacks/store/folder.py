@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from govcloud.home import write_durably
+from govcloud.files import write_durably
 from stacks.engine.journal import STATE_SUFFIXES
 from stacks.store.history import TOGETHER
 

@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.errors import InputInvalid
-from govcloud.home import Home, root_folder, write_durably
+from govcloud.files import write_durably
+from govcloud.home import Home, root_folder
 from govcloud.text import Text
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.workspace import Workspace

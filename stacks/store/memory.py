@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 from govcloud.errors import InputInvalid
-from govcloud.home import write_durably
+from govcloud.files import write_durably
 from govcloud.text import Text
 from stacks.store.history import NO_VERSION, Version
 

@@ -6,11 +6,11 @@ import re
 import shlex
 from typing import TYPE_CHECKING
 
-import failures
 import pytest
 from typer.main import get_command
 
 import cli
+import failures
 from tests.docs.pages import examples, pages, real_helps, shown_help
 from tests.house.sources import ROOT, modules, tracked
 

@@ -16,8 +16,8 @@ from topology.formats.catalogue import RULES
 from topology.language.schema import json_schema
 from topology.language.text_rules import CLOUDS, LINKED
 from topology.load import read
-from topology.review import REVIEWS
 from topology.review.acceptance import ACCEPTANCE_RULES
+from topology.review.run import REVIEWS
 
 FILES = sorted(BAD.glob("*.yaml"))
 STATED = re.compile(r"(T\d{3}) (.+?) (\d+:\d+)(?:; |$)")

@@ -14,7 +14,7 @@ from tests.topology.town import shipped
 from topology.formats.catalogue import RULES
 from topology.formats.render import document, remarks
 from topology.formats.sarif import sarif
-from topology.review import REVIEWS, calendars
+from topology.review.run import REVIEWS, calendars
 from topology.validate import validate
 
 ON_DISK = {"T612", "T613"}

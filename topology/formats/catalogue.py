@@ -7,8 +7,8 @@ from topology.checks import CHECK_RULES
 from topology.diagnostics.rules import Rule
 from topology.language.schema_errors import SCHEMA_ROWS
 from topology.language.text_rules import TEXT_RULES
-from topology.review import REVIEWS
 from topology.review.acceptance import ACCEPTANCE_RULES
+from topology.review.run import REVIEWS
 
 RULES: dict[str, Rule] = {
     rule.id: rule

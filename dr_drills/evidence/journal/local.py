@@ -10,8 +10,9 @@ from pathlib import Path
 
 from dr_drills.evidence.journal.event import Event, lines_of
 from dr_drills.evidence.journal.heads import put_whole
+from govcloud.files import sync_folder
 from govcloud.locks import hold
-from stacks.engine.journal import no_room, sync_folder
+from stacks.engine.journal import no_room
 
 JOURNAL, LOCK = "journal.jsonl", "lock"
 RESERVE, RESERVED = "reserve", 64 << 10

@@ -5,8 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from queue import Empty, SimpleQueue
-from threading import Thread
+from functools import partial
 from typing import Any
 
 from dr_drills.failover.actions.diverged import describe_saved
@@ -16,7 +15,7 @@ from dr_drills.failover.actions.table import ROWS, Watched
 from dr_drills.failover.actions.tools import Tools
 from dr_drills.failover.observe.progress import ProgressWatch, join_texts, watch_servers
 from govcloud.errors import GovcloudError, OutcomeUnknown
-from govcloud.parallel import Unknown, answer_into
+from govcloud.parallel import BackgroundCalls, describe_unexpected
 from govcloud.text import Text
 from topology.planning.conditions import unmet
 from topology.planning.steps import Action, Case, Step
@@ -174,25 +173,15 @@ def _report_stall(run: _Run, world: World, detail: Text) -> StepResult:
 
 def _once(run: _Run, world: World) -> GovcloudError | None:
     """Perform the action once and wait while the step makes progress; return its error, if any."""
-    row = ROWS[run.step.rule.action]
-
-    def act() -> GovcloudError | None:
-        try:
-            row.act(run.tools, world, run.case, run.step)
-        except GovcloudError as error:
-            return error
-        return None
-
-    answers: SimpleQueue[tuple[int, GovcloudError | Unknown | None]] = SimpleQueue()
-    Thread(target=answer_into, args=(answers, 0, act), daemon=True).start()
-    while True:
-        try:
-            _, error = answers.get(timeout=max(PAUSE, 0.1))
-        except Empty:
-            if run.left <= 0:
-                return None
-        else:
-            return OutcomeUnknown(error.reason, code="step-outcome-unknown") if isinstance(error, Unknown) else error
+    act = partial(ROWS[run.step.rule.action].act, run.tools, world, run.case, run.step)
+    calls = BackgroundCalls({"action": act})
+    while (finished := calls.take_next(max(PAUSE, 0.1))) is None:
+        if run.left <= 0:
+            return None
+    _, error = finished
+    if error is None or isinstance(error, GovcloudError):
+        return error
+    return OutcomeUnknown(describe_unexpected(error), code="step-outcome-unknown")
 
 
 def _told(broken: tuple[Violation, ...]) -> Text:

@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Hashable, Mapping
-from contextlib import suppress
 from functools import partial
-from queue import Empty, SimpleQueue
-from threading import Thread
 from typing import Any
 
-from govcloud.parallel import Unknown, answer_into
+from govcloud.parallel import BackgroundCalls, Unknown, convert_failure
 from govcloud.text import Text
 
 PATIENCE, FLOOR_S = 4.0, 0.5
@@ -30,7 +27,7 @@ class Impatient:
     def __init__(self, floor_s: float = FLOOR_S, is_gone: Callable[[Any], bool] = lambda _: False) -> None:
         self._floor_s, self._is_gone = floor_s, is_gone
         self._well: set[Hashable] | None = None
-        self._late: list[SimpleQueue[Any]] = []
+        self._late: list[BackgroundCalls[Any, Any]] = []
         self._took: dict[Hashable, float] = {}
         """The duration of each target's last call, including calls that finished after the poll had ended."""
 
@@ -40,22 +37,18 @@ class Impatient:
             self._well |= self._came_late()
         waited = set(questions) if self._well is None else self._well & set(questions)
         until = time.monotonic() + (seconds if self._well is None else min(seconds, self._patience(waited)))
-        answers: SimpleQueue[Any] = SimpleQueue()
-        for key, question in questions.items():
-            asked = partial(self._timed, key, question)
-            Thread(target=answer_into, args=(answers, key, asked), daemon=True).start()
+        answers = BackgroundCalls({key: partial(self._timed, key, question) for key, question in questions.items()})
         found = self._collect(answers, waited, until)
         unasked = {key for key in (self._well or set()) - set(questions) if not self._is_gone(key)}
         self._well = {key for key, told in found.items() if _there(told)} | self._came_late() | unasked
         self._late = [*self._late[-8:], answers]
         return {key: found.get(key, SILENT) for key in questions}
 
-    def _collect(self, answers: SimpleQueue[Any], waited: set[Any], until: float) -> dict[Any, Any]:
+    def _collect(self, answers: BackgroundCalls[Any, Any], waited: set[Any], until: float) -> dict[Any, Any]:
         found: dict[Any, Any] = {}
         while any(not self._is_gone(key) for key in waited - set(found)) and (left := until - time.monotonic()) > 0:
-            with suppress(Empty):
-                key, told = answers.get(timeout=min(left, GLANCE_S))
-                found[key] = told
+            if finished := answers.take_next(min(left, GLANCE_S)):
+                found[finished[0]] = convert_failure(finished[1])
         return found | dict(_drained(answers))
 
     def _timed(self, key: Hashable, question: Callable[[], Any]) -> Any:
@@ -73,13 +66,8 @@ class Impatient:
         return {key for queue in self._late for key, told in _drained(queue) if _there(told)}
 
 
-def _drained(queue: SimpleQueue[Any]) -> list[tuple[Any, Any]]:
-    found = []
-    while True:
-        try:
-            found.append(queue.get_nowait())
-        except Empty:
-            return found
+def _drained(calls: BackgroundCalls[Any, Any]) -> list[tuple[Any, Any]]:
+    return [(key, convert_failure(result)) for key, result in calls.collect(0.0).items()]
 
 
 def _there(told: Any) -> bool:

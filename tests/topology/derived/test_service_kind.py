@@ -10,7 +10,7 @@ from topology.checks import CHECKS
 from topology.derived.service_kind import DEPARTMENT, Kind, kind_of
 from topology.kinds import NAMES
 from topology.model import Service
-from topology.review import REVIEWS
+from topology.review.run import REVIEWS
 
 
 def test_kinds_of_the_language_are_the_modules() -> None:

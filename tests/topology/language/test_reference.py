@@ -13,8 +13,8 @@ from topology.language.reference import reference
 from topology.language.schema_errors import SCHEMA_ROWS
 from topology.language.shape import objects
 from topology.language.text_rules import TEXT_RULES
-from topology.review import REVIEWS
 from topology.review.acceptance import ACCEPTANCE_RULES
+from topology.review.run import REVIEWS
 
 PAGE = ROOT / "docs" / "topology-language.md"
 

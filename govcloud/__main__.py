@@ -1,0 +1,5 @@
+"""Entry point for `python -m govcloud`."""
+
+from cli import main
+
+main()
