@@ -8,16 +8,25 @@ from pathlib import Path
 from commands import maintenance_options as m
 from commands import options as o
 from commands.drill_group import drill
-from commands.frame import AsJson, Debug, Spoken, Version, application, command, group, main_of
+from commands.help_texts import ROOT_HELP
 from commands.lab_group import lab
+from commands.registration import (
+    AsJson,
+    Debug,
+    LanguageOption,
+    Version,
+    command,
+    create_app,
+    create_group,
+    run_and_exit,
+)
 from commands.secrets_group import secrets
-from commands.terminal import terminal
-from commands.words import ABOUT
-from govcloud.console import Voice
+from commands.terminal import create_terminal
+from govcloud.console import Console
 from govcloud.text import Text
 
-app = application(ABOUT)
-state, report = group("state"), group("report")
+app = create_app(ROOT_HELP)
+state, report = create_group("state"), create_group("report")
 for _part in (state, secrets, drill, lab, report):
     app.add_typer(_part)
 
@@ -26,66 +35,66 @@ def main() -> None:
     """Run the command line and exit with its code."""
     # A large topology allocates many long-lived objects; at the default threshold GC took an eighth of the run time.
     gc.set_threshold(100_000, 20, 20)
-    main_of(app)
+    run_and_exit(app)
 
 
 @app.callback()
 def everywhere(
-    *, as_json: AsJson = False, lang: Spoken = None, debug: Debug = False, version: Version = False
+    *, as_json: AsJson = False, lang: LanguageOption = None, debug: Debug = False, version: Version = False
 ) -> None: ...
 
 
 @command(app, "init")
-def init(voice: Voice, folder: o.Folder = Path()) -> None:
+def init(console: Console, folder: o.Folder = Path()) -> None:
     from topology.language.init import write_template
 
     written = write_template(folder)
     for path in written:
-        voice.say(Text(f"created {path}", f"已生成：{path}"))
-    voice.document({"written": [str(path) for path in written]})
+        console.say(Text(f"created {path}", f"已生成：{path}"))
+    console.print_document({"written": [str(path) for path in written]})
 
 
 @command(app, "schema")
-def schema(voice: Voice) -> None:
+def schema(console: Console) -> None:
     from topology.language.schema import schema_text
 
-    voice.raw(schema_text())
+    console.print_json_text(schema_text())
 
 
 @command(app, "validate")
 def validate(
-    voice: Voice,
+    console: Console,
     paths: o.Topologies,
-    shape: o.Shape = o.Format.TEXT,
-    to: o.AnswerFiles = [],
+    shape: o.OutputFormat = o.Format.TEXT,
+    to: o.OutputFiles = [],
     strict: o.Strict = False,
-    base: o.Base = None,
+    base: o.BaseRevision = None,
 ) -> int:
-    from commands import answers as c
-    from commands.formats import Wanted
+    from commands import validate_assess as c
+    from commands.formats import OutputOptions
 
-    return c.validate(voice, paths, base, Wanted(shape, tuple(to)), strict=strict)
+    return c.validate(console, paths, base, OutputOptions(shape, tuple(to)), strict=strict)
 
 
 @command(app, "assess")
 def assess(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
-    shape: o.Shape = o.Format.TEXT,
-    to: o.AnswerFiles = [],
-    base: o.Base = None,
-    html: o.PageFile = None,
-    opened: o.Open = False,
+    shape: o.OutputFormat = o.Format.TEXT,
+    to: o.OutputFiles = [],
+    base: o.BaseRevision = None,
+    html: o.HtmlFile = None,
+    opened: o.OpenInBrowser = False,
 ) -> int:
-    from commands import answers as c
-    from commands.formats import Wanted
+    from commands import validate_assess as c
+    from commands.formats import OutputOptions
 
-    return c.assess(voice, path, base, Wanted(shape, tuple(to), html, opened=opened))
+    return c.assess(console, path, base, OutputOptions(shape, tuple(to), html, open_browser=opened))
 
 
 @command(app, "plan")
 def plan(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     site: o.Sites = [],
     engine: o.EngineChoice = o.Engine.AUTO,
@@ -94,38 +103,40 @@ def plan(
     delete: o.Delete = [],
     parallel: o.Parallel = 4,
 ) -> int:
-    from commands.drills import tell_faults
-    from commands.maintenance import Maintenance, WholePlan
-    from commands.plays import play_terminal
+    from commands.drills import warn_active_faults
+    from commands.maintenance import DeploymentPlan, Maintenance
+    from commands.plays import create_play_terminal
     from stacks.rollout.deploy import preview
     from stacks.rollout.options import RunOptions
 
-    tell_faults(voice, path)
+    warn_active_faults(console, path)
     options = RunOptions(tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel)
-    stacks = preview(path, options, terminal(voice))
-    return voice.report(Maintenance(path, play_terminal(voice)).planned(stacks, options), WholePlan.tables)
+    stacks = preview(path, options, create_terminal(console))
+    return console.print_report(
+        Maintenance(path, create_play_terminal(console)).build_plan(stacks, options), DeploymentPlan.tables
+    )
 
 
 @command(app, "preflight")
-def preflight(voice: Voice, path: o.Topology, site: o.Sites = [], trial: o.TryOut = False) -> int:
+def preflight(console: Console, path: o.Topology, site: o.Sites = [], trial: o.TryServer = False) -> int:
     from commands import preflight as c
 
-    return c.look(voice, path, tuple(site), trial=trial)
+    return c.run_preflight(console, path, tuple(site), trial=trial)
 
 
 @command(app, "bundle")
-def bundle(voice: Voice, path: o.MaybeTopology = None, refresh: o.FetchAgain = False) -> None:
+def bundle(console: Console, path: o.MaybeTopology = None, refresh: o.RefreshBundle = False) -> None:
     from commands import bundle as c
 
-    c.fill(voice, path, refresh=refresh)
+    c.build_bundle(console, path, refresh=refresh)
 
 
 @command(app, "deploy")
 def deploy(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     site: o.Sites = [],
-    until: o.UpTo = o.Until.VERIFY,
+    until: o.LastPhase = o.Until.VERIFY,
     limit: o.Limit = [],
     engine: o.EngineChoice = o.Engine.AUTO,
     refresh: o.RefreshAll = False,
@@ -139,70 +150,72 @@ def deploy(
 ) -> int:
     from commands.deployment import HostOptions, deploy_tables
     from commands.deployment import deploy as run
-    from commands.drills import tell_faults
-    from commands.plays import play_terminal
+    from commands.drills import warn_active_faults
+    from commands.plays import create_play_terminal
     from stacks.rollout.options import RunOptions
 
-    tell_faults(voice, path)
+    warn_active_faults(console, path)
     options = RunOptions(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes=yes, until=until
     )
     hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch)
-    return voice.report(run(path, options, hosts, play_terminal(voice)), deploy_tables)
+    return console.print_report(run(path, options, hosts, create_play_terminal(console)), deploy_tables)
 
 
 @command(app, "status")
-def status(voice: Voice, path: o.Topology, watch: o.Watch = False) -> int:
-    from commands.drills import tell_faults
-    from commands.status import cloud_tables, look
+def status(console: Console, path: o.Topology, watch: o.Watch = False) -> int:
+    from commands.drills import warn_active_faults
+    from commands.status import cloud_tables, collect_status
 
     def show() -> int:
-        tell_faults(voice, path)
-        return voice.report(look(path), cloud_tables)
+        warn_active_faults(console, path)
+        return console.print_report(collect_status(path), cloud_tables)
 
-    return voice.again(show, watch=watch)
+    return console.show_or_watch(show, watch=watch)
 
 
 @command(app, "recover")
 def recover(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
-    to: o.ToLead = "",
+    to: o.TargetSite = "",
     plan_only: o.PlanOnly = False,
-    watch: o.WaitForWay = False,
+    watch: o.WatchForFailure = False,
     yes: o.Yes = False,
     approval: o.ApprovalFile = None,
-    allow_data_loss: o.MayLose = False,
+    allow_data_loss: o.AllowDataLoss = False,
     plan: o.PlanDigest = "",
-    vouched: o.SeenOff = [],
+    vouched: o.AttestationFiles = [],
 ) -> int:
     from commands import recover as c
-    from dr_drills.drills.planning import Asked
+    from dr_drills.drills.planning import DrillOptions
 
-    asked = Asked(approval=approval, allow_data_loss=allow_data_loss, plan=plan, vouched=tuple(vouched))
-    return c.recover(voice, path, c.Wanted(asked, to, plan_only, watch, yes))
+    asked = DrillOptions(
+        approval=approval, allow_data_loss=allow_data_loss, plan=plan, attestation_files=tuple(vouched)
+    )
+    return c.recover(console, path, c.RecoverOptions(asked, to, plan_only, watch, yes))
 
 
 @command(app, "switchover")
 def switchover(
-    voice: Voice, path: o.Topology, to: o.ToLead = "", plan_only: o.PlanOnly = False, yes: o.Yes = False
+    console: Console, path: o.Topology, to: o.TargetSite = "", plan_only: o.PlanOnly = False, yes: o.Yes = False
 ) -> int:
     from commands import recover as c
-    from dr_drills.drills.planning import Asked
+    from dr_drills.drills.planning import DrillOptions
 
-    return c.switchover(voice, path, c.Wanted(Asked(), to, plan_only, yes=yes))
+    return c.switchover(console, path, c.RecoverOptions(DrillOptions(), to, plan_only, yes=yes))
 
 
 @command(app, "restore")
 def restore(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     at: o.RestoreAt = None,
     service: o.OneService = "",
     database: o.OneDatabase = None,
     table: o.OneTable = None,
     repository: o.Repository = "",
-    keep: o.KeepCopy = False,
+    keep: o.KeepInstance = False,
     put_back: o.PutBack = False,
     approval: o.ApprovalFile = None,
     yes: o.Yes = False,
@@ -214,29 +227,29 @@ def restore(
     from datetime import UTC, datetime
 
     from commands import restore as c
-    from operations.restore.moment import moment_of
-    from operations.restore.run import Request
+    from operations.restore.run import RestoreRequest
     from operations.restore.service import open_service
+    from operations.restore.target_time import parse_target_time
 
     what = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
     what |= {"--rebuild": rebuild}
     c.check_usage({**what, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule, "--to": to})
-    moment = moment_of(at, datetime.now(UTC)) if at else None
-    with open_service(path, service, repository, voice.note) as opened:
+    moment = parse_target_time(at, datetime.now(UTC)) if at else None
+    with open_service(path, service, repository, console.note) as opened:
         if rebuild:
-            return c.rebuild(voice, opened, moment, approval, yes=yes)
+            return c.rebuild_cluster(console, opened, moment, approval, yes=yes)
         if moment:
-            return c.restore(
-                voice, opened, Request(moment, database or "", table or "", put_back, keep, approval), yes=yes
+            return c.restore_to_time(
+                console, opened, RestoreRequest(moment, database or "", table or "", put_back, keep, approval), yes=yes
             )
         if schedule:
-            return c.schedule(voice, opened, schedule, repository, to or Path())
-        return c.rehearse(voice, opened) if rehearse else c.listing(voice, opened)
+            return c.schedule_restore_test(console, opened, schedule, repository, to or Path())
+        return c.run_restore_test(console, opened) if rehearse else c.list_backups(console, opened)
 
 
 @command(app, "migrate")
 def migrate(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     name: m.Application,
     to: m.ToDatabase,
@@ -246,91 +259,103 @@ def migrate(
 ) -> None:
     from commands import migrate as c
 
-    c.migrate(voice, path, name, to, cut_over=cut_over, cancel=cancel, yes=yes)
+    c.migrate(console, path, name, to, cut_over=cut_over, cancel=cancel, yes=yes)
 
 
 @command(app, "drift")
-def drift(voice: Voice, path: o.Topology, site: o.Sites = [], parallel: o.Parallel = 4) -> int:
+def drift(console: Console, path: o.Topology, site: o.Sites = [], parallel: o.Parallel = 4) -> int:
     from commands.tables import drift_tables
     from stacks.rollout.drift import drift as compare
     from stacks.rollout.options import RunOptions
 
-    return voice.report(compare(path, RunOptions(tuple(site), parallel=parallel), terminal(voice)), drift_tables)
+    return console.print_report(
+        compare(path, RunOptions(tuple(site), parallel=parallel), create_terminal(console)), drift_tables
+    )
 
 
 @command(app, "destroy")
-def destroy(voice: Voice, path: o.Topology, site: o.Sites = [], yes: o.Yes = False, parallel: o.Parallel = 4) -> int:
+def destroy(
+    console: Console, path: o.Topology, site: o.Sites = [], yes: o.Yes = False, parallel: o.Parallel = 4
+) -> int:
     from commands.tables import run_tables
     from stacks.rollout.destroy import destroy as run
     from stacks.rollout.options import RunOptions
 
-    return voice.report(run(path, RunOptions(tuple(site), parallel=parallel, yes=yes), terminal(voice)), run_tables)
+    return console.print_report(
+        run(path, RunOptions(tuple(site), parallel=parallel, yes=yes), create_terminal(console)), run_tables
+    )
 
 
 @command(app, "join")
-def join(voice: Voice, address: o.StoreAddress = "", folder: o.TopologyFolder = Path()) -> int:
+def join(console: Console, address: o.BackendUrl = "", folder: o.TopologyFolder = Path()) -> int:
     import os
 
     from commands.tables import join_tables
-    from stacks.store.joining import join as run
+    from stacks.store.joining import join_backend
 
-    return voice.report(run(address, folder, os.environ, voice.note), join_tables)
+    return console.print_report(join_backend(address, folder, os.environ, console.note), join_tables)
 
 
 @command(app, "inventory")
 def inventory(
-    voice: Voice, path: o.Topology, listing: o.Listing = False, host: o.MaybeHost = None, out: o.ByHandFolder = None
+    console: Console,
+    path: o.Topology,
+    listing: o.Listing = False,
+    host: o.MaybeHost = None,
+    out: o.SshExportFolder = None,
 ) -> None:
-    from commands.inventory import answer
+    from commands.inventory import output_inventory
 
-    answer(voice, path, listing=listing, host=host, out=out)
+    output_inventory(console, path, listing=listing, host=host, out=out)
 
 
 @command(app, "routes")
-def routes(voice: Voice, path: o.Topology, site: o.Sites = []) -> int:
+def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
     import os
 
     from commands.routes import routes_tables
-    from inventories.routes import routes as read
+    from inventories.routes import list_routes
 
-    return voice.report(read(path, site, os.environ, voice.note), routes_tables)
+    return console.print_report(list_routes(path, site, os.environ, console.note), routes_tables)
 
 
 @command(state, "list", "state")
-def state_list(voice: Voice, path: o.MaybeTopology = None) -> int:
+def state_list(console: Console, path: o.MaybeTopology = None) -> int:
     from commands.tables import stack_tables
-    from stacks.rollout.states import listing
+    from stacks.rollout.states import list_states
 
-    return voice.report(listing(path), stack_tables)
+    return console.print_report(list_states(path), stack_tables)
 
 
 @command(state, "export", "state")
-def state_export(voice: Voice, stack: o.StackName) -> None:
-    from stacks.rollout.states import export_text
+def state_export(console: Console, stack: o.StackName) -> None:
+    from stacks.rollout.states import export_state
 
-    voice.raw(export_text(stack))
+    console.print_json_text(export_state(stack))
 
 
 @command(state, "import", "state")
 def state_import(
-    voice: Voice,
+    console: Console,
     stack: o.StackName,
     file: o.StateFile,
-    engine: o.ImportEngine = o.ImportedBy.EMBEDDED,
+    engine: o.ImportEngine = o.StateEngine.EMBEDDED,
     yes: o.Yes = False,
 ) -> int:
     from commands.tables import stack_tables
-    from stacks.rollout.states import import_file
+    from stacks.rollout.states import import_state
 
-    return voice.report(import_file(stack, file, terminal(voice), yes=yes, engine=engine), stack_tables)
+    return console.print_report(
+        import_state(stack, file, create_terminal(console), yes=yes, engine=engine), stack_tables
+    )
 
 
 @command(state, "recover", "state")
 def state_recover(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     site: o.Sites = [],
-    key: o.OwnKeys = [],
+    key: o.FallbackKeys = [],
     yes: o.Yes = False,
     parallel: o.Parallel = 4,
 ) -> int:
@@ -338,34 +363,34 @@ def state_recover(
     from stacks.rollout.options import RunOptions
 
     options = RunOptions(tuple(site), parallel=parallel, yes=yes)
-    return voice.report(c.recover(path, options, key, terminal(voice)), c.recover_tables)
+    return console.print_report(c.recover_state(path, options, key, create_terminal(console)), c.recover_tables)
 
 
 @command(state, "verify", "state")
-def state_verify(voice: Voice, path: o.MaybeTopology = None) -> int:
+def state_verify(console: Console, path: o.MaybeTopology = None) -> int:
     from commands.tables import verify_tables
-    from stacks.rollout.states import verify
+    from stacks.rollout.states import verify_states
 
-    return voice.report(verify(path), verify_tables)
+    return console.print_report(verify_states(path), verify_tables)
 
 
 @command(report, "show", "report")
-def report_show(voice: Voice, run: o.RunName, html: o.PageFile = None) -> int:
+def report_show(console: Console, run: o.RunName, html: o.HtmlFile = None) -> int:
     from commands import reports as c
 
-    return c.show(voice, run, html)
+    return c.show_report(console, run, html)
 
 
 @command(report, "metrics", "report")
-def report_metrics(voice: Voice, path: o.Topology) -> None:
+def report_metrics(console: Console, path: o.Topology) -> None:
     from commands import reports as c
 
-    c.metrics(voice, path)
+    c.print_metrics(console, path)
 
 
 @command(report, "verify", "report")
 def report_verify(
-    voice: Voice,
+    console: Console,
     path: o.Evidence,
     head: o.HeadFile = None,
     head_from: o.HeadFrom = None,
@@ -373,4 +398,4 @@ def report_verify(
 ) -> int:
     from commands import reports as c
 
-    return c.verify(voice, path, head, head_from, supervisor)
+    return c.verify_evidence(console, path, head, head_from, supervisor)

@@ -12,74 +12,74 @@ from govcloud.console import Cell, Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from commands.formats import Answer
+    from commands.formats import AnalysisResult
 
-MOST_ROWS = 50
-MOST_CHARACTERS = 32_000
+MAX_ROWS = 50
+MAX_CHARACTERS = 32_000
 """GitHub allows 65,536 characters, and the output of `assess` and `validate` may share one comment."""
 _SIGNS = {0: "✅", 6: "❔"}
 _DETAILS = Text("Details", "详情")
 _TOO_LONG = Text("The details are too long for a comment.", "详情过长，未列入评论。")
-_MARKS = re.compile(r"([\\`*_\[\]|~$#])")
-_FIRST = re.compile(r"^(\d*)([-+=.])")
+_MARKDOWN_SPECIALS = re.compile(r"([\\`*_\[\]|~$#])")
+_BLOCK_START = re.compile(r"^(\d*)([-+=.])")
 # Positions in plain text where GitHub or GitLab would create a mention, reference, emoji or link.
-_ACTIVE = re.compile(
+_AUTOLINK_POSITIONS = re.compile(
     r"(?<=[@%~])(?=\w)|(?<=[#!$&])(?=\d)|(?<=:)(?=//|(?:100|1234|[a-z+-][\w+-]*):)|(?<=www)(?=\.)", re.IGNORECASE
 )
 
 
-def comment(answer: Answer, lang: str) -> str:
+def render_comment(answer: AnalysisResult, lang: str) -> str:
     """Return the comment. Its first line is a constant hidden marker by which a pipeline finds its earlier comment."""
     sign = _SIGNS.get(answer.exit_code, "❌")
-    first, *others = [message.what for message in answer.messages[:1]] + list(answer.short)
-    head = [marker(answer), f"{sign} **{escaped(first.say(lang))}**", *_said(others, lang)]
-    head += [drawn(table, lang) for table in answer.changed if table.rows]
-    inside = "\n\n".join(_said(answer.folded, lang))
+    first, *others = [message.what for message in answer.messages[:1]] + list(answer.summary)
+    head = [build_marker(answer), f"{sign} **{escape_markdown(first.say(lang))}**", *_render_blocks(others, lang)]
+    head += [render_table(table, lang) for table in answer.changed if table.rows]
+    inside = "\n\n".join(_render_blocks(answer.details, lang))
     folded = f"<details><summary>{_DETAILS.say(lang)}</summary>\n\n{inside}\n\n</details>" if inside else ""
     whole = "\n\n".join(filter(None, [*head, folded]))
-    return whole if len(whole) <= MOST_CHARACTERS else _cut("\n\n".join(head), lang)
+    return whole if len(whole) <= MAX_CHARACTERS else _truncate("\n\n".join(head), lang)
 
 
-def marker(answer: Answer) -> str:
+def build_marker(answer: AnalysisResult) -> str:
     """Return the HTML comment that identifies this comment, escaped so that a name cannot close it early."""
     name = " ".join(f"govcloud {answer.command} {answer.subject}".split())
     return f"<!-- {escape(name).replace('--', '-&#45;')} -->"
 
 
-def escaped(text: str) -> str:
+def escape_markdown(text: str) -> str:
     """Return `text` on one line, escaped so that Markdown renders it literally and it mentions nobody."""
-    quiet = _ACTIVE.sub("\N{ZERO WIDTH SPACE}", " ".join(text.split()))
-    return _FIRST.sub(r"\1\\\2", _MARKS.sub(r"\\\1", escape(quiet, quote=False)))
+    quiet = _AUTOLINK_POSITIONS.sub("\N{ZERO WIDTH SPACE}", " ".join(text.split()))
+    return _BLOCK_START.sub(r"\1\\\2", _MARKDOWN_SPECIALS.sub(r"\\\1", escape(quiet, quote=False)))
 
 
-def drawn(table: Table, lang: str) -> str:
+def render_table(table: Table, lang: str) -> str:
     """Return a Markdown table of at most MAX_ROWS rows, followed by the number of omitted rows."""
-    lines = [_row(table.columns, lang), "|---" * len(table.columns) + "|"]
-    lines += [_row(row, lang) for row in table.rows[:MOST_ROWS]]
-    if (left := len(table.rows) - MOST_ROWS) > 0:
+    lines = [_render_row(table.columns, lang), "|---" * len(table.columns) + "|"]
+    lines += [_render_row(row, lang) for row in table.rows[:MAX_ROWS]]
+    if (left := len(table.rows) - MAX_ROWS) > 0:
         lines += ["", Text(f"… and {left} more rows", f"……另有 {left} 行").say(lang)]
     return "\n".join(lines)
 
 
-def _row(cells: Iterable[Cell], lang: str) -> str:
-    said = (escaped(cell if isinstance(cell, str) else cell.say(lang)) for cell in cells)
-    return f"| {' | '.join(said)} |"
+def _render_row(cells: Iterable[Cell], lang: str) -> str:
+    texts = (escape_markdown(cell if isinstance(cell, str) else cell.say(lang)) for cell in cells)
+    return f"| {' | '.join(texts)} |"
 
 
-def _said(parts: Iterable[Text | Table], lang: str) -> Iterator[str]:
+def _render_blocks(parts: Iterable[Text | Table], lang: str) -> Iterator[str]:
     """Yield Markdown blocks. Consecutive lines form one list, in which indented lines are nested."""
     for is_table, some in groupby(parts, lambda part: isinstance(part, Table)):
         if is_table:
-            yield from (drawn(part, lang) for part in some if isinstance(part, Table) and part.rows)
+            yield from (render_table(part, lang) for part in some if isinstance(part, Table) and part.rows)
         else:
-            yield "\n".join(_item(part.say(lang)) for part in some if isinstance(part, Text))
+            yield "\n".join(_render_item(part.say(lang)) for part in some if isinstance(part, Text))
 
 
-def _item(line: str) -> str:
-    return f"{'  ' if line.startswith(' ') else ''}- {escaped(line)}"
+def _render_item(line: str) -> str:
+    return f"{'  ' if line.startswith(' ') else ''}- {escape_markdown(line)}"
 
 
-def _cut(text: str, lang: str) -> str:
+def _truncate(text: str, lang: str) -> str:
     """Truncate at a line boundary and append a note that the details were omitted."""
-    fits = text[:MOST_CHARACTERS].rpartition("\n")[0] if len(text) > MOST_CHARACTERS else text
+    fits = text[:MAX_CHARACTERS].rpartition("\n")[0] if len(text) > MAX_CHARACTERS else text
     return f"{fits}\n\n{_TOO_LONG.say(lang)}"

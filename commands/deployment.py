@@ -15,20 +15,20 @@ from govcloud.errors import GovcloudError, Interrupted
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from health.proofs.verify import VerifyReport
-    from operations.maintenance.rollout import Rollout
+    from health.smoke_tests.verify import VerifyReport
+    from operations.maintenance.rollout import HostRollout
     from playbooks.controller.report import ConfigureReport
     from stacks.rollout.options import RunOptions
     from stacks.rollout.report import RunReport
 
-_PROOFS = (
+_SMOKE_TEST_COLUMNS = (
     Text("service", "服务"),
     Text("smoke test", "验证项"),
     Text("location", "位置"),
     Text("result", "结果"),
     Text("", ""),
 )
-_TIMER = Text(
+_RENEWAL_HINT = Text(
     "certificates expire within 180 days; `govcloud secrets schedule PATH` writes a timer that renews them",
     "证书将在 180 天内到期；`govcloud secrets schedule PATH` 可生成自动续期的定时器",
 )
@@ -41,14 +41,14 @@ class DeployReport:
     build: RunReport
     configure: ConfigureReport | None = None
     verify: VerifyReport | None = None
-    halted: GovcloudError | None = None
+    halt_error: GovcloudError | None = None
     """The error that stopped a later phase; kept here so that the results of earlier phases are still reported."""
-    reimage: Rollout | None = None
-    patch: Rollout | None = None
+    reimage: HostRollout | None = None
+    patch: HostRollout | None = None
     removed: Sequence[dict[str, str]] = ()
 
     @property
-    def _phases(self) -> tuple[RunReport | ConfigureReport | Rollout | VerifyReport, ...]:
+    def _phases(self) -> tuple[RunReport | ConfigureReport | HostRollout | VerifyReport, ...]:
         return tuple(
             phase for phase in (self.build, self.configure, self.reimage, self.patch, self.verify) if phase is not None
         )
@@ -56,12 +56,12 @@ class DeployReport:
     @property
     def exit_code(self) -> int:
         """The highest exit code of all phases."""
-        return max(told.exit_code for told in (*self._phases, self.halted) if told)
+        return max(told.exit_code for told in (*self._phases, self.halt_error) if told)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         told = tuple(message for phase in self._phases for message in phase.messages)
-        return (*told, self.halted) if self.halted else told
+        return (*told, self.halt_error) if self.halt_error else told
 
     def document(self) -> dict[str, Any]:
         """Return the JSON document of the build phase, with the other phases nested in it."""
@@ -70,7 +70,7 @@ class DeployReport:
         built = self.build.document()
         return {
             **built,
-            "errors": [*built["errors"], *([error_document(self.halted)] if self.halted else ())],
+            "errors": [*built["errors"], *([error_document(self.halt_error)] if self.halt_error else ())],
             "ok": self.exit_code == 0,
             "exit_code": self.exit_code,
             "configure": self.configure.document() if self.configure else None,
@@ -97,53 +97,55 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: PlayTerm
     Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
     configuration succeeded completely.
     """
-    from health.preflight.preflight import refuse_unbuildable
+    from health.preflight.preflight import require_deployable
     from playbooks.controller.configure import configure
-    from playbooks.controller.selection import Options
+    from playbooks.controller.selection import ConfigureOptions
     from stacks.rollout.deploy import deploy as build_cloud
 
-    work = Maintenance(path, terminal, yes=build.yes)
-    removed = work.prune(build)
-    built = build_cloud(path, build, terminal, gate=refuse_unbuildable, turn=work.turn, prepare=work.prepare)
+    maintenance = Maintenance(path, terminal, yes=build.yes)
+    removed = maintenance.prune(build)
+    built = build_cloud(
+        path, build, terminal, gate=require_deployable, turn=maintenance.turn, prepare=maintenance.prepare
+    )
     report = DeployReport(built, removed=removed)
     if build.until == "build" or built.exit_code == Interrupted.exit_code:
         return report
     if built.ended:
         terminal.tell(run_tables(built))
     yes = build.yes or bool(built.ended)
-    options = Options(hosts.limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
+    options = ConfigureOptions(hosts.limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
     try:
-        work.reclaim(built.cloud)
-        skip = work.other_release() if hosts.reimage else frozenset()
+        maintenance.reclaim_etcd_space(built.cloud)
+        skip = maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset()
         configured = configure(path, replace(options, skip=skip), terminal)
         report = replace(report, configure=configured)
         if configured.exit_code or not (configured.hosts or skip):
             return report
         if hosts.reimage and not report.exit_code:
-            report = replace(report, reimage=work.reimage(options))
+            report = replace(report, reimage=maintenance.reimage(options))
         if hosts.patch and not report.exit_code:
-            report = replace(report, patch=work.patch(options))
+            report = replace(report, patch=maintenance.patch(options))
     except GovcloudError as error:
         if isinstance(error, Interrupted) or not (built.messages or report.configure):
             raise
-        return replace(report, halted=error)
+        return replace(report, halt_error=error)
     if configured.plays:
-        terminal.note(_TIMER)
+        terminal.note(_RENEWAL_HINT)
     if build.until == "configure" or any(one and one.exit_code for one in (report.reimage, report.patch)):
         return report
-    return replace(report, verify=prove(path, terminal))
+    return replace(report, verify=run_smoke_tests(path, terminal))
 
 
-def prove(path: Path, terminal: PlayTerminal) -> VerifyReport | None:
+def run_smoke_tests(path: Path, terminal: PlayTerminal) -> VerifyReport | None:
     """Smoke-test every service whose hosts are all configured. Return None if there is no such service."""
-    from health.proofs.verify import verify
-    from operations.maintenance.running import Running
-    from playbooks.controller.configured import complete_services
+    from health.smoke_tests.verify import verify_services
+    from operations.maintenance.deployed_cloud import DeployedCloud
+    from playbooks.controller.configured import configured_services
 
-    cloud = Running(path, terminal.note)
-    if cloud.keys is None or not (services := complete_services(cloud.opened)):
+    cloud = DeployedCloud(path, terminal.note)
+    if cloud.keys is None or not (services := configured_services(cloud.opened)):
         return None
-    return verify(cloud.opened.inventory.variables, cloud.keys, only=services)
+    return verify_services(cloud.opened.inventory.variables, cloud.keys, only=services)
 
 
 def deploy_tables(report: DeployReport) -> Iterator[Table]:
@@ -159,4 +161,4 @@ def deploy_tables(report: DeployReport) -> Iterator[Table]:
 def verify_table(report: VerifyReport) -> Table:
     """Return a table with one row per smoke test."""
     rows = tuple((row.subject, row.rule, row.where, str(row.verdict), row.message) for row in report.rows)
-    return Table(_PROOFS, rows)
+    return Table(_SMOKE_TEST_COLUMNS, rows)

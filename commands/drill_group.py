@@ -5,29 +5,29 @@ from __future__ import annotations
 from pathlib import Path
 
 from commands import options as o
-from commands.frame import command, group
-from govcloud.console import Voice
+from commands.registration import command, create_group
+from govcloud.console import Console
 
-drill = group("drill")
+drill = create_group("drill")
 
 
 @command(drill, "list", "drill")
-def drill_list(voice: Voice, path: o.MaybeTopology = None) -> int:
+def drill_list(console: Console, path: o.MaybeTopology = None) -> int:
     from commands import drills as c
 
-    return c.listing(voice, path)
+    return c.list_scenarios(console, path)
 
 
 @command(drill, "show", "drill")
-def drill_show(voice: Voice, scenario: o.ScenarioName) -> int:
+def drill_show(console: Console, scenario: o.ScenarioName) -> int:
     from commands import drills as c
 
-    return c.show(voice, scenario)
+    return c.show_scenario(console, scenario)
 
 
 @command(drill, "plan", "drill")
 def drill_plan(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     scenario: o.ScenarioOrDrill,
     level: o.DrillLevel = None,
@@ -39,16 +39,16 @@ def drill_plan(
     service: o.OneService = "",
 ) -> int:
     from commands import drills as c
-    from dr_drills.drills.planning import Asked, declared
+    from dr_drills.drills.planning import DrillOptions, resolve_drill_name
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
-    scenario, chosen, named = declared(path, scenario, level, named)
-    return c.plan(voice, path, scenario, Asked(chosen, named))
+    scenario, chosen, named = resolve_drill_name(path, scenario, level, named)
+    return c.show_drill_plan(console, path, scenario, DrillOptions(chosen, named))
 
 
 @command(drill, "run", "drill")
 def drill_run(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     scenario: o.ScenarioOrDrill,
     level: o.DrillLevel = None,
@@ -59,24 +59,27 @@ def drill_run(
     host: o.OneServer = "",
     service: o.OneService = "",
     approval: o.ApprovalFile = None,
-    allow_data_loss: o.MayLose = False,
+    allow_data_loss: o.AllowDataLoss = False,
     plan: o.PlanDigest = "",
     window: o.Window = "",
-    vouched: o.SeenOff = [],
+    vouched: o.AttestationFiles = [],
 ) -> int:
     from commands import drills as c
-    from dr_drills.drills.planning import Asked, declared
+    from dr_drills.drills.planning import DrillOptions, resolve_drill_name
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
-    scenario, chosen, named = declared(path, scenario, level, named)
-    return c.run(
-        voice, path, scenario, Asked(chosen, named, approval, allow_data_loss, plan, window, vouched=tuple(vouched))
+    scenario, chosen, named = resolve_drill_name(path, scenario, level, named)
+    return c.run_drill(
+        console,
+        path,
+        scenario,
+        DrillOptions(chosen, named, approval, allow_data_loss, plan, window, attestation_files=tuple(vouched)),
     )
 
 
 @command(drill, "approve", "drill")
 def drill_approve(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     plan: o.ApprovedPlan,
     who: o.ApproverName,
@@ -85,57 +88,63 @@ def drill_approve(
 ) -> int:
     from commands import drills as c
 
-    return c.approve(voice, path, plan, who, key, to)
+    return c.write_approval(console, path, plan, who, key, to)
 
 
 @command(drill, "vouch", "drill")
 def drill_vouch(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
-    site: o.VouchedSite,
+    site: o.AttestedSite,
     who: o.ApproverName,
     key: o.ApproverKey,
     to: o.ApprovalTo = None,
 ) -> int:
     from commands import drills as c
 
-    return c.vouch(voice, path, site, who, key, to)
+    return c.write_attestation(console, path, site, who, key, to)
 
 
 @command(drill, "resume", "drill")
 def drill_resume(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
     run: o.DrillRun = "",
     approval: o.ApprovalFile = None,
     plan: o.PlanDigest = "",
     break_glass: o.BreakGlass = False,
-    signed: o.SignedBy = [],
-    vouched: o.SeenOff = [],
+    signed: o.SignatureFiles = [],
+    vouched: o.AttestationFiles = [],
 ) -> int:
     from commands import drills as c
-    from dr_drills.drills.planning import Asked
+    from dr_drills.drills.planning import DrillOptions
 
-    asked = Asked(approval=approval, plan=plan, break_glass=break_glass, signed=tuple(signed), vouched=tuple(vouched))
-    return c.resume(voice, path, run, asked)
+    asked = DrillOptions(
+        approval=approval,
+        plan=plan,
+        break_glass=break_glass,
+        signature_files=tuple(signed),
+        attestation_files=tuple(vouched),
+    )
+    return c.resume_drill(console, path, run, asked)
 
 
 @command(drill, "heal", "drill")
-def drill_heal(voice: Voice, path: o.Topology, run: o.DrillRun = "") -> int:
+def drill_heal(console: Console, path: o.Topology, run: o.DrillRun = "") -> int:
     from commands import drills as c
 
-    return c.heal(voice, path, run)
+    return c.heal_drill(console, path, run)
 
 
 @command(drill, "history", "drill")
-def drill_history(voice: Voice, path: o.Topology) -> int:
+def drill_history(console: Console, path: o.Topology) -> int:
     from commands import drills as c
 
-    return c.history(voice, path)
+    return c.show_history(console, path)
 
 
 @command(drill, "schedule", "drill")
-def drill_schedule(voice: Voice, path: o.Topology, to: o.TimerFolder = Path("timers")) -> int:
+def drill_schedule(console: Console, path: o.Topology, to: o.TimerFolder = Path("timers")) -> int:
     from commands import drill_timers as c
 
-    return c.schedule(voice, path, to)
+    return c.schedule_drills(console, path, to)

@@ -9,53 +9,56 @@ from threading import Thread
 from types import TracebackType
 from typing import TYPE_CHECKING, Protocol, Self
 
-from commands.drill_lines import line_of
-from commands.drill_states import WIDTH, doings, failing, lines
+from commands.drill_client_status import WIDTH, find_failing_groups, format_status_lines, summarize_clients
+from commands.drill_events import format_event
 from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.evidence.journal.event import Event
-    from dr_drills.workloads.attempts import Attempt, Client
-    from govcloud.console import Voice
+    from dr_drills.workloads.attempts import Attempt, WorkloadClient
+    from govcloud.console import Console
 
-LOOK_S = 0.2
-PLAIN_S, LIVE_S = 10.0, 2.0
+POLL_S = 0.2
+PLAIN_INTERVAL_S, LIVE_INTERVAL_S = 10.0, 2.0
 """Interval between client status lines while nothing changes: without a terminal, and on a terminal."""
 _TIME = "{:7.1f} s  "
-_ROOM = WIDTH - len(_TIME.format(0.0))
+_TEXT_WIDTH = WIDTH - len(_TIME.format(0.0))
 
 
-class Watched(Protocol):
+class ClientActivity(Protocol):
     """The running test clients and their request attempts."""
 
     @property
-    def clients(self) -> Sequence[Client]: ...
+    def clients(self) -> Sequence[WorkloadClient]: ...
     def attempts(self, name: str = "") -> Sequence[Attempt]: ...
 
 
-class Pace:
+class StatusThrottle:
     """Decides when to print client status: when a client kind starts or stops failing, otherwise periodically."""
 
     def __init__(self, every_s: float, now_s: float) -> None:
-        self._every_s, self._told_s = every_s, now_s
+        self._every_s, self._printed_s = every_s, now_s
         self._failing: frozenset[tuple[str, str]] = frozenset()
 
-    def due(self, failing_now: frozenset[tuple[str, str]], now_s: float) -> bool:
-        if failing_now == self._failing and now_s - self._told_s < self._every_s:
+    def is_due(self, failing_now: frozenset[tuple[str, str]], now_s: float) -> bool:
+        if failing_now == self._failing and now_s - self._printed_s < self._every_s:
             return False
-        self._failing, self._told_s = failing_now, now_s
+        self._failing, self._printed_s = failing_now, now_s
         return True
 
 
-class Timeline:
+class DrillProgressPrinter:
     """Prints a run's progress on stderr. `watch` returns the test clients, or None while none are running."""
 
     def __init__(
-        self, voice: Voice, watch: Callable[[], Watched | None], seconds: Callable[[], float] = time.monotonic
+        self,
+        console: Console,
+        watch: Callable[[], ClientActivity | None],
+        seconds: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._voice, self._watch, self._seconds = voice, watch, seconds
+        self._console, self._watch, self._seconds = console, watch, seconds
         self._began = seconds()
-        self._pace = Pace(LIVE_S if voice.err.isatty() else PLAIN_S, self._began)
+        self._pace = StatusThrottle(LIVE_INTERVAL_S if console.err.isatty() else PLAIN_INTERVAL_S, self._began)
         self._over = Flag()
 
     def __enter__(self) -> Self:
@@ -69,30 +72,30 @@ class Timeline:
         self._over.set()
         self._ticker.join()
 
-    def tell(self, event: Event) -> None:
+    def print_event(self, event: Event) -> None:
         """Print an event."""
-        self._note(line_of(event))
+        self._note(format_event(event))
 
-    def look(self) -> None:
+    def print_client_status(self) -> None:
         """Print the client status if it is due."""
         watch, now_s = self._watch(), self._seconds()
         if watch is None:
             return
-        rows = doings(watch.clients, watch.attempts, now_s)
-        if rows and self._pace.due(failing(rows), now_s):
-            for line in lines(rows, _ROOM):
+        rows = summarize_clients(watch.clients, watch.attempts, now_s)
+        if rows and self._pace.is_due(find_failing_groups(rows), now_s):
+            for line in format_status_lines(rows, _TEXT_WIDTH):
                 self._note(line)
 
     def _tick(self) -> None:
-        while not self._over.wait(LOOK_S):
-            self.look()
+        while not self._over.wait(POLL_S):
+            self.print_client_status()
 
     def _note(self, text: Text) -> None:
         at = _TIME.format(self._seconds() - self._began)
-        self._voice.note(Text(at + clipped(text.en, _ROOM), at + clipped(text.zh, _ROOM)))
+        self._console.note(Text(at + truncate_line(text.en, _TEXT_WIDTH), at + truncate_line(text.zh, _TEXT_WIDTH)))
 
 
-def clipped(text: str, cells: int) -> str:
+def truncate_line(text: str, cells: int) -> str:
     """Return `text` on one line, truncated to `cells` terminal columns."""
     from rich.cells import cell_len, set_cell_size
 

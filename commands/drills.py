@@ -7,27 +7,27 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from commands.drill_closing import closing, closing_table
-from commands.drill_live import Timeline
-from commands.drill_show import (
+from commands.drill_live import DrillProgressPrinter
+from commands.drill_summary import summarize_run, summary_table
+from commands.drill_tables import (
     build_failover_table,
     drill_table,
-    foreseen_table,
+    planned_steps_table,
     run_rows,
     run_table,
     scenario_table,
     timeline_table,
 )
-from commands.injector import lab_of
-from govcloud.console import Voice
+from commands.injector import find_lab
+from govcloud.console import Console
 from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from dr_drills.drills.drill import Ended, OpenRun
-    from dr_drills.drills.planning import Asked
+    from dr_drills.drills.drill import ActiveRun, DrillResult
+    from dr_drills.drills.planning import DrillOptions
 
-VERDICTS: dict[str, GovcloudError | None] = {
+VERDICT_ERRORS: dict[str, GovcloudError | None] = {
     "pass": None,
     "fail": AnswerNo(Text("the drill failed", "演练未通过"), code="drill-failed"),
     "unknown": OutcomeUnknown(
@@ -37,39 +37,39 @@ VERDICTS: dict[str, GovcloudError | None] = {
 }
 
 
-def listing(voice: Voice, path: Path | None = None) -> int:
+def list_scenarios(console: Console, path: Path | None = None) -> int:
     """List the available scenarios and, given a topology, the drills that it declares."""
-    from dr_drills.drills.scenarios.catalogue import named, names
+    from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named_scenario
     from topology.language.time_zones import drill_calendars
     from topology.load import load_cloud
 
-    found, cloud = [named(name) for name in names()], load_cloud(path) if path else None
-    asked = dict(cloud.drills) if cloud else {}
-    rows = {name: one.model_dump(mode="json") for name, one in asked.items()}
+    found, cloud = [load_named_scenario(name) for name in list_scenario_names()], load_cloud(path) if path else None
+    declared = dict(cloud.drills) if cloud else {}
+    rows = {name: one.model_dump(mode="json") for name, one in declared.items()}
     scenarios = [one.model_dump(mode="json") for one in found]
-    voice.document({"ok": True, "exit_code": 0, "scenarios": scenarios, "drills": rows})
-    voice.table(scenario_table(found))
-    voice.table(drill_table(asked, drill_calendars(cloud) if cloud else {}))
+    console.print_document({"ok": True, "exit_code": 0, "scenarios": scenarios, "drills": rows})
+    console.print_table(scenario_table(found))
+    console.print_table(drill_table(declared, drill_calendars(cloud) if cloud else {}))
     return 0
 
 
-def show(voice: Voice, name: str) -> int:
-    from dr_drills.drills.scenarios.catalogue import find, named
+def show_scenario(console: Console, name: str) -> int:
+    from dr_drills.drills.scenarios.catalogue import find_scenario_file, load_named_scenario
 
-    scenario = named(name)
-    voice.document({"ok": True, "exit_code": 0, "scenario": scenario.model_dump(mode="json")})
-    voice.say(find(name).read_text(encoding="utf-8").rstrip("\n"))
+    scenario = load_named_scenario(name)
+    console.print_document({"ok": True, "exit_code": 0, "scenario": scenario.model_dump(mode="json")})
+    console.say(find_scenario_file(name).read_text(encoding="utf-8").rstrip("\n"))
     return 0
 
 
-def plan(voice: Voice, path: Path, name: str, asked: Asked) -> int:
+def show_drill_plan(console: Console, path: Path, name: str, asked: DrillOptions) -> int:
     """Show a drill's steps and predicted times without changing anything."""
     from dr_drills.drills.planning import plan_drill
 
-    planned = plan_drill(path, name, asked, lab_of, voice.note)
+    planned = plan_drill(path, name, asked, find_lab, console.note)
     refused = [one for one in planned.steps if one.refused]
     steps = [one.document() for one in planned.steps]
-    voice.document(
+    console.print_document(
         {
             "ok": not refused,
             "exit_code": GateRefused.exit_code if refused else 0,
@@ -80,119 +80,121 @@ def plan(voice: Voice, path: Path, name: str, asked: Asked) -> int:
             "predicted_s": round(planned.predicted_s, 1),
         }
     )
-    voice.table(timeline_table(planned.steps, planned.script))
-    voice.table(foreseen_table(planned.steps))
-    voice.say(Text(f"plan {planned.digest}", f"计划 {planned.digest}"))
+    console.print_table(timeline_table(planned.steps, planned.script))
+    console.print_table(planned_steps_table(planned.steps))
+    console.say(Text(f"plan {planned.digest}", f"计划 {planned.digest}"))
     return GateRefused.exit_code if refused else 0
 
 
-def run(voice: Voice, path: Path, name: str, asked: Asked) -> int:
+def run_drill(console: Console, path: Path, name: str, asked: DrillOptions) -> int:
     """Run a drill and write its report. The exit code reflects the verdict."""
-    from dr_drills.drills.drill import begun
+    from dr_drills.drills.drill import start_run
     from dr_drills.drills.planning import plan_drill
 
     if asked.level == "tabletop":
-        return plan(voice, path, name, asked)
-    with begun(plan_drill(path, name, asked, lab_of, voice.note), asked, voice.note) as there:
-        return _rehearse(voice, there)
+        return show_drill_plan(console, path, name, asked)
+    with start_run(plan_drill(path, name, asked, find_lab, console.note), asked, console.note) as open_run:
+        return _execute_run(console, open_run)
 
 
-def approve(voice: Voice, path: Path, plan: str, who: str, key: Path, to: Path | None) -> int:
+def write_approval(console: Console, path: Path, plan: str, who: str, key: Path, to: Path | None) -> int:
     """Sign a plan as a second person and write the approval."""
-    from dr_drills.drills.consents import approve_plan
+    from dr_drills.drills.run_approvals import approve_plan
 
-    file, made = approve_plan(path, plan, who, key, to, voice.note)
-    voice.document({"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement})
-    voice.say(Text(f"approval: {file}", f"批准文件：{file}"))
+    file, made = approve_plan(path, plan, who, key, to, console.note)
+    console.print_document({"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement})
+    console.say(Text(f"approval: {file}", f"批准文件：{file}"))
     return 0
 
 
-def vouch(voice: Voice, path: Path, site: str, who: str, key: Path, to: Path | None) -> int:
+def write_attestation(console: Console, path: Path, site: str, who: str, key: Path, to: Path | None) -> int:
     """Sign and write an attestation that the databases of a lost site are powered off."""
-    from dr_drills.drills.attestation import vouch as sign
+    from dr_drills.drills.attestation import sign_attestation
 
-    file = sign(path, site, who, key, to)
-    voice.document({"ok": True, "exit_code": 0, "vouched": str(file)})
-    voice.say(Text(f"power-off attestation: {file}", f"断电确认文件：{file}"))
+    file = sign_attestation(path, site, who, key, to)
+    console.print_document({"ok": True, "exit_code": 0, "vouched": str(file)})
+    console.say(Text(f"power-off attestation: {file}", f"断电确认文件：{file}"))
     return 0
 
 
-def resume(voice: Voice, path: Path, name: str, asked: Asked) -> int:
+def resume_drill(console: Console, path: Path, name: str, asked: DrillOptions) -> int:
     """Resume a run whose controller died."""
-    from dr_drills.drills.drill import resumed
+    from dr_drills.drills.drill import resume_run
 
-    with resumed(path, name, asked, lab_of, voice.note) as there:
-        return _rehearse(voice, there)
+    with resume_run(path, name, asked, find_lab, console.note) as open_run:
+        return _execute_run(console, open_run)
 
 
-def heal(voice: Voice, path: Path, name: str) -> int:
+def heal_drill(console: Console, path: Path, name: str) -> int:
     """Undo the faults of one run, or of all unfinished runs, and report those that remain or cannot be checked."""
-    from dr_drills.drills.drill import heal as undo
+    from dr_drills.drills.drill import heal_runs
 
-    healed = undo(path, name, lab_of, Timeline(voice, lambda: None).tell, voice.note)
-    code = 5 if healed.left or healed.unasked else 0
-    rows = [fault._asdict() for fault in healed.left]
-    voice.document({"ok": not code, "exit_code": code, "runs": list(healed.runs), "left": rows})
-    for fault in healed.left:
-        words = f"{fault.fault} {fault.kind} {fault.name}"
-        voice.note(Text(f"fault still active: {words}", f"仍未撤除：{words}"))
-    if healed.unasked:
-        voice.note(healed.unasked.failure().say(voice.lang))
+    healed = heal_runs(path, name, find_lab, DrillProgressPrinter(console, lambda: None).print_event, console.note)
+    code = 5 if healed.active_faults or healed.etcd_unavailable else 0
+    rows = [fault._asdict() for fault in healed.active_faults]
+    console.print_document({"ok": not code, "exit_code": code, "runs": list(healed.runs), "left": rows})
+    for fault in healed.active_faults:
+        label = f"{fault.fault} {fault.kind} {fault.name}"
+        console.note(Text(f"fault still active: {label}", f"仍未撤除：{label}"))
+    if healed.etcd_unavailable:
+        console.note(healed.etcd_unavailable.build_error().say(console.lang))
     if not code:
         number = len(healed.runs)
-        voice.say(Text(f"no faults remain ({number} run(s))", f"没有残留故障（{number} 次演练）"))
+        console.say(Text(f"no faults remain ({number} run(s))", f"没有残留故障（{number} 次演练）"))
     return code
 
 
-def tell_faults(voice: Voice, path: Path) -> None:
+def warn_active_faults(console: Console, path: Path) -> None:
     """Warn about injected faults that are still active. Topology errors are left for the calling command to report."""
-    from dr_drills.drills.runs import drills_folder, in_force_since
-    from govcloud.home import home_of
+    from dr_drills.drills.runs import describe_runs_with_faults, get_drills_directory
+    from govcloud.home import get_state_directory
     from topology.load import load_cloud
 
     with suppress(GovcloudError):
-        for line in in_force_since(drills_folder(home_of(load_cloud(path).name, os.environ)), path):
-            voice.note(line)
+        for line in describe_runs_with_faults(
+            get_drills_directory(get_state_directory(load_cloud(path).name, os.environ)), path
+        ):
+            console.note(line)
 
 
-def history(voice: Voice, path: Path) -> int:
+def show_history(console: Console, path: Path) -> int:
     """Show the runs of a cloud, and the failovers that its agents have recorded in etcd."""
-    from dr_drills.drills.runs import drills_folder, runs
-    from dr_drills.drills.stores import fetch_failovers
-    from govcloud.home import home_of
+    from dr_drills.drills.remote_journals import fetch_failovers
+    from dr_drills.drills.runs import get_drills_directory, list_runs
+    from govcloud.home import get_state_directory
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    found = runs(drills_folder(home_of(cloud.name, os.environ)))
-    failovers = fetch_failovers(cloud, path, voice.note)
-    voice.document({"ok": True, "exit_code": 0, "runs": run_rows(found), "failovers": failovers})
-    voice.table(run_table(found))
+    found = list_runs(get_drills_directory(get_state_directory(cloud.name, os.environ)))
+    failovers = fetch_failovers(cloud, path, console.note)
+    console.print_document({"ok": True, "exit_code": 0, "runs": run_rows(found), "failovers": failovers})
+    console.print_table(run_table(found))
     if failovers:
-        voice.table(build_failover_table(failovers))
+        console.print_table(build_failover_table(failovers))
     return 0
 
 
-def _rehearse(voice: Voice, there: OpenRun) -> int:
-    with Timeline(voice, lambda: there.opened.watch) as timeline:
-        ended = there.rehearse(timeline.tell, voice.note)
-    there.publish(voice.note)
-    return _close(voice, ended)
+def _execute_run(console: Console, open_run: ActiveRun) -> int:
+    with DrillProgressPrinter(console, lambda: open_run.opened.watch) as timeline:
+        ended = open_run.execute(timeline.print_event, console.note)
+    open_run.publish_results(console.note)
+    return _finish_run(console, ended)
 
 
-def _close(voice: Voice, ended: Ended) -> int:
+def _finish_run(console: Console, ended: DrillResult) -> int:
     """Print the result of a run and return the exit code for its verdict."""
-    failure = VERDICTS[ended.verdict]
+    failure = VERDICT_ERRORS[ended.verdict]
     code = failure.exit_code if failure else 0
-    voice.document({"ok": failure is None, "exit_code": code, **ended_run(voice, ended)})
+    console.print_document({"ok": failure is None, "exit_code": code, **report_run(console, ended)})
     if failure:
-        voice.note(failure.say(voice.lang))
+        console.note(failure.say(console.lang))
     return code
 
 
-def ended_run(voice: Voice, ended: Ended) -> dict[str, Any]:
+def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
     """Print a run's objectives and measurements, and return them as JSON values."""
-    facts = closing(ended.report, ended.verdict, str(ended.page))
-    voice.table(closing_table(facts))
+    summary = summarize_run(ended.report, ended.verdict, str(ended.page))
+    console.print_table(summary_table(summary))
     for row in ended.reasons:
-        voice.note(Text(f"{row['rule']} {row['en']}", f"{row['rule']} {row['zh']}"))
-    return {**facts, "folder": str(ended.folder), "reasons": list(ended.reasons)}
+        console.note(Text(f"{row['rule']} {row['en']}", f"{row['rule']} {row['zh']}"))
+    return {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}

@@ -5,13 +5,13 @@ from __future__ import annotations
 from govcloud.text import Text
 
 
-def span(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Return seconds as `42s` or `3m05s`."""
     whole = round(seconds)
     return f"{whole}s" if whole < 60 else f"{whole // 60}m{whole % 60:02d}s"
 
 
-def paused(what: Text, seconds: float | None, *, stop: bool) -> Text:
+def add_write_outage(what: Text, seconds: float | None, *, stop: bool) -> Text:
     """Append the expected write outage to `what`, a description of a server change, if `stop` is true."""
     if not stop:
         return what

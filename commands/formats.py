@@ -9,19 +9,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.options import Format
-from govcloud.console import Table, Voice
+from govcloud.console import Console, Table
 from govcloud.errors import GovcloudError, WrongUsage
 from govcloud.text import Text
 
 if TYPE_CHECKING:
     from topology.diagnostics.findings import Finding, Severity
-    from topology.diagnostics.rules import Rule
-    from topology.formats.junit import Suite
+    from topology.diagnostics.rules import ValidationRule
+    from topology.formats.junit import JunitSuite
     from topology.review.acceptance import Acceptance
 
 
 @dataclass(frozen=True)
-class Answer:
+class AnalysisResult:
     """The result of `validate` or `assess`, independent of the output format.
 
     A terminal shows `terminal_output`. A pull request comment shows `summary`, `changed`, and `details` collapsed.
@@ -32,13 +32,13 @@ class Answer:
     subject: str
     exit_code: int
     document: dict[str, Any]
-    suites: tuple[Suite, ...]
-    rules: Mapping[str, Rule]
-    no: frozenset[Severity]
-    said: tuple[Text | Table, ...]
-    short: tuple[Text, ...]
+    suites: tuple[JunitSuite, ...]
+    rules: Mapping[str, ValidationRule]
+    failing_severities: frozenset[Severity]
+    terminal_output: tuple[Text | Table, ...]
+    summary: tuple[Text, ...]
     changed: tuple[Table, ...] = ()
-    folded: tuple[Text | Table, ...] = ()
+    details: tuple[Text | Table, ...] = ()
     accepted: tuple[Acceptance, ...] = ()
     messages: Sequence[GovcloudError] = field(default=())
 
@@ -48,78 +48,78 @@ class Answer:
         return tuple(dict.fromkeys(one for suite in self.suites for case in suite.cases for one in case.findings))
 
 
-def as_json(answer: Answer, _lang: str) -> str:
-    return json.dumps(answer.document, ensure_ascii=False, indent=2, default=str)
+def as_json(result: AnalysisResult, _lang: str) -> str:
+    return json.dumps(result.document, ensure_ascii=False, indent=2, default=str)
 
 
-def as_sarif(answer: Answer, lang: str) -> str:
-    from topology.formats.sarif import sarif
+def as_sarif(result: AnalysisResult, lang: str) -> str:
+    from topology.formats.sarif import render_sarif
 
-    return sarif(answer.command, answer.findings, answer.accepted, answer.rules, lang)
-
-
-def as_junit(answer: Answer, lang: str) -> str:
-    from topology.formats.junit import junit
-
-    return junit(answer.command, answer.suites, answer.no, lang)
+    return render_sarif(result.command, result.findings, result.accepted, result.rules, lang)
 
 
-def as_markdown(answer: Answer, lang: str) -> str:
-    from commands.comment import comment
+def as_junit(result: AnalysisResult, lang: str) -> str:
+    from topology.formats.junit import render_junit
 
-    return comment(answer, lang)
+    return render_junit(result.command, result.suites, result.failing_severities, lang)
 
 
-FORMATS: dict[Format, Callable[[Answer, str], str]] = {
+def as_markdown(result: AnalysisResult, lang: str) -> str:
+    from commands.comment import render_comment
+
+    return render_comment(result, lang)
+
+
+FORMATS: dict[Format, Callable[[AnalysisResult, str], str]] = {
     Format.JSON: as_json,
     Format.SARIF: as_sarif,
     Format.JUNIT: as_junit,
     Format.MARKDOWN: as_markdown,
 }
-ENDINGS = {".json": Format.JSON, ".sarif": Format.SARIF, ".xml": Format.JUNIT, ".md": Format.MARKDOWN}
+FORMAT_BY_EXTENSION = {".json": Format.JSON, ".sarif": Format.SARIF, ".xml": Format.JUNIT, ".md": Format.MARKDOWN}
 
 
 @dataclass(frozen=True)
-class Wanted:
+class OutputOptions:
     """The requested outputs: the format on stdout, additional files, and whether to write or open an HTML report."""
 
-    shape: Format = Format.TEXT
+    stdout_format: Format = Format.TEXT
     files: tuple[Path, ...] = ()
     page: Path | None = None
-    opened: bool = False
+    open_browser: bool = False
 
     def __post_init__(self) -> None:
         for file in self.files:
-            if file.suffix not in ENDINGS:
-                known = ", ".join(ENDINGS)
+            if file.suffix not in FORMAT_BY_EXTENSION:
+                known = ", ".join(FORMAT_BY_EXTENSION)
                 what = Text(
                     f"unknown output file extension; use one of {known}", f"未知的输出文件后缀；请使用 {known} 之一"
                 )
                 raise WrongUsage(what, code="output-format-unknown", where=str(file))
 
 
-def give(voice: Voice, answer: Answer, wanted: Wanted) -> int:
+def emit_result(console: Console, result: AnalysisResult, output: OutputOptions) -> int:
     """Write a result to the requested files, print it and return its exit code."""
-    write(answer, wanted.files, voice.lang)
-    shape = Format.JSON if voice.as_json else wanted.shape
-    if shape in FORMATS:
-        voice.raw(FORMATS[shape](answer, voice.lang))
+    write_result(result, output.files, console.lang)
+    output_format = Format.JSON if console.as_json else output.stdout_format
+    if output_format in FORMATS:
+        console.print_json_text(FORMATS[output_format](result, console.lang))
     else:
-        _speak(voice, answer.said)
-    for error in answer.messages:
-        voice.note(error.say(voice.lang))
-    return answer.exit_code
+        _print_parts(console, result.terminal_output)
+    for error in result.messages:
+        console.note(error.say(console.lang))
+    return result.exit_code
 
 
-def write(answer: Answer, files: Iterable[Path], lang: str) -> None:
+def write_result(result: AnalysisResult, files: Iterable[Path], lang: str) -> None:
     """Write a result to files, each in the format that its extension selects."""
     for file in files:
-        file.write_text(f"{FORMATS[ENDINGS[file.suffix]](answer, lang)}\n", encoding="utf-8")
+        file.write_text(f"{FORMATS[FORMAT_BY_EXTENSION[file.suffix]](result, lang)}\n", encoding="utf-8")
 
 
-def _speak(voice: Voice, said: Iterable[Text | Table]) -> None:
-    for part in said:
+def _print_parts(console: Console, parts: Iterable[Text | Table]) -> None:
+    for part in parts:
         if isinstance(part, Table):
-            voice.table(part)
+            console.print_table(part)
         else:
-            voice.say(part)
+            console.say(part)

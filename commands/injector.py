@@ -5,19 +5,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from dr_drills.drills.lab_access import Lab
+    from dr_drills.drills.lab_access import LabAccess
     from topology.model import Cloud
 
 
-def lab_of(cloud: Cloud) -> Lab | None:
+def find_lab(cloud: Cloud) -> LabAccess | None:
     """Return fault injection and fencing access to the cloud's lab, or None if it is not running on this machine."""
-    from dr_drills.drills.lab_access import Lab
+    from dr_drills.drills.lab_access import LabAccess
     from lab.injector import LabInjector
-    from lab.place import find_place
-    from lab.up import known_sites
+    from lab.layout import resolve_layout
+    from lab.up import load_sites
     from lab.wan.wiring import wiring_file
 
-    place = find_place(cloud.name)
+    place = resolve_layout(cloud.name)
     if not wiring_file(place.run).exists():
         return None
-    return Lab(LabInjector(cloud, place), lambda: known_sites(cloud, place))
+    return LabAccess(LabInjector(cloud, place), lambda: load_sites(cloud, place))

@@ -8,20 +8,20 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from govcloud.console import Voice
+from govcloud.console import Console
 from govcloud.errors import OutsideFailed, WrongUsage
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from inventories.ansible import Door
-    from inventories.opening import Opened
+    from inventories.ansible import SshTarget
+    from inventories.loading import LoadedInventory
 
 
-def answer(voice: Voice, path: Path, *, listing: bool, host: str | None, out: Path | None) -> None:
+def output_inventory(console: Console, path: Path, *, listing: bool, host: str | None, out: Path | None) -> None:
     """Print every group and host, or the variables of one host, as JSON; or write the folder `out`."""
-    from inventories.ansible import document, host_document
-    from inventories.opening import open_inventory
-    from inventories.owned import asker
+    from inventories.ansible import render_host_variables, render_script_inventory
+    from inventories.loading import open_inventory
+    from inventories.process_dirs import find_calling_process
     from playbooks.controller.find_bundle import find_bundle
 
     if [listing, host is not None, out is not None].count(True) != 1:
@@ -34,29 +34,29 @@ def answer(voice: Voice, path: Path, *, listing: bool, host: str | None, out: Pa
             fix=Text(f"govcloud inventory {path} --list", f"govcloud inventory {path} --list"),
         )
     if out is not None:
-        _write(voice, open_inventory(path, os.environ, voice.note, find_bundle), out)
+        _export_folder(console, open_inventory(path, os.environ, console.note, find_bundle), out)
         return
     # Ansible connects after this command exits, so the SSH access must belong to the calling process.
-    opened = open_inventory(path, os.environ, voice.note, find_bundle, owner=asker())
+    opened = open_inventory(path, os.environ, console.note, find_bundle, owner=find_calling_process())
     if host is None:
-        _warn(voice, opened.doors.values())
-        found = document(opened.inventory, opened.doors)
+        _warn_unusable_jump_hosts(console, opened.ssh_targets.values())
+        found = render_script_inventory(opened.inventory, opened.ssh_targets)
     elif host in opened.inventory.variables:
-        found = host_document(opened.inventory, opened.doors, host)
+        found = render_host_variables(opened.inventory, opened.ssh_targets, host)
     else:
         raise WrongUsage(
             Text(f"the cloud has no host {host}", f"该云没有主机 {host}"),
             code="inventory-host-unknown",
             where=str(path),
         )
-    voice.raw(json.dumps(found, ensure_ascii=False, indent=1))
+    console.print_json_text(json.dumps(found, ensure_ascii=False, indent=1))
 
 
-def _write(voice: Voice, opened: Opened, folder: Path) -> None:
-    from inventories.folder import write_folder
+def _export_folder(console: Console, opened: LoadedInventory, folder: Path) -> None:
+    from inventories.access_export import export_access_directory
 
-    hosts = write_folder(opened, folder)
-    voice.note(
+    hosts = export_access_directory(opened, folder)
+    console.note(
         Text(
             f"{folder}: wrote {len(hosts)} hosts with private keys; store it securely, with a copy on a second machine",
             f"{folder}：{len(hosts)} 台主机及其私钥，请妥善保管，并在另一台机器上留存一份",
@@ -64,12 +64,12 @@ def _write(voice: Voice, opened: Opened, folder: Path) -> None:
     )
 
 
-def _warn(voice: Voice, doors: Iterable[Door]) -> None:
+def _warn_unusable_jump_hosts(console: Console, targets: Iterable[SshTarget]) -> None:
     """Warn about jump hosts that cannot be used, because ssh does not pass the reason on to Ansible."""
-    from inventories.jumps import open_jump
+    from inventories.jumps import connect_jump_chain
 
-    for jump in dict.fromkeys(door.way.jump for door in doors if door.way and door.way.jump):
+    for jump in dict.fromkeys(door.route.jump for door in targets if door.route and door.route.jump):
         try:
-            open_jump(jump)
+            connect_jump_chain(jump)
         except OutsideFailed as error:
-            voice.note(error.say(voice.lang))
+            console.note(error.say(console.lang))

@@ -7,13 +7,13 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from commands.durations import span
-from govcloud.console import Table, Voice
+from commands.durations import format_duration
+from govcloud.console import Console, Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from lab.hosts.roster import HostStatus
-    from lab.status import SiteStatus
+    from lab.hosts.lookup import LabHostStatus
+    from lab.status import LabSiteStatus
 
 _SITE = Text("site", "数据中心")
 _ON, _OFF = Text("on", "开机"), Text("off", "关机")
@@ -36,82 +36,86 @@ _STATES = {
 }
 
 
-def check(voice: Voice, path: Path | None) -> int:
+def check_lab(console: Console, path: Path | None) -> int:
     import topology
-    from lab.check import check as run
-    from lab.place import find_place
+    from lab.check import check_prerequisites
+    from lab.layout import resolve_layout
     from topology.load import load_cloud
 
     cloud = load_cloud(path or Path(topology.__path__[0]) / "quanzhou.yaml")
-    rows = run(cloud, find_place(cloud.name))
-    missing = [row for row in rows if not row.ok and not row.by_up]
-    document = [{"id": r.id, "ok": r.ok, "by_up": r.by_up, "what": r.what.en, "fix": r.fix.en} for r in rows]
-    voice.document({"ok": not missing, "exit_code": int(bool(missing)), "rows": document})
-    heads = (Text("requirement", "检查项"), Text("met", "具备"), Text("fix", "处理办法"))
-    shown = tuple((r.what, _YES if r.ok else _BY_UP if r.by_up else _NO, "" if r.ok else r.fix) for r in rows)
-    voice.table(Table(heads, shown))
+    rows = check_prerequisites(cloud, resolve_layout(cloud.name))
+    missing = [row for row in rows if not row.ok and not row.fixed_by_up]
+    document = [{"id": r.id, "ok": r.ok, "by_up": r.fixed_by_up, "what": r.what.en, "fix": r.fix.en} for r in rows]
+    console.print_document({"ok": not missing, "exit_code": int(bool(missing)), "rows": document})
+    columns = (Text("requirement", "检查项"), Text("met", "具备"), Text("fix", "处理办法"))
+    shown = tuple((r.what, _YES if r.ok else _BY_UP if r.fixed_by_up else _NO, "" if r.ok else r.fix) for r in rows)
+    console.print_table(Table(columns, shown))
     return int(bool(missing))
 
 
-def listener(voice: Voice) -> Callable[[str, str, float], None]:
+def make_stage_printer(console: Console) -> Callable[[str, str, float], None]:
     """Return a callback `(site, stage, seconds)` that prints each finished stage."""
 
     def listen(site: str, stage: str, seconds: float) -> None:
         what = _STAGES.get(stage, Text(stage, stage))
-        head = f"{span(seconds):>6} {site}".rstrip()
-        voice.note(Text(f"{head}: {what.en}", f"{head}：{what.zh}"))
+        head = f"{format_duration(seconds):>6} {site}".rstrip()
+        console.note(Text(f"{head}: {what.en}", f"{head}：{what.zh}"))
 
     return listen
 
 
-def up(voice: Voice, path: Path, boot: Literal["services", "all"] | None) -> int:
-    from lab.hosts.recipe import recipes_of
-    from lab.place import find_place
-    from lab.up import up as run
+def start_lab(console: Console, path: Path, boot: Literal["services", "all"] | None) -> int:
+    from lab.hosts.recipe import find_recipes
+    from lab.layout import resolve_layout
+    from lab.up import start_lab
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    raised = run(cloud, find_place(cloud.name), listener(voice), recipes=recipes_of(cloud, path), boot=boot)
-    sites: list[dict[str, Any]] = [{"site": s.name, "entry": s.entry, "auth_url": s.auth_url} for s in raised.sites]
-    clouds = str(raised.clouds_yaml)
-    voice.document({"ok": True, "exit_code": 0, "changed": raised.changed, "clouds_yaml": clouds, "sites": sites})
-    voice.table(
+    started = start_lab(
+        cloud, resolve_layout(cloud.name), make_stage_printer(console), recipes=find_recipes(cloud, path), boot=boot
+    )
+    sites: list[dict[str, Any]] = [{"site": s.name, "entry": s.entry, "auth_url": s.auth_url} for s in started.sites]
+    clouds = str(started.clouds_yaml)
+    console.print_document(
+        {"ok": True, "exit_code": 0, "changed": started.changed, "clouds_yaml": clouds, "sites": sites}
+    )
+    console.print_table(
         Table(
             (_SITE, Text("cloud", "clouds.yaml 条目"), Text("Keystone", "Keystone")),
             tuple((s["site"], s["entry"], s["auth_url"]) for s in sites),
         )
     )
-    if not raised.changed:
-        voice.say(Text("the lab is already running", "实验环境已在运行"))
-    if raised.hint:
-        voice.note(raised.hint)
+    if not started.changed:
+        console.say(Text("the lab is already running", "实验环境已在运行"))
+    if started.hint:
+        console.note(started.hint)
     return 0
 
 
-def down(voice: Voice, path: Path, *, keep: bool) -> int:
-    from lab.down import down as run
-    from lab.place import find_place
+def stop_lab(console: Console, path: Path, *, keep: bool) -> int:
+    from lab.down import tear_down_lab
+    from lab.layout import resolve_layout
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    run(cloud.name, find_place(cloud.name), wipe=not keep)
-    voice.document({"ok": True, "exit_code": 0, "lab": cloud.name, "kept": keep})
-    voice.say(Text(f"the lab {cloud.name} is down", f"实验环境 {cloud.name} 已拆除"))
+    tear_down_lab(cloud.name, resolve_layout(cloud.name), wipe=not keep)
+    console.print_document({"ok": True, "exit_code": 0, "lab": cloud.name, "kept": keep})
+    console.say(Text(f"the lab {cloud.name} is down", f"实验环境 {cloud.name} 已拆除"))
     return 0
 
 
-def status(voice: Voice, path: Path) -> int:
-    from commands.faults import fault_rows, line_rows, line_table
-    from lab.place import find_place
-    from lab.status import status as run
-    from lab.wan.report import look
-    from lab.wan.settle import read_faults
+def show_lab_status(console: Console, path: Path) -> int:
+    from commands.lab_faults import fault_rows, link_rows, link_table
+    from lab.layout import resolve_layout
+    from lab.status import read_lab_status
+    from lab.wan.reconcile import read_faults
+    from lab.wan.report import read_link_statuses
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    place = find_place(cloud.name)
-    rows, lines = run(cloud, place), look(place.run)
-    well = all(row.state == "up" for row in rows) and all(line.state == "up" for line in lines)
+    place = resolve_layout(cloud.name)
+    rows, lines = read_lab_status(cloud, place), read_link_statuses(place.run)
+    healthy = all(row.state == "up" for row in rows) and all(line.state == "up" for line in lines)
     sites = [
         {
             "site": r.site,
@@ -125,10 +129,10 @@ def status(voice: Voice, path: Path) -> int:
         for r in rows
     ]
     faults = fault_rows(read_faults(place.run))
-    voice.document(
-        {"ok": well, "exit_code": int(not well), "sites": sites, "lines": line_rows(lines), "faults": faults}
+    console.print_document(
+        {"ok": healthy, "exit_code": int(not healthy), "sites": sites, "lines": link_rows(lines), "faults": faults}
     )
-    heads = (
+    columns = (
         _SITE,
         Text("state", "状态"),
         Text("APIs up", "可用 API"),
@@ -137,32 +141,42 @@ def status(voice: Voice, path: Path) -> int:
         Text("uptime", "运行时长"),
     )
     shown = tuple(
-        (r.site, _STATES[r.state], _answers(r.answers), _running(r.hosts), _mib(r), span(r.uptime_s)) for r in rows
+        (
+            r.site,
+            _STATES[r.state],
+            _count_responding_apis(r.answers),
+            _count_running_hosts(r.hosts),
+            _format_memory(r),
+            format_duration(r.uptime_s),
+        )
+        for r in rows
     )
-    voice.table(
-        Table((*heads, Text("Keystone", "Keystone")), tuple((*row, r.url) for row, r in zip(shown, rows, strict=True)))
+    console.print_table(
+        Table(
+            (*columns, Text("Keystone", "Keystone")), tuple((*row, r.url) for row, r in zip(shown, rows, strict=True))
+        )
     )
     if lines:
-        voice.table(line_table(lines))
+        console.print_table(link_table(lines))
     if any(row.hosts for row in rows):
-        voice.table(_host_table(rows))
-    return int(not well)
+        console.print_table(_host_table(rows))
+    return int(not healthy)
 
 
-def _running(hosts: Sequence[HostStatus]) -> str:
+def _count_running_hosts(hosts: Sequence[LabHostStatus]) -> str:
     return f"{sum(host.running for host in hosts)}/{len(hosts)}"
 
 
-def _mib(row: SiteStatus) -> str:
+def _format_memory(row: LabSiteStatus) -> str:
     return f"{row.memory_mib + sum(host.memory_mib for host in row.hosts):.0f}"
 
 
-def _host_table(rows: Sequence[SiteStatus]) -> Table:
-    heads = (Text("host", "主机"), _SITE, Text("state", "状态"), Text("address", "地址"), Text("MiB", "内存 MiB"))
+def _host_table(rows: Sequence[LabSiteStatus]) -> Table:
+    columns = (Text("host", "主机"), _SITE, Text("state", "状态"), Text("address", "地址"), Text("MiB", "内存 MiB"))
     hosts = [host for row in rows for host in row.hosts]
     shown = ((h.name, h.site, _ON if h.running else _OFF, h.address, f"{h.memory_mib:.0f}") for h in hosts)
-    return Table(heads, tuple(shown))
+    return Table(columns, tuple(shown))
 
 
-def _answers(answers: Any) -> str:
+def _count_responding_apis(answers: Any) -> str:
     return f"{sum(1 for seconds in answers.values() if seconds is not None)}/{len(answers)}"

@@ -3,101 +3,103 @@
 from __future__ import annotations
 
 from commands import options as o
-from commands.frame import command, group
-from govcloud.console import Voice
+from commands.registration import command, create_group
+from govcloud.console import Console
 
-lab = group("lab")
+lab = create_group("lab")
 
 
 @command(lab, "check", "lab")
-def lab_check(voice: Voice, path: o.MaybeTopology = None) -> int:
+def lab_check(console: Console, path: o.MaybeTopology = None) -> int:
     from commands import lab as c
 
-    return c.check(voice, path)
+    return c.check_lab(console, path)
 
 
 @command(lab, "up", "lab")
-def lab_up(voice: Voice, path: o.Topology, boot: o.MaybeBoot = None) -> int:
+def lab_up(console: Console, path: o.Topology, boot: o.MaybeBoot = None) -> int:
     from commands import lab as c
 
-    return c.up(voice, path, boot)
+    return c.start_lab(console, path, boot)
 
 
 @command(lab, "down", "lab")
-def lab_down(voice: Voice, path: o.Topology, keep: o.Keep = False) -> int:
+def lab_down(console: Console, path: o.Topology, keep: o.KeepDatabases = False) -> int:
     from commands import lab as c
 
-    return c.down(voice, path, keep=keep)
+    return c.stop_lab(console, path, keep=keep)
 
 
 @command(lab, "status", "lab")
-def lab_status(voice: Voice, path: o.Topology) -> int:
+def lab_status(console: Console, path: o.Topology) -> int:
     from commands import lab as c
 
-    return c.status(voice, path)
+    return c.show_lab_status(console, path)
 
 
 @command(lab, "cut", "lab")
 def lab_cut(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
-    site: o.HitSites = [],
-    link: o.HitLinks = [],
-    carrier: o.HitCarriers = [],
-    host: o.HitHosts = [],
+    site: o.FaultSites = [],
+    link: o.FaultLinks = [],
+    carrier: o.FaultCarriers = [],
+    host: o.FaultHosts = [],
 ) -> int:
-    from commands import faults as c
+    from commands import lab_faults as c
 
-    return c.cut(voice, path, c.targets(site, link, carrier, host))
+    return c.cut_network(console, path, c.build_targets(site, link, carrier, host))
 
 
 @command(lab, "slow", "lab")
 def lab_slow(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
-    site: o.HitSites = [],
-    link: o.HitLinks = [],
-    carrier: o.HitCarriers = [],
+    site: o.FaultSites = [],
+    link: o.FaultLinks = [],
+    carrier: o.FaultCarriers = [],
     latency: o.AddedLatency = 0.0,
-    loss: o.Loss = 0.0,
-    bandwidth: o.Ceiling = None,
+    loss: o.PacketLoss = 0.0,
+    bandwidth: o.BandwidthLimit = None,
 ) -> int:
-    from commands import faults as c
+    from commands import lab_faults as c
 
-    return c.slow(voice, path, c.targets(site, link, carrier, []), c.slowness(latency, loss, bandwidth))
+    return c.degrade_links(
+        console, path, c.build_targets(site, link, carrier, []), c.build_degradation(latency, loss, bandwidth)
+    )
 
 
 @command(lab, "heal", "lab")
 def lab_heal(
-    voice: Voice,
+    console: Console,
     path: o.Topology,
-    site: o.HitSites = [],
-    link: o.HitLinks = [],
-    carrier: o.HitCarriers = [],
-    host: o.HitHosts = [],
+    site: o.FaultSites = [],
+    link: o.FaultLinks = [],
+    carrier: o.FaultCarriers = [],
+    host: o.FaultHosts = [],
 ) -> int:
-    from commands import faults as c
+    from commands import lab_faults as c
 
-    return c.heal(voice, path, c.targets(site, link, carrier, host))
+    return c.heal_network(console, path, c.build_targets(site, link, carrier, host))
 
 
 @command(lab, "power", "lab")
 def lab_power(
-    voice: Voice,
+    console: Console,
     action: o.OffOrOn,
     path: o.Topology,
-    site: o.HitSites = [],
-    feed: o.HitFeeds = [],
-    host: o.HitHosts = [],
+    site: o.FaultSites = [],
+    feed: o.FaultFeeds = [],
+    host: o.FaultHosts = [],
 ) -> int:
-    from commands import power as c
+    from commands import lab_power as c
 
-    switch = c.off if action == "off" else c.on
-    return switch(voice, path, c.targets(site, feed, host))
+    switch = c.power_off if action == "off" else c.power_on
+    return switch(console, path, c.build_targets(site, feed, host))
 
 
 @command(lab, "shell", "lab")
-def lab_shell(voice: Voice, path: o.Topology, name: o.Somewhere, words: o.Words = []) -> int:
-    from commands import power as c
+def lab_shell(console: Console, path: o.Topology, name: o.HostOrSite, words: o.ShellCommand = []) -> int:
+    from commands import lab_power as c
 
-    return c.shell(voice, path, name, words)
+    return c.exec_shell(console, path, name, words)

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from commands.frame import LANG
+from commands.registration import LANG
 from govcloud.text import Text
 
 

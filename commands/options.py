@@ -8,7 +8,7 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-from commands.frame import LANG
+from commands.registration import LANG
 from govcloud.text import Text
 
 
@@ -18,7 +18,7 @@ class Engine(StrEnum):
     PULUMI = "pulumi"
 
 
-class ImportedBy(StrEnum):
+class StateEngine(StrEnum):
     EMBEDDED = "embedded"
     PULUMI = "pulumi"
 
@@ -53,7 +53,7 @@ Topology = Annotated[Path, _argument("PATH", "a topology file or folder", "拓�
 Topologies = Annotated[list[Path], _argument("PATH...", "topology files or folders", "拓扑文件或目录")]
 MaybeTopology = Annotated[Path | None, _argument("PATH", "a topology file or folder", "拓扑文件或目录")]
 Folder = Annotated[Path, _argument("DIR", "output directory", "写入的目录")]
-StoreAddress = Annotated[
+BackendUrl = Annotated[
     str,
     _argument(
         "STORE",
@@ -67,7 +67,7 @@ StackName = Annotated[
 ]
 StateFile = Annotated[Path, _argument("FILE", "a Pulumi deployment file, or - for stdin", "部署文件，- 表示标准输入")]
 Sites = Annotated[list[str], _option("--site", "only this site (repeatable)", "仅此数据中心（可重复）", "S")]
-TryOut = Annotated[
+TryServer = Annotated[
     bool,
     _option(
         "--try",
@@ -75,19 +75,23 @@ TryOut = Annotated[
         "另在每个数据中心新建一台小型服务器，登录后清除",
     ),
 ]
-HitSites = Annotated[list[str], _option("--site", "this site (repeatable)", "此数据中心（可重复）", "S")]
-HitLinks = Annotated[
+FaultSites = Annotated[list[str], _option("--site", "this site (repeatable)", "此数据中心（可重复）", "S")]
+FaultLinks = Annotated[
     list[str],
     _option("--link", "this link, as named by `lab status` (repeatable)", "此线路，名称见 `lab status`（可重复）", "L"),
 ]
-HitCarriers = Annotated[
+FaultCarriers = Annotated[
     list[str], _option("--carrier", "all links of this carrier (repeatable)", "该运营商的所有线路（可重复）", "C")
 ]
-HitHosts = Annotated[list[str], _option("--host", "this booted server (repeatable)", "此已启动的服务器（可重复）", "H")]
+FaultHosts = Annotated[
+    list[str], _option("--host", "this booted server (repeatable)", "此已启动的服务器（可重复）", "H")
+]
 OffOrOn = Annotated[Literal["off", "on"], _argument("off|on", "cut or restore the power", "断电或恢复供电")]
-HitFeeds = Annotated[list[str], _option("--feed", "all sites on this power feed", "使用此供电线路的所有数据中心", "F")]
-Somewhere = Annotated[str, _argument("NAME", "a host or a site", "主机或数据中心")]
-Words = Annotated[
+FaultFeeds = Annotated[
+    list[str], _option("--feed", "all sites on this power feed", "使用此供电线路的所有数据中心", "F")
+]
+HostOrSite = Annotated[str, _argument("NAME", "a host or a site", "主机或数据中心")]
+ShellCommand = Annotated[
     list[str], _argument("[-- COMMAND...]", "command to run instead of a shell", "要执行的命令，代替交互式命令行")
 ]
 AddedLatency = Annotated[
@@ -96,16 +100,16 @@ AddedLatency = Annotated[
         "--latency", metavar="MS", min=0, max=10000, help=_help("added one-way latency in ms", "单程增加的毫秒数")
     ),
 ]
-Loss = Annotated[
+PacketLoss = Annotated[
     float, typer.Option("--loss", metavar="PERCENT", min=0, max=100, help=_help("packet loss", "丢包率（百分比）"))
 ]
-Ceiling = Annotated[
+BandwidthLimit = Annotated[
     float | None,
     typer.Option("--bandwidth", metavar="MBPS", min=0.1, help=_help("bandwidth limit in Mbit/s", "带宽上限（Mbit/s）")),
 ]
 Yes = Annotated[bool, typer.Option("--yes", "-y", help=_help("do not ask for confirmation", "不再询问确认"))]
-Shape = Annotated[Format, _option("--format", "output format", "结果的输出格式")]
-AnswerFiles = Annotated[
+OutputFormat = Annotated[Format, _option("--format", "output format", "结果的输出格式")]
+OutputFiles = Annotated[
     list[Path],
     _option(
         "--to",
@@ -115,12 +119,12 @@ AnswerFiles = Annotated[
     ),
 ]
 Strict = Annotated[bool, _option("--strict", "treat warnings as errors", "警告也视为不通过")]
-Base = Annotated[
+BaseRevision = Annotated[
     str | None,
     _option("--base", "report only what changed since this git revision", "仅显示自该 git 版本以来的变化", "REV"),
 ]
-Open = Annotated[bool, _option("--open", "open the HTML report in a browser", "在浏览器中打开 HTML 报告")]
-UpTo = Annotated[Until, _option("--until", "the last phase to run", "执行到哪个阶段")]
+OpenInBrowser = Annotated[bool, _option("--open", "open the HTML report in a browser", "在浏览器中打开 HTML 报告")]
+LastPhase = Annotated[Until, _option("--until", "the last phase to run", "执行到哪个阶段")]
 Limit = Annotated[
     list[str],
     _option(
@@ -168,7 +172,7 @@ Parallel = Annotated[
         help=_help("concurrent API calls per site", "每个数据中心的并发调用数"),
     ),
 ]
-OwnKeys = Annotated[
+FallbackKeys = Annotated[
     list[Path],
     _option(
         "--key",
@@ -213,7 +217,7 @@ ApprovedPlan = Annotated[
 ApproverName = Annotated[str, _option("--as", "your name in the approvers file", "您在批准人文件中的名称", "NAME")]
 ApproverKey = Annotated[Path, _option("--key", "your OpenSSH private key", "您的 OpenSSH 私钥", "FILE")]
 ApprovalTo = Annotated[Path | None, _option("--to", "output file or directory", "写入的文件或目录", "PATH")]
-SeenOff = Annotated[
+AttestationFiles = Annotated[
     list[Path],
     _option(
         "--vouched",
@@ -222,8 +226,8 @@ SeenOff = Annotated[
         "PATH",
     ),
 ]
-VouchedSite = Annotated[str, _option("--site", "the site you confirm is powered off", "您确认已断电的中心", "NAME")]
-MayLose = Annotated[
+AttestedSite = Annotated[str, _option("--site", "the site you confirm is powered off", "您确认已断电的中心", "NAME")]
+AllowDataLoss = Annotated[
     bool, _option("--allow-data-loss", "accept that committed writes may be lost", "允许丢失已提交的数据")
 ]
 PlanDigest = Annotated[
@@ -235,11 +239,11 @@ PlanDigest = Annotated[
         "SHA256",
     ),
 ]
-ToLead = Annotated[str, _option("--to", "the site for the new primary", "新主库所在的数据中心", "S")]
+TargetSite = Annotated[str, _option("--to", "the site for the new primary", "新主库所在的数据中心", "S")]
 PlanOnly = Annotated[
     bool, _option("--plan-only", "show the plan without changing anything", "仅显示方案，不做任何操作")
 ]
-WaitForWay = Annotated[
+WatchForFailure = Annotated[
     bool, _option("--watch", "keep polling until a repair or recovery is needed", "持续观察，直至需要恢复")
 ]
 Window = Annotated[
@@ -253,7 +257,7 @@ MaybeBoot = Annotated[
         "--boot", "which servers to actually boot; remembered for later runs", "实际启动哪些服务器；后续运行沿用此设置"
     ),
 ]
-FetchAgain = Annotated[
+RefreshBundle = Annotated[
     bool,
     _option(
         "--refresh",
@@ -261,11 +265,11 @@ FetchAgain = Annotated[
         "重新收集，用于更新软件包或修复损坏的目录",
     ),
 ]
-Keep = Annotated[bool, _option("--keep", "keep the databases for the next `up`", "保留数据库供下次 up 使用")]
-ImportEngine = Annotated[ImportedBy, _option("--engine", "the engine that keeps the state", "由哪个引擎保存状态")]
+KeepDatabases = Annotated[bool, _option("--keep", "keep the databases for the next `up`", "保留数据库供下次 up 使用")]
+ImportEngine = Annotated[StateEngine, _option("--engine", "the engine that keeps the state", "由哪个引擎保存状态")]
 Listing = Annotated[bool, _option("--list", "print all groups and hosts", "输出所有主机组与主机")]
 MaybeHost = Annotated[str | None, _option("--host", "print the variables of one host", "输出一台主机的变量", "NAME")]
-ByHandFolder = Annotated[
+SshExportFolder = Annotated[
     Path | None,
     _option(
         "--out",
@@ -275,7 +279,7 @@ ByHandFolder = Annotated[
     ),
 ]
 RunName = Annotated[str, _argument("RUN", "run ID or run directory", "演练编号或其目录")]
-PageFile = Annotated[
+HtmlFile = Annotated[
     Path | None, _option("--html", "also write the HTML report to this file", "同时把 HTML 报告写入此文件", "FILE")
 ]
 Evidence = Annotated[Path, _argument("PATH", "run directory or journal file", "演练目录或日志文件")]
@@ -287,7 +291,7 @@ BreakGlass = Annotated[
         "etcd 失去多数时强制接管；需两人签名",
     ),
 ]
-SignedBy = Annotated[
+SignatureFiles = Annotated[
     list[Path],
     _option(
         "--signed",
@@ -339,7 +343,7 @@ PutBack = Annotated[
         "用恢复的数据替换现网数据；保留被替换的数据",
     ),
 ]
-KeepCopy = Annotated[bool, _option("--keep", "keep the temporary instance for 4 hours", "临时实例保留 4 小时")]
+KeepInstance = Annotated[bool, _option("--keep", "keep the temporary instance for 4 hours", "临时实例保留 4 小时")]
 Rebuild = Annotated[
     bool,
     _option("--rebuild", "rebuild the cluster from backups when all replicas are lost", "副本全部丢失时从备份重建集群"),

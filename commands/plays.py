@@ -7,16 +7,16 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
 
-from commands.durations import span
+from commands.durations import format_duration
 from commands.terminal import ConsoleTerminal
-from govcloud.console import Cell, Table, Voice
+from govcloud.console import Cell, Console, Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from playbooks.controller.progress import PlayBoard, PlayTally
+    from playbooks.controller.progress import PlayBoard, PlayProgress
     from playbooks.controller.report import ConfigureReport
 
-_PLAYS = (
+_PLAY_COLUMNS = (
     Text("play", "步骤"),
     Text("hosts", "主机"),
     Text("state", "状态"),
@@ -25,7 +25,7 @@ _PLAYS = (
     Text("failed hosts", "失败主机"),
     Text("current task", "当前任务"),
 )
-_HOSTS = (Text("host", "主机"), Text("site", "数据中心"), Text("result", "结果"), Text("changed", "变更"))
+_HOST_COLUMNS = (Text("host", "主机"), Text("site", "数据中心"), Text("result", "结果"), Text("changed", "变更"))
 _STATES = {
     "waiting": Text("waiting", "等待"),
     "running": Text("running", "进行中"),
@@ -37,7 +37,7 @@ _VERDICTS = {
     "failed": Text("failed", "失败"),
     "not tried": Text("skipped", "已跳过"),
 }
-LONGEST_TASK = 48
+MAX_TASK_NAME_LENGTH = 48
 
 
 class PlayTerminal(ConsoleTerminal):
@@ -50,47 +50,47 @@ class PlayTerminal(ConsoleTerminal):
         def news() -> Iterator[Text]:
             nonlocal told
             for play in board.plays():
-                line = _line(play)
+                line = _progress_line(play)
                 if play.state == "running" and line.en != told:
-                    told, seconds = line.en, span(time.monotonic() - began)
+                    told, seconds = line.en, format_duration(time.monotonic() - began)
                     yield Text(f"{seconds} {line.en}", f"{seconds} {line.zh}")
 
-        return self._showing(lambda: plays_table(board.plays()), news)
+        return self._display_progress(lambda: plays_table(board.plays()), news)
 
 
-def play_terminal(voice: Voice) -> PlayTerminal:
+def create_play_terminal(console: Console) -> PlayTerminal:
     """Return the terminal for a command that runs Ansible plays."""
-    return PlayTerminal(voice)
+    return PlayTerminal(console)
 
 
-def plays_table(plays: tuple[PlayTally, ...]) -> Table:
+def plays_table(plays: tuple[PlayProgress, ...]) -> Table:
     """Return a table with one row per play."""
-    return Table(_PLAYS, tuple(_play_row(play) for play in plays))
+    return Table(_PLAY_COLUMNS, tuple(_play_row(play) for play in plays))
 
 
 def configure_tables(report: ConfigureReport) -> Iterator[Table]:
     """Yield the tables of plays, of hosts whose result is not "unchanged", and of totals with the duration."""
     yield plays_table(report.plays)
-    told = tuple(
+    rows = tuple(
         (end.host, end.site, _VERDICTS[end.verdict], str(end.changed or "-"))
         for end in report.hosts
         if end.verdict != "unchanged"
     )
-    yield Table(_HOSTS, told)
+    yield Table(_HOST_COLUMNS, rows)
     counts = tuple(str(sum(end.verdict == verdict for end in report.hosts) or "-") for verdict in _VERDICTS)
     heads = (*_VERDICTS.values(), Text("tasks changed", "变更任务"))
     yield Table(heads, ((*counts, str(report.changed or "-")),) if report.hosts else (), title=_headline(report))
 
 
 def _headline(report: ConfigureReport) -> Text:
-    took = span(report.seconds)
+    took = format_duration(report.seconds)
     if all(end.verdict == "unchanged" for end in report.hosts):
         return Text(f"hosts: nothing to configure ({took})", f"主机：无需配置（{took}）")
     word = Text("configured", "已配置") if report.exit_code == 0 else Text("incomplete", "未全部完成")
     return Text(f"hosts: {word.en} ({took})", f"主机：{word.zh}（{took}）")
 
 
-def _play_row(play: PlayTally) -> tuple[Cell, ...]:
+def _play_row(play: PlayProgress) -> tuple[Cell, ...]:
     return (
         play.name,
         str(play.hosts),
@@ -98,15 +98,15 @@ def _play_row(play: PlayTally) -> tuple[Cell, ...]:
         str(play.ok or "-"),
         str(play.changed or "-"),
         ", ".join(play.failed) or "-",
-        _describe_progress(play) or play.now[:LONGEST_TASK],
+        _describe_progress(play) or play.now[:MAX_TASK_NAME_LENGTH],
     )
 
 
-def _describe_progress(play: PlayTally) -> str:
+def _describe_progress(play: PlayProgress) -> str:
     return "; ".join(f"{report.host}: {report.text}" for report in play.progress)
 
 
-def _line(play: PlayTally) -> Text:
+def _progress_line(play: PlayProgress) -> Text:
     now = f"{play.now} ({_describe_progress(play)})" if play.progress else play.now
     failed = ", ".join(play.failed) or "0"
     return Text(

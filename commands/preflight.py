@@ -6,27 +6,27 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from commands.terminal import terminal
-from govcloud.console import Cell, Table, Voice
+from commands.terminal import create_terminal
+from govcloud.console import Cell, Console, Table
 from govcloud.text import Text
 from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:
-    from health.preflight.check import Result
+    from health.preflight.check import PreflightResult
     from health.preflight.report import PreflightReport
 
-LONGEST = 24
+MAX_DETAIL_LENGTH = 24
 """Maximum length of the observed value that is shown next to a passed check."""
 
 
-def look(voice: Voice, path: Path, sites: tuple[str, ...], *, trial: bool) -> int:
+def run_preflight(console: Console, path: Path, sites: tuple[str, ...], *, trial: bool) -> int:
     """Run the preflight checks, print the results and return the exit code."""
-    from health.preflight.preflight import preflight
+    from health.preflight.preflight import run_preflight
 
-    report = preflight(path, sites, terminal(voice), trial=trial)
-    code = voice.report(report, preflight_tables)
-    for detail in report.details():
-        voice.say(detail.text())
+    report = run_preflight(path, sites, create_terminal(console), trial=trial)
+    code = console.print_report(report, preflight_tables)
+    for detail in report.list_problems():
+        console.say(detail.text())
     return code
 
 
@@ -40,9 +40,9 @@ def preflight_tables(report: PreflightReport) -> Iterator[Table]:
     yield Table(heads, tuple(rows))
 
 
-def _cell(result: Result) -> Cell:
+def _cell(result: PreflightResult) -> Cell:
     word = VERDICTS[result.verdict]
-    short = [remark.there for remark in result.remarks if len(remark.there.en) <= LONGEST]
+    short = [remark.observed for remark in result.findings if len(remark.observed.en) <= MAX_DETAIL_LENGTH]
     if result.verdict != "pass" or not short:
         return word
     return Text(f"{word.en}, {short[0].en}", f"{word.zh}，{short[0].zh}")

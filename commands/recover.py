@@ -12,33 +12,33 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands import recover_output as output
-from commands.drill_live import Timeline
-from commands.drill_show import foreseen_table
-from commands.drills import VERDICTS, ended_run
-from commands.injector import lab_of
-from commands.terminal import terminal
-from govcloud.console import Voice
+from commands.drill_live import DrillProgressPrinter
+from commands.drill_tables import planned_steps_table
+from commands.drills import VERDICT_ERRORS, report_run
+from commands.injector import find_lab
+from commands.terminal import create_terminal
+from govcloud.console import Console
 from govcloud.errors import AnswerNo, GateRefused, WrongUsage
 from govcloud.text import Text
-from topology.planning.recovery import advise
+from topology.planning.recovery import diagnose_service
 
 if TYPE_CHECKING:
-    from dr_drills.drills.drill import OpenRun
-    from dr_drills.drills.planning import Asked, Planned
-    from dr_drills.drills.recovery import Outlook
+    from dr_drills.drills.drill import ActiveRun
+    from dr_drills.drills.planning import DrillOptions, PlannedDrill
+    from dr_drills.drills.recovery import RecoveryAssessment
     from dr_drills.failover.repair.observe import CloudInspector
-    from dr_drills.failover.repair.state import ClientImpact, Finding, Repair
+    from dr_drills.failover.repair.state import ClientImpact, Repair, RepairFinding
 
 WATCH_S, POLL_S = 5.0, 2.0
-MOST = 5
+MAX_PLANS = 5
 """Limit on consecutive recovery plans. No recovery needs more, so reaching it points to a different problem."""
 
 
 @dataclass(frozen=True)
-class Wanted:
+class RecoverOptions:
     """The options of `recover` and `switchover`: `to` is the site for the new primary; `asked` holds approvals."""
 
-    asked: Asked
+    asked: DrillOptions
     to: str = ""
     plan_only: bool = False
     watch: bool = False
@@ -46,7 +46,7 @@ class Wanted:
 
 
 @dataclass
-class Told:
+class RecoverResult:
     """The JSON result of one `recover` or `switchover` command."""
 
     services: Mapping[str, Any] = field(default_factory=dict)
@@ -57,83 +57,89 @@ class Told:
     repairs: list[Mapping[str, Any]] = field(default_factory=list)
     clients: Mapping[str, Any] = field(default_factory=dict)
 
-    def speak(self, voice: Voice, code: int) -> int:
-        voice.document({"ok": not code, "exit_code": code, **vars(self)})
+    def emit(self, console: Console, code: int) -> int:
+        console.print_document({"ok": not code, "exit_code": code, **vars(self)})
         return code
 
 
 @dataclass(frozen=True)
-class Diagnosis:
+class CloudDiagnosis:
     """The result of one observation."""
 
-    outlook: Outlook
-    findings: tuple[Finding, ...]
+    outlook: RecoveryAssessment
+    findings: tuple[RepairFinding, ...]
     clients: tuple[ClientImpact, ...]
 
     @property
     def is_healthy(self) -> bool:
-        return self.outlook.is_well and not self.findings
+        return self.outlook.is_healthy and not self.findings
 
 
-def recover(voice: Voice, path: Path, wanted: Wanted) -> int:
+def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     """Repair a cloud and run the recovery plans it needs. Return 0 only if it ends up healthy."""
-    from dr_drills.drills.cloud import open_cloud
-    from dr_drills.drills.script import refuse_unknown_site
+    from dr_drills.drills.cloud import connect_to_cloud
+    from dr_drills.drills.resolution import require_known_site
     from dr_drills.failover.repair.observe import CloudInspector
 
-    if wanted.watch and voice.as_json:
+    if options.watch and console.as_json:
         raise WrongUsage(
             Text("--watch cannot be combined with --json", "--watch 与 --json 不能同时使用"), code="options-conflict"
         )
-    inspector = CloudInspector(partial(open_cloud, path, lab_of, voice.note), voice.note)
-    if wanted.to:
-        refuse_unknown_site(inspector.opened.cloud, wanted.to, f"--to {wanted.to}")
-    command = RecoverCommand(voice, path, wanted, inspector)
-    if not wanted.plan_only:
+    inspector = CloudInspector(partial(connect_to_cloud, path, find_lab, console.note), console.note)
+    if options.to:
+        require_known_site(inspector.opened.cloud, options.to, f"--to {options.to}")
+    command = RecoverCommand(console, path, options, inspector)
+    if not options.plan_only:
         command.resume_interrupted()
-    return command.told.speak(voice, command.run())
+    return command.result.emit(console, command.run())
 
 
 class RecoverCommand:
     """One invocation of `govcloud recover`. Repairs run first: they lose no data and may make a plan unnecessary."""
 
-    def __init__(self, voice: Voice, path: Path, wanted: Wanted, inspector: CloudInspector) -> None:
+    def __init__(self, console: Console, path: Path, options: RecoverOptions, inspector: CloudInspector) -> None:
         from dr_drills.failover.repair.progress import RecoveryProgress
 
-        self._voice, self._path, self._wanted, self._inspector = voice, path, wanted, inspector
+        self._console, self._path, self._options, self._inspector = console, path, options, inspector
         self._progress = RecoveryProgress(time.monotonic())
         self._confirmed: set[Repair | None] = set()
-        self._plans: list[Planned] = []
+        self._plans: list[PlannedDrill] = []
         self._plan_code = 0
-        self._shown: Diagnosis | None = None
-        self.told = Told()
+        self._shown: CloudDiagnosis | None = None
+        self.result = RecoverResult()
 
     def resume_interrupted(self) -> None:
         """Resume a recovery plan whose controller died, and close the journals of interrupted repairs."""
-        from dr_drills.drills.drill import resumed
-        from dr_drills.drills.recovery import unfinished
-        from dr_drills.failover.repair.execute import close_interrupted, list_interrupted, lock_for_repairs
+        from dr_drills.drills.drill import resume_run
+        from dr_drills.drills.recovery import find_interrupted_recovery
+        from dr_drills.failover.repair.execute import (
+            close_interrupted_repair,
+            list_interrupted_repairs,
+            lock_for_repairs,
+        )
 
-        voice, opened = self._voice, self._inspector.opened
-        if left := unfinished(opened):
-            voice.note(Text(f"resuming {left}, which was interrupted", f"继续执行尚未结束的 {left}"))
-            _rehearsed(voice, resumed(self._path, left, self._wanted.asked, lab_of, voice.note), self.told)
-        if list_interrupted(opened.home):
-            with lock_for_repairs(opened.home, voice.note):
-                for folder in list_interrupted(opened.home):
+        console, opened = self._console, self._inspector.opened
+        if left := find_interrupted_recovery(opened):
+            console.note(Text(f"resuming {left}, which was interrupted", f"继续执行尚未结束的 {left}"))
+            _execute_run(
+                console, resume_run(self._path, left, self._options.asked, find_lab, console.note), self.result
+            )
+        if list_interrupted_repairs(opened.home):
+            with lock_for_repairs(opened.home, console.note):
+                for folder in list_interrupted_repairs(opened.home):
                     name = folder.name
-                    voice.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
-                    close_interrupted(folder)
+                    console.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
+                    close_interrupted_repair(folder)
 
     def run(self) -> int:
         """Act and observe until the cloud is healthy or nothing more can be done; return the exit code."""
-        found = self._await_work() if self._wanted.watch else self._diagnose()
-        self.told.findings = self.told.remaining
+        found = self._await_work() if self._options.watch else self._diagnose()
+        self.result.findings = self.result.remaining
         self._show(found)
-        if self._wanted.plan_only:
-            self.told.repairs = [{**one.repair.document(), "ok": None} for one in found.findings if one.repair]
-            output.show_repairs(self._voice, found.findings)
-            output.show_plan(self._voice, found.outlook)
+        if self._options.plan_only:
+            self.result.repairs = [{**one.repair.document(), "ok": None} for one in found.findings if one.repair]
+            output.show_repairs(self._console, found.findings)
+            output.show_plan(self._console, found.outlook)
             return 0 if found.is_healthy else AnswerNo.exit_code
         while not found.is_healthy and self._act(found):
             found = self._diagnose()
@@ -141,9 +147,9 @@ class RecoverCommand:
         if found.is_healthy:
             return 0
         if all(one.is_symptom or one.id == "service-not-ready" for one in found.findings) or self._plan_code:
-            for name in (name for name, advice in found.outlook.advice.items() if not advice.leader):
+            for name in (name for name, advice in found.outlook.diagnoses.items() if not advice.leader):
                 line = f"govcloud restore {self._path} --service {name} --rebuild"
-                self._voice.note(
+                self._console.note(
                     Text(
                         f"if no replica of {name} has intact data, run: {line}",
                         f"若 {name} 的所有副本均已损坏，请执行：{line}",
@@ -151,133 +157,137 @@ class RecoverCommand:
                 )
         return (self._plan_code if found.outlook.planned else 0) or AnswerNo.exit_code
 
-    def _act(self, found: Diagnosis) -> bool:
+    def _act(self, found: CloudDiagnosis) -> bool:
         """Repair, run a plan, or wait for a moment. Return False if none of these can help."""
         now, planned, progress = time.monotonic(), found.outlook.planned, self._progress
         # A repair could change the plan that a second person has signed.
-        is_signed = planned is not None and bool(self._wanted.asked.approval or self._wanted.asked.plan)
+        is_signed = planned is not None and bool(self._options.asked.approval or self._options.asked.plan)
         if (due := progress.select_due(found.findings, now)) and not (is_signed and not self._plans):
             self._repair(due)
             return True
         if planned and not progress.is_settling(found.findings, now):
             is_repeat = bool(self._plan_code) and planned.script.courses == self._plans[-1].script.courses
-            if is_repeat or len(self._plans) >= MOST:
+            if is_repeat or len(self._plans) >= MAX_PLANS:
                 return False
             self._run_plan(found, planned)
             return True
         if not planned and not progress.should_wait(found.findings, now):
             return False
         if found.findings:
-            self._voice.note(output.describe_wait(found.findings))
+            self._console.note(output.describe_wait(found.findings))
         time.sleep(POLL_S)
         return True
 
-    def _repair(self, due: Sequence[Finding]) -> None:
+    def _repair(self, due: Sequence[RepairFinding]) -> None:
         from dr_drills.failover.repair.execute import lock_for_repairs, run_repairs
 
-        voice, inspector = self._voice, self._inspector
+        console, inspector = self._console, self._inspector
         repairs = {one.repair for one in due if one.repair}
-        output.show_repairs(voice, due)
-        if not self._wanted.yes and not repairs <= self._confirmed:
-            _ask(voice, Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)"))
+        output.show_repairs(console, due)
+        if not self._options.yes and not repairs <= self._confirmed:
+            _require_confirmation(console, Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)"))
         self._confirmed |= repairs
         results = []
-        with lock_for_repairs(inspector.opened.home, voice.note):
+        with lock_for_repairs(inspector.opened.home, console.note):
             # An automatic failover may have happened before the lock was taken or during the confirmation prompt.
             if still_due := [one for one in self._diagnose().findings if one.repair in repairs]:
                 results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened.home)
         self._progress.record_attempts(repairs, time.monotonic())
-        self.told.repairs += [one.document() for one in results]
+        self.result.repairs += [one.document() for one in results]
         for text, error in ((output.describe_repair(one.repair), one.error) for one in results if one.error):
-            voice.note(Text(f"could not {text.en}: {error.en}", f"未能{text.zh}：{error.zh}"))
+            console.note(Text(f"could not {text.en}: {error.en}", f"未能{text.zh}：{error.zh}"))
 
-    def _run_plan(self, found: Diagnosis, planned: Planned) -> None:
-        from dr_drills.drills.drill import begun
+    def _run_plan(self, found: CloudDiagnosis, planned: PlannedDrill) -> None:
+        from dr_drills.drills.drill import start_run
 
-        voice, wanted = self._voice, self._wanted
+        console, options = self._console, self._options
         self._show(found)
-        output.show_plan(voice, found.outlook)
-        _confirm(voice, planned, wanted)
+        output.show_plan(console, found.outlook)
+        _confirm_plan(console, planned, options)
         self._plans.append(planned)
         # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
-        self._plan_code = _rehearsed(voice, begun(planned, wanted.asked, voice.note), self.told)
+        self._plan_code = _execute_run(console, start_run(planned, options.asked, console.note), self.result)
         self._progress.record_plan(time.monotonic())
         # The --plan digest applies to one plan only.
-        self._wanted = replace(wanted, asked=replace(wanted.asked, plan=""))
+        self._options = replace(options, asked=replace(options.asked, plan=""))
 
-    def _diagnose(self) -> Diagnosis:
+    def _diagnose(self) -> CloudDiagnosis:
         from dr_drills.drills.recovery import plan_recovery
-        from dr_drills.failover.repair.diagnosis import diagnose
+        from dr_drills.failover.repair.diagnosis import diagnose_cloud
         from dr_drills.failover.repair.guards import is_plan_needed
 
         state, path = self._inspector.observe(), shlex.quote(str(self._path))
-        findings = tuple(replace(one, command=one.command.replace("TOPOLOGY", path)) for one in diagnose(state))
-        outlook = plan_recovery(self._inspector.opened, state.worlds, self._wanted.to, partial(is_plan_needed, state))
+        findings = tuple(replace(one, command=one.command.replace("TOPOLOGY", path)) for one in diagnose_cloud(state))
+        outlook = plan_recovery(self._inspector.opened, state.worlds, self._options.to, partial(is_plan_needed, state))
         self._progress.record_observation(state, findings, time.monotonic())
-        told = self.told
-        told.services, told.way_out = output.describe_services(outlook, state.clients), output.describe_way_out(outlook)
-        told.remaining = [one.document() for one in findings]
-        told.clients = {one.service: one.document() for one in state.clients}
-        return Diagnosis(outlook, findings, state.clients)
+        result = self.result
+        result.services, result.way_out = (
+            output.describe_services(outlook, state.clients),
+            output.describe_recovery_plan(outlook),
+        )
+        result.remaining = [one.document() for one in findings]
+        result.clients = {one.service: one.document() for one in state.clients}
+        return CloudDiagnosis(outlook, findings, state.clients)
 
-    def _await_work(self) -> Diagnosis:
+    def _await_work(self) -> CloudDiagnosis:
         """Return the first diagnosis that has a repair or a plan; until then, print what changes."""
         before: object = None
         while True:
             found = self._diagnose()
             if found.outlook.planned or any(one.repair for one in found.findings):
                 return found
-            situations = [one.situation for one in found.outlook.advice.values()]
+            situations = [one.situation for one in found.outlook.diagnoses.values()]
             if (now := (situations, {(one.id, one.where) for one in found.findings})) != before:
                 self._show(found)
             before = now
             time.sleep(WATCH_S)
 
-    def _show(self, found: Diagnosis) -> None:
+    def _show(self, found: CloudDiagnosis) -> None:
         if found is not self._shown:
-            output.show_diagnosis(self._voice, found.outlook, found.findings, found.clients)
+            output.show_diagnosis(self._console, found.outlook, found.findings, found.clients)
         self._shown = found
 
 
-def switchover(voice: Voice, path: Path, wanted: Wanted) -> int:
+def switchover(console: Console, path: Path, options: RecoverOptions) -> int:
     """Move the primary to another site in a planned switchover; return the exit code."""
-    from dr_drills.drills.cloud import open_cloud
-    from dr_drills.drills.drill import begun
-    from dr_drills.drills.recovery import Outlook, observe_worlds
-    from dr_drills.drills.recovery import switchover as plan
+    from dr_drills.drills.cloud import connect_to_cloud
+    from dr_drills.drills.drill import start_run
+    from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
     from dr_drills.failover.repair.client_probes import probe_clients
 
-    opened, told = open_cloud(path, lab_of, voice.note), Told()
-    planned = plan(opened, wanted.to)
-    told.way_out = output.describe_plan(planned)
-    voice.table(foreseen_table(planned.steps))
-    if wanted.plan_only:
-        return told.speak(voice, 0)
-    _confirm(voice, planned, wanted)
-    code = _rehearsed(voice, begun(planned, wanted.asked, voice.note), told)
-    outlook = Outlook({name: advise(world) for name, world in observe_worlds(opened).items()})
+    opened, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
+    planned = plan_switchover(opened, options.to)
+    result.way_out = output.describe_plan(planned)
+    console.print_table(planned_steps_table(planned.steps))
+    if options.plan_only:
+        return result.emit(console, 0)
+    _confirm_plan(console, planned, options)
+    code = _execute_run(console, start_run(planned, options.asked, console.note), result)
+    outlook = RecoveryAssessment(
+        {name: diagnose_service(world) for name, world in observe_stable_states(opened).items()}
+    )
     clients = probe_clients(opened.fleet, opened.keys, opened.hosts)
-    told.services, to = output.describe_services(outlook, clients), planned.script.courses[0].case.to
-    told.clients = {one.service: one.document() for one in clients}
-    moved = all(outlook.advice[name].leader == to for name in planned.script.services)
-    return told.speak(voice, 0 if moved else code or AnswerNo.exit_code)
+    result.services, to = output.describe_services(outlook, clients), planned.script.courses[0].case.to
+    result.clients = {one.service: one.document() for one in clients}
+    moved = all(outlook.diagnoses[name].leader == to for name in planned.script.services)
+    return result.emit(console, 0 if moved else code or AnswerNo.exit_code)
 
 
-def _confirm(voice: Voice, planned: Planned, wanted: Wanted) -> None:
+def _confirm_plan(console: Console, planned: PlannedDrill, options: RecoverOptions) -> None:
     """Ask for confirmation, unless a required second approval is missing: then the run explains how to get it."""
-    if not wanted.yes and not (planned.needs_second_person and not wanted.asked.approval):
-        _ask(voice, Text("Run this plan? (yes/no)", "执行该方案？(yes/no)"))
+    if not options.yes and not (planned.needs_second_person and not options.asked.approval):
+        _require_confirmation(console, Text("Run this plan? (yes/no)", "执行该方案？(yes/no)"))
 
 
-def _ask(voice: Voice, question: Text) -> None:
-    if not terminal(voice).confirm(question, "yes"):
+def _require_confirmation(console: Console, question: Text) -> None:
+    if not create_terminal(console).confirm(question, "yes"):
         raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
 
 
-def _rehearsed(voice: Voice, run: AbstractContextManager[OpenRun], told: Told) -> int:
+def _execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
     """Execute a run, which writes its own journal and report, and return the exit code for its verdict."""
-    with run as there, Timeline(voice, lambda: there.opened.watch) as timeline:
-        ended = there.rehearse(timeline.tell, voice.note)
-    told.runs.append(ended_run(voice, ended))
-    failure = VERDICTS[ended.verdict]
+    with run as open_run, DrillProgressPrinter(console, lambda: open_run.opened.watch) as timeline:
+        ended = open_run.execute(timeline.print_event, console.note)
+    result.runs.append(report_run(console, ended))
+    failure = VERDICT_ERRORS[ended.verdict]
     return failure.exit_code if failure else 0

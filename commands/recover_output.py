@@ -6,25 +6,25 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
-from commands.drill_show import foreseen_table
-from govcloud.console import Voice
+from commands.drill_tables import planned_steps_table
+from govcloud.console import Console
 from govcloud.text import Text
-from topology.planning.world import Seen, all_seen
+from topology.planning.cluster_state import Tristate, tristate_all
 
 if TYPE_CHECKING:
-    from dr_drills.drills.planning import Planned
-    from dr_drills.drills.recovery import Outlook
-    from dr_drills.failover.observe.loss import Loss
-    from dr_drills.failover.repair.state import ClientImpact, Finding, Repair
-    from topology.planning.recovery import Advice
+    from dr_drills.drills.planning import PlannedDrill
+    from dr_drills.drills.recovery import RecoveryAssessment
+    from dr_drills.failover.observe.loss import DataLossEstimate
+    from dr_drills.failover.repair.state import ClientImpact, Repair, RepairFinding
+    from topology.planning.recovery import ServiceDiagnosis
 
 PROVE_OFF = "prove-off"
 """The step that verifies a lost site is off. It waits for an attestation if that cannot be checked remotely."""
 COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
 SERVED = {
-    Seen.YES: Text("served", "业务正常"),
-    Seen.NO: Text("NOT SERVED", "业务中断"),
-    Seen.UNKNOWN: Text("unknown", "情况未知"),
+    Tristate.YES: Text("served", "业务正常"),
+    Tristate.NO: Text("NOT SERVED", "业务中断"),
+    Tristate.UNKNOWN: Text("unknown", "情况未知"),
 }
 REPAIRS = {
     "start-server": Text("start the server {host} through Nova", "通过 Nova 启动云服务器 {host}"),
@@ -39,19 +39,19 @@ REPAIRS = {
 
 
 def show_diagnosis(
-    voice: Voice, outlook: Outlook, findings: Sequence[Finding], clients: Sequence[ClientImpact]
+    console: Console, outlook: RecoveryAssessment, findings: Sequence[RepairFinding], clients: Sequence[ClientImpact]
 ) -> None:
     """Print what has failed, the situation of each database, and what clients get."""
     for line in _list_findings(findings):
-        voice.say(line)
+        console.say(line)
     has_cause = any(not one.is_symptom for one in findings)
-    for name, advice in outlook.advice.items():
-        voice.say(Text(f"{name}: {advice.matter.en}", f"{name}：{advice.matter.zh}"))
+    for name, advice in outlook.diagnoses.items():
+        console.say(Text(f"{name}: {advice.problem.en}", f"{name}：{advice.problem.zh}"))
         for line in () if advice.plan else _explain_no_plan(advice, has_cause=has_cause):
-            voice.say(line)
+            console.say(line)
     for one in clients:
         served = SERVED[one.served]
-        voice.say(
+        console.say(
             Text(
                 f"clients of {one.service}: {served.en} ({one.detail.en})",
                 f"{one.service} 的客户端：{served.zh}（{one.detail.zh}）",
@@ -59,24 +59,24 @@ def show_diagnosis(
         )
 
 
-def show_repairs(voice: Voice, findings: Sequence[Finding]) -> None:
+def show_repairs(console: Console, findings: Sequence[RepairFinding]) -> None:
     for text in (describe_repair(one.repair) for one in findings if one.repair):
-        voice.say(Text(f"repair: {text.en}", f"修复：{text.zh}"))
+        console.say(Text(f"repair: {text.en}", f"修复：{text.zh}"))
 
 
-def show_plan(voice: Voice, outlook: Outlook) -> None:
+def show_plan(console: Console, outlook: RecoveryAssessment) -> None:
     if outlook.planned:
-        for line in _offer(outlook.planned, outlook):
-            voice.say(line)
-        voice.table(foreseen_table(outlook.planned.steps))
-        voice.say(Text(f"plan {outlook.planned.digest}", f"计划 {outlook.planned.digest}"))
+        for line in _summarize_plan(outlook.planned, outlook):
+            console.say(line)
+        console.print_table(planned_steps_table(outlook.planned.steps))
+        console.say(Text(f"plan {outlook.planned.digest}", f"计划 {outlook.planned.digest}"))
 
 
 def describe_repair(repair: Repair) -> Text:
     return Text(*(text.format(host=repair.host, unit=repair.unit) for text in REPAIRS[repair.action]))
 
 
-def describe_wait(findings: Sequence[Finding]) -> Text:
+def describe_wait(findings: Sequence[RepairFinding]) -> Text:
     """Return one line of progress: the first finding that may still clear, and how many there are."""
     first, count = next((one for one in findings if not one.needs_operator), findings[0]), len(findings)
     return Text(
@@ -85,7 +85,7 @@ def describe_wait(findings: Sequence[Finding]) -> Text:
     )
 
 
-def _list_findings(findings: Sequence[Finding]) -> Iterator[Text]:
+def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
     """Yield each cause once, with all its locations. If a cause is known, symptoms are counted rather than listed."""
     causes = [one for one in findings if not one.is_symptom]
     checks = [one for one in findings if one.is_symptom and one.rule]
@@ -106,7 +106,7 @@ def _list_findings(findings: Sequence[Finding]) -> Iterator[Text]:
         )
 
 
-def _explain_no_plan(advice: Advice, *, has_cause: bool) -> Iterator[Text]:
+def _explain_no_plan(advice: ServiceDiagnosis, *, has_cause: bool) -> Iterator[Text]:
     """Yield what the operator can do when there is no plan. Omit refused steps if they distract from a known cause."""
     if advice.fix:
         yield Text(f"  {advice.fix.en}", f"  {advice.fix.zh}")
@@ -115,7 +115,7 @@ def _explain_no_plan(advice: Advice, *, has_cause: bool) -> Iterator[Text]:
         yield Text(f"  {step} is not allowed: {why.en}", f"  不得执行 {step}：{why.zh}")
 
 
-def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:
+def _summarize_plan(planned: PlannedDrill, outlook: RecoveryAssessment) -> Iterator[Text]:
     """Yield the summary of a recovery plan: its predicted duration, possible data loss and required approvals."""
     title, seconds = planned.script.scenario.title, planned.predicted_s
     names = ", ".join(planned.script.services)
@@ -123,7 +123,7 @@ def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:
         f"recovery plan: {title.en} ({names}), about {seconds:.0f} s",
         f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒",
     )
-    yield from _loss(planned, outlook.loss)
+    yield from _describe_data_loss(planned, outlook.loss)
     if planned.needs_second_person:
         who = ", ".join(outlook.approvers)
         yield Text(
@@ -138,7 +138,7 @@ def _offer(planned: Planned, outlook: Outlook) -> Iterator[Text]:
         )
 
 
-def _loss(planned: Planned, loss: Loss | None) -> Iterator[Text]:
+def _describe_data_loss(planned: PlannedDrill, loss: DataLossEstimate | None) -> Iterator[Text]:
     if planned.script.scenario.expect.rows == "none":
         yield Text("  no acknowledged write will be lost", "  不丢失已确认的数据")
         return
@@ -160,21 +160,23 @@ def _loss(planned: Planned, loss: Loss | None) -> Iterator[Text]:
         )
 
 
-def describe_services(outlook: Outlook, clients: Sequence[ClientImpact]) -> dict[str, Any]:
+def describe_services(outlook: RecoveryAssessment, clients: Sequence[ClientImpact]) -> dict[str, Any]:
     """Return the situation of each database; it is `served` if it and all of its applications pass their probes."""
     return {
         name: {
             "situation": one.situation,
-            "matter": one.matter._asdict(),
-            "served": str(all_seen([probe.served for probe in clients if probe.database == name] or [Seen.UNKNOWN])),
+            "matter": one.problem._asdict(),
+            "served": str(
+                tristate_all([probe.served for probe in clients if probe.database == name] or [Tristate.UNKNOWN])
+            ),
             "leader": one.leader or None,
             "refused": [{"step": r.step.id, "answer": str(r.answer)} for r in one.refused],
         }
-        for name, one in outlook.advice.items()
+        for name, one in outlook.diagnoses.items()
     }
 
 
-def describe_way_out(outlook: Outlook) -> dict[str, Any] | None:
+def describe_recovery_plan(outlook: RecoveryAssessment) -> dict[str, Any] | None:
     if outlook.planned is None:
         return None
     loss, now = outlook.loss, datetime.now(UTC)
@@ -186,7 +188,7 @@ def describe_way_out(outlook: Outlook) -> dict[str, Any] | None:
     }
 
 
-def describe_plan(planned: Planned) -> dict[str, Any]:
+def describe_plan(planned: PlannedDrill) -> dict[str, Any]:
     return {
         "plan": planned.script.scenario.scenario,
         "plan_sha256": planned.digest,

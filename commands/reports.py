@@ -8,17 +8,17 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from govcloud.console import Table, Voice
+from govcloud.console import Console, Table
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.text import Text
 from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:
-    from dr_drills.evidence.journal.verify import Finding
+    from dr_drills.evidence.journal.verify import JournalFinding
 
-_EXITS = {"pass": 0, "fail": 1, "unknown": 5}
-_RULES = (Text("rule", "规则"), Text("verdict", "判定"), Text("requirement", "要求"), Text("finding", "依据"))
-_STEPS = (
+_EXIT_CODES = {"pass": 0, "fail": 1, "unknown": 5}
+_RULE_COLUMNS = (Text("rule", "规则"), Text("verdict", "判定"), Text("requirement", "要求"), Text("finding", "依据"))
+_STEP_COLUMNS = (
     Text("step", "步骤"),
     Text("target", "对象"),
     Text("predicted s", "预测（秒）"),
@@ -26,18 +26,18 @@ _STEPS = (
     Text("budget s", "预算（秒）"),
     Text("result", "结果"),
 )
-_SAVED = (Text("service", "服务"), Text("writes after the timelines diverged", "时间线分叉之后的写入"))
-_OUTAGES = (
+_DIVERGED_COLUMNS = (Text("service", "服务"), Text("writes after the timelines diverged", "时间线分叉之后的写入"))
+_OUTAGE_COLUMNS = (
     Text("client", "客户端"),
     Text("service", "服务"),
     Text("outage s", "中断（秒）"),
     Text("bounds s", "上下界（秒）"),
 )
-_FINDINGS = (Text("rule", "规则"), Text("verdict", "判定"), Text("line", "行"), Text("problem", "问题"))
+_FINDING_COLUMNS = (Text("rule", "规则"), Text("verdict", "判定"), Text("line", "行"), Text("problem", "问题"))
 
 
 @dataclass(frozen=True)
-class Shown:
+class ShowReportResult:
     """The result of `report show`: the report document of one run."""
 
     report: Mapping[str, Any]
@@ -45,7 +45,7 @@ class Shown:
     @property
     def exit_code(self) -> int:
         """0 pass, 1 fail, 5 unknown."""
-        return _EXITS[self.report["verdict"]]
+        return _EXIT_CODES[self.report["verdict"]]
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
@@ -56,11 +56,11 @@ class Shown:
 
 
 @dataclass(frozen=True)
-class Checked:
+class VerifyEvidenceResult:
     """The result of `report verify`: the integrity findings for the evidence at `path`."""
 
     path: Path
-    findings: tuple[Finding, ...]
+    findings: tuple[JournalFinding, ...]
 
     @property
     def exit_code(self) -> int:
@@ -90,41 +90,43 @@ class Checked:
         }
 
 
-def show(voice: Voice, run: str, html: Path | None) -> int:
+def show_report(console: Console, run: str, html: Path | None) -> int:
     """Regenerate a run's report from its journal and print it. With `html`, also write the HTML report there."""
-    from dr_drills.evidence.journal.heads import put_whole
+    from dr_drills.evidence.journal.heads import write_text_atomically
     from dr_drills.evidence.report.files import PAGE, document_of
-    from dr_drills.evidence.report.page import render
+    from dr_drills.evidence.report.page import render_report_html
 
-    folder = folder_of(run)
-    shown = Shown(document_of(folder))
+    folder = find_run_folder(run)
+    shown = ShowReportResult(document_of(folder))
     if html:
-        put_whole(html, render(shown.report))
-    code = voice.report(shown, report_tables)
+        write_text_atomically(html, render_report_html(shown.report))
+    code = console.print_report(shown, report_tables)
     page = html or folder / PAGE
     if page.is_file():
-        voice.note(Text(f"HTML report: {page}", f"报告页面：{page}"))
+        console.note(Text(f"HTML report: {page}", f"报告页面：{page}"))
     return code
 
 
-def verify(
-    voice: Voice, path: Path, head: Path | None, head_from: str | None = None, supervisor: Path | None = None
+def verify_evidence(
+    console: Console, path: Path, head: Path | None, head_from: str | None = None, supervisor: Path | None = None
 ) -> int:
     """Verify a run directory or journal, optionally against hash-chain heads from a file, etcd or an address."""
-    from dr_drills.drills.stores import kept_heads
+    from dr_drills.drills.remote_journals import fetch_journal_heads
     from dr_drills.evidence.report.files import audit
 
-    kept = kept_heads(path, head_from, voice.note) if head_from else ()
-    checked = Checked(path, audit(path, head, kept, _key_in(supervisor) if supervisor else ""))
+    kept = fetch_journal_heads(path, head_from, console.note) if head_from else ()
+    checked = VerifyEvidenceResult(
+        path, audit(path, head, kept, _read_key_fingerprint(supervisor) if supervisor else "")
+    )
     if not checked.findings:
-        voice.say(Text(f"{path}: complete and unmodified", f"{path}：完整且未被改动"))
-    return voice.report(checked, finding_tables)
+        console.say(Text(f"{path}: complete and unmodified", f"{path}：完整且未被改动"))
+    return console.print_report(checked, finding_tables)
 
 
-def _key_in(path: Path) -> str:
-    from dr_drills.evidence.approvals.signing import fingerprint
+def _read_key_fingerprint(path: Path) -> str:
+    from dr_drills.evidence.approvals.signing import compute_fingerprint
 
-    found = fingerprint(path.read_text(encoding="utf-8", errors="replace"))
+    found = compute_fingerprint(path.read_text(encoding="utf-8", errors="replace"))
     if found is None:
         raise InputInvalid(
             Text("the file is not an OpenSSH public key", "该文件不是 OpenSSH 公钥"),
@@ -134,16 +136,16 @@ def _key_in(path: Path) -> str:
     return found
 
 
-def folder_of(run: str) -> Path:
+def find_run_folder(run: str) -> Path:
     """Return the directory of a run given by path or ID. Raise InputInvalid unless exactly one run matches."""
-    from dr_drills.evidence.report.kept import FOLDER, RESTORES
-    from govcloud.home import clouds_at, home_of, root_folder
+    from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER
+    from govcloud.home import get_state_directory, get_state_root, list_local_clouds
 
     named = Path(run)
     if named.is_dir():
         return named
-    homes = (home_of(cloud, os.environ) for cloud in clouds_at(root_folder(os.environ)))
-    folders = (home.folder / kind / run for home in homes for kind in (FOLDER, RESTORES))
+    homes = (get_state_directory(cloud, os.environ) for cloud in list_local_clouds(get_state_root(os.environ)))
+    folders = (home.folder / kind / run for home in homes for kind in (DRILLS_FOLDER, RESTORES_FOLDER))
     found = [folder for folder in folders if named.name == run and folder.is_dir()]
     if len(found) != 1:
         raise InputInvalid(
@@ -157,59 +159,61 @@ def folder_of(run: str) -> Path:
     return found[0]
 
 
-def report_tables(shown: Shown) -> Iterator[Table]:
+def report_tables(shown: ShowReportResult) -> Iterator[Table]:
     """Yield the table of verdict rules and, for a drill, the tables of steps and outages."""
     report = shown.report
     title = Text(f"{report['run']}: {report['verdict']}", f"{report['run']}：{VERDICTS[report['verdict']].zh}")
     rows = report["reasons"]
     yield Table(
-        _RULES,
+        _RULE_COLUMNS,
         tuple((r["rule"], VERDICTS[r["verdict"]], Text(**r["reason"]), Text(r["en"], r["zh"])) for r in rows),
         title,
     )
     if "restore" in report:
         return
-    yield Table(_STEPS, tuple(_step(row) for row in report["steps"]))
+    yield Table(_STEP_COLUMNS, tuple(_step_row(row) for row in report["steps"]))
     if "saved" in report:
-        yield Table(_SAVED, tuple((str(row["service"]), Text(row["en"], row["zh"])) for row in report["saved"]))
+        yield Table(
+            _DIVERGED_COLUMNS, tuple((str(row["service"]), Text(row["en"], row["zh"])) for row in report["saved"])
+        )
     yield Table(
-        _OUTAGES,
+        _OUTAGE_COLUMNS,
         tuple(
             (
                 str(r["client"]),
                 str(r["service"]),
-                _number(r["seconds"]),
-                f"{_number(r['low_s'])} - {_number(r['high_s'])}",
+                _format_number(r["seconds"]),
+                f"{_format_number(r['low_s'])} - {_format_number(r['high_s'])}",
             )
             for r in report["outages"]
         ),
     )
 
 
-def finding_tables(checked: Checked) -> Iterator[Table]:
+def finding_tables(checked: VerifyEvidenceResult) -> Iterator[Table]:
     """Yield the table of integrity findings, with the journal line of each."""
     yield Table(
-        _FINDINGS,
+        _FINDING_COLUMNS,
         tuple((f.rule, VERDICTS[str(f.verdict)], str(f.line or "-"), f.message) for f in checked.findings),
     )
 
 
-def _step(row: Mapping[str, Any]) -> tuple[str, ...]:
-    times = (_number(row[name]) for name in ("predicted_s", "measured_s", "budget_s"))
+def _step_row(row: Mapping[str, Any]) -> tuple[str, ...]:
+    times = (_format_number(row[name]) for name in ("predicted_s", "measured_s", "budget_s"))
     return str(row["rule"]), str(row["target"]), *times, str(row["answer"] or "-")
 
 
-def _number(value: float | None) -> str:
+def _format_number(value: float | None) -> str:
     return "-" if value is None else f"{value:.2f}"
 
 
-def metrics(voice: Voice, path: Path) -> None:
-    from dr_drills.evidence.report.metrics import metrics_of
-    from govcloud.home import home_of
+def print_metrics(console: Console, path: Path) -> None:
+    from dr_drills.evidence.report.metrics import render_report_metrics
+    from govcloud.home import get_state_directory
     from topology.load import load_cloud
 
-    text = metrics_of(home_of(load_cloud(path).name, os.environ))
-    if voice.as_json:
-        voice.document({"ok": True, "exit_code": 0, "metrics": text})
+    text = render_report_metrics(get_state_directory(load_cloud(path).name, os.environ))
+    if console.as_json:
+        console.print_document({"ok": True, "exit_code": 0, "metrics": text})
     else:
-        voice.raw(text)
+        console.print_json_text(text)

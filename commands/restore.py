@@ -9,38 +9,38 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from commands.terminal import terminal
-from govcloud.console import Table, Voice
+from commands.terminal import create_terminal
+from govcloud.console import Console, Table
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from operations.restore.report import Report
-    from operations.restore.run import Request
-    from operations.restore.service import Service
+    from operations.restore.report import RestoreReport
+    from operations.restore.run import RestoreRequest
+    from operations.restore.service import RestoreService
 
-OF_A_COPY = ("--database", "--table", "--put-back", "--keep")
-NEEDS = {
-    **dict.fromkeys(OF_A_COPY, ("--at",)),
+PITR_OPTIONS = ("--database", "--table", "--put-back", "--keep")
+REQUIRED_OPTIONS = {
+    **dict.fromkeys(PITR_OPTIONS, ("--at",)),
     "--approval": ("--put-back", "--rebuild"),
     "--schedule": ("--rehearse",),
     "--to": ("--schedule",),
 }
-APART = (("--at", "--rehearse"), *(("--rebuild", other) for other in (*OF_A_COPY, "--rehearse")))
-BACKUPS = (
+CONFLICTING_OPTIONS = (("--at", "--rehearse"), *(("--rebuild", other) for other in (*PITR_OPTIONS, "--rehearse")))
+BACKUP_COLUMNS = (
     Text("repository", "备份库"),
     Text("backups", "备份数"),
     Text("earliest restore point", "最早可恢复时刻"),
     Text("newest backup", "最新备份"),
 )
-COMPARED = (
+COMPARISON_COLUMNS = (
     Text("database", "数据库"),
     Text("table", "表"),
     Text("restored rows", "恢复出的行数"),
     Text("live rows", "现网行数"),
     Text("live table", "现网表"),
 )
-LOADED = {
+LOAD_TEST_MESSAGES = {
     "database": Text("the dump of the restored data loads on the primary", "恢复数据的转储可在主库载入"),
     "sample": Text(
         "the restored schema and a sample of rows load on the primary", "恢复出的结构与抽样数据可在主库载入"
@@ -53,13 +53,13 @@ def check_usage(given: Mapping[str, object]) -> None:
     for option, value in given.items():
         if value == "":
             raise WrongUsage(Text(f"{option} must not be empty", f"{option} 不能为空"), code="option-value-empty")
-    for one, other in APART:
+    for one, other in CONFLICTING_OPTIONS:
         if given[one] and given[other]:
             raise WrongUsage(
                 Text(f"{one} cannot be combined with {other}", f"{one} 与 {other} 不能同时使用"),
                 code="options-conflict",
             )
-    for option, needed in NEEDS.items():
+    for option, needed in REQUIRED_OPTIONS.items():
         if given[option] and not any(given[one] for one in needed):
             raise WrongUsage(
                 Text(f"{option} requires {' or '.join(needed)}", f"{option} 须与 {' 或 '.join(needed)} 一起使用"),
@@ -67,101 +67,109 @@ def check_usage(given: Mapping[str, object]) -> None:
             )
 
 
-def listing(voice: Voice, service: Service) -> int:
-    from operations.restore.moment import shown
+def list_backups(console: Console, service: RestoreService) -> int:
+    from operations.restore.target_time import format_utc
 
-    rows, found = [], service.backups()
+    rows, found = [], service.list_backups()
     for host, backups in found.items():
         if isinstance(backups, list):
-            ends = sorted(shown(datetime.fromtimestamp(one.ended + 1, UTC)) for one in backups) or ["-"]
+            ends = sorted(format_utc(datetime.fromtimestamp(one.ended + 1, UTC)) for one in backups) or ["-"]
             rows.append((host, str(len(backups)), ends[0], ends[-1]))
         else:
             rows.append((host, "?", "?", "?"))
-            voice.note(backups.reason)
+            console.note(backups.reason)
     listed = {host: list(map(asdict, own)) if isinstance(own, list) else None for host, own in found.items()}
     code = OutsideFailed.exit_code if None in listed.values() else 0
-    voice.table(Table(BACKUPS, tuple(rows)))
-    voice.note(Text("to compare with an earlier time, add --at '10m ago'", "与较早时刻比对：加上 --at '10m ago'"))
-    voice.document({"ok": not code, "exit_code": code, "service": service.name, "repositories": listed})
+    console.print_table(Table(BACKUP_COLUMNS, tuple(rows)))
+    console.note(Text("to compare with an earlier time, add --at '10m ago'", "与较早时刻比对：加上 --at '10m ago'"))
+    console.print_document({"ok": not code, "exit_code": code, "service": service.name, "repositories": listed})
     return code
 
 
-def restore(voice: Voice, service: Service, request: Request, *, yes: bool) -> int:
+def restore_to_time(console: Console, service: RestoreService, request: RestoreRequest, *, yes: bool) -> int:
     from operations.restore import run
 
-    confirm = partial(_confirm, voice, Text("Replace the live data? (yes/no)", "替换现网数据？（yes/no）"), yes=yes)
-    report = run.restore(service, request, partial(_show, voice), confirm)
-    _show_done(voice, report)
+    confirm = partial(_confirm, console, Text("Replace the live data? (yes/no)", "替换现网数据？（yes/no）"), yes=yes)
+    report = run.run_restore(service, request, partial(_show_comparison, console), confirm)
+    _show_applied_changes(console, report)
     if report.changes and not request.put_back:
         again = f"--at {request.at.isoformat()} --put-back"
-        voice.say(
+        console.say(
             Text(
                 f"nothing was changed; to apply the restore, repeat with {again}", f"未做修改；如需执行，请使用 {again}"
             )
         )
     elif not report.changes and not report.errors:
-        voice.say(Text("nothing was changed", "未做任何修改"))
+        console.say(Text("nothing was changed", "未做任何修改"))
     if report.scratch:
-        voice.say(
+        console.say(
             Text(
                 f"the temporary instance is kept for 4 hours: {report.scratch}",
                 f"临时实例保留 4 小时：{report.scratch}",
             )
         )
-    return _ended(voice, report)
+    return _finish_report(console, report)
 
 
-def rebuild(voice: Voice, service: Service, at: datetime | None, approval: Path | None, *, yes: bool) -> int:
-    from operations.restore.rebuild import rebuild as run
+def rebuild_cluster(
+    console: Console, service: RestoreService, at: datetime | None, approval: Path | None, *, yes: bool
+) -> int:
+    from operations.restore.rebuild import rebuild_cluster
 
-    confirm = partial(_confirm, voice, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes)
-    report = run(service, at, approval, partial(_show, voice), confirm)
-    _show_done(voice, report)
+    confirm = partial(_confirm, console, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes)
+    report = rebuild_cluster(service, at, approval, partial(_show_comparison, console), confirm)
+    _show_applied_changes(console, report)
     for copy in report.copies:
-        voice.say(Text(f"last restored transaction: {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))
+        console.say(Text(f"last restored transaction: {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))
     if not report.exit_code:
         finish = f"govcloud deploy {service.path}"
-        voice.say(Text(f"to configure new hosts and verify the services: {finish}", f"配置新主机并验证服务：{finish}"))
-    return _ended(voice, report)
+        console.say(
+            Text(f"to configure new hosts and verify the services: {finish}", f"配置新主机并验证服务：{finish}")
+        )
+    return _finish_report(console, report)
 
 
-def rehearse(voice: Voice, service: Service) -> int:
+def run_restore_test(console: Console, service: RestoreService) -> int:
     from operations.restore import run
 
-    report = run.rehearse(service)
-    _show(voice, report)
-    voice.say(Text("not passed", "未通过") if report.exit_code else Text("passed", "通过"))
-    return _ended(voice, report)
+    report = run.rehearse_restore(service)
+    _show_comparison(console, report)
+    console.say(Text("not passed", "未通过") if report.exit_code else Text("passed", "通过"))
+    return _finish_report(console, report)
 
 
-def schedule(voice: Voice, service: Service, calendar: str, repository: str, folder: Path) -> int:
-    from commands.timers import caller, write_units
-    from operations.restore.timer import units
-    from topology.language.time_zones import in_zone
+def schedule_restore_test(
+    console: Console, service: RestoreService, calendar: str, repository: str, folder: Path
+) -> int:
+    from commands.timers import describe_invocation, write_units
+    from operations.restore.timer import build_rehearsal_units
+    from topology.language.time_zones import add_time_zone
 
-    line = ["restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
-    line += ["--from", repository] if repository else []
-    texts = units(f"{service.cloud.name}-{service.name}", in_zone(service.cloud, calendar), line, caller())
-    write_units(voice, texts, folder.absolute())
+    argv = ["restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
+    argv += ["--from", repository] if repository else []
+    texts = build_rehearsal_units(
+        f"{service.cloud.name}-{service.name}", add_time_zone(service.cloud, calendar), argv, describe_invocation()
+    )
+    write_units(console, texts, folder.absolute())
     return 0
 
 
-def _confirm(voice: Voice, question: Text, *, yes: bool) -> None:
-    if not yes and not terminal(voice).confirm(question, "yes"):
+def _confirm(console: Console, question: Text, *, yes: bool) -> None:
+    if not yes and not create_terminal(console).confirm(question, "yes"):
         raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
 
 
-def _show_done(voice: Voice, report: Report) -> None:
+def _show_applied_changes(console: Console, report: RestoreReport) -> None:
     from dr_drills.evidence.report.words import change
 
     for one in report.changes:
         if one["state"] == "done":
-            voice.say(Text(f"done and verified: {change(one).en}", f"已完成并校验：{change(one).zh}"))
+            console.say(Text(f"done and verified: {change(one).en}", f"已完成并校验：{change(one).zh}"))
         for name in one["kept"]:
-            voice.say(Text(f"the replaced data is kept as {name}", f"被替换的数据保留为 {name}"))
+            console.say(Text(f"the replaced data is kept as {name}", f"被替换的数据保留为 {name}"))
 
 
-def _show(voice: Voice, report: Report) -> None:
+def _show_comparison(console: Console, report: RestoreReport) -> None:
     from dr_drills.evidence.report.words import TABLE_STATES, change
 
     for copy in report.copies:
@@ -170,26 +178,32 @@ def _show(voice: Voice, report: Report) -> None:
             f"{report.service} 在 {copy.at} 的状态，取自 {copy.repository}，用时 {copy.seconds:g} 秒",
         )
         rows = (
-            (one.database, one.table, _count(one.restored_rows), _count(one.live_rows), TABLE_STATES[one.state])
+            (
+                one.database,
+                one.table,
+                _format_count(one.restored_rows),
+                _format_count(one.live_rows),
+                TABLE_STATES[one.state],
+            )
             for one in copy.tables
         )
-        voice.table(Table(COMPARED, tuple(rows), title))
+        console.print_table(Table(COMPARISON_COLUMNS, tuple(rows), title))
         if copy.loaded:
-            voice.say(LOADED[copy.loaded])
+            console.say(LOAD_TEST_MESSAGES[copy.loaded])
     for todo in map(change, report.changes):
-        voice.say(Text(f"planned change to the live data: {todo.en}", f"将对现网数据执行：{todo.zh}"))
+        console.say(Text(f"planned change to the live data: {todo.en}", f"将对现网数据执行：{todo.zh}"))
     if any(one["second_person"] for one in report.changes):
         plan = report.plan_sha256
-        voice.say(Text(f"a second person must sign plan {plan}", f"需第二人对计划 {plan} 签名"))
+        console.say(Text(f"a second person must sign plan {plan}", f"需第二人对计划 {plan} 签名"))
 
 
-def _count(rows: int | None) -> str:
+def _format_count(rows: int | None) -> str:
     return "-" if rows is None else f"{rows:,}"
 
 
-def _ended(voice: Voice, report: Report) -> int:
-    voice.say(Text(f"report: {report.page}", f"报告：{report.page}"))
+def _finish_report(console: Console, report: RestoreReport) -> int:
+    console.say(Text(f"report: {report.page}", f"报告：{report.page}"))
     for error in report.errors:
-        voice.note(Text(**error))
-    voice.document(report.document())
+        console.note(Text(**error))
+    console.print_document(report.document())
     return report.exit_code

@@ -9,9 +9,9 @@ from govcloud.console import Cell, Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from inventories.routes import Route, RoutesReport
+    from inventories.routes import RoutesReport, SubnetRoute
 
-_HEADS = (
+_COLUMNS = (
     Text("site", "数据中心"),
     Text("department", "部门"),
     Text("zone", "网络区"),
@@ -24,10 +24,10 @@ _UNKNOWN = Text("unknown", "未知")
 
 def routes_tables(report: RoutesReport) -> Iterator[Table]:
     """Yield a table with one row per subnet."""
-    yield Table(_HEADS, tuple(_row(route) for route in report.routes))
+    yield Table(_COLUMNS, tuple(_row(route) for route in report.routes))
 
 
-def _row(route: Route) -> tuple[Cell, ...]:
+def _row(route: SubnetRoute) -> tuple[Cell, ...]:
     subnet = route.subnet
     hop = route.next_hop or (_UNKNOWN if route.built else _PLANNED)
     return subnet.site, subnet.department, subnet.zone, str(subnet.cidr), hop

@@ -13,56 +13,68 @@ from govcloud.console import Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from govcloud.home import Home
+    from govcloud.home import StateDirectory
     from stacks.rollout.options import RunOptions
-    from stacks.rollout.recovered import RecoverReport
+    from stacks.rollout.recover_report import RecoverReport
     from stacks.rollout.terminal import Terminal
 
-_PROBLEMS = (Text("stack", "堆栈"), Text("problem", "问题"))
-_LEFT = (
+_PROBLEM_COLUMNS = (Text("stack", "堆栈"), Text("problem", "问题"))
+_ORPHAN_COLUMNS = (
     Text("site", "数据中心"),
     Text("not in any stack (left unchanged)", "不属于任何堆栈，保持原样"),
     Text("detail", "详情"),
 )
 
 
-def recover(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Terminal) -> RecoverReport:
+def recover_state(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Terminal) -> RecoverReport:
     """Rebuild the state from the sites, and say what must be restored from a backup instead."""
-    from govcloud.home import home_of
-    from inventories.vault import SECRETS
-    from stacks.rollout.private_keys import read_key
+    from govcloud.home import get_state_directory
+    from inventories.vault import SECRETS_FILE
+    from stacks.rollout.private_keys import read_private_key
     from stacks.rollout.recover import RecoverInputs
     from stacks.rollout.recover import recover as rebuild
     from topology.load import load_cloud
 
-    home = home_of(load_cloud(path).name, os.environ)
+    home = get_state_directory(load_cloud(path).name, os.environ)
     found = rebuild(
-        path, options, terminal, RecoverInputs(lambda servers: _remember(home, servers), [*map(read_key, keys)])
+        path,
+        options,
+        terminal,
+        RecoverInputs(lambda servers: _mark_hosts_configured(home, servers), [*map(read_private_key, keys)]),
     )
-    if not found.rows and not found.troubles:
+    if not found.rows and not found.errors:
         terminal.note(Text("nothing to recover: no deployed resource lacks state", "没有缺少状态的现网资源"))
-    elif not (home.folder / SECRETS).exists():
+    elif not (home.folder / SECRETS_FILE).exists():
         terminal.note(
             Text(
-                f"hosts cannot be configured until {home.folder / SECRETS} is restored from a backup: it holds their"
+                f"hosts cannot be configured until {home.folder / SECRETS_FILE} is restored from a backup: it holds their"
                 " certificates and passwords",
-                f"须先从备份恢复 {home.folder / SECRETS} 才能配置主机：其中有主机的证书与口令",
+                f"须先从备份恢复 {home.folder / SECRETS_FILE} 才能配置主机：其中有主机的证书与口令",
             )
         )
     return found
 
 
-def _remember(home: Home, servers: Mapping[str, str]) -> None:
+def _mark_hosts_configured(home: StateDirectory, servers: Mapping[str, str]) -> None:
     """Record hosts (name -> server ID) as already configured, so that no new secrets are made that lock them out."""
-    from playbooks.controller.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
+    from playbooks.controller.configured import (
+        CONFIGURED_HOSTS_FILE,
+        ConfiguredHosts,
+        HostConfigRecord,
+        HostConfigStatus,
+    )
 
-    hosts = ConfiguredHosts(home.folder / CONFIGURED)
+    hosts = ConfiguredHosts(home.folder / CONFIGURED_HOSTS_FILE)
     known, now = hosts.read(), datetime.now().astimezone().isoformat(timespec="seconds")
-    hosts.put(Entry(name, id_, "", Standing.FAILED, now) for name, id_ in servers.items() if name not in known)
+    hosts.put(
+        HostConfigRecord(name, id_, "", HostConfigStatus.FAILED, now)
+        for name, id_ in servers.items()
+        if name not in known
+    )
 
 
 def recover_tables(report: RecoverReport) -> Iterator[Table]:
     """Yield the tables of stacks, of recovery problems, and of resources marked as ours that are in no stack."""
     yield from stack_tables(report)
-    yield Table(_PROBLEMS, tuple((row.stack, problem) for row in report.rows for problem in row.problems))
-    yield Table(_LEFT, tuple((row.site, row.what, row.detail) for row in report.left))
+    yield Table(_PROBLEM_COLUMNS, tuple((row.stack, problem) for row in report.rows for problem in row.problems))
+    yield Table(_ORPHAN_COLUMNS, tuple((row.site, row.what, row.detail) for row in report.unmanaged))

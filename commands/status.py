@@ -16,13 +16,17 @@ from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from health.status.report import HealthReport, Seen
-    from health.verdicts import Row
+    from health.status.report import EvaluatedView, HealthReport
+    from health.verdicts import CheckResult
     from stacks.rollout.status import StatusReport
     from stacks.rollout.workspace import Workspace
 
-_VERDICTS = {"pass": Text("healthy", "健康"), "fail": Text("UNHEALTHY", "异常"), "unknown": Text("unknown", "未知")}
-_THINGS = (
+_HEALTH_LABELS = {
+    "pass": Text("healthy", "健康"),
+    "fail": Text("UNHEALTHY", "异常"),
+    "unknown": Text("unknown", "未知"),
+}
+_COMPONENT_COLUMNS = (
     Text("name", "名称"),
     Text("kind", "类型"),
     Text("status", "状态"),
@@ -30,15 +34,17 @@ _THINGS = (
     Text("summary", "概况"),
     Text("version", "版本"),
 )
-_REMARKS = (
+_FINDING_COLUMNS = (
     Text("rule", "规则"),
     Text("status", "状态"),
     Text("subject", "对象"),
     Text("location", "位置"),
     Text("reason", "原因"),
 )
-_UNWELL = Text("some services are unhealthy", "部分服务异常")
-_UNSEEN = Text("some services could not be probed, so their health is unknown", "部分服务无法探测，其健康状态未知")
+_SOME_UNHEALTHY = Text("some services are unhealthy", "部分服务异常")
+_SOME_UNKNOWN = Text(
+    "some services could not be probed, so their health is unknown", "部分服务无法探测，其健康状态未知"
+)
 
 
 @dataclass(frozen=True)
@@ -61,9 +67,9 @@ class CloudStatus:
     def messages(self) -> tuple[GovcloudError, ...]:
         found = [*self.sites.messages, *([self.trouble] if self.trouble else [])]
         if self.services and self.services.exit_code == 1:
-            found.append(OutsideFailed(_UNWELL, code="services-unhealthy"))
+            found.append(OutsideFailed(_SOME_UNHEALTHY, code="services-unhealthy"))
         elif self.services and self.services.exit_code:
-            found.append(OutsideFailed(_UNSEEN, code="service-health-unknown"))
+            found.append(OutsideFailed(_SOME_UNKNOWN, code="service-health-unknown"))
         return tuple(found)
 
     def document(self) -> dict[str, Any]:
@@ -78,61 +84,63 @@ class CloudStatus:
         }
 
 
-def look(path: Path) -> CloudStatus:
+def collect_status(path: Path) -> CloudStatus:
     """Probe sites and services concurrently. Unreachable sites fail fast; slow sites get more time."""
-    from stacks.rollout.status import status_of
+    from stacks.rollout.status import workspace_status
     from stacks.rollout.workspace import open_workspace
 
     workspace = open_workspace(path, os.environ)
     with ThreadPoolExecutor(1) as pool:
-        services: Future[tuple[HealthReport | None, GovcloudError | None]] = pool.submit(_services, workspace)
-        sites = status_of(workspace)
+        services: Future[tuple[HealthReport | None, GovcloudError | None]] = pool.submit(_probe_services, workspace)
+        sites = workspace_status(workspace)
         return CloudStatus(sites, *services.result())
 
 
-def _services(workspace: Workspace) -> tuple[HealthReport | None, GovcloudError | None]:
-    from health.probes.trust import Keys
-    from health.status.report import health_of
-    from inventories.derive import derive
-    from inventories.hosts import register
-    from inventories.keys import operator_keys
-    from inventories.opening import use_ways
+def _probe_services(workspace: Workspace) -> tuple[HealthReport | None, GovcloudError | None]:
+    from health.probes.credentials import ProbeCredentials
+    from health.status.report import check_health
+    from inventories.derive import derive_inventory
+    from inventories.hosts import build_host_registry
+    from inventories.loading import use_topology_routes
+    from inventories.operator_credentials import issue_operator_credentials
     from playbooks.controller.find_bundle import find_bundle
-    from stacks.budget import budget_of
+    from stacks.budget import cloud_budget
 
     keys, trouble, bundle = None, None, None
-    hosts = register(workspace.cloud, workspace.addresses)
+    hosts = build_host_registry(workspace.cloud, workspace.addresses)
     try:
-        found = operator_keys(workspace.home, os.environ, lambda _: None)
+        found = issue_operator_credentials(workspace.home, os.environ, lambda _: None)
         if found is None:
             return None, None
-        keys = Keys.of(found)
-        use_ways(hosts, workspace.source, os.environ, lambda _: None)
+        keys = ProbeCredentials.from_operator_keys(found)
+        use_topology_routes(hosts, workspace.source, os.environ, lambda _: None)
         with suppress(OSError):  # a machine set up with `govcloud join` may not have the images
             bundle = find_bundle(workspace.cloud, workspace.folder)
     except GovcloudError as error:
         trouble = error
-    return health_of(workspace.cloud, derive(hosts, bundle).variables, keys, budget_of(workspace.cloud)), trouble
+    return check_health(
+        workspace.cloud, derive_inventory(hosts, bundle).variables, keys, cloud_budget(workspace.cloud)
+    ), trouble
 
 
 def cloud_tables(report: CloudStatus) -> Iterator[Table]:
     """Yield the tables of sites, of services and links, and of the checks that do not pass."""
     yield from status_tables(report.sites)
     if report.services:
-        yield Table(_THINGS, tuple(_thing(one) for one in report.services.seen))
-        yield Table(_REMARKS, tuple(_remarks(report.services.remarks)))
+        yield Table(_COMPONENT_COLUMNS, tuple(_component_row(one) for one in report.services.views))
+        yield Table(_FINDING_COLUMNS, tuple(_finding_rows(report.services.findings)))
 
 
-def _thing(one: Seen) -> tuple[Cell, ...]:
+def _component_row(one: EvaluatedView) -> tuple[Cell, ...]:
     view = one.view
-    lose = "-" if view.may_lose is None else str(view.may_lose)
-    return view.name, view.kind, _VERDICTS[one.verdict], lose, view.summary(), ", ".join(view.versions)
+    tolerated = "-" if view.may_lose is None else str(view.may_lose)
+    return view.name, view.kind, _HEALTH_LABELS[one.verdict], tolerated, view.summary(), ", ".join(view.versions)
 
 
-def _remarks(rows: tuple[Row, ...]) -> Iterator[tuple[Cell, ...]]:
+def _finding_rows(rows: tuple[CheckResult, ...]) -> Iterator[tuple[Cell, ...]]:
     """Yield one row per finding, merging hosts that have the same finding."""
     alike: dict[tuple[str, str, str, Text], list[str]] = {}
     for row in rows:
         alike.setdefault((row.rule, str(row.verdict), row.subject, row.message), []).append(row.where)
     for (rule, verdict, subject, message), places in alike.items():
-        yield rule, _VERDICTS[verdict], subject, ", ".join(place for place in places if place), message
+        yield rule, _HEALTH_LABELS[verdict], subject, ", ".join(place for place in places if place), message

@@ -7,14 +7,14 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
-from commands.durations import paused, span
+from commands.durations import add_write_outage, format_duration
 from govcloud.console import Cell, Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.drift import DriftReport
-    from stacks.rollout.plan import Loss, PlanReport
-    from stacks.rollout.recovered import RecoverReport
+    from stacks.rollout.plan import PlannedLoss, PlanReport
+    from stacks.rollout.recover_report import RecoverReport
     from stacks.rollout.report import RunReport
     from stacks.rollout.states import StatesReport
     from stacks.rollout.status import SiteStatus, StatusReport
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 _SITE = Text("site", "数据中心")
 _STACK = Text("stack", "堆栈")
 _OPS = ("create", "update", "replace", "delete")
-_OP_HEADS = (Text("create", "新建"), Text("change", "修改"), Text("replace", "替换"), Text("destroy", "销毁"))
-_STANDINGS = {
+_OP_COLUMNS = (Text("create", "新建"), Text("change", "修改"), Text("replace", "替换"), Text("destroy", "销毁"))
+_STACK_STATUS_LABELS = {
     "unchanged": Text("unchanged", "未变更"),
     "new": Text("new", "新增"),
     "changed": Text("changed", "已变更"),
@@ -39,66 +39,68 @@ def plan_tables(report: PlanReport) -> Iterator[Table]:
 
     Yield nothing if no stack could be planned; the report's messages give the reason.
     """
-    if report.stacks and len(report.troubles) == len(report.stacks):
+    if report.stacks and len(report.failed_stacks) == len(report.stacks):
         return
     yield Table(
-        (_SITE, *_OP_HEADS, Text("stacks to change", "待变更堆栈"), Text("unchanged", "未变更")),
-        tuple(_plan_sites(report)),
+        (_SITE, *_OP_COLUMNS, Text("stacks to change", "待变更堆栈"), Text("unchanged", "未变更")),
+        tuple(_plan_site_rows(report)),
     )
-    changing = [stack for stack in report.stacks if stack.acts or stack.moves]
+    changing = [stack for stack in report.stacks if stack.needs_run or stack.has_changes]
     yield Table(
-        (_STACK, Text("status", "状态"), *_OP_HEADS),
-        tuple((stack.stack, _STANDINGS[stack.standing], *_numbers(stack.counts)) for stack in changing),
+        (_STACK, Text("status", "状态"), *_OP_COLUMNS),
+        tuple(
+            (stack.stack, _STACK_STATUS_LABELS[stack.status], *_format_op_counts(stack.counts)) for stack in changing
+        ),
     )
-    yield touched_table(report.document()["servers"])
-    yield losses_table(report)
+    yield affected_servers_table(report.document()["servers"])
+    yield destroyed_resources_table(report)
 
 
-def touched_table(touched: Iterable[dict[str, Any]]) -> Table:
+def affected_servers_table(touched: Iterable[dict[str, Any]]) -> Table:
     """Return the table of existing servers that the plan affects."""
-    heads = (Text("owner", "所属"), Text("servers", "服务器"), Text("impact", "影响"))
+    columns = (Text("owner", "所属"), Text("servers", "服务器"), Text("impact", "影响"))
     rows = (
         (
             one["owner"],
             ", ".join(one["servers"]) or Text("all", "全部"),
-            paused(Text(**one["reason"]), one["writes_stop_s"], stop=one["writes_stop"]),
+            add_write_outage(Text(**one["reason"]), one["writes_stop_s"], stop=one["writes_stop"]),
         )
         for one in touched
     )
-    return Table(heads, tuple(rows))
+    return Table(columns, tuple(rows))
 
 
-def losses_table(report: PlanReport) -> Table:
+def destroyed_resources_table(report: PlanReport) -> Table:
     """Return the table of resources to be destroyed or replaced, with the option that allows each.
 
     A stack that is deleted entirely gets one row, which names its resources that hold data.
     """
-    heads = (_STACK, Text("destroys", "将销毁"), Text("operation", "操作"), Text("required option", "所需选项"))
-    return Table(heads, tuple(_loss_rows(report)))
+    columns = (_STACK, Text("destroys", "将销毁"), Text("operation", "操作"), Text("required option", "所需选项"))
+    return Table(columns, tuple(_loss_rows(report)))
 
 
 def _loss_rows(report: PlanReport) -> Iterator[tuple[Cell, ...]]:
-    whole = {stack.stack for stack in report.stacks if stack.standing == "gone"}
+    whole = {stack.stack for stack in report.stacks if stack.status == "gone"}
     for stack in report.stacks:
         lost = [loss for loss in report.losses if loss.stack == stack.stack]
         if stack.stack not in whole:
-            yield from ((loss.stack, _named(loss), str(loss.change.op), loss.ask) for loss in lost)
+            yield from ((loss.stack, _resource_label(loss), str(loss.change.op), loss.required_option) for loss in lost)
         elif lost:
             yield (
                 stack.stack,
-                _all_of(lost),
+                _summarize_losses(lost),
                 Text("whole stack", "整个堆栈"),
-                next((loss.ask for loss in lost if loss.ask), ""),
+                next((loss.required_option for loss in lost if loss.required_option), ""),
             )
 
 
-def _named(loss: Loss) -> str:
+def _resource_label(loss: PlannedLoss) -> str:
     parts = loss.change.urn.split("::")
     return f"{parts[-2].rpartition(':')[2]} {parts[-1]}"
 
 
-def _all_of(lost: list[Loss]) -> Text:
-    holding = [_named(loss) for loss in lost if loss.holds_data]
+def _summarize_losses(lost: list[PlannedLoss]) -> Text:
+    holding = [_resource_label(loss) for loss in lost if loss.holds_data]
     others = len(lost) - len(holding)
     names = ", ".join(holding)
     return Text(f"{names}; {others} others", f"{names}；另有 {others} 项") if others else Text(names, names)
@@ -107,18 +109,18 @@ def _all_of(lost: list[Loss]) -> Text:
 def confirm_tables(report: PlanReport) -> Iterator[Table]:
     """Yield the tables that the user must see before confirming."""
     yield from islice(plan_tables(report), 1)
-    yield touched_table(report.document()["servers"])
-    yield losses_table(report)
+    yield affected_servers_table(report.document()["servers"])
+    yield destroyed_resources_table(report)
 
 
-def _plan_sites(report: PlanReport) -> Iterator[tuple[Cell, ...]]:
+def _plan_site_rows(report: PlanReport) -> Iterator[tuple[Cell, ...]]:
     for site in dict.fromkeys([*report.sites, *(stack.site for stack in report.stacks)]):
-        acting = sum(1 for stack in report.stacks if stack.site == site and (stack.acts or stack.moves))
+        acting = sum(1 for stack in report.stacks if stack.site == site and (stack.needs_run or stack.has_changes))
         held = sum(1 for stack in report.stacks if stack.site == site) - acting
-        yield (site, *_numbers(report.counts(site)), str(acting), str(held))
+        yield (site, *_format_op_counts(report.counts(site)), str(acting), str(held))
 
 
-def _numbers(counts: Counter[Any]) -> tuple[str, ...]:
+def _format_op_counts(counts: Counter[Any]) -> tuple[str, ...]:
     made = counts["create"] + counts["adopt"] + counts["import"]
     return tuple(str(n or "-") for n in (made, *(counts[op] for op in _OPS[1:])))
 
@@ -129,30 +131,30 @@ def run_tables(report: RunReport) -> Iterator[Table]:
     for name in report.all_sites:
         total = report.site(name)
         stacks = (str(total.done), str(total.unchanged), str(total.failed or "-"), str(total.skipped or "-"))
-        rows.append((name, *stacks, *_numbers(total.ops), str(total.requests)))
-    heads = (
+        rows.append((name, *stacks, *_format_op_counts(total.ops), str(total.requests)))
+    columns = (
         _SITE,
         Text("stacks done", "完成堆栈"),
         Text("unchanged", "未变更"),
         Text("failed", "失败"),
         Text("skipped", "已跳过"),
-        *_OP_HEADS,
+        *_OP_COLUMNS,
         Text("API calls", "API 调用"),
     )
-    yield Table(heads, tuple(rows), title=_headline(report))
+    yield Table(columns, tuple(rows), title=_headline(report))
 
 
 def _headline(report: RunReport) -> Text:
-    took = span(report.seconds)
+    took = format_duration(report.seconds)
     if not report.ended:
         return Text(f"{report.cloud}: nothing to change ({took})", f"{report.cloud}：没有需要变更的内容（{took}）")
-    word = Text("done", "完成") if report.exit_code == 0 else Text("incomplete", "未全部完成")
-    return Text(f"{report.cloud}: {word.en} ({took})", f"{report.cloud}：{word.zh}（{took}）")
+    outcome = Text("done", "完成") if report.exit_code == 0 else Text("incomplete", "未全部完成")
+    return Text(f"{report.cloud}: {outcome.en} ({took})", f"{report.cloud}：{outcome.zh}（{took}）")
 
 
 def status_tables(report: StatusReport) -> Iterator[Table]:
     """Yield a table with one row per site; `?` marks a value that could not be determined."""
-    heads = (
+    columns = (
         _SITE,
         Text("role", "角色"),
         Text("API", "API"),
@@ -166,46 +168,46 @@ def status_tables(report: StatusReport) -> Iterator[Table]:
         Text("servers active/all", "服务器 运行/总数"),
         Text("last deploy", "最近部署"),
     )
-    yield Table(heads, tuple(_status_row(site) for site in report.sites), title=Text(report.cloud, report.cloud))
+    yield Table(columns, tuple(_status_row(site) for site in report.sites), title=Text(report.cloud, report.cloud))
 
 
 def _status_row(site: SiteStatus) -> tuple[Cell, ...]:
-    seen = site.seen
+    seen = site.observation
     count: Counter[Any] = site.stacks
     answering = sum(1 for well in seen.services.values() if well)
     return (
         site.site,
         site.role,
-        _answers(site),
+        _describe_api_status(site),
         f"{answering}/{len(seen.services)}" if seen.services else "?",
         *(str(count[kind] or "-") for kind in _STATUS_ORDER),
-        f"{_known(seen.projects)}/{site.departments}",
-        f"{_known(seen.active)}/{_known(seen.servers)}",
+        f"{_format_count(seen.projects)}/{site.departments}",
+        f"{_format_count(seen.active)}/{_format_count(seen.servers)}",
         site.deployed or Text("never", "从未"),
     )
 
 
-def _answers(site: SiteStatus) -> Text:
-    if site.trouble:
+def _describe_api_status(site: SiteStatus) -> Text:
+    if site.error:
         return Text("unknown", "未知")
-    seconds = site.seen.seconds
-    return Text(f"slow, {seconds:.1f} s", f"缓慢，{seconds:.1f} 秒") if site.slow else Text("reachable", "可达")
+    seconds = site.observation.seconds
+    return Text(f"slow, {seconds:.1f} s", f"缓慢，{seconds:.1f} 秒") if site.is_slow else Text("reachable", "可达")
 
 
 _STATUS_ORDER = ("unchanged", "changed", "new", "unfinished", "gone")
 
 
-def _known(number: int | None) -> str:
+def _format_count(number: int | None) -> str:
     return "?" if number is None else str(number)
 
 
-_DRIFTS = {
+_DRIFT_LABELS = {
     "changed": Text("changed manually", "被手工修改"),
     "missing": Text("missing", "缺失"),
     "extra": Text("created manually", "手工新增"),
     "undeployed": Text("not deployed", "尚未部署"),
 }
-_WORDS = {
+_SITE_DRIFT_LABELS = {
     "unknown": Text("unknown", "未知"),
     "drift": Text("drifted", "有差异"),
     "as declared": Text("as declared", "与拓扑一致"),
@@ -214,7 +216,7 @@ _WORDS = {
 
 def drift_tables(report: DriftReport) -> Iterator[Table]:
     """Yield a table of all differences and a table with the result for each site."""
-    heads = (
+    columns = (
         _SITE,
         Text("drift", "差异"),
         Text("resource", "资源"),
@@ -224,40 +226,42 @@ def drift_tables(report: DriftReport) -> Iterator[Table]:
     rows = (
         (
             row.site,
-            _DRIFTS[row.kind],
+            _DRIFT_LABELS[row.kind],
             row.what,
             row.detail if row.id in row.detail else f"{row.detail} {row.id}",
             row.made,
         )
         for row in report.rows
     )
-    yield Table(heads, tuple(rows))
-    words = report.document()["sites"]
-    yield Table((_SITE, Text("result", "结果")), tuple((site, _WORDS[word]) for site, word in words.items()))
+    yield Table(columns, tuple(rows))
+    results = report.document()["sites"]
+    yield Table(
+        (_SITE, Text("result", "结果")), tuple((site, _SITE_DRIFT_LABELS[word]) for site, word in results.items())
+    )
 
 
 def stack_tables(report: StatesReport | RecoverReport) -> Iterator[Table]:
     """Yield a table with one row per stack."""
-    heads = (
+    columns = (
         _STACK,
         Text("engine", "引擎"),
         Text("last result", "最近结果"),
         Text("resources", "资源"),
         Text("time", "时间"),
     )
-    rows = tuple((r.stack, r.engine, r.result, _known(r.resources), r.at or "-") for r in report.rows)
-    yield Table(heads, rows)
+    rows = tuple((r.stack, r.engine, r.result, _format_count(r.resources), r.at or "-") for r in report.rows)
+    yield Table(columns, rows)
 
 
 def join_tables(report: JoinReport) -> Iterator[Table]:
     """Yield a table of the clouds that are now set up on this machine."""
-    heads = (Text("cloud", "云"), Text("stacks", "堆栈"), Text("topology", "拓扑文件"))
-    yield Table(heads, tuple((one.cloud, str(one.stacks), str(one.topology or "-")) for one in report.clouds))
+    columns = (Text("cloud", "云"), Text("stacks", "堆栈"), Text("topology", "拓扑文件"))
+    yield Table(columns, tuple((one.cloud, str(one.stacks), str(one.topology or "-")) for one in report.clouds))
 
 
 def verify_tables(report: StatesReport) -> Iterator[Table]:
     """Yield a table of all problems and a table with the number of valid stacks."""
     problems = tuple((row.stack, problem) for row in report.rows for problem in row.problems)
     yield Table((_STACK, Text("problem", "问题")), problems)
-    well = sum(1 for row in report.rows if not row.problems)
-    yield Table((Text("stacks", "堆栈"), Text("valid", "完好")), ((str(len(report.rows)), str(well)),))
+    valid = sum(1 for row in report.rows if not row.problems)
+    yield Table((Text("stacks", "堆栈"), Text("valid", "完好")), ((str(len(report.rows)), str(valid)),))

@@ -10,18 +10,18 @@ from functools import partial
 from threading import Event, Thread
 from typing import TYPE_CHECKING
 
-from commands.durations import span
+from commands.durations import format_duration
 from commands.tables import confirm_tables
-from govcloud.console import Table, Voice
+from govcloud.console import Console, Table
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.plan import PlanReport
-    from stacks.rollout.progress import Board, Tally
+    from stacks.rollout.progress import ProgressBoard, SiteProgress
 
-PLAIN_SECONDS = 5.0
-LIVE_SECONDS = 0.25
+PLAIN_INTERVAL_S = 5.0
+LIVE_INTERVAL_S = 0.25
 _COLUMNS = (
     Text("site", "数据中心"),
     Text("done", "完成"),
@@ -36,11 +36,11 @@ _COLUMNS = (
 class ConsoleTerminal:
     """Implements stacks.rollout.terminal.Terminal on top of a Console."""
 
-    def __init__(self, voice: Voice) -> None:
-        self._voice = voice
+    def __init__(self, console: Console) -> None:
+        self._console = console
 
     def note(self, text: Text) -> None:
-        self._voice.note(text)
+        self._console.note(text)
 
     def show(self, plan: PlanReport) -> None:
         self.tell(confirm_tables(plan))
@@ -48,7 +48,7 @@ class ConsoleTerminal:
     def tell(self, tables: Iterable[Table]) -> None:
         """Print tables on stderr with the progress output; stdout is reserved for the final result."""
         for table in tables:
-            self._voice.table(table, self._voice.err)
+            self._console.print_table(table, self._console.err)
 
     def confirm(self, question: Text, expect: str) -> bool:
         if not sys.stdin.isatty():
@@ -58,24 +58,26 @@ class ConsoleTerminal:
                 code="confirmation-needs-terminal",
                 fix=Text("review the plan, then add --yes", "请核对计划后加上 --yes"),
             )
-        return self._voice.ask(question, expect=expect)
+        return self._console.confirm(question, expect=expect)
 
-    def watch(self, board: Board) -> AbstractContextManager[None]:
+    def watch(self, board: ProgressBoard) -> AbstractContextManager[None]:
         """Display the progress of each site until the block ends."""
         started = time.monotonic()
 
         def lines() -> Iterator[Text]:
             for site, tally in board.snapshot().items():
-                yield _line(site, tally, time.monotonic() - started)
+                yield _progress_line(site, tally, time.monotonic() - started)
 
-        return self._showing(lambda: board_table(board.snapshot(), time.monotonic() - started), lines)
+        return self._display_progress(lambda: progress_table(board.snapshot(), time.monotonic() - started), lines)
 
     @contextmanager
-    def _showing(self, table: Callable[[], Table], lines: Callable[[], Iterable[Text]]) -> Iterator[None]:
+    def _display_progress(self, table: Callable[[], Table], lines: Callable[[], Iterable[Text]]) -> Iterator[None]:
         """Display progress until the block ends: a live table on a terminal, otherwise periodic plain lines."""
         ended = Event()
-        live = self._voice.err.isatty()
-        show = partial(self._live, table, ended) if live else partial(self._plain, lines, ended)
+        live = self._console.err.isatty()
+        show = (
+            partial(self._update_live_table, table, ended) if live else partial(self._print_periodically, lines, ended)
+        )
         watcher = Thread(target=show, daemon=True)
         watcher.start()
         try:
@@ -84,30 +86,32 @@ class ConsoleTerminal:
             ended.set()
             watcher.join()
 
-    def _plain(self, lines: Callable[[], Iterable[Text]], ended: Event) -> None:
-        while not ended.wait(PLAIN_SECONDS):
+    def _print_periodically(self, lines: Callable[[], Iterable[Text]], ended: Event) -> None:
+        while not ended.wait(PLAIN_INTERVAL_S):
             for line in lines():
-                self._voice.note(line)
+                self._console.note(line)
 
-    def _live(self, table: Callable[[], Table], ended: Event) -> None:
+    def _update_live_table(self, table: Callable[[], Table], ended: Event) -> None:
         from rich.live import Live
 
-        with Live(console=self._voice.rich(self._voice.err), auto_refresh=False, transient=True) as live:
-            while not ended.wait(LIVE_SECONDS):
-                live.update(self._voice.drawn(table()), refresh=True)
+        with Live(
+            console=self._console.create_rich_console(self._console.err), auto_refresh=False, transient=True
+        ) as live:
+            while not ended.wait(LIVE_INTERVAL_S):
+                live.update(self._console.build_rich_table(table()), refresh=True)
 
 
-def terminal(voice: Voice) -> ConsoleTerminal:
+def create_terminal(console: Console) -> ConsoleTerminal:
     """Return the interactive terminal for a console."""
-    return ConsoleTerminal(voice)
+    return ConsoleTerminal(console)
 
 
-def board_table(tallies: dict[str, Tally], seconds: float) -> Table:
+def progress_table(tallies: dict[str, SiteProgress], seconds: float) -> Table:
     """Return the progress table, given the elapsed seconds."""
-    return Table(_COLUMNS, tuple(_row(site, tally, seconds) for site, tally in tallies.items()))
+    return Table(_COLUMNS, tuple(_progress_row(site, tally, seconds) for site, tally in tallies.items()))
 
 
-def _row(site: str, tally: Tally, seconds: float) -> tuple[str, ...]:
+def _progress_row(site: str, tally: SiteProgress, seconds: float) -> tuple[str, ...]:
     # The resources that a replacement cascades to are not known in advance, so the total may grow.
     total = f"/{max(tally.total, tally.done + tally.failed)}" if tally.total else ""
     left = tally.time_left(seconds)
@@ -117,13 +121,13 @@ def _row(site: str, tally: Tally, seconds: float) -> tuple[str, ...]:
         str(tally.running),
         str(tally.failed),
         f"{tally.rate(seconds):.1f}",
-        "-" if left is None else span(left),
+        "-" if left is None else format_duration(left),
         f"{tally.stacks}/{tally.all_stacks}",
     )
 
 
-def _line(site: str, tally: Tally, seconds: float) -> Text:
-    _, done, running, failed, rate, left, stacks = _row(site, tally, seconds)
+def _progress_line(site: str, tally: SiteProgress, seconds: float) -> Text:
+    _, done, running, failed, rate, left, stacks = _progress_row(site, tally, seconds)
     return Text(
         f"{site}: {done} done, {running} running, {failed} failed, {rate}/s, {left} left, stacks {stacks}",
         f"{site}：完成 {done}，进行中 {running}，失败 {failed}，每秒 {rate}，剩余 {left}，堆栈 {stacks}",

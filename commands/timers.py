@@ -10,18 +10,18 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from govcloud.console import Voice
+from govcloud.console import Console
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from dr_drills.drills.timers import Caller
+    from dr_drills.drills.timers import UnitEnvironment
 
-PLACES = (
+PATH_VARIABLES = (
     *("HOME", "GOVCLOUD_HOME", "GOVCLOUD_CACHE", "GOVCLOUD_LAB_ROOT", "OS_CLIENT_CONFIG_FILE"),
     *("GOVCLOUD_PASSPHRASE_FILE", "PULUMI_CONFIG_PASSPHRASE_FILE", "AWS_SHARED_CREDENTIALS_FILE", "PGPASSFILE"),
 )
 """Environment variables that hold paths. Those that are set are copied into the systemd unit."""
-SETTINGS = ("AWS_PROFILE", "AWS_REGION", "AWS_ENDPOINT_URL", "PGUSER")
+SETTING_VARIABLES = ("AWS_PROFILE", "AWS_REGION", "AWS_ENDPOINT_URL", "PGUSER")
 SECRET_FILES = {
     "PULUMI_CONFIG_PASSPHRASE": "GOVCLOUD_PASSPHRASE_FILE",
     "AWS_SECRET_ACCESS_KEY": "AWS_SHARED_CREDENTIALS_FILE",
@@ -30,32 +30,32 @@ SECRET_FILES = {
 """Secrets are never written into a unit; each has a variable that names a file instead."""
 
 
-def caller() -> Caller:
+def describe_invocation() -> UnitEnvironment:
     """Return the executable, user, directory and environment of this invocation, for a timer to reuse."""
-    from dr_drills.drills.timers import Caller
-    from dr_drills.evidence.approvals.people import operator_name
+    from dr_drills.drills.timers import UnitEnvironment
+    from dr_drills.evidence.approvals.operator_identity import get_operator_name
 
     beside = Path(sys.executable).with_name("govcloud")
-    environ = {name: str(Path(os.environ[name]).absolute()) for name in PLACES if os.environ.get(name)}
-    environ |= {name: os.environ[name] for name in SETTINGS if os.environ.get(name)}
-    return Caller(
+    environ = {name: str(Path(os.environ[name]).absolute()) for name in PATH_VARIABLES if os.environ.get(name)}
+    environ |= {name: os.environ[name] for name in SETTING_VARIABLES if os.environ.get(name)}
+    return UnitEnvironment(
         beside if beside.exists() else Path(sys.argv[0]).absolute(),
         pwd.getpwuid(os.getuid()).pw_name,
         Path.cwd(),
-        environ | {"LOGNAME": operator_name()},
+        environ | {"LOGNAME": get_operator_name()},
     )
 
 
-def write_units(voice: Voice, texts: Mapping[str, str], folder: Path, **answer: object) -> None:
+def write_units(console: Console, texts: Mapping[str, str], folder: Path, **answer: object) -> None:
     """Write the units, warn about secrets they lack and print how to enable them. `answer` is added to the JSON."""
     folder.mkdir(parents=True, exist_ok=True)
     for name, text in texts.items():
         (folder / name).write_text(text, encoding="utf-8")
-        voice.say(Text(f"created {folder / name}", f"已生成：{folder / name}"))
-    voice.document({"ok": True, "exit_code": 0, "written": [str(folder / name) for name in texts], **answer})
+        console.say(Text(f"created {folder / name}", f"已生成：{folder / name}"))
+    console.print_document({"ok": True, "exit_code": 0, "written": [str(folder / name) for name in texts], **answer})
     for secret, file in SECRET_FILES.items():
         if os.environ.get(secret):
-            voice.note(
+            console.note(
                 Text(
                     f"{secret} is not passed to the timer: store it in a file, set {file} and repeat this command",
                     f"{secret} 不会传给定时器：请存入文件、设置 {file} 后重新执行本命令",
@@ -65,4 +65,4 @@ def write_units(voice: Voice, texts: Mapping[str, str], folder: Path, **answer: 
     copy = f"install -m 644 {shlex.quote(str(folder.absolute()))}/govcloud-*.{{service,timer}} /etc/systemd/system"
     if timers := " ".join(name for name in texts if name.endswith(".timer")):
         enable = f"{copy} && systemctl enable --now {timers}"
-        voice.note(Text(f"to enable the timers, run as root: {enable}", f"以 root 启用：{enable}"))
+        console.note(Text(f"to enable the timers, run as root: {enable}", f"以 root 启用：{enable}"))

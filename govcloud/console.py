@@ -36,7 +36,7 @@ class Table:
     title: Text = NOTHING
 
 
-class Report(Protocol):
+class CommandReport(Protocol):
     """The result of a command, which can be printed as JSON or as tables."""
 
     @property
@@ -50,18 +50,18 @@ class Report(Protocol):
         """Return the report as JSON values."""
 
 
-def language(environ: Mapping[str, str], asked: str | None = None, terminal: TextIO | None = None) -> str:
+def choose_language(environ: Mapping[str, str], requested: str | None = None, terminal: TextIO | None = None) -> str:
     """Return "zh" or "en": the requested language, else that of LC_ALL, LC_MESSAGES or LANG.
 
     Unless Chinese is requested, English is used on a terminal whose encoding cannot show Chinese.
     """
-    if asked:
-        return asked
+    if requested:
+        return requested
     locale = next((environ[k] for k in ("LC_ALL", "LC_MESSAGES", "LANG") if environ.get(k)), "")
-    return "zh" if locale.lower().startswith("zh") and _holds("中", terminal) else "en"
+    return "zh" if locale.lower().startswith("zh") and _can_encode("中", terminal) else "en"
 
 
-def _holds(text: str, stream: TextIO | None) -> bool:
+def _can_encode(text: str, stream: TextIO | None) -> bool:
     """Return whether the stream's encoding can represent the text. A stream without an encoding can."""
     try:
         text.encode(getattr(stream, "encoding", None) or "utf-8")
@@ -76,7 +76,7 @@ def _is_utf8(stream: TextIO) -> bool:
     return encoding is None or codecs.lookup(encoding).name == "utf-8"
 
 
-def _escaped(error: UnicodeError) -> tuple[str, int]:
+def _escape_unencodable(error: UnicodeError) -> tuple[str, int]:
     """Codec error handler: write unencodable characters as JSON escapes, so that JSON output keeps its meaning."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
@@ -84,22 +84,22 @@ def _escaped(error: UnicodeError) -> tuple[str, int]:
 
 
 ESCAPED = "govcloud-escaped"
-codecs.register_error(ESCAPED, _escaped)
+codecs.register_error(ESCAPED, _escape_unencodable)
 
 
-def _forgiving(stream: TextIO) -> TextIO:
+def _escape_on_error(stream: TextIO) -> TextIO:
     """Configure the stream to escape unencodable characters instead of raising, and return it."""
     if isinstance(stream, TextIOWrapper):
         stream.reconfigure(errors=ESCAPED)
     return stream
 
 
-def printable(text: str) -> str:
+def strip_control_characters(text: str) -> str:
     """Remove control and invisible characters, so that text from an API cannot control the terminal."""
     return "".join(one for one in text if one in "\n\t" or category(one) not in {"Cc", "Cf", "Zl", "Zp"})
 
 
-class Voice:
+class Console:
     """The output of one command: results go to stdout, progress and errors to stderr."""
 
     def __init__(
@@ -112,64 +112,64 @@ class Voice:
         err: TextIO | None = None,
     ) -> None:
         self.lang, self.as_json, self.debug = lang, as_json, debug
-        self.out, self.err = _forgiving(out or sys.stdout), _forgiving(err or sys.stderr)
+        self.out, self.err = _escape_on_error(out or sys.stdout), _escape_on_error(err or sys.stderr)
 
     def say(self, text: Text | str) -> None:
         """Print one line of the result on stdout. Prints nothing with --json."""
         if not self.as_json:
-            self._write(self.out, self._words(text) + "\n")
+            self._write(self.out, self._localize(text) + "\n")
 
     def note(self, text: Text | str) -> None:
         """Print one line of progress or advice on stderr."""
         # If stderr is a log file on a full disk, the operation must still continue.
         with suppress(OSError):
-            self._write(self.err, self._words(text) + "\n")
+            self._write(self.err, self._localize(text) + "\n")
 
-    def document(self, document: Any) -> None:
+    def print_document(self, document: Any) -> None:
         """Print the command's JSON document. Prints nothing without --json."""
         if self.as_json:
-            self.raw(json.dumps(document, ensure_ascii=False, indent=2, default=str))
+            self.print_json_text(json.dumps(document, ensure_ascii=False, indent=2, default=str))
 
-    def raw(self, text: str) -> None:
+    def print_json_text(self, text: str) -> None:
         """Print JSON text with or without --json, such as a schema, a SARIF document or an exported state.
 
         If stdout is not UTF-8, the text is escaped to ASCII so that it remains valid JSON.
         """
-        sound = text if _is_utf8(self.out) else text.encode("ascii", ESCAPED).decode()
-        self._write(self.out, sound if sound.endswith("\n") else sound + "\n")
+        encodable = text if _is_utf8(self.out) else text.encode("ascii", ESCAPED).decode()
+        self._write(self.out, encodable if encodable.endswith("\n") else encodable + "\n")
 
-    def table(self, table: Table, stream: TextIO | None = None) -> None:
+    def print_table(self, table: Table, stream: TextIO | None = None) -> None:
         """Print a table on the given stream, or on stdout unless --json is set."""
         if not table.rows or (self.as_json and stream is None):
             return
         target = stream or self.out
-        if self._words(table.title):
-            self._write(target, self._words(table.title) + "\n")
-        drawn = self.drawn(table)
-        guarded(target, lambda: self.rich(target).print(drawn))
+        if self._localize(table.title):
+            self._write(target, self._localize(table.title) + "\n")
+        drawn = self.build_rich_table(table)
+        write_unless_closed(target, lambda: self.create_rich_console(target).print(drawn))
 
-    def drawn(self, table: Table) -> RichTable:
+    def build_rich_table(self, table: Table) -> RichTable:
         """Convert a table to a Rich table in the selected language."""
         from rich.table import Table as RichTable  # noqa: PLC0415 - --help must not pay for Rich
 
         drawn = RichTable(box=None, pad_edge=False)
         for column in table.columns:
-            drawn.add_column(self._words(column), overflow="fold")
+            drawn.add_column(self._localize(column), overflow="fold")
         for row in table.rows:
-            drawn.add_row(*(self._words(cell) for cell in row))
+            drawn.add_row(*(self._localize(cell) for cell in row))
         return drawn
 
-    def report(self, report: Report, tables: Callable[[Any], Iterable[Table]]) -> int:
+    def print_report(self, report: CommandReport, tables: Callable[[Any], Iterable[Table]]) -> int:
         """Print a report as JSON or as tables, and return its exit code."""
-        self.document(report.document())
+        self.print_document(report.document())
         if not self.as_json:
             for table in tables(report):
-                self.table(table)
+                self.print_table(table)
         for error in report.messages:
             self.note(error.say(self.lang))
         return report.exit_code
 
-    def again(self, show: Callable[[], int], *, watch: bool) -> int:
+    def show_or_watch(self, show: Callable[[], int], *, watch: bool) -> int:
         """Call `show` once or, with `watch`, repeatedly until Ctrl-C, clearing the terminal in between."""
         if watch and self.as_json:
             what = Text("--watch and --json cannot be used together", "--watch 与 --json 不能同时使用")
@@ -178,16 +178,16 @@ class Voice:
         while watch:
             time.sleep(WATCH_SECONDS)
             if self.out.isatty():
-                self.rich(self.out).clear()
+                self.create_rich_console(self.out).clear()
             code = show()
         return code
 
-    def ask(self, question: Text, *, expect: str = "yes") -> bool:
+    def confirm(self, question: Text, *, expect: str = "yes") -> bool:
         """Prompt and return whether the user typed `expect`. The caller must check that stdin is a terminal."""
-        self._write(self.err, f"{self._words(question)} ")
+        self._write(self.err, f"{self._localize(question)} ")
         return sys.stdin.readline().strip() == expect
 
-    def fail(self, error: GovcloudError) -> int:
+    def print_error(self, error: GovcloudError) -> int:
         """Print an error and return its exit code."""
         if self.debug:
             traceback.print_exception(error, file=self.err)
@@ -195,10 +195,10 @@ class Voice:
             for finding in error.findings:
                 self.note(finding.say(self.lang))
         self.note(error.say(self.lang))
-        self.document(failure_document(error, self.lang))
+        self.print_document(build_error_document(error, self.lang))
         return error.exit_code
 
-    def rich(self, stream: TextIO) -> RichConsole:
+    def create_rich_console(self, stream: TextIO) -> RichConsole:
         """Return a Rich console: no markup from data, no colour when piped or with NO_COLOR, no wrapping when piped."""
         from rich.console import Console as RichConsole  # noqa: PLC0415 - --help must not pay for Rich
 
@@ -213,18 +213,18 @@ class Voice:
             emoji=False,
         )
 
-    def _words(self, text: Text | str) -> str:
-        return printable(text if isinstance(text, str) else text.say(self.lang))
+    def _localize(self, text: Text | str) -> str:
+        return strip_control_characters(text if isinstance(text, str) else text.say(self.lang))
 
     def _write(self, stream: TextIO, text: str) -> None:
         def write() -> None:
             stream.write(text)
             stream.flush()
 
-        guarded(stream, write)
+        write_unless_closed(stream, write)
 
 
-def guarded(stream: TextIO, write: Callable[[], None]) -> None:
+def write_unless_closed(stream: TextIO, write: Callable[[], None]) -> None:
     """Call `write`, and discard further output if the pipe or terminal is closed, so that the operation continues."""
     try:
         write()
@@ -236,7 +236,7 @@ def guarded(stream: TextIO, write: Callable[[], None]) -> None:
         os.close(nowhere)
 
 
-def failure_document(error: GovcloudError, lang: str) -> dict[str, Any]:
+def build_error_document(error: GovcloudError, lang: str) -> dict[str, Any]:
     """Return the JSON document of a failed command: {ok: false, exit_code, error, findings?}."""
     document: dict[str, Any] = {
         "ok": False,

@@ -123,7 +123,7 @@ class Interrupted(GovcloudError):
 _PATH_ERRORS = (FileNotFoundError, PermissionError, IsADirectoryError, NotADirectoryError, FileExistsError)
 
 
-def of_system(error: OSError) -> GovcloudError:
+def convert_os_error(error: OSError) -> GovcloudError:
     """Convert an operating system error into an error for the user, with the original as its cause."""
     where, reason = str(error.filename or ""), error.strerror or str(error) or type(error).__name__
     failure: GovcloudError

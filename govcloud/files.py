@@ -9,7 +9,7 @@ from pathlib import Path
 
 
 @contextmanager
-def naming(path: Path) -> Iterator[None]:
+def add_path_to_errors(path: Path) -> Iterator[None]:
     """Add `path` to an OSError that has no file name, such as the one for a full disk."""
     try:
         yield
@@ -18,7 +18,7 @@ def naming(path: Path) -> Iterator[None]:
         raise
 
 
-def write_durably(path: Path, content: bytes | str, mode: int = 0o600) -> None:
+def write_atomically(path: Path, content: bytes | str, mode: int = 0o600) -> None:
     """Replace a file atomically, so that readers see the old or the new content in full, also after a crash.
 
     Missing parent directories are created for the owner only.
@@ -26,7 +26,10 @@ def write_durably(path: Path, content: bytes | str, mode: int = 0o600) -> None:
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.{os.getpid()}.new")
     try:
-        with naming(path), os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+        with (
+            add_path_to_errors(path),
+            os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file,
+        ):
             file.write(content.encode() if isinstance(content, str) else content)
             file.flush()
             os.fchmod(file.fileno(), mode)

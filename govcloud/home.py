@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from govcloud.errors import GateRefused, InputInvalid
-from govcloud.files import naming, sync_folder
+from govcloud.files import add_path_to_errors, sync_folder
 from govcloud.text import Text
 
 PASSPHRASE_FILES = ("GOVCLOUD_PASSPHRASE_FILE", "PULUMI_CONFIG_PASSPHRASE_FILE")
@@ -18,7 +18,7 @@ PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"  # noqa: S105 - the name of a variable
 
 
 @dataclass(frozen=True)
-class Home:
+class StateDirectory:
     """The paths of one cloud's local state. Nothing is created until the first write."""
 
     root: Path
@@ -41,7 +41,7 @@ class Home:
         return self.folder / "lock"
 
     @property
-    def key(self) -> Path:
+    def key_file(self) -> Path:
         return self.root / "passphrase"
 
     def make(self) -> None:
@@ -50,16 +50,16 @@ class Home:
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
 
 
-def root_folder(environ: Mapping[str, str]) -> Path:
+def get_state_root(environ: Mapping[str, str]) -> Path:
     """Return GOVCLOUD_HOME, else `.govcloud` in the user's home."""
     return Path(environ.get("GOVCLOUD_HOME") or Path.home() / ".govcloud").absolute()
 
 
-def home_of(cloud: str, environ: Mapping[str, str]) -> Home:
-    return Home(root_folder(environ), cloud)
+def get_state_directory(cloud: str, environ: Mapping[str, str]) -> StateDirectory:
+    return StateDirectory(get_state_root(environ), cloud)
 
 
-def clouds_at(root: Path) -> tuple[str, ...]:
+def list_local_clouds(root: Path) -> tuple[str, ...]:
     """Return the names of the clouds that have state here."""
     folder = root / "stacks"
     return tuple(sorted(p.name for p in folder.iterdir() if p.is_dir())) if folder.is_dir() else ()
@@ -70,13 +70,13 @@ class Passphrase:
     """The state passphrase. `generated_file` is set if it was just generated, so that the user can be informed."""
 
     text: str
-    made: Path | None = None
+    generated_file: Path | None = None
 
     def __repr__(self) -> str:
         return "Passphrase(...)"
 
 
-def passphrase(home: Home, environ: Mapping[str, str]) -> Passphrase:
+def load_or_create_passphrase(home: StateDirectory, environ: Mapping[str, str]) -> Passphrase:
     """Return the passphrase from a file named in the environment, the environment, or the key file.
 
     If there is neither a passphrase nor any state, a new key file is generated.
@@ -85,39 +85,39 @@ def passphrase(home: Home, environ: Mapping[str, str]) -> Passphrase:
         InputInvalid: the named file is unreadable or empty.
         GateRefused: other users can read the key file, or state exists and the key file is missing.
     """
-    if given := _given(home, environ):
+    if given := _find_passphrase(home, environ):
         return Passphrase(given)
     if home.states.is_dir() and any(home.states.iterdir()):
-        raise _missing(home)
-    return Passphrase(_generate(home.key), made=home.key)
+        raise _build_missing_error(home)
+    return Passphrase(_generate_key_file(home.key_file), generated_file=home.key_file)
 
 
-def brought_passphrase(home: Home, environ: Mapping[str, str]) -> str:
+def load_passphrase(home: StateDirectory, environ: Mapping[str, str]) -> str:
     """Like `load_or_create_passphrase`, but never generates one; for state that another machine encrypted."""
-    if given := _given(home, environ):
+    if given := _find_passphrase(home, environ):
         return given
-    raise _missing(home)
+    raise _build_missing_error(home)
 
 
-def _given(home: Home, environ: Mapping[str, str]) -> str:
+def _find_passphrase(home: StateDirectory, environ: Mapping[str, str]) -> str:
     for variable in PASSPHRASE_FILES:
         if environ.get(variable):
-            return _line(Path(environ[variable]))
-    return environ.get(PASSPHRASE) or (_private_line(home.key) if home.key.exists() else "")
+            return _read_passphrase_file(Path(environ[variable]))
+    return environ.get(PASSPHRASE) or (_read_private_key_file(home.key_file) if home.key_file.exists() else "")
 
 
-def _missing(home: Home) -> GateRefused:
+def _build_missing_error(home: StateDirectory) -> GateRefused:
     return GateRefused(
         Text("the passphrase for this cloud's state was not found", "找不到该云状态的加密口令"),
         code="passphrase-missing",
-        where=str(home.key),
+        where=str(home.key_file),
         fix=Text(
             "restore the key file, or set GOVCLOUD_PASSPHRASE_FILE", "请恢复密钥文件，或设置 GOVCLOUD_PASSPHRASE_FILE"
         ),
     )
 
 
-def _private_line(path: Path) -> str:
+def _read_private_key_file(path: Path) -> str:
     if path.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
         raise GateRefused(
             Text("the key file is readable by other users", "密钥文件可被其他用户读取"),
@@ -125,10 +125,10 @@ def _private_line(path: Path) -> str:
             where=str(path),
             fix=Text(f"chmod 600 {path}", f"chmod 600 {path}"),
         )
-    return _line(path)
+    return _read_passphrase_file(path)
 
 
-def _line(path: Path) -> str:
+def _read_passphrase_file(path: Path) -> str:
     try:
         text = path.read_text(encoding="utf-8").strip()
     except (OSError, UnicodeDecodeError) as error:
@@ -141,21 +141,21 @@ def _line(path: Path) -> str:
     return text
 
 
-def _generate(path: Path) -> str:
+def _generate_key_file(path: Path) -> str:
     """Generate a key file and flush it to disk before anything is encrypted with it."""
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     text = secrets.token_urlsafe(32)
     fresh = path.with_name(f".{path.name}.{os.getpid()}")
     descriptor = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
-        with naming(path), os.fdopen(descriptor, "w") as file:
+        with add_path_to_errors(path), os.fdopen(descriptor, "w") as file:
             file.write(text + "\n")
             file.flush()
             os.fsync(file.fileno())
         try:
             os.link(fresh, path)
         except FileExistsError:
-            return _private_line(path)
+            return _read_private_key_file(path)
     finally:
         fresh.unlink()
     sync_folder(path.parent)

@@ -11,51 +11,51 @@ from contextlib import contextmanager
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 
-class _Heed:
+class _SignalHandler:
     """Signal handler. `remaining` signals may still interrupt; `is_pending` means that a further one was deferred."""
 
     def __init__(self) -> None:
-        self.left, self.waits = math.inf, False
+        self.remaining, self.is_pending = math.inf, False
 
     def __call__(self, *_: object) -> None:
-        if not self.left:
-            self.waits = True
+        if not self.remaining:
+            self.is_pending = True
             return
-        self.left -= 1
+        self.remaining -= 1
         raise KeyboardInterrupt
 
 
-_HEED = _Heed()
+_HANDLER = _SignalHandler()
 
 
-def listen() -> None:
+def install_signal_handlers() -> None:
     """Handle every termination signal like Ctrl-C. A signal that is ignored, as under nohup, stays ignored."""
     for number in SIGNALS:
         if signal.getsignal(number) is not signal.SIG_IGN:
-            signal.signal(number, _HEED)
+            signal.signal(number, _HANDLER)
 
 
 @contextmanager
-def interruptions(most: int) -> Iterator[None]:
+def allow_interrupts(limit: int) -> Iterator[None]:
     """Allow `limit` signals to interrupt the block. Any further signal is deferred until after the block."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    before, _HEED.left = _HEED.left, most
+    before, _HANDLER.remaining = _HANDLER.remaining, limit
     try:
         yield
     finally:
-        _HEED.left = before
-        if _HEED.waits and before:
-            _HEED.waits = False
-            _HEED()
+        _HANDLER.remaining = before
+        if _HANDLER.is_pending and before:
+            _HANDLER.is_pending = False
+            _HANDLER()
 
 
 def act_or_undo(act: Callable[[], object], undo: Callable[[BaseException], object]) -> None:
     """Call `act`. If it fails or is interrupted, call `undo` with signals deferred, then raise the error again."""
-    with interruptions(0):
+    with allow_interrupts(0):
         try:
-            with interruptions(1):
+            with allow_interrupts(1):
                 act()
         except BaseException as error:
             undo(error)

@@ -13,17 +13,17 @@ from datetime import datetime
 from pathlib import Path
 
 from govcloud.errors import GateRefused
-from govcloud.files import naming
+from govcloud.files import add_path_to_errors
 from govcloud.polling import poll
 from govcloud.text import Text
 
-LOOKING = "a look at the shared store"
+BACKEND_READ_COMMAND = "a look at the shared store"
 """The command recorded by a short read of the state backend. Other commands wait for it instead of failing."""
-LOOK_SECONDS = 10.0
+BACKEND_READ_WAIT_S = 10.0
 
 
 @dataclass(frozen=True)
-class Holder:
+class FileLockHolder:
     """The process that holds a lock, as stored in the lock file. `since` is an ISO 8601 time."""
 
     pid: int
@@ -37,7 +37,7 @@ class Holder:
 
 
 @contextmanager
-def hold(path: Path, command: str) -> Iterator[None]:
+def hold_cloud_lock(path: Path, command: str) -> Iterator[None]:
     """Hold a cloud's lock during the block, recording `command` as its holder.
 
     Raises:
@@ -45,9 +45,9 @@ def hold(path: Path, command: str) -> Iterator[None]:
     """
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
     try:
-        _lock(descriptor, path)
-        with naming(path):
-            _write(descriptor, json.dumps(asdict(myself(command))))
+        _acquire(descriptor, path)
+        with add_path_to_errors(path):
+            _write(descriptor, json.dumps(asdict(describe_this_process(command))))
         yield
         os.ftruncate(descriptor, 0)
     finally:
@@ -63,31 +63,31 @@ def try_lock(descriptor: int, *, shared: bool = False) -> bool:
     return True
 
 
-def _lock(descriptor: int, path: Path) -> None:
-    for _ in poll(LOOK_SECONDS, 0.05):
+def _acquire(descriptor: int, path: Path) -> None:
+    for _ in poll(BACKEND_READ_WAIT_S, 0.05):
         if try_lock(descriptor):
             return
-        who = holder(path)
-        if who is None or who.command != LOOKING:
+        who = read_lock_holder(path)
+        if who is None or who.command != BACKEND_READ_COMMAND:
             break
-    raise _refusal(path)
+    raise _build_locked_error(path)
 
 
-def holder(path: Path) -> Holder | None:
+def read_lock_holder(path: Path) -> FileLockHolder | None:
     """Return the holder recorded in the lock file, or None if the file is empty or incomplete."""
     try:
-        return Holder(**json.loads(path.read_text(encoding="utf-8")))
+        return FileLockHolder(**json.loads(path.read_text(encoding="utf-8")))
     except (OSError, ValueError, TypeError):
         return None
 
 
-def myself(command: str) -> Holder:
+def describe_this_process(command: str) -> FileLockHolder:
     now = datetime.now().astimezone().isoformat(timespec="seconds")
-    return Holder(os.getpid(), socket.gethostname(), os.environ.get("USER") or str(os.getuid()), now, command)
+    return FileLockHolder(os.getpid(), socket.gethostname(), os.environ.get("USER") or str(os.getuid()), now, command)
 
 
-def _refusal(path: Path) -> GateRefused:
-    who = holder(path) or "?"
+def _build_locked_error(path: Path) -> GateRefused:
+    who = read_lock_holder(path) or "?"
     return GateRefused(
         Text(f"another command is running on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
         code="cloud-locked",

@@ -22,9 +22,9 @@ class NoAnswer(OutsideFailed):
     `is_refused` is true if the host is up but refused the connection.
     """
 
-    def __init__(self, what: Text, *, code: str = "", shut: bool = False) -> None:
+    def __init__(self, what: Text, *, code: str = "", is_refused: bool = False) -> None:
         super().__init__(what, code=code)
-        self.shut = shut
+        self.is_refused = is_refused
 
 
 class NotReached(NoAnswer):
@@ -39,7 +39,7 @@ class Unknown:
     """
 
     reason: Text
-    shut: bool = False
+    is_refused: bool = False
 
 
 class BackgroundCalls(Generic[Key, Value]):
@@ -79,17 +79,17 @@ class BackgroundCalls(Generic[Key, Value]):
             self._results.put((key, error))
 
 
-def ask(calls: Mapping[Key, Callable[[], Value]], seconds: float) -> dict[Key, Value | Unknown]:
+def call_parallel(calls: Mapping[Key, Callable[[], Value]], timeout_s: float) -> dict[Key, Value | Unknown]:
     """Run the calls concurrently and return each result, or Unknown for a call that fails or exceeds the timeout."""
-    results = BackgroundCalls(calls).collect(seconds)
-    timed_out = Unknown(Text(f"no response within {seconds:g} s", f"{seconds:g} 秒内没有应答"))
+    results = BackgroundCalls(calls).collect(timeout_s)
+    timed_out = Unknown(Text(f"no response within {timeout_s:g} s", f"{timeout_s:g} 秒内没有应答"))
     return {key: convert_failure(results[key]) if key in results else timed_out for key in calls}
 
 
 def convert_failure(result: Value | Exception) -> Value | Unknown:
     """Return a call's result unchanged, or Unknown with the reason if it is an exception."""
     if isinstance(result, GovcloudError):
-        return Unknown(result.what, isinstance(result, NoAnswer) and result.shut)
+        return Unknown(result.what, isinstance(result, NoAnswer) and result.is_refused)
     if isinstance(result, Exception):
         return Unknown(describe_unexpected(result))
     return result

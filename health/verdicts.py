@@ -18,7 +18,7 @@ class Verdict(StrEnum):
 
 
 @dataclass(frozen=True)
-class Row:
+class CheckResult:
     """The result of one health rule or smoke test.
 
     `subject` is the service or link that was checked, `where` the host or site, `seconds` how long the check took.
@@ -42,13 +42,13 @@ class Row:
         }
 
 
-def worst(verdicts: Iterable[Verdict]) -> Verdict:
+def combine_verdicts(verdicts: Iterable[Verdict]) -> Verdict:
     """Return the overall verdict: FAIL if any check failed, otherwise UNKNOWN if any is unknown, otherwise PASS."""
     found = set(verdicts)
     return next((one for one in (Verdict.FAIL, Verdict.UNKNOWN) if one in found), Verdict.PASS)
 
 
-def exit_code(verdicts: Iterable[Verdict]) -> int:
+def exit_code_for(verdicts: Iterable[Verdict]) -> int:
     """Return 1 if any check failed, otherwise 5 if any is unknown, otherwise 0."""
     found = set(verdicts)
     return 1 if Verdict.FAIL in found else 5 if Verdict.UNKNOWN in found else 0

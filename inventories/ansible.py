@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from inventories.connections import HostRoute
 from inventories.derive import Inventory
-from inventories.dialling import Way
 
 USER = "debian"
 UNSAFE = "__ansible_unsafe"
@@ -17,7 +17,7 @@ UNSAFE = "__ansible_unsafe"
 
 
 @dataclass(frozen=True)
-class Door:
+class SshTarget:
     """The SSH connection settings of one host: private key file, known_hosts file, user and route.
 
     `server` is the Nova server id, once it exists. `route` is None if the host is reached directly at its fixed IP.
@@ -27,66 +27,68 @@ class Door:
     known_hosts: Path
     server: str | None = None
     user: str = USER
-    way: Way | None = None
+    route: HostRoute | None = None
     renewed_key: Path | None = None
     """The key for configured hosts after `secrets renew ssh-key`; new servers still accept only `key`."""
 
 
-def document(inventory: Inventory, doors: Mapping[str, Door]) -> dict[str, Any]:
+def render_script_inventory(inventory: Inventory, targets: Mapping[str, SshTarget]) -> dict[str, Any]:
     """Return the output of an inventory script's `--list`: the groups, and all host variables under `_meta`."""
-    variables = {name: host_document(inventory, doors, name) for name in inventory.variables}
+    variables = {name: render_host_variables(inventory, targets, name) for name in inventory.variables}
     groups = {name: {"hosts": list(hosts)} for name, hosts in inventory.groups.items()}
     return {"_meta": {"hostvars": variables}, "all": {"children": ["ungrouped", *groups]}, **groups}
 
 
-def playbook_document(inventory: Inventory, doors: Mapping[str, Door]) -> dict[str, Any]:
+def render_static_inventory(inventory: Inventory, targets: Mapping[str, SshTarget]) -> dict[str, Any]:
     """Return the inventory as a static document for `ansible-playbook -i`, so that no script has to run."""
-    hosts = {name: host_document(inventory, doors, name) for name in inventory.variables}
+    hosts = {name: render_host_variables(inventory, targets, name) for name in inventory.variables}
     groups: dict[str, Any] = {
         name: {"hosts": {host: {} for host in members}} for name, members in inventory.groups.items()
     }
     return {"all": {"hosts": hosts, "children": groups}}
 
 
-def host_document(inventory: Inventory, doors: Mapping[str, Door], host: str) -> dict[str, Any]:
+def render_host_variables(inventory: Inventory, targets: Mapping[str, SshTarget], host: str) -> dict[str, Any]:
     """Return the output of an inventory script's `--host`: the variables of one host."""
-    found: dict[str, Any] = unsafe({**connection(inventory, doors[host], host), **inventory.variables[host]})
+    found: dict[str, Any] = mark_unsafe(
+        {**connection_variables(inventory, targets[host], host), **inventory.variables[host]}
+    )
     return found
 
 
-def connection(inventory: Inventory, door: Door, host: str) -> dict[str, str]:
+def connection_variables(inventory: Inventory, target: SshTarget, host: str) -> dict[str, str]:
     """Return a host's Ansible SSH variables; they refuse a connection if the host key is unknown."""
     address = str(inventory.variables[host]["govcloud_address"])
-    server = {} if door.server is None else {"govcloud_server": door.server}
+    server = {} if target.server is None else {"govcloud_server": target.server}
     return {
-        "ansible_host": door.way.address if door.way else address,
-        "ansible_user": door.user,
-        "ansible_ssh_private_key_file": str(door.key),
-        "ansible_ssh_common_args": shlex.join(ssh_options(door, address)),
+        "ansible_host": target.route.address if target.route else address,
+        "ansible_user": target.user,
+        "ansible_ssh_private_key_file": str(target.key),
+        "ansible_ssh_common_args": shlex.join(ssh_options(target, address)),
         **server,
     }
 
 
-def ssh_options(door: Door, address: str) -> list[str]:
+def ssh_options(target: SshTarget, address: str) -> list[str]:
     """Return the ssh options for every connection to the host with this fixed IP address."""
     settings = [
-        f'UserKnownHostsFile="{door.known_hosts}"',
+        f'UserKnownHostsFile="{target.known_hosts}"',
         "GlobalKnownHostsFile=/dev/null",
         "StrictHostKeyChecking=yes",
         "IdentitiesOnly=yes",
     ]
-    if door.renewed_key:
-        settings.append(f"IdentityFile={door.renewed_key}")
-    if door.way and door.way.address != address:
+    if target.renewed_key:
+        settings.append(f"IdentityFile={target.renewed_key}")
+    if target.route and target.route.address != address:
         settings.append(f"HostKeyAlias={address}")
-    through = door.way.jump.options if door.way and door.way.jump else ()
-    return [*through, *(word for setting in settings for word in ("-o", setting))]
+    jump_options = target.route.jump.options if target.route and target.route.jump else ()
+    return [*jump_options, *(arg for setting in settings for arg in ("-o", setting))]
 
 
-def unsafe(value: Any) -> Any:
+def mark_unsafe(value: Any) -> Any:
     """Return the value with every string marked unsafe, so that Ansible never evaluates it as a template."""
     if isinstance(value, str):
         return {UNSAFE: value}
     if isinstance(value, Mapping):
-        return {key: unsafe(item) for key, item in value.items()}
-    return [unsafe(item) for item in value] if isinstance(value, list | tuple) else value
+        return {key: mark_unsafe(item) for key, item in value.items()}
+    return [mark_unsafe(item) for item in value] if isinstance(value, list | tuple) else value

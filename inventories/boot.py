@@ -9,21 +9,21 @@ from govcloud.text import Text
 
 
 @dataclass(frozen=True)
-class Stop:
+class BootProblem:
     """A known boot problem. `pattern` is a regular expression for the console log; the first match applies.
 
     `blocks_login` marks problems where the server prints its host keys but still accepts no SSH login.
     """
 
     id: str
-    sign: str
+    pattern: str
     what: Text
     fix: Text
-    cut_off: bool = False
+    blocks_login: bool = False
 
 
-STOPS = (
-    Stop(
+BOOT_PROBLEMS = (
+    BootProblem(
         "silent",
         r"\A\s*\Z",
         Text("the console log is empty", "控制台没有输出"),
@@ -32,7 +32,7 @@ STOPS = (
             "镜像是否为可启动磁盘、disk_format 是否与声明一致、内核参数是否含 console=ttyS0？",
         ),
     ),
-    Stop(
+    BootProblem(
         "no-root",
         r"Kernel panic|Dropping to a shell|grub rescue>",
         Text("the kernel found no root file system", "内核找不到根文件系统"),
@@ -41,7 +41,7 @@ STOPS = (
             "请使用包含该中心磁盘驱动（virtio）且 root= 正确的镜像",
         ),
     ),
-    Stop(
+    BootProblem(
         "no-address",
         r"(?s)OpenStackLocal'> failed(?!.*Net device info)"
         r"|Net device info(?!.*\| +(?!lo )\S+ +\| +True +\| +\d+\.\d+)",
@@ -50,9 +50,9 @@ STOPS = (
             "ask the site's team to check the DHCP agents (openstack network agent list), then reboot the server",
             "请该中心团队检查 Neutron 的 DHCP 代理（openstack network agent list），然后重启该服务器",
         ),
-        cut_off=True,
+        blocks_login=True,
     ),
-    Stop(
+    BootProblem(
         "no-metadata",
         r"No active metadata service found|no response from urls",
         Text("the server has an address but cannot reach the metadata service", "已有地址，但无法获取元数据"),
@@ -60,15 +60,15 @@ STOPS = (
             "ask the site's team to check Neutron's metadata agents and Nova's metadata API, then reboot the server",
             "请该中心团队检查 Neutron 的元数据代理与 Nova 的元数据 API，然后重启该服务器",
         ),
-        cut_off=True,
+        blocks_login=True,
     ),
-    Stop(
+    BootProblem(
         "no-cloud-init",
         r"(?s)\A(?!.*cloud-init).*(?: login:|Reached target \S*basic\.target)",
         Text("the server booted, but cloud-init did not run", "已启动，但没有运行 cloud-init"),
         Text("use an image with cloud-init", "请使用带 cloud-init 的镜像"),
     ),
-    Stop(
+    BootProblem(
         "slow",
         "",
         Text("the server was still booting", "仍在启动"),
@@ -78,10 +78,10 @@ STOPS = (
         ),
     ),
 )
-_COLOURS = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+_ANSI_ESCAPES = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
-def stopped(console: str) -> Stop:
+def diagnose_boot(console: str) -> BootProblem:
     """Return the boot problem that a server's console log indicates."""
-    said = _COLOURS.sub("", console)
-    return next(stop for stop in STOPS if re.search(stop.sign, said))
+    log = _ANSI_ESCAPES.sub("", console)
+    return next(problem for problem in BOOT_PROBLEMS if re.search(problem.pattern, log))

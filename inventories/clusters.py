@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from inventories.hosts import Host, Register
-from inventories.uses import used
-from topology.derived.service_kind import module_of
+from inventories.dependencies import require_dependency
+from inventories.hosts import HostRegistry, PlannedHost
+from topology.derived.service_kind import import_kind_module
 from topology.model import SiteRole
 
 
-def scope(register: Register, host: Host) -> str:
+def patroni_scope(register: HostRegistry, host: PlannedHost) -> str:
     """Return a host's Patroni scope: the service name at an active site, or the standby cluster's at a DR site."""
     return host.service if register.role(host) is SiteRole.ACTIVE else standby_scope(host.service, host.site)
 
@@ -19,23 +19,23 @@ def standby_scope(service: str, site: str) -> str:
     return f"{service}-{site}"
 
 
-def store(register: Register, host: Host) -> tuple[Host, ...]:
+def etcd_members(register: HostRegistry, host: PlannedHost) -> tuple[PlannedHost, ...]:
     """Return the members of the etcd cluster that a host's Patroni cluster uses."""
     if register.role(host) is SiteRole.DR:
-        return tuple(odd(register.of(host.service, host.site)))
-    return register.of(used(register.cloud, host.service, "etcd"))
+        return tuple(trim_to_odd_count(register.of_service(host.service, host.site)))
+    return register.of_service(require_dependency(register.cloud, host.service, "etcd"))
 
 
-def is_etcd_client(register: Register, host: Host) -> bool:
+def is_etcd_client(register: HostRegistry, host: PlannedHost) -> bool:
     """Return whether a host may access etcd, which its kind's settings module declares with `ETCD_CLIENT = True`."""
-    return bool(getattr(module_of("inventories.settings", register.service(host).kind), "ETCD_CLIENT", False))
+    return bool(getattr(import_kind_module("inventories.settings", register.service(host).kind), "ETCD_CLIENT", False))
 
 
-def odd(hosts: Sequence[Host]) -> Sequence[Host]:
+def trim_to_odd_count(hosts: Sequence[PlannedHost]) -> Sequence[PlannedHost]:
     """Drop the last host if their number is even: an even etcd cluster tolerates no more failures than one fewer."""
     return hosts if len(hosts) % 2 else hosts[:-1]
 
 
-def sql(name: str) -> str:
+def sql_identifier(name: str) -> str:
     """Return the name with hyphens replaced by underscores, so that SQL accepts it without quotes."""
     return name.replace("-", "_")

@@ -9,37 +9,37 @@ from enum import StrEnum
 from typing import Any
 from zlib import crc32
 
-from inventories.ansible import unsafe
-from inventories.authority import (
+from inventories.ansible import mark_unsafe
+from inventories.certificates import (
     HOST_DAYS,
     NO_ETCD,
     RENEW_DAYS,
-    Pair,
+    CertificatePair,
+    create_ca,
     days_left,
-    etcd_anchor,
-    is_below,
-    names_in,
-    new_authority,
-    new_certificate,
+    derive_etcd_ca,
+    is_signed_by,
+    issue_certificate,
+    read_alt_names,
 )
-from inventories.clusters import is_etcd_client, sql
-from inventories.hosts import Host, Register
-from inventories.settings.dns import domain
-from inventories.settings.object_store import account_of, buckets, secret_name
-from inventories.uses import users
-from stacks.passwords import password
-from topology.kinds.object_store import store_of
+from inventories.clusters import is_etcd_client, sql_identifier
+from inventories.dependencies import list_dependents
+from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings.dns import service_domain
+from inventories.settings.object_store import app_account_name, buckets_by_account, secret_name
+from stacks.passwords import generate_password
+from topology.kinds.object_store import find_app_store
 
-ACCOUNTS = ("superuser", "replication", "rewind")
+DATABASE_ACCOUNTS = ("superuser", "replication", "rewind")
 """The accounts that every database service has, in addition to the owners of its databases."""
-OPERATOR = "restapi"
+PATRONI_API_ACCOUNT = "restapi"
 """The cloud-wide account for Patroni's REST API; changing a cluster also requires an operator certificate."""
-BACKUPS = "backups"
+BACKUP_PASSPHRASE_NAME = "backups"
 """The name of the backup encryption passphrase. It is never rotated, so that old backups stay restorable."""
 SITE_SPREAD_DAYS, HOST_SPREAD_DAYS = 10, 7
 
 
-class Stage(StrEnum):
+class RenewalStage(StrEnum):
     """The stages of a secret rotation, in order."""
 
     ANNOUNCE = "announce"
@@ -57,34 +57,34 @@ class Renewal:
     `ssh_key` is None if it is not being rotated. Database sessions opened before `end_sessions` (ISO time) are ended.
     """
 
-    stage: Stage
-    authority: Pair | None = None
+    stage: RenewalStage
+    authority: CertificatePair | None = None
     passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
     ssh_key: str | None = field(default=None, repr=False)
     end_sessions: str = ""
 
 
 @dataclass(frozen=True)
-class Credentials:
+class CloudSecrets:
     """The secrets of a cloud: CA, host certificates by host name, passwords by account, and SSH key.
 
     The first database service uses plain account names (`superuser`); later ones are prefixed (`archive.superuser`).
     `ssh_key` is empty as long as hosts are accessed with the key pairs that Nova generated.
     """
 
-    authority: Pair
-    hosts: Mapping[str, Pair] = field(repr=False)
+    authority: CertificatePair
+    hosts: Mapping[str, CertificatePair] = field(repr=False)
     passwords: Mapping[str, str] = field(repr=False)
     ssh_key: str = field(default="", repr=False)
     renewal: Renewal | None = None
 
     @property
-    def authorities(self) -> tuple[Pair, ...]:
+    def authorities(self) -> tuple[CertificatePair, ...]:
         other = self.renewal and self.renewal.authority
         return (self.authority, other) if other else (self.authority,)
 
     @property
-    def trusted(self) -> str:
+    def ca_bundle(self) -> str:
         """The PEM certificates of all trusted CAs."""
         return "".join(pair.certificate for pair in self.authorities)
 
@@ -99,103 +99,119 @@ class Credentials:
         return (self.ssh_key,) if other is None else (self.ssh_key, other)
 
 
-def renewed(register: Register, before: Credentials | None, now: datetime) -> Credentials:
+def refresh_secrets(register: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
     """Return the current secrets: keep the existing ones, and replace those that are missing, expiring or outdated."""
-    old = before or Credentials(new_authority(register.cloud.name, now), {}, {})
+    old = before or CloudSecrets(create_ca(register.cloud.name, now), {}, {})
     hosts = {
-        host.name: _kept(old.hosts.get(host.name), old.authority, names_of(register, host), now)
-        or issue(register, old.authority, host, now)
+        host.name: _keep_if_valid(old.hosts.get(host.name), old.authority, certificate_names(register, host), now)
+        or issue_host_certificate(register, old.authority, host, now)
         for host in register.hosts
     }
-    return replace(old, hosts=hosts, passwords=_passwords(_accounts(register, before), old.passwords))
+    return replace(old, hosts=hosts, passwords=_fill_passwords(_list_accounts(register, before), old.passwords))
 
 
-def issue(register: Register, authority: Pair, host: Host, now: datetime) -> Pair:
+def issue_host_certificate(
+    register: HostRegistry, authority: CertificatePair, host: PlannedHost, now: datetime
+) -> CertificatePair:
     """Issue a host certificate. Expiry is staggered by site, so that a missed renewal affects one site first."""
     earlier = list(register.cloud.sites).index(host.site) * SITE_SPREAD_DAYS
     earlier += crc32(host.name.encode()) % HOST_SPREAD_DAYS
-    return new_certificate(authority, host.name, names_of(register, host), now, HOST_DAYS - earlier)
+    return issue_certificate(authority, host.name, certificate_names(register, host), now, HOST_DAYS - earlier)
 
 
-def names_of(register: Register, host: Host) -> tuple[str, ...]:
+def certificate_names(register: HostRegistry, host: PlannedHost) -> tuple[str, ...]:
     """Return the names in a host's certificate: its own and, for an application, the service's DNS name."""
-    entrance = (f"{host.service}.{domain(register.cloud)}",) if register.service(host).kind == "app" else ()
-    barred = () if is_etcd_client(register, host) else (NO_ETCD,)
-    return (host.name, "localhost", host.address, "127.0.0.1", *entrance, *barred)
+    service_names = (
+        (f"{host.service}.{service_domain(register.cloud)}",) if register.service(host).kind == "app" else ()
+    )
+    etcd_marker = () if is_etcd_client(register, host) else (NO_ETCD,)
+    return (host.name, "localhost", host.address, "127.0.0.1", *service_names, *etcd_marker)
 
 
-def _accounts(register: Register, before: Credentials | None) -> Iterator[str]:
+def _list_accounts(register: HostRegistry, before: CloudSecrets | None) -> Iterator[str]:
     """Yield the accounts that need a password."""
-    yield from (*ACCOUNTS, OPERATOR, BACKUPS)
-    yield from (sql(app) for app in register.cloud.of_kind("app"))
+    yield from (*DATABASE_ACCOUNTS, PATRONI_API_ACCOUNT, BACKUP_PASSPHRASE_NAME)
+    yield from (sql_identifier(app) for app in register.cloud.of_kind("app"))
     for store in register.cloud.of_kind("object-store"):
-        yield from (secret_name(store, account) for account in buckets(register.cloud, store))
+        yield from (secret_name(store, account) for account in buckets_by_account(register.cloud, store))
     databases = tuple(register.cloud.of_kind("postgresql"))
     for database in databases[1:] if before is None else databases:
         # An existing cluster keeps its original passwords; a cluster exists if its hosts already have certificates.
-        if before is None or not any(host.name in before.hosts for host in register.of(database)):
-            yield from (f"{database}.{account}" for account in ACCOUNTS)
+        if before is None or not any(host.name in before.hosts for host in register.of_service(database)):
+            yield from (f"{database}.{account}" for account in DATABASE_ACCOUNTS)
 
 
-def _of_database(register: Register, credentials: Credentials, database: str) -> dict[str, str]:
+def _database_passwords(register: HostRegistry, credentials: CloudSecrets, database: str) -> dict[str, str]:
     """Return the passwords that the servers of a database service receive."""
     known = credentials.passwords
-    own = {account: known.get(f"{database}.{account}") or known[account] for account in ACCOUNTS}
-    owners = map(sql, users(register.cloud, database, "app"))
-    return {**own, OPERATOR: known[OPERATOR], **{name: known[name] for name in owners}}
+    own = {account: known.get(f"{database}.{account}") or known[account] for account in DATABASE_ACCOUNTS}
+    owners = map(sql_identifier, list_dependents(register.cloud, database, "app"))
+    return {**own, PATRONI_API_ACCOUNT: known[PATRONI_API_ACCOUNT], **{name: known[name] for name in owners}}
 
 
-def _others(register: Register, credentials: Credentials, app: str) -> dict[str, str]:
+def _fallback_passwords(register: HostRegistry, credentials: CloudSecrets, app: str) -> dict[str, str]:
     """Return the fallback passwords that an application also tries during a rotation."""
-    store, others = store_of(register.cloud, app) or "", credentials.other_passwords
-    return {"database": others.get(sql(app), ""), "scans": others.get(secret_name(store, account_of(app)), "")}
+    store, others = find_app_store(register.cloud, app) or "", credentials.other_passwords
+    return {
+        "database": others.get(sql_identifier(app), ""),
+        "scans": others.get(secret_name(store, app_account_name(app)), ""),
+    }
 
 
-def extra_variables(register: Register, credentials: Credentials) -> dict[str, Any]:
+def secret_variables(register: HostRegistry, credentials: CloudSecrets) -> dict[str, Any]:
     """Return the Ansible variables that contain secrets, with every string marked unsafe to prevent templating."""
     cloud = register.cloud
-    found: dict[str, Any] = unsafe(
+    found: dict[str, Any] = mark_unsafe(
         {
-            "base_ca": credentials.trusted,
-            "etcd_ca": "".join(map(etcd_anchor, credentials.authorities)),
+            "base_ca": credentials.ca_bundle,
+            "etcd_ca": "".join(map(derive_etcd_ca, credentials.authorities)),
             "patroni_end_sessions": credentials.renewal.end_sessions if credentials.renewal else "",
-            "app_other_secrets": {name: _others(register, credentials, name) for name in cloud.of_kind("app")},
+            "app_other_secrets": {
+                name: _fallback_passwords(register, credentials, name) for name in cloud.of_kind("app")
+            },
             "base_tls": {
                 name: {"certificate": pair.certificate, "key": pair.key} for name, pair in credentials.hosts.items()
             },
             "database_passwords": {
-                name: _of_database(register, credentials, name) for name in cloud.of_kind("postgresql")
+                name: _database_passwords(register, credentials, name) for name in cloud.of_kind("postgresql")
             },
-            "app_passwords": {name: credentials.passwords[sql(name)] for name in cloud.of_kind("app")},
+            "app_passwords": {name: credentials.passwords[sql_identifier(name)] for name in cloud.of_kind("app")},
             "object_store_passwords": {
-                name: {account: credentials.passwords[secret_name(name, account)] for account in buckets(cloud, name)}
+                name: {
+                    account: credentials.passwords[secret_name(name, account)]
+                    for account in buckets_by_account(cloud, name)
+                }
                 for name in cloud.of_kind("object-store")
             },
-            "backup_passphrase": credentials.passwords[BACKUPS],
+            "backup_passphrase": credentials.passwords[BACKUP_PASSPHRASE_NAME],
         }
     )
     return found
 
 
-def secret_texts(credentials: Credentials) -> tuple[str, ...]:
+def list_secret_strings(credentials: CloudSecrets) -> tuple[str, ...]:
     """Return the strings that must never appear in output: all passwords, and the secret lines of each private key."""
-    keys = (line for pair in (*credentials.authorities, *credentials.hosts.values()) for line in key_body(pair.key))
+    keys = (
+        line for pair in (*credentials.authorities, *credentials.hosts.values()) for line in private_key_lines(pair.key)
+    )
     return (*credentials.passwords.values(), *credentials.other_passwords.values(), *keys)
 
 
-def key_body(key: str) -> Iterable[str]:
+def private_key_lines(key: str) -> Iterable[str]:
     """Return the two lines of a PEM key that contain the private part; the third line is the public key."""
     return [line for line in key.splitlines() if line and not line.startswith("-----")][:2]
 
 
-def _kept(pair: Pair | None, authority: Pair, names: tuple[str, ...], now: datetime) -> Pair | None:
+def _keep_if_valid(
+    pair: CertificatePair | None, authority: CertificatePair, names: tuple[str, ...], now: datetime
+) -> CertificatePair | None:
     """Return the certificate if it is still valid for these names and CA and not due for renewal, otherwise None."""
-    if pair is None or set(names_in(pair.certificate)) != set(names):
+    if pair is None or set(read_alt_names(pair.certificate)) != set(names):
         return None
-    timely = RENEW_DAYS <= days_left(pair.certificate, now) <= HOST_DAYS + 1
-    return pair if timely and is_below(pair.certificate, authority.certificate) else None
+    is_current = RENEW_DAYS <= days_left(pair.certificate, now) <= HOST_DAYS + 1
+    return pair if is_current and is_signed_by(pair.certificate, authority.certificate) else None
 
 
-def _passwords(wanted: Iterable[str], known: Mapping[str, str]) -> dict[str, str]:
+def _fill_passwords(wanted: Iterable[str], known: Mapping[str, str]) -> dict[str, str]:
     """Return a password for each account. Passwords of removed accounts are kept in case the accounts return."""
-    return {**known, **{name: known.get(name) or password() for name in wanted}}
+    return {**known, **{name: known.get(name) or generate_password() for name in wanted}}

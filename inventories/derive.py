@@ -7,68 +7,70 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Protocol
 
-from inventories.hosts import Host, Register
+from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import base, disk, failover, metrics, telemetry
-from topology.derived.service_kind import module_of
+from topology.derived.service_kind import import_kind_module
 
 
-class Settings(Protocol):
+class KindSettings(Protocol):
     """The interface of a service kind's settings module: its hosts' variables, and the Ansible roles that use them."""
 
     ROLES: tuple[str, ...]
 
-    def variables(self, register: Register, host: Host) -> dict[str, Any]: ...
+    def variables(self, register: HostRegistry, host: PlannedHost) -> dict[str, Any]: ...
 
 
 @dataclass(frozen=True)
 class Inventory:
     """An Ansible inventory: the variables of each host and the hosts of each group, in topology order."""
 
-    hosts: tuple[Host, ...]
+    hosts: tuple[PlannedHost, ...]
     variables: Mapping[str, Mapping[str, Any]]
     groups: Mapping[str, tuple[str, ...]]
 
 
-def derive(register: Register, bundle: Path | None = None, volumes: Mapping[str, str] | None = None) -> Inventory:
+def derive_inventory(
+    register: HostRegistry, bundle: Path | None = None, volumes: Mapping[str, str] | None = None
+) -> Inventory:
     """Derive the inventory without any I/O; `volumes` has the ids of the existing data volumes, by host.
 
     Raises InputInvalid if a service dependency is ambiguous, or a cluster cannot meet what the topology requires.
     """
     register = replace(register, bundle=bundle)
     built = volumes or {}
-    variables = {host.name: _variables(register, host, built.get(host.name)) for host in register.hosts}
+    variables = {host.name: _host_variables(register, host, built.get(host.name)) for host in register.hosts}
     groups: dict[str, list[str]] = {}
     for host in register.hosts:
-        for group in _groups(register, host, variables[host.name]):
+        for group in _host_groups(register, host, variables[host.name]):
             groups.setdefault(group.replace("-", "_"), []).append(host.name)
     return Inventory(register.hosts, variables, {name: tuple(hosts) for name, hosts in groups.items()})
 
 
-def settings_of(kind: str) -> Settings:
+def load_kind_settings(kind: str) -> KindSettings:
     """Return the settings module of a service kind."""
-    found: Settings = module_of("inventories.settings", kind)
+    found: KindSettings = import_kind_module("inventories.settings", kind)
     return found
 
 
-def _variables(register: Register, host: Host, volume: str | None) -> dict[str, Any]:
-    own = settings_of(register.service(host).kind)
+def _host_variables(register: HostRegistry, host: PlannedHost, volume: str | None) -> dict[str, Any]:
+    settings = load_kind_settings(register.service(host).kind)
     return {
         **base.variables(register, host),
         **metrics.variables(register, host),
         **telemetry.variables(register, host),
-        **own.variables(register, host),
+        **settings.variables(register, host),
         **failover.variables(register, host),
-        **disk.variables(register, host, volume, getattr(own, "DATA", None)),
+        **disk.variables(register, host, volume, getattr(settings, "DATA", None)),
     }
 
 
-def _groups(register: Register, host: Host, variables: Mapping[str, Any]) -> Iterator[str]:
+def _host_groups(register: HostRegistry, host: PlannedHost, variables: Mapping[str, Any]) -> Iterator[str]:
     duties = register.cloud.duties
     for subject in ("site", "city", "service", "kind", "tier", "department"):
         yield f"{subject}_{variables[f'govcloud_{subject}']}"
     yield f"role_{variables['govcloud_site_role']}"
     for duty, parties in (("operate", duties.operate), ("supervise", duties.supervise)):
         yield from (f"duty_{duty}_{party}" for party in parties)
-    for role in (*settings_of(register.service(host).kind).ROLES, "disk", "failover", "telemetry"):
+    for role in (*load_kind_settings(register.service(host).kind).ROLES, "disk", "failover", "telemetry"):
         if any(name.startswith(f"{role}_") for name in variables):
             yield f"runs_{role}"

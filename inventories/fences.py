@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from ipaddress import IPv4Network, collapse_addresses
 
-from inventories.hosts import Register
+from inventories.hosts import HostRegistry
 
-Networks = Mapping[str, Sequence[IPv4Network]]
+SiteNetworks = Mapping[str, Sequence[IPv4Network]]
 """The networks of each site."""
-MARK = "govcloud_fence_"
-FIRST = -310
+FENCE_TABLE_PREFIX = "govcloud_fence_"
+FENCE_PRIORITY = -310
 """Runs before every other filter, so that a fence does not depend on the host's other firewall rules."""
-RULES = """\
+FENCE_TEMPLATE = """\
 add table inet {table}
 delete table inet {table}
 table inet {table} {{
@@ -30,22 +30,25 @@ table inet {table} {{
 """SSH stays open, so that an operator at any site can lift the fence again."""
 
 
-def networks_of(hosts: Register) -> dict[str, tuple[IPv4Network, ...]]:
+def site_networks(hosts: HostRegistry) -> dict[str, tuple[IPv4Network, ...]]:
     """Return the networks of each site, except edge zones whose addresses the topology does not specify."""
     cloud, addresses = hosts.cloud, hosts.addresses
-    said = {site: [zone for zone in cloud.zones if addresses.given.get((zone, site), site)] for site in cloud.sites}
+    known_zones = {
+        site: [zone for zone in cloud.zones if addresses.provider_ranges.get((zone, site), site)]
+        for site in cloud.sites
+    }
     return {
         site: tuple(collapse_addresses(addresses.site_block(zone, site) for zone in zones))
-        for site, zones in said.items()
+        for site, zones in known_zones.items()
     }
 
 
-def table_of(site: str) -> str:
+def fence_table_name(site: str) -> str:
     """Return the name of the nftables table that fences a site."""
-    return MARK + site.replace("-", "_")
+    return FENCE_TABLE_PREFIX + site.replace("-", "_")
 
 
-def rules_of(site: str, networks: Networks) -> str:
+def render_fence_rules(site: str, networks: SiteNetworks) -> str:
     """Return the idempotent `nft -f` script that fences a site."""
     refused = ", ".join(map(str, networks[site]))
-    return RULES.format(table=table_of(site), first=FIRST, networks=f"{{ {refused} }}")
+    return FENCE_TEMPLATE.format(table=fence_table_name(site), first=FENCE_PRIORITY, networks=f"{{ {refused} }}")

@@ -13,7 +13,7 @@ from inventories.runtime import write_private
 
 BEGIN, END = "-----BEGIN SSH HOST KEY KEYS-----", "-----END SSH HOST KEY KEYS-----"
 _KEY = re.compile(r"\b(ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp(?:256|384|521)) ([A-Za-z0-9+/]{40,2000}={0,2})(?=\s|$)")
-_WORDS = 5
+_FIELDS_PER_LINE = 5
 
 
 @dataclass(frozen=True)
@@ -26,18 +26,18 @@ class HostKeys:
     keys: tuple[str, ...]
 
 
-def parse_console(text: str) -> tuple[str, ...]:
+def parse_host_keys(text: str) -> tuple[str, ...]:
     """Return the keys in the last complete host key block that cloud-init printed; empty if there is none yet."""
     _, begun, rest = text.rpartition(BEGIN)
     block, ended, _ = rest.partition(END)
     if not begun or not ended:
         earlier = text.rpartition(BEGIN)[0] if begun else ""
-        return parse_console(earlier) if BEGIN in earlier else ()
-    found = (f"{kind} {blob}" for kind, blob in _KEY.findall(block) if _holds(kind, blob))
+        return parse_host_keys(earlier) if BEGIN in earlier else ()
+    found = (f"{kind} {blob}" for kind, blob in _KEY.findall(block) if _matches_key_type(kind, blob))
     return tuple(dict.fromkeys(found))
 
 
-def _holds(kind: str, blob: str) -> bool:
+def _matches_key_type(kind: str, blob: str) -> bool:
     """Return whether the key type encoded in a base64 key matches `kind`."""
     try:
         data = base64.b64decode(blob, validate=True)
@@ -59,14 +59,14 @@ class KnownHosts:
             return {}
         found: dict[str, HostKeys] = {}
         for line in self.path.read_text(encoding="utf-8").splitlines():
-            words = line.split(" ")
-            if len(words) == _WORDS:
-                address, kind, blob, host, server = words
+            fields = line.split(" ")
+            if len(fields) == _FIELDS_PER_LINE:
+                address, kind, blob, host, server = fields
                 before = found[host].keys if host in found else ()
                 found[host] = HostKeys(host, address, server, (*before, f"{kind} {blob}"))
         return found
 
-    def unknown(self, servers: Mapping[str, tuple[str, str]]) -> tuple[str, ...]:
+    def find_unknown(self, servers: Mapping[str, tuple[str, str]]) -> tuple[str, ...]:
         """Return the hosts whose current server has no recorded keys; `servers` maps host to (address, server id).
 
         A server prints its keys only on first boot, so recorded keys stay valid as long as its id is unchanged.
@@ -74,7 +74,7 @@ class KnownHosts:
         known = self.read()
         return tuple(host for host, (_, server) in servers.items() if host not in known or known[host].server != server)
 
-    def follow(self, servers: Mapping[str, tuple[str, str]]) -> None:
+    def update_addresses(self, servers: Mapping[str, tuple[str, str]]) -> None:
         """Update the recorded address of each known server whose address has changed."""
         known = self.read()
         moved = [
@@ -83,13 +83,13 @@ class KnownHosts:
             if host in known and known[host].server == server and known[host].address != address
         ]
         if moved:
-            self.keep(moved)
+            self.store(moved)
 
     def forget(self, host: str) -> None:
         """Drop the keys of a host whose disk was replaced."""
-        self.keep([HostKeys(host, "", "", ())])
+        self.store([HostKeys(host, "", "", ())])
 
-    def keep(self, fresh: Iterable[HostKeys]) -> None:
+    def store(self, fresh: Iterable[HostKeys]) -> None:
         """Store these keys, replacing existing entries for the same hosts or addresses."""
         new = {keys.host: keys for keys in fresh}
         taken = {keys.address for keys in new.values()}

@@ -10,8 +10,8 @@ from typing import Any
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from stacks.fixed import fixed_addresses
-from stacks.slices import service_zone
+from stacks.fixed_ips import fixed_addresses
+from stacks.shard_inputs import service_zone
 from topology.addressing.addresses import AddressPlan
 from topology.derived.hostnames import server_name
 from topology.model import Cloud, Service, SiteRole
@@ -20,7 +20,7 @@ MIB_PER_GIB = 1024
 
 
 @dataclass(frozen=True)
-class Host:
+class PlannedHost:
     """One server of a service, as planned from the topology; `number` counts from 1 within its service and site."""
 
     name: str
@@ -38,7 +38,7 @@ class Host:
 
 
 @dataclass(frozen=True)
-class Register:
+class HostRegistry:
     """All planned hosts of a cloud, in topology order: by service, site and number.
 
     `bundle` is the package directory on the Ansible controller, or None if there is none yet.
@@ -46,54 +46,54 @@ class Register:
 
     cloud: Cloud
     addresses: AddressPlan
-    hosts: tuple[Host, ...]
+    hosts: tuple[PlannedHost, ...]
     bundle: Path | None = None
 
     @cached_property
-    def by_name(self) -> dict[str, Host]:
+    def by_name(self) -> dict[str, PlannedHost]:
         return {host.name: host for host in self.hosts}
 
-    def of(self, service: str, site: str | None = None) -> tuple[Host, ...]:
+    def of_service(self, service: str, site: str | None = None) -> tuple[PlannedHost, ...]:
         """Return the hosts of a service, at one site or at all sites."""
         return tuple(h for h in self.hosts if h.service == service and site in {None, h.site})
 
-    def of_role(self, service: str, role: SiteRole) -> tuple[Host, ...]:
+    def of_site_role(self, service: str, role: SiteRole) -> tuple[PlannedHost, ...]:
         """Return the hosts of a service at the active sites or at the DR sites, according to `role`."""
-        return tuple(h for h in self.of(service) if self.cloud.sites[h.site].role is role)
+        return tuple(h for h in self.of_service(service) if self.cloud.sites[h.site].role is role)
 
-    def of_kind(self, kind: str) -> tuple[Host, ...]:
+    def of_kind(self, kind: str) -> tuple[PlannedHost, ...]:
         return tuple(host for host in self.hosts if self.service(host).kind == kind)
 
-    def service(self, host: Host) -> Service:
+    def service(self, host: PlannedHost) -> Service:
         return self.cloud.services[host.service]
 
-    def city(self, host: Host) -> str:
+    def city(self, host: PlannedHost) -> str:
         return self.cloud.sites[host.site].city
 
-    def role(self, host: Host) -> SiteRole:
+    def role(self, host: PlannedHost) -> SiteRole:
         return self.cloud.sites[host.site].role
 
-    def near(self, site: str) -> tuple[str, ...]:
+    def sites_local_first(self, site: str) -> tuple[str, ...]:
         """Return all site names: this site first, then the others in topology order."""
         return (site, *(other for other in self.cloud.sites if other != site))
 
 
-def register(cloud: Cloud, addresses: AddressPlan) -> Register:
+def build_host_registry(cloud: Cloud, addresses: AddressPlan) -> HostRegistry:
     """Build the registry of a cloud's hosts.
 
     Raises InputInvalid if two hosts would get the same name (Patroni could then silently lose its synchronous
     standby), or if a service is placed at a site that its department does not use.
     """
-    hosts = tuple(host for name in cloud.services for host in _of_service(cloud, addresses, name))
-    seen: dict[str, Host] = {}
+    hosts = tuple(host for name in cloud.services for host in _plan_service_hosts(cloud, addresses, name))
+    seen: dict[str, PlannedHost] = {}
     for host in hosts:
         if host.name in seen:
-            raise _double(host, seen[host.name])
+            raise _duplicate_name_error(host, seen[host.name])
         seen[host.name] = host
-    return Register(cloud, addresses, hosts)
+    return HostRegistry(cloud, addresses, hosts)
 
 
-def _of_service(cloud: Cloud, addresses: AddressPlan, name: str) -> Iterator[Host]:
+def _plan_service_hosts(cloud: Cloud, addresses: AddressPlan, name: str) -> Iterator[PlannedHost]:
     service = cloud.services[name]
     zone = service_zone(cloud, service)
     for site in cloud.sites:
@@ -101,14 +101,14 @@ def _of_service(cloud: Cloud, addresses: AddressPlan, name: str) -> Iterator[Hos
         if not count:
             continue
         if site not in cloud.sites_of(service.department):
-            raise _homeless(name, site, service.department)
+            raise _department_not_at_site_error(name, site, service.department)
         planned = fixed_addresses(cloud, addresses, service.department, zone, site)
         for number in range(1, count + 1):
             host = server_name(f"{name}-{site}", number)
-            yield Host(host, site, name, number, service.department, zone, planned[name, number])
+            yield PlannedHost(host, site, name, number, service.department, zone, planned[name, number])
 
 
-def _double(one: Host, other: Host) -> InputInvalid:
+def _duplicate_name_error(one: PlannedHost, other: PlannedHost) -> InputInvalid:
     return InputInvalid(
         Text(
             f"services {other.service} and {one.service} would both have a member named {one.name}",
@@ -120,7 +120,7 @@ def _double(one: Host, other: Host) -> InputInvalid:
     )
 
 
-def _homeless(service: str, site: str, department: str) -> InputInvalid:
+def _department_not_at_site_error(service: str, site: str, department: str) -> InputInvalid:
     return InputInvalid(
         Text(
             f"the service is placed at {site}, which is not a site of its department {department}",

@@ -15,14 +15,14 @@ from govcloud.text import Text
 from inventories.runtime import write_private
 
 CONFIG = "ssh_config"
-OWN = ("~/.ssh/config", "/etc/ssh/ssh_config")
+USER_SSH_CONFIGS = ("~/.ssh/config", "/etc/ssh/ssh_config")
 """The operator's ssh config files, whose settings for a jump host override the defaults here."""
-SOCKET_ROOM = 107 - len("/") - 40 - len(".0123456789abcdef")
+MAX_SOCKET_DIR_LENGTH = 107 - len("/") - 40 - len(".0123456789abcdef")
 """Maximum path length of the control socket directory: the kernel's 107 characters minus ssh's socket name."""
-OPEN_SECONDS = 20.0
-LONGEST_LOG = 1 << 20
-LENT = ("HOME", "PATH", "USER", "SSH_AUTH_SOCK", "KRB5CCNAME")
-SETTINGS = """\
+SSH_TIMEOUT_S = 20.0
+MAX_LOG_BYTES = 1 << 20
+INHERITED_ENV = ("HOME", "PATH", "USER", "SSH_AUTH_SOCK", "KRB5CCNAME")
+SSH_CONFIG_TEMPLATE = """\
 # Written by govcloud: settings for jump hosts. Your own ssh config overrides the defaults under `Host *`.
 BatchMode yes
 StrictHostKeyChecking yes
@@ -34,13 +34,13 @@ Host *
   ControlPath {folder}/%C
   ControlPersist 30
 """
-_AFTERMATH = re.compile(r"^(debug\d|kex_exchange_identification|Connection closed by UNKNOWN|@@@|\s*$)")
+_NOISE_LINES = re.compile(r"^(debug\d|kex_exchange_identification|Connection closed by UNKNOWN|@@@|\s*$)")
 _CHANNEL = re.compile(r"(channel \d+): new ")
 _UNKNOWN_KEY = re.compile(r"No \S+ host key is known for (\S+) and")
 
 
 @dataclass(frozen=True)
-class Jump:
+class JumpChain:
     """A site's chain of jump hosts, each as `user@host:port`; `config` is the ssh config file to use for them."""
 
     hosts: tuple[str, ...]
@@ -56,13 +56,13 @@ class Jump:
         """The ssh options for reaching a server through these jump hosts."""
         return ("-F", str(self.config), "-J", ",".join(self.hosts))
 
-    def ssh(self, *words: str) -> tuple[str, ...]:
+    def ssh_command(self, *args: str) -> tuple[str, ...]:
         """Return the ssh command line that connects to the last jump host itself."""
         *before, last = self.hosts
         through = ("-J", ",".join(before)) if before else ()
-        return ("ssh", "-F", str(self.config), *through, f"ssh://{last}", *words)
+        return ("ssh", "-F", str(self.config), *through, f"ssh://{last}", *args)
 
-    def refusal(self, port: int) -> str:
+    def forward_failure_reason(self, port: int) -> str:
         """Return why the last connection to a forwarded local port failed; empty if ssh logged no reason."""
         if not self.log.exists():
             return ""
@@ -75,9 +75,9 @@ class Jump:
         return whole.partition(f"{begun[1]}: open failed: ")[2].partition("\n")[0].strip()
 
 
-def write_config(folder: Path) -> Path:
+def write_jump_config(folder: Path) -> Path:
     """Write the ssh config into a tmpfs directory, which also holds the control sockets, and return its path."""
-    if len(str(folder)) > SOCKET_ROOM:
+    if len(str(folder)) > MAX_SOCKET_DIR_LENGTH:
         raise InputInvalid(
             Text("the path is too long for ssh control sockets", "路径过长，ssh 无法在其中建立套接字"),
             code="socket-path-too-long",
@@ -85,50 +85,52 @@ def write_config(folder: Path) -> Path:
             fix=Text("set XDG_RUNTIME_DIR to a shorter path", "请把 XDG_RUNTIME_DIR 设为更短的路径"),
         )
     path = folder / CONFIG
-    write_private(path, SETTINGS.format(folder=folder, own="\n".join(f"Include {file}" for file in OWN)))
+    write_private(
+        path, SSH_CONFIG_TEMPLATE.format(folder=folder, own="\n".join(f"Include {file}" for file in USER_SSH_CONFIGS))
+    )
     return path
 
 
-def open_jump(jump: Jump) -> None:
+def connect_jump_chain(jump: JumpChain) -> None:
     """Open a master connection to each jump host in order, reusing existing ones. Raises OutsideFailed."""
     for count in range(1, len(jump.hosts) + 1):
-        near = replace(jump, hosts=jump.hosts[:count])  # one hop at a time: ssh hides errors of intermediate hops
-        begun = near.log.stat().st_size if near.log.exists() else 0
-        if begun > LONGEST_LOG:
-            os.truncate(near.log, 0)
-            begun = 0
-        said = run(near.ssh("-fN", "-E", str(near.log), "-o", "LogLevel=DEBUG1"))
-        if said is not None:
-            raise _barred(near, said + near.log.read_bytes()[begun:].decode(errors="replace"))
+        hops = replace(jump, hosts=jump.hosts[:count])  # one hop at a time: ssh hides errors of intermediate hops
+        log_offset = hops.log.stat().st_size if hops.log.exists() else 0
+        if log_offset > MAX_LOG_BYTES:
+            os.truncate(hops.log, 0)
+            log_offset = 0
+        output = run_ssh(hops.ssh_command("-fN", "-E", str(hops.log), "-o", "LogLevel=DEBUG1"))
+        if output is not None:
+            raise _jump_error(hops, output + hops.log.read_bytes()[log_offset:].decode(errors="replace"))
 
 
-def run(command: Sequence[str]) -> str | None:
+def run_ssh(command: Sequence[str]) -> str | None:
     """Run an ssh command; return None on success, otherwise its error output."""
     try:
         done = subprocess.run(
             command,
-            env=environment(),
+            env=ssh_environment(),
             stdin=subprocess.DEVNULL,
             capture_output=True,
-            timeout=OPEN_SECONDS,
+            timeout=SSH_TIMEOUT_S,
             check=False,
         )
     except subprocess.TimeoutExpired:
-        return f"timed out after {OPEN_SECONDS:g} s"
+        return f"timed out after {SSH_TIMEOUT_S:g} s"
     return None if done.returncode == 0 else done.stderr.decode(errors="replace")
 
 
-def environment() -> dict[str, str]:
+def ssh_environment() -> dict[str, str]:
     """Return the environment for ssh: only the variables that locate keys and Kerberos tickets, and no secrets."""
-    return {name: os.environ[name] for name in LENT if name in os.environ} | {"LC_ALL": "C"}
+    return {name: os.environ[name] for name in INHERITED_ENV if name in os.environ} | {"LC_ALL": "C"}
 
 
-def _barred(jump: Jump, said: str) -> OutsideFailed:
+def _jump_error(jump: JumpChain, output: str) -> OutsideFailed:
     """Return the error for a failed jump host connection, with the command the operator can run to fix or test it."""
-    way = " > ".join(jump.hosts)
+    chain = " > ".join(jump.hosts)
     *before, last = jump.hosts
-    by_hand = " ".join(("ssh", *(("-J", ",".join(before)) if before else ()), f"ssh://{last}"))
-    if unknown := _UNKNOWN_KEY.search(said):
+    manual_command = " ".join(("ssh", *(("-J", ",".join(before)) if before else ()), f"ssh://{last}"))
+    if unknown := _UNKNOWN_KEY.search(output):
         host = unknown[1]
         return OutsideFailed(
             Text(
@@ -137,14 +139,17 @@ def _barred(jump: Jump, said: str) -> OutsideFailed:
             ),
             code="jump-host-key-unknown",
             fix=Text(
-                f"log in once manually, verify the fingerprint with the host's owner, and accept it: {by_hand}",
-                f"请手工登录一次，与其管理方核对指纹后接受：{by_hand}",
+                f"log in once manually, verify the fingerprint with the host's owner, and accept it: {manual_command}",
+                f"请手工登录一次，与其管理方核对指纹后接受：{manual_command}",
             ),
         )
-    lines = [line.strip() for line in said.splitlines() if not _AFTERMATH.match(line)]
+    lines = [line.strip() for line in output.splitlines() if not _NOISE_LINES.match(line)]
     reason = lines[-1] if lines else "no answer"
     return OutsideFailed(
-        Text(f"cannot connect through jump host {way}: {reason}", f"无法通过跳板机 {way}：{reason}"),
+        Text(f"cannot connect through jump host {chain}: {reason}", f"无法通过跳板机 {chain}：{reason}"),
         code="jump-connection-failed",
-        fix=Text(f"make sure this command works without a prompt: {by_hand}", f"以下命令须无需交互即可成功：{by_hand}"),
+        fix=Text(
+            f"make sure this command works without a prompt: {manual_command}",
+            f"以下命令须无需交互即可成功：{manual_command}",
+        ),
     )

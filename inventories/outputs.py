@@ -6,16 +6,16 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from inventories.hosts import Register
+from inventories.hosts import HostRegistry
 from stacks import names
-from stacks.engine.values import reveal
+from stacks.engine.values import reveal_secrets
 
-Outputs = Callable[[str], Mapping[str, Any]]
+ReadStackOutputs = Callable[[str], Mapping[str, Any]]
 """Returns a stack's outputs by stack name, with secrets marked; empty if the stack was never deployed."""
 
 
 @dataclass(frozen=True)
-class Built:
+class DeployedResources:
     """The deployed resources of a cloud's hosts.
 
     `servers` (Nova ids), `floating_ips` and `volumes` (data volume ids) are by host name. `keys` has the OpenSSH
@@ -24,19 +24,19 @@ class Built:
 
     servers: Mapping[str, str]
     keys: Mapping[tuple[str, str], str]
-    entrances: Mapping[str, str] = field(default_factory=dict)
+    floating_ips: Mapping[str, str] = field(default_factory=dict)
     volumes: Mapping[str, str] = field(default_factory=dict)
 
 
-def built(register: Register, outputs: Outputs) -> Built:
+def read_deployed_resources(register: HostRegistry, outputs: ReadStackOutputs) -> DeployedResources:
     """Return the hosts' deployed resources, ignoring servers whose address differs from the planned one."""
     servers: dict[str, str] = {}
     keys: dict[tuple[str, str], str] = {}
-    entrances: dict[str, str] = {}
+    floating_ips: dict[str, str] = {}
     volumes: dict[str, str] = {}
     for site, department in dict.fromkeys((host.site, host.department) for host in register.hosts):
         found = outputs(names.stack_name(register.cloud.name, site, names.department_shard(department)))
-        key = reveal(found.get("private_key"))
+        key = reveal_secrets(found.get("private_key"))
         if key:
             keys[site, department] = key
         for row in found.get("servers") or ():
@@ -44,7 +44,7 @@ def built(register: Register, outputs: Outputs) -> Built:
             if host and (host.site, host.department, host.address) == (site, department, row["address"]) and row["id"]:
                 servers[host.name] = row["id"]
                 if row.get("entrance"):
-                    entrances[host.name] = str(row["entrance"])
+                    floating_ips[host.name] = str(row["entrance"])
                 if row.get("volumes"):
                     volumes[host.name] = str(row["volumes"][0])
-    return Built(servers, keys, entrances, volumes)
+    return DeployedResources(servers, keys, floating_ips, volumes)

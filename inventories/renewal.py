@@ -11,40 +11,47 @@ from datetime import datetime
 
 from govcloud.errors import GateRefused
 from govcloud.text import Text
-from inventories.authority import days_left, new_authority
-from inventories.credentials import BACKUPS, Credentials, Renewal, Stage, issue, renewed
-from inventories.hosts import Register
-from inventories.ssh_keys import new_ssh_key
-from stacks.passwords import password
+from inventories.certificates import create_ca, days_left
+from inventories.credentials import (
+    BACKUP_PASSPHRASE_NAME,
+    CloudSecrets,
+    Renewal,
+    RenewalStage,
+    issue_host_certificate,
+    refresh_secrets,
+)
+from inventories.hosts import HostRegistry
+from inventories.ssh_keys import generate_ssh_key
+from stacks.passwords import generate_password
 
-SECRETS = ("certificates", "authority", "passwords", "ssh-key")
+SECRET_KINDS = ("certificates", "authority", "passwords", "ssh-key")
 ANNOUNCE_DAYS, SWITCH_DAYS = 365, 90
 """The CA's remaining days at which a new CA is automatically announced, and then put into use."""
 
 
-def due(register: Register, before: Credentials | None, now: datetime) -> Credentials:
+def renew_expiring(register: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
     """Return the secrets with everything that is close to expiry renewed; starts a CA rotation when one is due."""
-    found = renewed(register, before, now)
+    found = refresh_secrets(register, before, now)
     if not found.renewal and days_left(found.authority.certificate, now) < ANNOUNCE_DAYS:
-        found = begin(register, found, {"authority"}, now)
+        found = begin_renewal(register, found, {"authority"}, now)
     if days_left(found.authority.certificate, now) <= 0:
         # With an expired CA no rotation stage could complete, so replace it at once.
-        coming = found.authorities[-1]
-        valid = coming if days_left(coming.certificate, now) > 0 else new_authority(register.cloud.name, now)
+        next_ca = found.authorities[-1]
+        valid = next_ca if days_left(next_ca.certificate, now) > 0 else create_ca(register.cloud.name, now)
         renewal = found.renewal and replace(found.renewal, authority=None)
-        found = _reissued(register, replace(found, authority=valid, renewal=renewal), now)
+        found = _reissue_certificates(register, replace(found, authority=valid, renewal=renewal), now)
     return found
 
 
-def is_urgent(credentials: Credentials, now: datetime) -> bool:
+def is_renewal_urgent(credentials: CloudSecrets, now: datetime) -> bool:
     """Return whether a CA expires so soon that the rotation must advance without being requested."""
     return any(days_left(pair.certificate, now) < SWITCH_DAYS for pair in credentials.authorities)
 
 
-def begin(register: Register, old: Credentials, secrets: Collection[str], now: datetime) -> Credentials:
+def begin_renewal(register: HostRegistry, old: CloudSecrets, secrets: Collection[str], now: datetime) -> CloudSecrets:
     """Start rotating the named kinds of secrets. Raises GateRefused while another rotation is in progress."""
     if set(secrets) == {"certificates"}:
-        return _reissued(register, old, now)
+        return _reissue_certificates(register, old, now)
     if old.renewal:
         raise GateRefused(
             Text(
@@ -56,34 +63,38 @@ def begin(register: Register, old: Credentials, secrets: Collection[str], now: d
             fix=Text("finish it first: `govcloud secrets renew PATH`", "请先完成：`govcloud secrets renew PATH`"),
         )
     renewal = Renewal(
-        Stage.ANNOUNCE,
-        new_authority(register.cloud.name, now) if "authority" in secrets else None,
-        {name: password() for name in old.passwords if name != BACKUPS and "passwords" in secrets},
-        new_ssh_key() if "ssh-key" in secrets else None,
+        RenewalStage.ANNOUNCE,
+        create_ca(register.cloud.name, now) if "authority" in secrets else None,
+        {
+            name: generate_password()
+            for name in old.passwords
+            if name != BACKUP_PASSPHRASE_NAME and "passwords" in secrets
+        },
+        generate_ssh_key() if "ssh-key" in secrets else None,
     )
-    return _reissued(register, replace(old, renewal=renewal), now)
+    return _reissue_certificates(register, replace(old, renewal=renewal), now)
 
 
-def advance(register: Register, old: Credentials, now: datetime) -> Credentials:
+def advance_renewal(register: HostRegistry, old: CloudSecrets, now: datetime) -> CloudSecrets:
     """Return the secrets for the next stage of the rotation."""
     other = old.renewal
-    if other is None or other.stage is Stage.RETIRE:
+    if other is None or other.stage is RenewalStage.RETIRE:
         return replace(old, renewal=None)
-    if other.stage is Stage.SWITCH:
-        last = Renewal(Stage.RETIRE, end_sessions=now.isoformat() if other.passwords else "")
-        return _reissued(register, replace(old, renewal=last), now)
+    if other.stage is RenewalStage.SWITCH:
+        last = Renewal(RenewalStage.RETIRE, end_sessions=now.isoformat() if other.passwords else "")
+        return _reissue_certificates(register, replace(old, renewal=last), now)
     former = Renewal(
-        Stage.SWITCH,
+        RenewalStage.SWITCH,
         old.authority if other.authority else None,
         {name: old.passwords[name] for name in other.passwords},
         old.ssh_key if other.ssh_key else None,
     )
     passwords = {**old.passwords, **other.passwords}
-    new = Credentials(other.authority or old.authority, {}, passwords, other.ssh_key or old.ssh_key, former)
-    return _reissued(register, new, now)
+    new = CloudSecrets(other.authority or old.authority, {}, passwords, other.ssh_key or old.ssh_key, former)
+    return _reissue_certificates(register, new, now)
 
 
-def _reissued(register: Register, credentials: Credentials, now: datetime) -> Credentials:
+def _reissue_certificates(register: HostRegistry, credentials: CloudSecrets, now: datetime) -> CloudSecrets:
     """Reissue all host certificates, which marks every host for reconfiguration and makes Patroni reload the CAs."""
-    hosts = {host.name: issue(register, credentials.authority, host, now) for host in register.hosts}
+    hosts = {host.name: issue_host_certificate(register, credentials.authority, host, now) for host in register.hosts}
     return replace(credentials, hosts=hosts)

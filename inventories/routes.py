@@ -10,18 +10,18 @@ from typing import Any
 
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
-from inventories.opening import outputs_of
+from inventories.loading import stack_output_reader
 from stacks import names
-from stacks.budget import allowed
-from stacks.rollout.sites import ask_all
+from stacks.budget import site_timeouts
+from stacks.rollout.sites import query_sites
 from stacks.rollout.workspace import open_workspace
-from stacks.slices import zones_of
+from stacks.shard_inputs import department_zones
 from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
 
 @dataclass(frozen=True)
-class Subnet:
+class DepartmentSubnet:
     """The subnet of one department in one zone of a site."""
 
     site: str
@@ -30,22 +30,22 @@ class Subnet:
     cidr: IPv4Network
 
 
-def subnets(cloud: Cloud, addresses: AddressPlan) -> tuple[Subnet, ...]:
+def list_department_subnets(cloud: Cloud, addresses: AddressPlan) -> tuple[DepartmentSubnet, ...]:
     """Return all department subnets in topology order: by site, department and zone."""
     return tuple(
-        Subnet(site, zone, department, addresses.subnet(zone, site, department))
+        DepartmentSubnet(site, zone, department, addresses.subnet(zone, site, department))
         for site in cloud.sites
         for department in cloud.departments
         if site in cloud.sites_of(department)
-        for zone in zones_of(cloud, department)
+        for zone in department_zones(cloud, department)
     )
 
 
 @dataclass(frozen=True)
-class Route:
+class SubnetRoute:
     """The route to one subnet; `next_hop` is the external address of the department's router, None if unknown."""
 
-    subnet: Subnet
+    subnet: DepartmentSubnet
     built: bool
     next_hop: str | None
 
@@ -55,7 +55,7 @@ class RoutesReport:
     """The routes for a network team to configure; `messages` has the errors of sites that could not be queried."""
 
     cloud: str
-    routes: tuple[Route, ...]
+    routes: tuple[SubnetRoute, ...]
     messages: tuple[GovcloudError, ...] = ()
 
     @property
@@ -78,46 +78,52 @@ class RoutesReport:
         return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "cloud": self.cloud, "routes": rows}
 
 
-Ask = Callable[..., Mapping[str, Any]]
+QuerySites = Callable[..., Mapping[str, Any]]
 """A function that queries several sites, like `stacks.rollout.sites.query_sites`."""
 
 
-def routes(
+def list_routes(
     source: Path,
     sites: Collection[str],
     environ: Mapping[str, str],
     note: Callable[[Text], None],
-    ask: Ask = ask_all,
+    query_sites: QuerySites = query_sites,
 ) -> RoutesReport:
     """Return the routes to the department subnets of these sites, or of all sites. Only reads from Neutron."""
     workspace = open_workspace(source, environ, tuple(sites))
     cloud = workspace.cloud
-    wanted = [subnet for subnet in subnets(cloud, workspace.addresses) if subnet.site in workspace.sites]
-    outputs = outputs_of(workspace.home, workspace.folder, environ, note)
+    wanted = [
+        subnet for subnet in list_department_subnets(cloud, workspace.addresses) if subnet.site in workspace.sites
+    ]
+    outputs = stack_output_reader(workspace.home, workspace.folder, environ, note)
     stacks = {
         (site, department): outputs(names.stack_name(cloud.name, site, names.department_shard(department)))
         for site, department in dict.fromkeys((subnet.site, subnet.department) for subnet in wanted)
     }
-    networks = {subnet: _network(stacks[subnet.site, subnet.department], subnet.zone) for subnet in wanted}
-    standing = dict.fromkeys(subnet.site for subnet, network in networks.items() if network)
-    told = ask(workspace.entries(standing), _gateways, allowed(cloud)) if standing else {}
-    hops = {site: {} if isinstance(answer, GovcloudError) else answer for site, answer in told.items()}
+    networks = {subnet: _network_ids(stacks[subnet.site, subnet.department], subnet.zone) for subnet in wanted}
+    deployed_sites = dict.fromkeys(subnet.site for subnet, network in networks.items() if network)
+    responses = (
+        query_sites(workspace.entries(deployed_sites), _read_router_addresses, site_timeouts(cloud))
+        if deployed_sites
+        else {}
+    )
+    hops = {site: {} if isinstance(answer, GovcloudError) else answer for site, answer in responses.items()}
     found = (
-        Route(subnet, bool(network), hops.get(subnet.site, {}).get(network.get("router")))
+        SubnetRoute(subnet, bool(network), hops.get(subnet.site, {}).get(network.get("router")))
         for subnet, network in networks.items()
     )
     return RoutesReport(
-        cloud.name, tuple(found), tuple(answer for answer in told.values() if isinstance(answer, GovcloudError))
+        cloud.name, tuple(found), tuple(answer for answer in responses.values() if isinstance(answer, GovcloudError))
     )
 
 
-def _network(outputs: Mapping[str, Any], zone: str) -> Mapping[str, Any]:
+def _network_ids(outputs: Mapping[str, Any], zone: str) -> Mapping[str, Any]:
     """Return the resource ids of a department's network in a zone; empty if it is not deployed."""
     found: Mapping[str, Any] = (outputs.get("networks") or {}).get(zone) or {}
     return found
 
 
-def _gateways(_: str, connection: Any) -> dict[str, str]:
+def _read_router_addresses(_: str, connection: Any) -> dict[str, str]:
     """Return the external IPv4 address of each router, by router id."""
     found = {}
     for router in connection.network.routers():

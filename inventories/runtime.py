@@ -11,17 +11,21 @@ from pathlib import Path
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 
-IN_MEMORY = frozenset({"tmpfs", "ramfs"})
+MEMORY_FILE_SYSTEMS = frozenset({"tmpfs", "ramfs"})
 
 
-def runtime_folder(name: str, environ: Mapping[str, str], places: tuple[Path, ...] | None = None) -> Path:
+def create_runtime_dir(name: str, environ: Mapping[str, str], candidates: tuple[Path, ...] | None = None) -> Path:
     """Create the named runtime directory (mode 0700) under the first of XDG_RUNTIME_DIR, /run, /dev/shm on tmpfs.
 
     Raises GateRefused if none of them is usable, or if another user owns or can access the directory.
     """
-    for place in _places(environ) if places is None else places:
-        if place.is_dir() and os.access(place, os.W_OK | os.X_OK) and file_system(place) in IN_MEMORY:
-            return _private(_private(place / f"govcloud-{os.getuid()}") / name)
+    for candidate in _candidate_dirs(environ) if candidates is None else candidates:
+        if (
+            candidate.is_dir()
+            and os.access(candidate, os.W_OK | os.X_OK)
+            and file_system_type(candidate) in MEMORY_FILE_SYSTEMS
+        ):
+            return _ensure_private_dir(_ensure_private_dir(candidate / f"govcloud-{os.getuid()}") / name)
     raise GateRefused(
         Text(
             "no writable tmpfs directory was found to hold decrypted keys",
@@ -32,11 +36,11 @@ def runtime_folder(name: str, environ: Mapping[str, str], places: tuple[Path, ..
     )
 
 
-def file_system(path: Path) -> str:
+def file_system_type(path: Path) -> str:
     """Return the type of the file system that contains a path; empty if it cannot be determined."""
     found, best = "", -1
     target = path.resolve()
-    for mount, kind in _mounts():
+    for mount, kind in _list_mounts():
         if target.is_relative_to(mount) and len(mount.parts) >= best:
             found, best = kind, len(mount.parts)
     return found
@@ -44,25 +48,25 @@ def file_system(path: Path) -> str:
 
 def write_private(path: Path, text: str) -> None:
     """Atomically write a file with mode 0600."""
-    fresh = path.with_name(f".{path.name}.{os.getpid()}")
-    with os.fdopen(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
+    temporary = path.with_name(f".{path.name}.{os.getpid()}")
+    with os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(text)
-    fresh.replace(path)
+    temporary.replace(path)
 
 
-def sweep(folder: Path) -> None:
+def remove_directory(folder: Path) -> None:
     """Remove a directory and its contents, ignoring errors."""
     shutil.rmtree(folder, ignore_errors=True)
 
 
-def _places(environ: Mapping[str, str]) -> Iterator[Path]:
+def _candidate_dirs(environ: Mapping[str, str]) -> Iterator[Path]:
     if environ.get("XDG_RUNTIME_DIR"):
         yield Path(environ["XDG_RUNTIME_DIR"])
     yield Path("/run")
     yield Path("/dev/shm")  # noqa: S108 - the caller checks for tmpfs and uses a private subdirectory
 
 
-def _private(folder: Path) -> Path:
+def _ensure_private_dir(folder: Path) -> Path:
     folder.mkdir(mode=0o700, exist_ok=True)
     found = folder.lstat()
     ours = stat.S_ISDIR(found.st_mode) and found.st_uid == os.getuid()
@@ -76,7 +80,7 @@ def _private(folder: Path) -> Path:
     return folder
 
 
-def _mounts() -> Iterator[tuple[Path, str]]:
+def _list_mounts() -> Iterator[tuple[Path, str]]:
     for line in Path("/proc/self/mountinfo").read_text(encoding="utf-8").splitlines():
         head, _, tail = line.partition(" - ")
         yield Path(head.split(" ")[4].replace("\\040", " ")), tail.split(" ")[0]

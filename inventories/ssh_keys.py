@@ -8,12 +8,12 @@ from cryptography.hazmat.primitives import serialization as formats
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 
-def new_ssh_key() -> str:
+def generate_ssh_key() -> str:
     key = Ed25519PrivateKey.generate()
     return key.private_bytes(formats.Encoding.PEM, formats.PrivateFormat.OpenSSH, formats.NoEncryption()).decode()
 
 
-def public_key(private: str) -> str:
+def derive_public_key(private: str) -> str:
     """Return the authorized_keys line for a private key in OpenSSH or PEM format."""
     load = formats.load_ssh_private_key if "OPENSSH" in private else formats.load_pem_private_key
     public = load(private.encode(), None).public_key()
@@ -23,6 +23,6 @@ def public_key(private: str) -> str:
 def ssh_variables(accepted: Collection[str], from_nova: Iterable[str]) -> dict[str, list[str]]:
     """Return the public keys that hosts accept and revoke; an empty string in `accepted` stands for Nova's keys."""
     return {
-        "base_ssh_keys": [public_key(key) for key in accepted if key],
-        "base_ssh_revoked": [] if "" in accepted else sorted(map(public_key, from_nova)),
+        "base_ssh_keys": [derive_public_key(key) for key in accepted if key],
+        "base_ssh_revoked": [] if "" in accepted else sorted(map(derive_public_key, from_nova)),
     }

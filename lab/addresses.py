@@ -13,16 +13,16 @@ from typing import NamedTuple
 
 from topology.model import Cloud
 
-RANGE = IPv4Network("198.18.0.0/15")
-SLOTS = 2 ** (24 - RANGE.prefixlen)
+BENCHMARK_RANGE = IPv4Network("198.18.0.0/15")
+SLOT_COUNT = 2 ** (24 - BENCHMARK_RANGE.prefixlen)
 SITES_PER_LAB = 8
-BLOCK = 64
+MANAGEMENT_BLOCK_SIZE = 64
 """Number of addresses that one lab uses in its cloud's management range."""
-_SEATS = 8
-_EDGES = 16
+_SEAT_LINK_OFFSET = 8
+_EDGE_LINK_OFFSET = 16
 
 
-class SiteLink(NamedTuple):
+class LinkAddresses(NamedTuple):
     """The addresses of a point-to-point link of a site; `inside` is the end nearer to the site's control plane."""
 
     outside: IPv4Interface
@@ -34,43 +34,43 @@ class MachineRoute(NamedTuple):
 
     network: IPv4Network
     device: str
-    near: bool
+    is_direct: bool
 
 
 def slot_network(slot: int) -> IPv4Network:
     """Return the /24 of a slot."""
-    return IPv4Network((int(RANGE.network_address) + slot * 256, 24))
+    return IPv4Network((int(BENCHMARK_RANGE.network_address) + slot * 256, 24))
 
 
-def site_link(slot: int, index: int) -> SiteLink:
+def site_link(slot: int, index: int) -> LinkAddresses:
     """Return the addresses of the link from the lab machine to the control plane of site number `index`."""
-    return _line(slot_network(slot), index)
+    return _link_addresses(slot_network(slot), index)
 
 
-def edge_link(slot: int, index: int) -> SiteLink:
+def edge_link(slot: int, index: int) -> LinkAddresses:
     """Return the addresses of the link between a site's edge router and its control plane."""
-    return _line(slot_network(slot), index + _EDGES)
+    return _link_addresses(slot_network(slot), index + _EDGE_LINK_OFFSET)
 
 
 def management_block(management: IPv4Network, slot: int) -> IPv4Network:
     """Return the block of the management range for this slot; slots wrap around if the range is small."""
-    blocks = max(1, management.num_addresses // BLOCK)
-    return IPv4Network((int(management.network_address) + slot % blocks * BLOCK, 26))
+    blocks = max(1, management.num_addresses // MANAGEMENT_BLOCK_SIZE)
+    return IPv4Network((int(management.network_address) + slot % blocks * MANAGEMENT_BLOCK_SIZE, 26))
 
 
-def operator_link(management: IPv4Network, slot: int, index: int) -> SiteLink:
+def operator_link(management: IPv4Network, slot: int, index: int) -> LinkAddresses:
     """Return the addresses of the link from the lab machine to a site's edge router."""
-    return _line(management_block(management, slot), index)
+    return _link_addresses(management_block(management, slot), index)
 
 
-def seat_link(management: IPv4Network, slot: int, index: int) -> SiteLink:
+def seat_link(management: IPv4Network, slot: int, index: int) -> LinkAddresses:
     """Return the addresses of the link between a site's operator workstation and its edge router."""
-    return _line(management_block(management, slot), index + _SEATS)
+    return _link_addresses(management_block(management, slot), index + _SEAT_LINK_OFFSET)
 
 
-def _line(block: IPv4Network, index: int) -> SiteLink:
+def _link_addresses(block: IPv4Network, index: int) -> LinkAddresses:
     base = int(block.network_address) + 4 * index
-    return SiteLink(*(IPv4Interface((IPv4Address(base + host), 30)) for host in (1, 2)))
+    return LinkAddresses(*(IPv4Interface((IPv4Address(base + host), 30)) for host in (1, 2)))
 
 
 def choose_slot(
@@ -83,7 +83,7 @@ def choose_slot(
     """
     start = int.from_bytes(hashlib.sha256(cloud.encode()).digest()[:4])
     order = [] if wanted is None else [wanted]
-    order += [(start + step) % SLOTS for step in range(SLOTS)]
+    order += [(start + step) % SLOT_COUNT for step in range(SLOT_COUNT)]
     narrow = [net for net in taken if not management.subnet_of(net)]
 
     def free(slot: int) -> bool:
@@ -100,7 +100,7 @@ def number_sites(names: Collection[str], known: dict[str, int]) -> dict[str, int
     return {name: kept[name] if name in kept else next(free) for name in names}
 
 
-def collisions(cloud: Cloud, routes: Collection[MachineRoute]) -> tuple[str, ...]:
+def find_address_conflicts(cloud: Cloud, routes: Collection[MachineRoute]) -> tuple[str, ...]:
     """Return the conflicts between the machine's routes and the cloud's address ranges, as language-neutral strings.
 
     A zone conflicts with a directly connected network that overlaps it, and with any route to a part of it. A wider
@@ -111,11 +111,11 @@ def collisions(cloud: Cloud, routes: Collection[MachineRoute]) -> tuple[str, ...
         f"{route.network} ({route.device}) / {name} {cidr}"
         for route in routes
         for name, cidr in zones
-        if route.network.subnet_of(cidr) or (route.near and route.network.overlaps(cidr))
+        if route.network.subnet_of(cidr) or (route.is_direct and route.network.overlaps(cidr))
     ]
     found += [
         f"{route.network} ({route.device}) / management {cloud.management}"
         for route in routes
-        if route.near and cloud.management.subnet_of(route.network)
+        if route.is_direct and cloud.management.subnet_of(route.network)
     ]
     return tuple(dict.fromkeys(found))

@@ -11,66 +11,66 @@ from pathlib import Path
 
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
-from lab.addresses import collisions
-from lab.commands import run
-from lab.hosts.groups import UNIFIED
+from lab.addresses import find_address_conflicts
+from lab.commands import run_command
+from lab.hosts.cgroups import UNIFIED
+from lab.layout import LabLayout
 from lab.namespaces import NETNS
-from lab.network import machine_routes
+from lab.network import read_machine_routes
 from lab.openstack.install import missing_packages
-from lab.place import Place
-from lab.processes import alive
+from lab.processes import is_alive
 from topology.model import Cloud
 
 MEMORY_PER_SITE_MIB = 1024
 DISK_MIB = 6 * 1024
 CAPABILITIES = (("CAP_NET_ADMIN", 12), ("CAP_SYS_ADMIN", 21), ("CAP_SYS_PTRACE", 19), ("CAP_MKNOD", 27))
-SHOWN = 3
-TRIAL = ".govcloud-check-"
-TRACKING = (
+MAX_CONFLICTS_SHOWN = 3
+TEMP_DIR_PREFIX = ".govcloud-check-"
+CONNTRACK_RULES = (
     "table inet t { chain c { type filter hook forward priority 0; ct state established accept; ct zone set 1; }; }"
 )
-TRANSLATION = "table ip t { chain c { type nat hook postrouting priority srcnat; masquerade; }; }"
-BRIDGING = "table bridge t { chain c { type filter hook forward priority 0; meta mark set 1; }; }"
+NAT_RULES = "table ip t { chain c { type nat hook postrouting priority srcnat; masquerade; }; }"
+BRIDGE_RULES = "table bridge t { chain c { type filter hook forward priority 0; meta mark set 1; }; }"
 
 
 @dataclass(frozen=True)
-class Row:
+class PrerequisiteResult:
     """The result of one prerequisite check; `fixed_by_up` means that `lab up` installs what is missing."""
 
     id: str
     ok: bool
     what: Text
     fix: Text
-    by_up: bool = False
+    fixed_by_up: bool = False
 
 
-def check(cloud: Cloud, place: Place) -> list[Row]:
+def check_prerequisites(cloud: Cloud, layout: LabLayout) -> list[PrerequisiteResult]:
     """Check every prerequisite of the lab; this takes about 0.1 s and leaves nothing behind.
 
     Checks that need a package that is not installed yet are skipped; `lab up` runs them after installing it.
     """
-    rows = quick(cloud, place)
-    if not all(row.ok for row in rows):
-        return rows
+    results = check_basics(cloud, layout)
+    if not all(row.ok for row in results):
+        return results
     packages = missing_packages()
-    rows.append(_packages(packages))
+    results.append(_check_packages(packages))
     if not packages:
-        sweep(place)
-        with _namespace(place) as namespace:
-            rows += [_namespaces(namespace), *(_kernel(namespace) if namespace else ())]
-        rows.append(_addresses(cloud, place))
-    rows += [_overlay(place), _tun(), _loop(), _cgroups()]
-    return rows
+        remove_check_leftovers(layout)
+        with _temporary_namespace(layout) as namespace:
+            results += [_check_namespaces(namespace), *(_check_kernel(namespace) if namespace else ())]
+        results.append(_check_addresses(cloud, layout))
+    results += [_check_overlay(layout), _check_tun(), _check_loop(), _check_cgroups()]
+    return results
 
 
-def quick(cloud: Cloud, place: Place) -> list[Row]:
+def check_basics(cloud: Cloud, layout: LabLayout) -> list[PrerequisiteResult]:
     """Run the checks that need no external tool: root, capabilities, memory and disk space."""
-    return [_root(), _capabilities(), _memory(cloud, place), _disk(place)]
+    return [_check_root(), _check_capabilities(), _check_memory(cloud, layout), _check_disk(layout)]
 
 
-def refuse(rows: Sequence[Row]) -> None:
+def require_prerequisites(results: Sequence[PrerequisiteResult]) -> None:
     """Raise GateRefused listing every failed check that `lab up` cannot fix by itself."""
-    bad = [row for row in rows if not row.ok and not row.by_up]
+    bad = [row for row in results if not row.ok and not row.fixed_by_up]
     if bad:
         raise GateRefused(
             Text("; ".join(row.what.en for row in bad), "；".join(row.what.zh for row in bad)),
@@ -80,8 +80,8 @@ def refuse(rows: Sequence[Row]) -> None:
         )
 
 
-def _root() -> Row:
-    return Row(
+def _check_root() -> PrerequisiteResult:
+    return PrerequisiteResult(
         "root",
         os.geteuid() == 0,
         Text("root privileges, to create network namespaces and mounts", "root 权限：用于创建网络命名空间和挂载"),
@@ -89,24 +89,24 @@ def _root() -> Row:
     )
 
 
-def _capabilities() -> Row:
+def _check_capabilities() -> PrerequisiteResult:
     status = Path("/proc/self/status").read_text()
     have = int(next(line.split()[1] for line in status.splitlines() if line.startswith("CapEff")), 16)
-    lack = [name for name, bit in CAPABILITIES if not have >> bit & 1]
-    names = ", ".join(lack or [name for name, _ in CAPABILITIES])
-    return Row(
+    missing = [name for name, bit in CAPABILITIES if not have >> bit & 1]
+    names = ", ".join(missing or [name for name, _ in CAPABILITIES])
+    return PrerequisiteResult(
         "capabilities",
-        not lack,
+        not missing,
         Text(f"capabilities {names}", f"权能 {names}"),
         Text("run the container in privileged mode, or use a virtual machine", "请以特权模式启动容器，或使用虚拟机"),
     )
 
 
-def _memory(cloud: Cloud, place: Place) -> Row:
-    wanted = MEMORY_PER_SITE_MIB * sum(not (place.run / site / "ready").exists() for site in cloud.sites)
+def _check_memory(cloud: Cloud, layout: LabLayout) -> PrerequisiteResult:
+    wanted = MEMORY_PER_SITE_MIB * sum(not (layout.run / site / "ready").exists() for site in cloud.sites)
     lines = Path("/proc/meminfo").read_text().splitlines()
     free = int(next(line.split()[1] for line in lines if line.startswith("MemAvailable"))) // 1024
-    return Row(
+    return PrerequisiteResult(
         "memory",
         free >= wanted,
         Text(f"memory: {free} MiB available, {wanted} needed", f"内存：可用 {free} MiB，需要 {wanted} MiB"),
@@ -114,11 +114,11 @@ def _memory(cloud: Cloud, place: Place) -> Row:
     )
 
 
-def _disk(place: Place) -> Row:
-    folders = [_existing(folder) for folder in (place.root, place.cache)]
+def _check_disk(layout: LabLayout) -> PrerequisiteResult:
+    folders = [_nearest_existing(folder) for folder in (layout.root, layout.cache)]
     free = min(shutil.disk_usage(folder).free for folder in folders) // 2**20
-    wanted = 0 if place.root.exists() else DISK_MIB
-    return Row(
+    wanted = 0 if layout.root.exists() else DISK_MIB
+    return PrerequisiteResult(
         "disk",
         free >= wanted,
         Text(f"disk: {free} MiB free, {wanted} needed", f"磁盘：剩余 {free} MiB，需要 {wanted} MiB"),
@@ -129,61 +129,61 @@ def _disk(place: Place) -> Row:
     )
 
 
-def _existing(folder: Path) -> Path:
+def _nearest_existing(folder: Path) -> Path:
     return next(parent for parent in (folder, *folder.parents) if parent.exists())
 
 
-def _packages(missing: Sequence[str]) -> Row:
+def _check_packages(missing: Sequence[str]) -> PrerequisiteResult:
     names = ", ".join(missing)
-    return Row(
+    return PrerequisiteResult(
         "packages",
         not missing,
         Text(f"Debian packages {names}", f"Debian 软件包 {names}")
         if missing
         else Text("Debian packages", "Debian 软件包"),
         Text("`govcloud lab up` installs them", "govcloud lab up 会自动安装"),
-        by_up=shutil.which("apt-get") is not None,
+        fixed_by_up=shutil.which("apt-get") is not None,
     )
 
 
-def sweep(place: Place) -> None:
+def remove_check_leftovers(layout: LabLayout) -> None:
     """Remove the namespaces and directories left behind by a check that was killed."""
-    for left in NETNS.glob(f"{place.prefix}-check-*"):
-        if _orphaned(left):
-            run("ip", "netns", "delete", left.name)
-    for folder in (_existing(place.root), _existing(place.root.parent)):
-        for left in folder.glob(f"{TRIAL}*"):
-            if _orphaned(left):
-                shutil.rmtree(left)
+    for leftover in NETNS.glob(f"{layout.prefix}-check-*"):
+        if _is_orphaned(leftover):
+            run_command("ip", "netns", "delete", leftover.name)
+    for folder in (_nearest_existing(layout.root), _nearest_existing(layout.root.parent)):
+        for leftover in folder.glob(f"{TEMP_DIR_PREFIX}*"):
+            if _is_orphaned(leftover):
+                shutil.rmtree(leftover)
 
 
-def _orphaned(left: Path) -> bool:
-    pid = left.name.rpartition("-")[2]
-    return pid.isdigit() and not alive(int(pid))
+def _is_orphaned(leftover: Path) -> bool:
+    pid = leftover.name.rpartition("-")[2]
+    return pid.isdigit() and not is_alive(int(pid))
 
 
 @contextmanager
-def _namespace(place: Place) -> Iterator[str]:
+def _temporary_namespace(layout: LabLayout) -> Iterator[str]:
     """Create a temporary network namespace for the checks; yield an empty name if that is not possible."""
-    name = f"{place.prefix}-check-{os.getpid()}"
-    made = _works("ip", "netns", "add", name)
+    name = f"{layout.prefix}-check-{os.getpid()}"
+    made = _succeeds("ip", "netns", "add", name)
     try:
         yield name if made else ""
     finally:
         if made:
-            run("ip", "netns", "delete", name)
+            run_command("ip", "netns", "delete", name)
 
 
-def _works(*argv: str | Path, stdin: str = "") -> bool:
+def _succeeds(*argv: str | Path, stdin: str = "") -> bool:
     try:
-        run(*argv, stdin=stdin, seconds=10)
+        run_command(*argv, stdin=stdin, seconds=10)
     except OutsideFailed:
         return False
     return True
 
 
-def _namespaces(namespace: str) -> Row:
-    return Row(
+def _check_namespaces(namespace: str) -> PrerequisiteResult:
+    return PrerequisiteResult(
         "netns",
         bool(namespace),
         Text("network namespaces", "网络命名空间"),
@@ -194,14 +194,14 @@ def _namespaces(namespace: str) -> Row:
     )
 
 
-def _kernel(namespace: str) -> list[Row]:
+def _check_kernel(namespace: str) -> list[PrerequisiteResult]:
     """Check kernel support for bridges, veth pairs and nftables inside the namespace."""
 
     def nft(rules: str) -> Callable[[], bool]:
-        return lambda: _works("ip", "netns", "exec", namespace, "nft", "-f", "-", stdin=rules)
+        return lambda: _succeeds("ip", "netns", "exec", namespace, "nft", "-f", "-", stdin=rules)
 
-    def link(*words: str) -> Callable[[], bool]:
-        return lambda: _works("ip", "-n", namespace, "link", "add", *words)
+    def link(*argv: str) -> Callable[[], bool]:
+        return lambda: _succeeds("ip", "-n", namespace, "link", "add", *argv)
 
     filtering = Path("/proc/sys/net/bridge/bridge-nf-call-iptables")
     trials: tuple[tuple[str, Callable[[], bool], Text, str], ...] = (
@@ -209,32 +209,32 @@ def _kernel(namespace: str) -> list[Row]:
         ("veth", link("v0", "type", "veth"), Text("kernel: veth pairs", "内核：veth"), "modprobe veth"),
         (
             "nft-conntrack",
-            nft(TRACKING),
+            nft(CONNTRACK_RULES),
             Text("nftables: connection tracking", "nftables：连接跟踪"),
             "modprobe nf_conntrack",
         ),
         (
             "nft-nat",
-            nft(TRANSLATION),
+            nft(NAT_RULES),
             Text("nftables: address translation", "nftables：地址转换"),
             "modprobe nft_chain_nat",
         ),
         (
             "nft-bridge",
-            nft(BRIDGING),
+            nft(BRIDGE_RULES),
             Text("nftables: bridge filter", "nftables：网桥过滤"),
             "modprobe nf_tables_bridge",
         ),
         ("br-netfilter", filtering.exists, Text("kernel: br_netfilter", "内核：br_netfilter"), "modprobe br_netfilter"),
     )
-    return [Row(id_, attempt(), what, Text(fix, fix)) for id_, attempt, what, fix in trials]
+    return [PrerequisiteResult(id_, attempt(), what, Text(fix, fix)) for id_, attempt, what, fix in trials]
 
 
-def _addresses(cloud: Cloud, place: Place) -> Row:
+def _check_addresses(cloud: Cloud, layout: LabLayout) -> PrerequisiteResult:
     """Check that the zones and the management range do not conflict with the machine's own routes."""
-    all_found = collisions(cloud, machine_routes(place.mark))
-    found = "; ".join([*all_found[:SHOWN], *(["..."] if len(all_found) > SHOWN else [])])
-    return Row(
+    all_found = find_address_conflicts(cloud, read_machine_routes(layout.name_prefix))
+    found = "; ".join([*all_found[:MAX_CONFLICTS_SHOWN], *(["..."] if len(all_found) > MAX_CONFLICTS_SHOWN else [])])
+    return PrerequisiteResult(
         "addresses",
         not found,
         Text(f"address ranges already in use on this machine: {found}", f"本机已占用的地址段：{found}")
@@ -247,16 +247,16 @@ def _addresses(cloud: Cloud, place: Place) -> Row:
     )
 
 
-def _overlay(place: Place) -> Row:
+def _check_overlay(layout: LabLayout) -> PrerequisiteResult:
     """Check overlayfs by mounting one in a temporary mount namespace, so that nothing stays mounted."""
-    base = _existing(place.root)
-    trial = base / f"{TRIAL}{os.getpid()}"
+    base = _nearest_existing(layout.root)
+    trial = base / f"{TEMP_DIR_PREFIX}{os.getpid()}"
     for name in ("lower", "upper", "work", "merged"):
         (trial / name).mkdir(parents=True, exist_ok=True)
     options = f"lowerdir={trial}/lower,upperdir={trial}/upper,workdir={trial}/work"
-    ok = _works("unshare", "--mount", "mount", "-t", "overlay", "overlay", "-o", options, trial / "merged")
+    ok = _succeeds("unshare", "--mount", "mount", "-t", "overlay", "overlay", "-o", options, trial / "merged")
     shutil.rmtree(trial)
-    return Row(
+    return PrerequisiteResult(
         "overlay",
         ok,
         Text(f"overlayfs on {base}", f"{base} 上的 overlayfs"),
@@ -267,13 +267,13 @@ def _overlay(place: Place) -> Row:
     )
 
 
-def _tun() -> Row:
+def _check_tun() -> PrerequisiteResult:
     try:
         os.close(os.open("/dev/net/tun", os.O_RDWR))
         ok = True
     except OSError:
         ok = False
-    return Row(
+    return PrerequisiteResult(
         "tun",
         ok,
         Text("/dev/net/tun for the links between sites", "/dev/net/tun：站点间线路"),
@@ -281,8 +281,8 @@ def _tun() -> Row:
     )
 
 
-def _loop() -> Row:
-    return Row(
+def _check_loop() -> PrerequisiteResult:
+    return PrerequisiteResult(
         "loop",
         os.access("/dev/loop-control", os.R_OK | os.W_OK),
         Text("/dev/loop-control for the disks of hosts", "/dev/loop-control：主机的磁盘"),
@@ -290,7 +290,7 @@ def _loop() -> Row:
     )
 
 
-def _cgroups() -> Row:
+def _check_cgroups() -> PrerequisiteResult:
     """Check that a cgroup can be created in the cgroup v2 hierarchy (pure or hybrid), as lab hosts require."""
     trial = UNIFIED / f"govcloud-check-{os.getpid()}"
     try:
@@ -299,7 +299,7 @@ def _cgroups() -> Row:
         ok = True
     except OSError:
         ok = False
-    return Row(
+    return PrerequisiteResult(
         "cgroups",
         ok,
         Text(f"a writable cgroup hierarchy at {UNIFIED}", f"{UNIFIED} 下可写的 cgroup"),

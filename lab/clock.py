@@ -12,36 +12,41 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
 FAKETIME = Path(f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}/faketime/libfaketime.so.1")
-PRELOADED = "usr/local/lib/govcloud-drill-clock.so"
-AHEAD_S = 3600
-WORDS = (f"LD_PRELOAD=/{PRELOADED}", f"FAKETIME=+{AHEAD_S}", "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_DISABLE_SHM=1")
+PRELOAD_PATH = "usr/local/lib/govcloud-drill-clock.so"
+CLOCK_SKEW_S = 3600
+FAKETIME_ENV = (
+    f"LD_PRELOAD=/{PRELOAD_PATH}",
+    f"FAKETIME=+{CLOCK_SKEW_S}",
+    "FAKETIME_DONT_FAKE_MONOTONIC=1",
+    "FAKETIME_DISABLE_SHM=1",
+)
 DROP_IN = "/run/systemd/system/{unit}.service.d/govcloud-drill-clock.conf"
-PUT = """
+ADD_DROP_IN_SCRIPT = """
 mkdir -p "$(dirname "$1")"
 printf '[Service]\\nEnvironment=%s\\n' "$2" > "$1"
 systemctl daemon-reload
 """
-TAKE = """
+REMOVE_DROP_IN_SCRIPT = """
 rm -f "$1"
 rmdir --ignore-fail-on-non-empty "$(dirname "$1")" 2> /dev/null || true
 systemctl daemon-reload
 """
 
 
-class Inside(Protocol):
+class RunInHost(Protocol):
     """A function that runs a command as root in a lab host and returns its output; it raises OutsideFailed."""
 
     def __call__(self, *words: str) -> str: ...
 
 
-def put_ahead(root: Path, inside: Inside, unit: str) -> None:
+def skew_clock(root: Path, run_in_host: RunInHost, unit: str) -> None:
     """Make the unit's clock run CLOCK_SKEW_S ahead from its next start; `root` is the host's root filesystem.
 
     Raises OutsideFailed if libfaketime has no effect in the host.
     """
-    shutil.copyfile(FAKETIME, root / PRELOADED)
-    told = float(inside("env", *WORDS, "date", "+%s"))
-    if told < time.time() + AHEAD_S / 2:
+    shutil.copyfile(FAKETIME, root / PRELOAD_PATH)
+    host_time = float(run_in_host("env", *FAKETIME_ENV, "date", "+%s"))
+    if host_time < time.time() + CLOCK_SKEW_S / 2:
         raise OutsideFailed(
             Text(
                 "cannot skew the clock: libfaketime has no effect in this host",
@@ -51,10 +56,10 @@ def put_ahead(root: Path, inside: Inside, unit: str) -> None:
             where=str(root),
             fix=Text("use an image of the same Debian release as this machine", "请使用与本机 Debian 版本相同的镜像"),
         )
-    inside("bash", "-c", PUT, "put", DROP_IN.format(unit=unit), " ".join(WORDS))
+    run_in_host("bash", "-c", ADD_DROP_IN_SCRIPT, "put", DROP_IN.format(unit=unit), " ".join(FAKETIME_ENV))
 
 
-def put_right(root: Path, inside: Inside, unit: str) -> None:
+def restore_clock(root: Path, run_in_host: RunInHost, unit: str) -> None:
     """Remove the clock skew from the unit's next start on. Idempotent."""
-    inside("bash", "-c", TAKE, "take", DROP_IN.format(unit=unit))
-    (root / PRELOADED).unlink(missing_ok=True)
+    run_in_host("bash", "-c", REMOVE_DROP_IN_SCRIPT, "take", DROP_IN.format(unit=unit))
+    (root / PRELOAD_PATH).unlink(missing_ok=True)

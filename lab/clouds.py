@@ -11,22 +11,22 @@ import yaml
 
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
-from lab.locks import locked
+from lab.layout import LabLayout
+from lab.locks import file_lock
 from lab.passwords import write_private
-from lab.place import Place
 from lab.site import LabSite
 
 MARKER = "# Written by `govcloud lab up`: entries of labs on this machine, removed by `govcloud lab down`."
-LABS = "govcloud-labs"
-GENERATION = "govcloud_generation"
-WAIT_S = 10.0
+LABS_KEY = "govcloud-labs"
+GENERATION_KEY = "govcloud_generation"
+LOCK_TIMEOUT_S = 10.0
 Document = dict[str, Any]
 
 
-def entry(site: LabSite, password: str) -> Document:
+def build_entry(site: LabSite, password: str) -> Document:
     """Return the clouds.yaml entry for a site's administrator; GENERATION_KEY changes when the lab is re-created."""
     return {
-        GENERATION: hashlib.sha256(f"the lab of {password}".encode()).hexdigest()[:16],
+        GENERATION_KEY: hashlib.sha256(f"the lab of {password}".encode()).hexdigest()[:16],
         "region_name": site.name,
         "interface": "public",
         "identity_api_version": "3",
@@ -41,10 +41,10 @@ def entry(site: LabSite, password: str) -> Document:
     }
 
 
-def merge(document: Document, lab: str, entries: Mapping[str, Document]) -> Document:
+def merge_entries(document: Document, lab: str, entries: Mapping[str, Document]) -> Document:
     """Return the document with the lab's entries replaced; raise GateRefused if another lab uses one of the names."""
-    rest = remove(document, lab)
-    for other, names in rest[LABS].items():
+    rest = remove_entries(document, lab)
+    for other, names in rest[LABS_KEY].items():
         taken = sorted(set(names) & set(entries))
         if taken:
             raise GateRefused(
@@ -59,19 +59,19 @@ def merge(document: Document, lab: str, entries: Mapping[str, Document]) -> Docu
                     f"请先拆除它（govcloud lab down {other}），或把 OS_CLIENT_CONFIG_FILE 设为另一个文件",
                 ),
             )
-    return {LABS: {**rest[LABS], lab: sorted(entries)}, "clouds": {**rest["clouds"], **entries}}
+    return {LABS_KEY: {**rest[LABS_KEY], lab: sorted(entries)}, "clouds": {**rest["clouds"], **entries}}
 
 
-def remove(document: Document, lab: str) -> Document:
+def remove_entries(document: Document, lab: str) -> Document:
     """Return the document without the lab's entries."""
-    labs: dict[str, list[str]] = dict(document.get(LABS) or {})
+    labs: dict[str, list[str]] = dict(document.get(LABS_KEY) or {})
     clouds: Document = dict(document.get("clouds") or {})
     for name in labs.pop(lab, ()):
         clouds.pop(name, None)
-    return {LABS: labs, "clouds": clouds}
+    return {LABS_KEY: labs, "clouds": clouds}
 
 
-def is_ours(path: Path) -> bool:
+def is_lab_managed(path: Path) -> bool:
     """Return whether the lab may write the file: it starts with MARKER or does not exist."""
     try:
         return path.read_text(encoding="utf-8").startswith(MARKER + "\n")
@@ -81,18 +81,18 @@ def is_ours(path: Path) -> bool:
         return False
 
 
-def target(place: Place) -> Path:
+def choose_file(layout: LabLayout) -> Path:
     """Return the file to write: the default clouds.yaml, or one in the lab's directory if the default is the user's."""
-    return place.clouds_yaml if is_ours(place.clouds_yaml) else place.root / "clouds.yaml"
+    return layout.clouds_yaml if is_lab_managed(layout.clouds_yaml) else layout.root / "clouds.yaml"
 
 
-def read(path: Path) -> Document:
+def read_document(path: Path) -> Document:
     """Return the parsed file, empty if it does not exist; raise InputInvalid if it is malformed."""
     if not path.exists():
         return {}
     try:
         document = yaml.safe_load(path.read_text(encoding="utf-8")) or {}
-        remove(document, "")
+        remove_entries(document, "")
     except (yaml.YAMLError, AttributeError, TypeError, ValueError) as error:
         raise InputInvalid(
             Text(f"the labs' clouds.yaml is corrupt: {error}", f"实验环境的 clouds.yaml 已损坏：{error}"),
@@ -103,40 +103,40 @@ def read(path: Path) -> Document:
     return dict(document)
 
 
-def refuse_taken(place: Place, entries: Mapping[str, Document]) -> None:
+def require_free_names(layout: LabLayout, entries: Mapping[str, Document]) -> None:
     """Raise GateRefused if another lab uses one of the entry names, so that `lab up` fails before starting sites."""
-    merge(read(target(place)), place.cloud, entries)
+    merge_entries(read_document(choose_file(layout)), layout.cloud, entries)
 
 
-def publish(place: Place, entries: Mapping[str, Document]) -> Path:
+def publish_entries(layout: LabLayout, entries: Mapping[str, Document]) -> Path:
     """Write the lab's entries, unless they are up to date, and return the file's path."""
-    path = target(place)
+    path = choose_file(layout)
     path.parent.mkdir(parents=True, exist_ok=True)
-    with locked(_lock(place), seconds=WAIT_S):
-        before = read(path)
-        after = merge(before, place.cloud, entries)
+    with file_lock(_lock_path(layout), seconds=LOCK_TIMEOUT_S):
+        before = read_document(path)
+        after = merge_entries(before, layout.cloud, entries)
         if after != before:
             _write(path, after)
     return path
 
 
-def withdraw(place: Place) -> None:
+def withdraw_entries(layout: LabLayout) -> None:
     """Remove the lab's entries from the shared file; delete the file and its lock if no entry remains."""
-    path = place.clouds_yaml
-    if not path.exists() or not is_ours(path):
+    path = layout.clouds_yaml
+    if not path.exists() or not is_lab_managed(path):
         return
-    with locked(_lock(place), seconds=WAIT_S):
-        before = read(path)
-        after = remove(before, place.cloud)
-        if not after["clouds"] and not after[LABS]:
+    with file_lock(_lock_path(layout), seconds=LOCK_TIMEOUT_S):
+        before = read_document(path)
+        after = remove_entries(before, layout.cloud)
+        if not after["clouds"] and not after[LABS_KEY]:
             path.unlink()
-            _lock(place).unlink()
+            _lock_path(layout).unlink()
         elif after != before:
             _write(path, after)
 
 
-def _lock(place: Place) -> Path:
-    return place.run.parent / "clouds.lock"
+def _lock_path(layout: LabLayout) -> Path:
+    return layout.run.parent / "clouds.lock"
 
 
 def _write(path: Path, document: Document) -> None:

@@ -8,21 +8,21 @@ from dataclasses import dataclass, replace
 from govcloud.errors import WrongUsage
 from govcloud.interrupts import act_or_undo
 from govcloud.text import Text
-from lab.hosts.roster import find
-from lab.place import Place
-from lab.up import known_sites, not_up
-from lab.wan.faults import Fault, Kind, healed, injected
-from lab.wan.settle import read_faults, read_wiring, settle
+from lab.hosts.lookup import find_machine
+from lab.layout import LabLayout
+from lab.up import lab_not_running_error, load_sites
+from lab.wan.faults import FaultTargetKind, NetworkFault, add_faults, remove_faults
+from lab.wan.reconcile import read_faults, read_wiring, reconcile_wan
 from lab.wan.wiring import Wiring
 from topology.language.labels import TARGETS
 from topology.model import Cloud
 
-KINDS = {kind: Text(kind, TARGETS[kind].zh) for kind in ("site", "link", "carrier", "host")}
+TARGET_KIND_NAMES = {kind: Text(kind, TARGETS[kind].zh) for kind in ("site", "link", "carrier", "host")}
 """Display names of the target kinds; the English ones equal the command-line options."""
 
 
 @dataclass(frozen=True)
-class Targets:
+class NetworkTargets:
     """The targets of a network fault, by topology or Nova name; an ambiguous host name is written `site/host`."""
 
     sites: tuple[str, ...] = ()
@@ -35,7 +35,7 @@ class Targets:
 
 
 @dataclass(frozen=True)
-class Slowness:
+class LinkDegradation:
     """Degradation of a link: added one-way latency, packet loss (0 to 1) and a bandwidth limit."""
 
     latency_ms: float = 0.0
@@ -43,15 +43,17 @@ class Slowness:
     bandwidth_mbps: float | None = None
 
 
-def cut(cloud: Cloud, place: Place, targets: Targets) -> tuple[Fault, ...]:
+def cut_targets(cloud: Cloud, layout: LabLayout, targets: NetworkTargets) -> tuple[NetworkFault, ...]:
     """Drop all traffic at the targets and return all active faults.
 
     A site that is cut off loses its WAN links, operator access and API access, but keeps running internally.
     """
-    return _inject(cloud, place, targets, lambda fault: fault)
+    return _inject(cloud, layout, targets, lambda fault: fault)
 
 
-def slow(cloud: Cloud, place: Place, targets: Targets, slowness: Slowness) -> tuple[Fault, ...]:
+def slow_targets(
+    cloud: Cloud, layout: LabLayout, targets: NetworkTargets, degradation: LinkDegradation
+) -> tuple[NetworkFault, ...]:
     """Slow down the targets' links and return all active faults; raise WrongUsage if a target is a host."""
     if targets.hosts:
         raise WrongUsage(
@@ -60,7 +62,7 @@ def slow(cloud: Cloud, place: Place, targets: Targets, slowness: Slowness) -> tu
             where=targets.hosts[0],
             fix=Text("slow down its site or a link, or cut off the host", "请减速其站点或线路，或切断该主机"),
         )
-    if slowness == Slowness():
+    if degradation == LinkDegradation():
         raise WrongUsage(
             Text("no latency, packet loss or bandwidth limit was given", "未指定时延、丢包率或带宽上限"),
             code="lab-slowdown-missing",
@@ -68,84 +70,88 @@ def slow(cloud: Cloud, place: Place, targets: Targets, slowness: Slowness) -> tu
         )
     return _inject(
         cloud,
-        place,
+        layout,
         targets,
         lambda fault: replace(
             fault,
             act="slow",
-            latency_ms=slowness.latency_ms,
-            loss=slowness.loss,
-            bandwidth_mbps=slowness.bandwidth_mbps,
+            latency_ms=degradation.latency_ms,
+            loss=degradation.loss,
+            bandwidth_mbps=degradation.bandwidth_mbps,
         ),
     )
 
 
-def heal(cloud: Cloud, place: Place, targets: Targets) -> tuple[Fault, ...]:
+def heal_targets(cloud: Cloud, layout: LabLayout, targets: NetworkTargets) -> tuple[NetworkFault, ...]:
     """Heal the faults at the targets, or all faults if no target is given; return the faults that remain active."""
-    wiring = wiring_of(place)
-    known = read_faults(place.run)
+    wiring = load_wiring(layout)
+    known = read_faults(layout.run)
     gone = {fault.target for fault in known}
     if targets:
-        gone = {fault.target for fault in _find(cloud, place, wiring, targets, known)}
-    left = healed(known, gone)
-    settle(wiring, faults=left)
-    return left
+        gone = {fault.target for fault in _resolve_targets(cloud, layout, wiring, targets, known)}
+    remaining = remove_faults(known, gone)
+    reconcile_wan(wiring, faults=remaining)
+    return remaining
 
 
-def _inject(cloud: Cloud, place: Place, targets: Targets, shape: Callable[[Fault], Fault]) -> tuple[Fault, ...]:
-    wiring = wiring_of(place)
+def _inject(
+    cloud: Cloud, layout: LabLayout, targets: NetworkTargets, shape: Callable[[NetworkFault], NetworkFault]
+) -> tuple[NetworkFault, ...]:
+    wiring = load_wiring(layout)
     if not targets:
-        names = ", ".join(f"--{kind}" for kind in KINDS)
+        names = ", ".join(f"--{kind}" for kind in TARGET_KIND_NAMES)
         raise WrongUsage(
             Text("no target was given", "未指定目标"),
             code="lab-target-missing",
             fix=Text(f"add one of {names}", f"请加上 {names} 之一"),
         )
-    known = read_faults(place.run)
-    faults = injected(known, map(shape, _find(cloud, place, wiring, targets, ())))
-    act_or_undo(lambda: settle(wiring, faults=faults), lambda _: settle(wiring, faults=known))
+    known = read_faults(layout.run)
+    faults = add_faults(known, map(shape, _resolve_targets(cloud, layout, wiring, targets, ())))
+    act_or_undo(lambda: reconcile_wan(wiring, faults=faults), lambda _: reconcile_wan(wiring, faults=known))
     return faults
 
 
-def wiring_of(place: Place) -> Wiring:
+def load_wiring(layout: LabLayout) -> Wiring:
     """Return the lab's network wiring; raise OutsideFailed if the lab is not running."""
     try:
-        return read_wiring(place.run)
+        return read_wiring(layout.run)
     except FileNotFoundError:
-        raise not_up(place) from None
+        raise lab_not_running_error(layout) from None
 
 
-def _find(cloud: Cloud, place: Place, wiring: Wiring, targets: Targets, known: Collection[Fault]) -> Iterator[Fault]:
+def _resolve_targets(
+    cloud: Cloud, layout: LabLayout, wiring: Wiring, targets: NetworkTargets, known: Collection[NetworkFault]
+) -> Iterator[NetworkFault]:
     """Yield a cut fault for each target; raise WrongUsage, listing the valid names, for an unknown target."""
-    carriers = dict.fromkeys(line.carrier for line in wiring.lines.values())
-    named: tuple[tuple[Kind, tuple[str, ...], Collection[str]], ...] = (
+    carriers = dict.fromkeys(line.carrier for line in wiring.links.values())
+    named: tuple[tuple[FaultTargetKind, tuple[str, ...], Collection[str]], ...] = (
         ("site", targets.sites, wiring.nodes),
-        ("link", targets.links, wiring.lines),
+        ("link", targets.links, wiring.links),
         ("carrier", targets.carriers, carriers),
     )
-    for kind, names, there in named:
+    for kind, names, valid_names in named:
         for name in names:
-            if name not in there:
-                raise unknown_name(kind, name, there)
-            yield Fault("cut", kind, name)
-    yield from (_host(cloud, place, name, known) for name in targets.hosts)
+            if name not in valid_names:
+                raise unknown_target_error(kind, name, valid_names)
+            yield NetworkFault("cut", kind, name)
+    yield from (_resolve_host(cloud, layout, name, known) for name in targets.hosts)
 
 
-def _host(cloud: Cloud, place: Place, name: str, known: Collection[Fault]) -> Fault:
+def _resolve_host(cloud: Cloud, layout: LabLayout, name: str, known: Collection[NetworkFault]) -> NetworkFault:
     """Return the host's active cut fault, even if the host has been deleted since, or else a new cut fault."""
     site, _, short = name.rpartition("/")
     held = [fault for fault in known if fault.kind == "host" and fault.name == short and site in {"", fault.site}]
     if len(held) == 1:
         return held[0]
-    sites = known_sites(cloud, place)
-    machine = find(sites, name)
+    sites = load_sites(cloud, layout)
+    machine = find_machine(sites, name)
     where = next(site.name for site in sites if site.namespace == machine.site)
-    return Fault("cut", "host", machine.spec.name, where, tuple(card.tap for card in machine.spec.cards))
+    return NetworkFault("cut", "host", machine.spec.name, where, tuple(card.tap for card in machine.spec.cards))
 
 
-def unknown_name(kind: Kind, name: str, there: Collection[str]) -> WrongUsage:
+def unknown_target_error(kind: FaultTargetKind, name: str, valid_names: Collection[str]) -> WrongUsage:
     """Return the error for an unknown target name, listing the valid names."""
-    word, names = KINDS[kind], ", ".join(there)
+    word, names = TARGET_KIND_NAMES[kind], ", ".join(valid_names)
     return WrongUsage(
         Text(f"there is no {word.en} named {name}", f"没有名为 {name} 的{word.zh}"),
         code="lab-target-unknown",

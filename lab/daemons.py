@@ -9,25 +9,25 @@ from pathlib import Path
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from lab.commands import inherited
+from lab.commands import inherited_environment
 from lab.openstack.install import PYTHON
-from lab.processes import holder
+from lab.processes import lock_holder
 
-READY_S = 30.0
+READY_TIMEOUT_S = 30.0
 TREE = Path(__file__).parents[1]
 
 
-def running(lock: Path) -> bool:
+def is_daemon_running(lock: Path) -> bool:
     """Return whether a daemon holds the lock file."""
-    return holder(lock) is not None
+    return lock_holder(lock) is not None
 
 
-def start(module: str, spec: Path, lock: Path, log: Path) -> bool:
+def start_daemon(module: str, spec: Path, lock: Path, log: Path) -> bool:
     """Start `python -m module spec` unless a process holds the lock; return whether one was started.
 
     The daemon signals readiness by closing its stdout. Raises OutsideFailed if it exits or times out instead.
     """
-    if running(lock):
+    if is_daemon_running(lock):
         return False
     with log.open("a") as output:
         try:
@@ -37,18 +37,18 @@ def start(module: str, spec: Path, lock: Path, log: Path) -> bool:
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
                 stderr=output,
-                env={**inherited(), "PYTHONPATH": str(TREE)},
-                timeout=READY_S,
+                env={**inherited_environment(), "PYTHONPATH": str(TREE)},
+                timeout=READY_TIMEOUT_S,
                 check=True,
             )
         except (subprocess.SubprocessError, OSError) as error:
-            raise _failed(module, spec, log) from error
-    if not running(lock):
-        raise _failed(module, spec, log)
+            raise _start_error(module, spec, log) from error
+    if not is_daemon_running(lock):
+        raise _start_error(module, spec, log)
     return True
 
 
-def _failed(module: str, spec: Path, log: Path) -> OutsideFailed:
+def _start_error(module: str, spec: Path, log: Path) -> OutsideFailed:
     return OutsideFailed(
         Text(f"the lab daemon {module} failed to start", f"实验环境守护进程 {module} 启动失败"),
         code="lab-daemon-start-failed",
@@ -57,20 +57,20 @@ def _failed(module: str, spec: Path, log: Path) -> OutsideFailed:
     )
 
 
-def detach() -> None:
+def daemonize() -> None:
     """Daemonize: continue in a forked child, in a new session, while the parent exits."""
     if os.fork():
         os._exit(0)
     os.setsid()
 
 
-def hold(path: Path) -> None:
+def hold_lock(path: Path) -> None:
     """Hold the lock for the life of this process; raise BlockingIOError if another process holds it."""
     file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
-def tell_ready() -> None:
+def signal_ready() -> None:
     """Signal readiness to the starting process by closing stdout."""
     os.close(1)
     os.open(os.devnull, os.O_WRONLY)

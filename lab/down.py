@@ -9,82 +9,84 @@ import time
 from pathlib import Path
 
 from lab import check, clouds
-from lab.commands import run
-from lab.hosts import disks, groups
-from lab.hosts.machine import Machine
-from lab.hosts.roster import HOSTS
-from lab.locks import locked
-from lab.namespaces import NETNS, namespaces
-from lab.network import disconnect
+from lab.commands import run_command
+from lab.hosts import cgroups, disks
+from lab.hosts.lookup import HOSTS_DIR
+from lab.hosts.machine import LabMachine
+from lab.layout import LabLayout
+from lab.locks import file_lock
+from lab.namespaces import NETNS, list_namespaces
+from lab.network import remove_lab_interfaces
 from lab.openstack.database import data_lock
-from lab.place import Place
-from lab.processes import holder, inside, kill, of_lab
+from lab.processes import find_in_namespaces, find_lab_processes, kill_processes, lock_holder
 
-GRACE_S = 10.0
-ROUNDS = 5
+SHUTDOWN_GRACE_S = 10.0
+KILL_ROUNDS = 5
 
 
-def down(cloud_name: str, place: Place, *, wipe: bool = True) -> None:
+def tear_down_lab(cloud_name: str, layout: LabLayout, *, wipe: bool = True) -> None:
     """Remove the lab's processes, namespaces, interfaces, mounts and, with `wipe`, its files. Caches are kept.
 
     Without `wipe` the databases are shut down cleanly and a later `lab up` reuses them. Raises GateRefused while
     `lab up` is running for the same lab.
     """
-    assert cloud_name == place.cloud
-    with locked(place.run / "up.lock"):
+    assert cloud_name == layout.cloud
+    with file_lock(layout.run / "up.lock"):
         if not wipe:
-            _end_databases(place)
-        _kill_all(place)
-        _forget_hosts(place)
-        for namespace in namespaces(place.mark):
-            run("ip", "netns", "delete", namespace)
-        disconnect(place.mark)
-        _unmount(place)
-        disks.release_below(place.root)
-        for group in groups.begin_with(place.mark):
-            groups.remove(group)
-        check.sweep(place)
-        run("rm", "-rf", "--one-file-system", *(entry for entry in place.run.glob("*") if entry.name != "up.lock"))
+            _stop_databases(layout)
+        _kill_all(layout)
+        _remove_nspawn_state(layout)
+        for namespace in list_namespaces(layout.name_prefix):
+            run_command("ip", "netns", "delete", namespace)
+        remove_lab_interfaces(layout.name_prefix)
+        _unmount(layout)
+        disks.detach_loop_devices_under(layout.root)
+        for group in cgroups.list_with_prefix(layout.name_prefix):
+            cgroups.remove(group)
+        check.remove_check_leftovers(layout)
+        run_command(
+            "rm", "-rf", "--one-file-system", *(entry for entry in layout.run.glob("*") if entry.name != "up.lock")
+        )
         if wipe:
-            clouds.withdraw(place)
-            run("rm", "-rf", "--one-file-system", place.root, seconds=120)
-        run("rm", "-rf", place.run)
+            clouds.withdraw_entries(layout)
+            run_command("rm", "-rf", "--one-file-system", layout.root, seconds=120)
+        run_command("rm", "-rf", layout.run)
 
 
-def _end_databases(place: Place) -> None:
+def _stop_databases(layout: LabLayout) -> None:
     """Send SIGTERM to every MariaDB and wait; one that outlasts the grace period is killed later with the rest."""
-    asked = {pid for data in place.sites.glob("*/db") if (pid := holder(data_lock(data)))}
-    for pid in asked:
+    pids = {pid for data in layout.sites.glob("*/db") if (pid := lock_holder(data_lock(data)))}
+    for pid in pids:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGTERM)
-    end = time.monotonic() + GRACE_S
-    while any(holder(data_lock(data)) for data in place.sites.glob("*/db")) and time.monotonic() < end:
+    end = time.monotonic() + SHUTDOWN_GRACE_S
+    while any(lock_holder(data_lock(data)) for data in layout.sites.glob("*/db")) and time.monotonic() < end:
         time.sleep(0.05)
 
 
-def _kill_all(place: Place) -> None:
+def _kill_all(layout: LabLayout) -> None:
     """Kill all processes in the lab's namespaces and cgroups, and lab daemons that use its directories."""
-    for _ in range(ROUNDS):
-        numbers = {(NETNS / name).stat().st_ino for name in namespaces(place.mark)}
-        found = inside(numbers) | of_lab((place.root, place.run))
-        hosts = [group for group in groups.begin_with(place.mark) if groups.populated(group)]
+    for _ in range(KILL_ROUNDS):
+        numbers = {(NETNS / name).stat().st_ino for name in list_namespaces(layout.name_prefix)}
+        found = find_in_namespaces(numbers) | find_lab_processes((layout.root, layout.run))
+        hosts = [group for group in cgroups.list_with_prefix(layout.name_prefix) if cgroups.is_populated(group)]
         if not found and not hosts:
             return
-        kill(found)
+        kill_processes(found)
         for group in hosts:
-            groups.kill(group)
+            cgroups.kill(group)
 
 
-def _forget_hosts(place: Place) -> None:
+def _remove_nspawn_state(layout: LabLayout) -> None:
     """Remove the state that systemd-nspawn keeps for each host outside the lab's directories."""
-    for folder in place.sites.glob(f"*/{HOSTS}/*"):
-        Machine("", folder).forget()
+    for folder in layout.sites.glob(f"*/{HOSTS_DIR}/*"):
+        LabMachine("", folder).remove_nspawn_state()
 
 
-def _unmount(place: Place) -> None:
+def _unmount(layout: LabLayout) -> None:
     """Unmount everything below the lab's directories, deepest first."""
     lines = Path("/proc/self/mounts").read_text().splitlines()
     points = [line.split()[1].encode().decode("unicode_escape") for line in lines]
-    below = [point for point in points if point.startswith((f"{place.root}/", f"{place.run}/"))]
+    below = [point for point in points if point.startswith((f"{layout.root}/", f"{layout.run}/"))]
     for point in sorted(below, reverse=True):
-        run("umount", "-l", point)
+        run_command("umount", "-l", point)

@@ -12,11 +12,11 @@ from typing import BinaryIO
 
 from govcloud.errors import GateRefused
 from govcloud.text import Text
-from lab.processes import holder
+from lab.processes import lock_holder
 
 
 @contextlib.contextmanager
-def locked(path: Path, seconds: float = 0.0) -> Iterator[None]:
+def file_lock(path: Path, seconds: float = 0.0) -> Iterator[None]:
     """Hold a file lock during the block; raise GateRefused if it cannot be acquired within `seconds`.
 
     The holder may delete the file; a waiting process then locks the newly created one.
@@ -25,15 +25,15 @@ def locked(path: Path, seconds: float = 0.0) -> Iterator[None]:
     end = time.monotonic() + seconds
     while True:
         with path.open("a+b") as file:
-            if _taken(file, path):
+            if _try_lock(file, path):
                 yield
                 return
         if time.monotonic() >= end:
-            raise _busy(path)
+            raise _lock_held_error(path)
         time.sleep(0.1)
 
 
-def _taken(file: BinaryIO, path: Path) -> bool:
+def _try_lock(file: BinaryIO, path: Path) -> bool:
     try:
         fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         return os.path.samestat(os.fstat(file.fileno()), path.stat())
@@ -41,8 +41,8 @@ def _taken(file: BinaryIO, path: Path) -> bool:
         return False
 
 
-def _busy(path: Path) -> GateRefused:
-    pid = holder(path)
+def _lock_held_error(path: Path) -> GateRefused:
+    pid = lock_holder(path)
     return GateRefused(
         Text(f"another process (pid {pid}) holds this lock", f"另一个进程（pid {pid}）持有该锁"),
         code="lab-lock-held",

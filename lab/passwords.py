@@ -10,11 +10,11 @@ import secrets
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-ROUNDS = 1000  # 160 random bits need no slow hash, and every token request pays for it
+PBKDF2_ROUNDS = 1000  # 160 random bits need no slow hash, and every token request pays for it
 
 
 @dataclass(frozen=True)
-class Passwords:
+class LabPasswords:
     """A lab's Keystone passwords: `admin` for people and tools, `service` for the OpenStack service users."""
 
     admin: str
@@ -29,12 +29,12 @@ def passwords_file(folder: Path) -> Path:
     return folder / "passwords.json"
 
 
-def keep_passwords(folder: Path) -> Passwords:
+def ensure_passwords(folder: Path) -> LabPasswords:
     """Return the lab's passwords, generating and storing them on the first call."""
     path = passwords_file(folder)
     if path.exists():
-        return Passwords(**json.loads(path.read_text()))
-    made = Passwords(admin=secrets.token_hex(20), service=secrets.token_hex(20))
+        return LabPasswords(**json.loads(path.read_text()))
+    made = LabPasswords(admin=secrets.token_hex(20), service=secrets.token_hex(20))
     write_private(path, json.dumps(asdict(made)))
     return made
 
@@ -52,11 +52,11 @@ def write_private(path: Path, text: str) -> None:
 def keystone_hash(password: str) -> str:
     """Return the password as keystone stores it, in its PBKDF2 format."""
     salt = secrets.token_bytes(16)
-    digest = hashlib.pbkdf2_hmac("sha512", password.encode(), salt, ROUNDS, 64)
+    digest = hashlib.pbkdf2_hmac("sha512", password.encode(), salt, PBKDF2_ROUNDS, 64)
     salt_text, digest_text = (base64.b64encode(part).rstrip(b"=").decode() for part in (salt, digest))
-    return f"$pbkdf2-sha512${ROUNDS}${salt_text}${digest_text}"
+    return f"$pbkdf2-sha512${PBKDF2_ROUNDS}${salt_text}${digest_text}"
 
 
-def fernet_key() -> str:
+def generate_fernet_key() -> str:
     """Return a new key for keystone's tokens or credentials."""
     return base64.urlsafe_b64encode(secrets.token_bytes(32)).decode()

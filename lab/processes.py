@@ -14,40 +14,40 @@ from pathlib import Path
 FLOCK = "@hhqqi4x"  # struct flock: type, whence, start, length, pid
 PROC = Path("/proc")
 ROOT = Path("/")
-EXEC_S = 1.0
+EXEC_WAIT_S = 1.0
 """How long to wait for the command line of a process that is in the middle of exec."""
 
 
-def holder(lock: Path) -> int | None:
+def lock_holder(lock: Path) -> int | None:
     """Return the PID of the process that holds a POSIX lock on the file, or None."""
     try:
         with lock.open("rb+") as file:
-            asked = struct.pack(FLOCK, fcntl.F_WRLCK, os.SEEK_SET, 0, 0, 0)
-            kind, _, _, _, pid = struct.unpack(FLOCK, fcntl.fcntl(file, fcntl.F_GETLK, asked))
+            query = struct.pack(FLOCK, fcntl.F_WRLCK, os.SEEK_SET, 0, 0, 0)
+            kind, _, _, _, pid = struct.unpack(FLOCK, fcntl.fcntl(file, fcntl.F_GETLK, query))
     except FileNotFoundError:
         return None
     return None if kind == fcntl.F_UNLCK else int(pid)
 
 
-def pids() -> Iterator[int]:
+def all_pids() -> Iterator[int]:
     """Yield the PID of every process on the machine."""
     return (int(entry.name) for entry in PROC.iterdir() if entry.name.isdigit())
 
 
 def command_line(pid: int) -> str:
     """Return a process's command line, or an empty string if it has exited or is a kernel thread."""
-    end = time.monotonic() + EXEC_S
+    end = time.monotonic() + EXEC_WAIT_S
     try:
-        while not (words := (PROC / str(pid) / "cmdline").read_bytes()) and time.monotonic() < end:
+        while not (cmdline := (PROC / str(pid) / "cmdline").read_bytes()) and time.monotonic() < end:
             # During exec, `exe` is set while `cmdline` is still empty. Zombies and kernel threads have neither.
             (PROC / str(pid) / "exe").readlink()
             time.sleep(0.001)
     except OSError:
         return ""
-    return words.replace(b"\0", b" ").decode(errors="replace")
+    return cmdline.replace(b"\0", b" ").decode(errors="replace")
 
 
-def same_root(pid: int) -> bool:
+def has_same_root(pid: int) -> bool:
     """Return whether the process shares our root directory; in a container the same path is a different lab."""
     try:
         return ROOT.samefile(PROC / str(pid) / "root")
@@ -55,28 +55,28 @@ def same_root(pid: int) -> bool:
         return False
 
 
-def of_lab(folders: Collection[Path]) -> set[int]:
+def find_lab_processes(folders: Collection[Path]) -> set[int]:
     """Return the PIDs of lab services, zygotes and databases that use the directories; never an editor or shell."""
     found = set()
-    for pid in filter(same_root, pids()):
+    for pid in filter(has_same_root, all_pids()):
         line = command_line(pid)
-        ours = line.startswith("govlab ") or "/govlab/zygote.py " in line or "/mariadbd " in line
-        if ours and any(f"{folder}/" in line for folder in folders):
+        is_lab_process = line.startswith("govlab ") or "/govlab/zygote.py " in line or "/mariadbd " in line
+        if is_lab_process and any(f"{folder}/" in line for folder in folders):
             found.add(pid)
     return found - {os.getpid()}
 
 
-def inside(namespaces: Collection[int]) -> set[int]:
+def find_in_namespaces(namespaces: Collection[int]) -> set[int]:
     """Return the processes whose network namespace is one of these inode numbers."""
     found = set()
-    for pid in pids():
+    for pid in all_pids():
         with contextlib.suppress(OSError):
             if (PROC / str(pid) / "ns/net").stat().st_ino in namespaces:
                 found.add(pid)
     return found
 
 
-def alive(pid: int) -> bool:
+def is_alive(pid: int) -> bool:
     """Return whether a process may still hold files and locks; an exiting one loses its command line earlier."""
     try:
         return _stat(pid)[0] not in "ZX"
@@ -107,11 +107,11 @@ def uptime_s(pid: int) -> float:
     return 0.0
 
 
-def kill(targets: Collection[int], *, seconds: float = 5.0) -> None:
+def kill_processes(targets: Collection[int], *, seconds: float = 5.0) -> None:
     """Send SIGKILL to the processes and wait up to `seconds` for them to exit."""
     for pid in targets:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
     end = time.monotonic() + seconds
-    while any(alive(pid) for pid in targets) and time.monotonic() < end:
+    while any(is_alive(pid) for pid in targets) and time.monotonic() < end:
         time.sleep(0.02)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 
-class Service(NamedTuple):
+class OpenStackService(NamedTuple):
     """An OpenStack API service; `kind` is its catalog type and `path` the path of its endpoint URL."""
 
     name: str
@@ -16,17 +16,17 @@ class Service(NamedTuple):
 
 # Started in this order, because later services call earlier ones.
 SERVICES = (
-    Service("keystone", 5000, "identity", "/v3"),
-    Service("placement", 8778, "placement"),
-    Service("glance", 9292, "image"),
-    Service("neutron", 9696, "network"),
-    Service("nova", 8774, "compute", "/v2.1"),
-    Service("cinder", 8776, "block-storage", "/v3"),
+    OpenStackService("keystone", 5000, "identity", "/v3"),
+    OpenStackService("placement", 8778, "placement"),
+    OpenStackService("glance", 9292, "image"),
+    OpenStackService("neutron", 9696, "network"),
+    OpenStackService("nova", 8774, "compute", "/v2.1"),
+    OpenStackService("cinder", 8776, "block-storage", "/v3"),
 )
 PORTS = {service.name: service.port for service in SERVICES}
 DATABASES = ("keystone", "placement", "glance", "nova_api", "nova_cell0", "nova", "neutron", "cinder")
 
 
-def endpoint(service: Service, host: str) -> str:
+def endpoint_url(service: OpenStackService, host: str) -> str:
     """Return the service's catalog endpoint URL for a site whose API address is `host`."""
     return f"http://{host}:{service.port}{service.path}"

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import json
 
-from lab.openstack.config import Boot
+from lab.layout import LabLayout
+from lab.openstack.config import BootMode
 from lab.passwords import write_private
-from lab.place import Place
 
 
-def keep_boot(place: Place, wanted: Boot | None) -> Boot:
+def resolve_boot_mode(layout: LabLayout, wanted: BootMode | None) -> BootMode:
     """Store and return the boot mode: `wanted` if given, else the stored mode, else "services"."""
-    path = place.root / "settings.json"
-    kept = json.loads(path.read_text()) if path.exists() else {}
-    boot: Boot = wanted or kept.get("boot", "services")
-    if boot != kept.get("boot"):
-        write_private(path, json.dumps({**kept, "boot": boot}))
+    path = layout.root / "settings.json"
+    stored = json.loads(path.read_text()) if path.exists() else {}
+    boot: BootMode = wanted or stored.get("boot", "services")
+    if boot != stored.get("boot"):
+        write_private(path, json.dumps({**stored, "boot": boot}))
     return boot

@@ -7,30 +7,30 @@ from collections.abc import Mapping, Sequence
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
+from lab.hosts.lookup import find_machine
 from lab.hosts.machine import PATH
-from lab.hosts.roster import find
-from lab.namespaces import NETNS, exists
-from lab.place import Place
-from lab.up import known_sites
+from lab.layout import LabLayout
+from lab.namespaces import NETNS, namespace_exists
+from lab.up import load_sites
 from topology.model import Cloud
 
 
-def way_in(
-    cloud: Cloud, place: Place, name: str, command: Sequence[str], environ: Mapping[str, str] = os.environ
+def build_shell_argv(
+    cloud: Cloud, layout: LabLayout, name: str, command: Sequence[str], environ: Mapping[str, str] = os.environ
 ) -> list[str]:
     """Return the argv that runs `command`, or a shell, as root in a host or on a site's operator workstation.
 
     Raises WrongUsage if `name` is neither a host nor a site, OutsideFailed if it is not running.
     """
-    sites = {site.name: site for site in known_sites(cloud, place)}
+    sites = {site.name: site for site in load_sites(cloud, layout)}
     if name in sites:
         seat = sites[name].seat
-        if not exists(seat):
-            raise _not_up(name, Text("run `govcloud lab up TOPOLOGY`", "请执行 govcloud lab up 拓扑文件"))
+        if not namespace_exists(seat):
+            raise _not_running_error(name, Text("run `govcloud lab up TOPOLOGY`", "请执行 govcloud lab up 拓扑文件"))
         return ["nsenter", f"--net={NETNS / seat}", "--", *(command or [environ.get("SHELL") or "/bin/sh"])]
-    init = find(sites.values(), name).init()
+    init = find_machine(sites.values(), name).init_pid()
     if init is None:
-        raise _not_up(name, Text("start its server, or power it on", "请启动该服务器，或给它供电"))
+        raise _not_running_error(name, Text("start its server, or power it on", "请启动该服务器，或给它供电"))
     clean = ["env", "-i", f"PATH={PATH}", "HOME=/root", "LANG=C.UTF-8", f"TERM={environ.get('TERM', 'dumb')}"]
     return [
         "nsenter",
@@ -44,7 +44,7 @@ def way_in(
     ]
 
 
-def _not_up(name: str, fix: Text) -> OutsideFailed:
+def _not_running_error(name: str, fix: Text) -> OutsideFailed:
     return OutsideFailed(
         Text("this host or site is not running", "该主机或站点未运行"),
         code="lab-target-not-running",

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from ipaddress import IPv4Interface
 from pathlib import Path
 
-from lab.addresses import SiteLink, edge_link, number_sites, operator_link, seat_link, site_link
-from lab.place import Place
-from lab.services import SERVICES, Service, endpoint
+from lab.addresses import LinkAddresses, edge_link, number_sites, operator_link, seat_link, site_link
+from lab.layout import LabLayout
+from lab.services import SERVICES, OpenStackService, endpoint_url
 from topology.model import Capacity, Cloud
 
-HOSTS = 4
-INSIDE = "api0"
+COMPUTE_HOSTS_PER_SITE = 4
+API_INTERFACE = "api0"
 
 
 @dataclass(frozen=True)
@@ -28,13 +28,13 @@ class LabSite:
     entry: str
     capacity: Capacity
     namespace: str
-    link: str
-    operator_link: str
+    api_interface: str
+    operator_interface: str
     outside: IPv4Interface
     inside: IPv4Interface
-    operator_line: SiteLink
-    seat_line: SiteLink
-    edge_line: SiteLink
+    operator_addresses: LinkAddresses
+    seat_addresses: LinkAddresses
+    edge_addresses: LinkAddresses
     folder: Path
     run: Path
 
@@ -72,19 +72,19 @@ class LabSite:
     def socket(self) -> Path:
         return self.run / "mysql.sock"
 
-    def lock(self, service: Service) -> Path:
+    def lock(self, service: OpenStackService) -> Path:
         """Return the file that the service's process keeps locked while it runs."""
         return self.run / f"{service.name}.lock"
 
-    def url(self, service: Service) -> str:
-        return endpoint(service, self.address)
+    def url(self, service: OpenStackService) -> str:
+        return endpoint_url(service, self.address)
 
     @property
     def auth_url(self) -> str:
         return self.url(SERVICES[0])
 
 
-def plan_sites(cloud: Cloud, place: Place, slot: int, known: dict[str, int]) -> tuple[LabSite, ...]:
+def plan_sites(cloud: Cloud, layout: LabLayout, slot: int, known: dict[str, int]) -> tuple[LabSite, ...]:
     """Assign names, addresses and directories to the cloud's sites; `known` holds the indices assigned earlier."""
     numbers = number_sites(tuple(cloud.sites), known)
     placed = []
@@ -96,28 +96,28 @@ def plan_sites(cloud: Cloud, place: Place, slot: int, known: dict[str, int]) -> 
                 number=numbers[name],
                 entry=site.openstack,
                 capacity=site.capacity,
-                namespace=f"{place.mark}{name}",
-                link=f"{place.prefix}{slot}c{numbers[name]}",
+                namespace=f"{layout.name_prefix}{name}",
+                api_interface=f"{layout.prefix}{slot}c{numbers[name]}",
                 outside=link.outside,
                 inside=link.inside,
-                operator_link=f"{place.prefix}{slot}o{numbers[name]}",
-                operator_line=operator_link(cloud.management, slot, numbers[name]),
-                seat_line=seat_link(cloud.management, slot, numbers[name]),
-                edge_line=edge_link(slot, numbers[name]),
-                folder=place.sites / name,
-                run=place.run / name,
+                operator_interface=f"{layout.prefix}{slot}o{numbers[name]}",
+                operator_addresses=operator_link(cloud.management, slot, numbers[name]),
+                seat_addresses=seat_link(cloud.management, slot, numbers[name]),
+                edge_addresses=edge_link(slot, numbers[name]),
+                folder=layout.sites / name,
+                run=layout.run / name,
             ),
         )
     return tuple(placed)
 
 
-def share(capacity: Capacity, site: str) -> dict[str, dict[str, int]]:
+def split_capacity(capacity: Capacity, site: str) -> dict[str, dict[str, int]]:
     """Split the declared capacity over the compute hosts; the shares add up to exactly what was declared.
 
     A site with fewer than four vCPUs has one host per vCPU, so that no host is empty.
     """
     totals = {"vcpus": capacity.vcpus, "memory_mb": capacity.ram_gb * 1024, "local_gb": capacity.disk_tb * 1024}
-    count = min(HOSTS, capacity.vcpus)
+    count = min(COMPUTE_HOSTS_PER_SITE, capacity.vcpus)
     return {
         f"{site}-h{number + 1}": {
             kind: total // count + (1 if number < total % count else 0) for kind, total in totals.items()

@@ -14,26 +14,26 @@ from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from lab import check, clouds, network
 from lab.addresses import choose_slot
-from lab.hosts.base import make_base
-from lab.hosts.limits import raise_limits
-from lab.locks import locked
-from lab.namespaces import is_inside
+from lab.hosts.base import ensure_base_image
+from lab.hosts.limits import raise_kernel_limits
+from lab.layout import LabLayout
+from lab.locks import file_lock
+from lab.namespaces import is_in_lab_namespace
 from lab.openstack import config, database, install, launch, template
-from lab.outages import dark
-from lab.passwords import Passwords, keep_passwords, write_private
-from lab.personal import personalise
-from lab.place import Place
-from lab.services import SERVICES, Service
-from lab.settings import keep_boot
+from lab.passwords import LabPasswords, ensure_passwords, write_private
+from lab.power_state import read_powered_off
+from lab.services import SERVICES, OpenStackService
+from lab.settings import resolve_boot_mode
 from lab.site import LabSite, plan_sites
+from lab.site_identity import set_site_identity
 from topology.model import Cloud
 
-Listen = Callable[[str, str, float], None]
-Started = dict[Service, list[LabSite]]
+StageListener = Callable[[str, str, float], None]
+Started = dict[OpenStackService, list[LabSite]]
 
 
 @dataclass(frozen=True)
-class Raised:
+class LabStartResult:
     """The result of `lab up`; `changed` is False if the lab was already running, and `hint` may be empty."""
 
     sites: tuple[LabSite, ...]
@@ -43,25 +43,25 @@ class Raised:
 
 
 @dataclass
-class _Watch:
+class _StageReporter:
     """Reports each finished stage to the listener, with its site ("" for the machine) and the elapsed seconds."""
 
-    listen: Listen
+    listen: StageListener
     began: float = field(default_factory=time.monotonic)
 
-    def tell(self, site: str, stage: str) -> None:
+    def report(self, site: str, stage: str) -> None:
         self.listen(site, stage, time.monotonic() - self.began)
 
 
-def up(
+def start_lab(
     cloud: Cloud,
-    place: Place,
-    listen: Listen,
+    layout: LabLayout,
+    listen: StageListener,
     *,
     recipes: Sequence[Path] = (),
-    boot: config.Boot | None = None,
-    despite: Collection[str] = (),
-) -> Raised:
+    boot: config.BootMode | None = None,
+    power_on: Collection[str] = (),
+) -> LabStartResult:
     """Start the cloud's lab, building the base images for `recipes` in parallel. A rerun resumes after a failure.
 
     The listener receives the stages installed, checked, template, base and published for the machine (site ""), and
@@ -70,25 +70,25 @@ def up(
 
     Raises GateRefused if a prerequisite is missing or another `lab up` is running, OutsideFailed if a stage fails.
     """
-    watch = _Watch(listen)
-    _refuse_seat(place)
-    check.refuse(check.quick(cloud, place))
-    with locked(place.run / "up.lock"):
+    reporter = _StageReporter(listen)
+    _require_outside_site(layout)
+    check.require_prerequisites(check.check_basics(cloud, layout))
+    with file_lock(layout.run / "up.lock"):
         if install.missing_packages():
             install.install_packages()
-        with _bases(recipes, place.cache, watch):
-            return _up(cloud, place, watch, boot, despite)
+        with _building_base_images(recipes, layout.cache, reporter):
+            return _start_lab(cloud, layout, reporter, boot, power_on)
 
 
-def _refuse_seat(place: Place) -> None:
-    if is_inside(place.mark):
+def _require_outside_site(layout: LabLayout) -> None:
+    if is_in_lab_namespace(layout.name_prefix):
         raise GateRefused(
             Text(
                 "the lab cannot be started or powered on from a site's operator workstation",
                 "不能从站点内的运维终端启动实验环境或恢复供电",
             ),
             code="lab-inside-site",
-            where=place.cloud,
+            where=layout.cloud,
             fix=Text(
                 "leave the site's shell and run the command on the lab machine", "请退出站点内的 shell，在本机上执行"
             ),
@@ -96,13 +96,13 @@ def _refuse_seat(place: Place) -> None:
 
 
 @contextmanager
-def _bases(recipes: Sequence[Path], cache: Path, watch: _Watch) -> Iterator[None]:
+def _building_base_images(recipes: Sequence[Path], cache: Path, reporter: _StageReporter) -> Iterator[None]:
     """Build the base images in the background during the block; an error in the block takes precedence."""
 
     def build() -> None:
         for recipe in recipes:
-            make_base(cache, recipe.read_text(errors="replace"))
-        watch.tell("", "base")
+            ensure_base_image(cache, recipe.read_text(errors="replace"))
+        reporter.report("", "base")
 
     with ThreadPoolExecutor(1) as pool:
         bases = pool.submit(build) if recipes else None
@@ -111,68 +111,70 @@ def _bases(recipes: Sequence[Path], cache: Path, watch: _Watch) -> Iterator[None
             bases.result()
 
 
-def _up(cloud: Cloud, place: Place, watch: _Watch, boot: config.Boot | None, despite: Collection[str]) -> Raised:
-    raise_limits()
-    venv = install.install_openstack(place.cache)
-    watch.tell("", "installed")
-    check.refuse(check.check(cloud, place))
-    watch.tell("", "checked")
-    pristine = template.make_template(place, venv)
-    watch.tell("", "template")
-    passwords = _own(place)
-    hosting = config.Hosting(keep_boot(place, boot), place.cache)
-    sites = assign(cloud, place)
-    entries = {site.entry: clouds.entry(site, passwords.admin) for site in sites}
-    clouds.refuse_taken(place, entries)
-    without = dark(place).keys() - {*despite}
-    lit = [site for site in sites if site.name not in without]
+def _start_lab(
+    cloud: Cloud, layout: LabLayout, reporter: _StageReporter, boot: config.BootMode | None, power_on: Collection[str]
+) -> LabStartResult:
+    raise_kernel_limits()
+    venv = install.install_openstack(layout.cache)
+    reporter.report("", "installed")
+    check.require_prerequisites(check.check_prerequisites(cloud, layout))
+    reporter.report("", "checked")
+    pristine = template.ensure_template(layout, venv)
+    reporter.report("", "template")
+    passwords = _prepare_lab_root(layout)
+    hosting = config.BootSettings(resolve_boot_mode(layout, boot), layout.cache)
+    sites = assign_addresses(cloud, layout)
+    entries = {site.entry: clouds.build_entry(site, passwords.admin) for site in sites}
+    clouds.require_free_names(layout, entries)
+    powered_off = read_powered_off(layout).keys() - {*power_on}
+    powered_sites = [site for site in sites if site.name not in powered_off]
     installation = _Installation(venv, pristine, passwords, hosting)
-    changed = _raise_sites(lit, installation, watch, lambda: network.raise_network(cloud, place, sites))
-    file = clouds.publish(place, entries)
-    watch.tell("", "published")
-    return Raised(sites, file, changed, _hint(place, file))
+    changed = _start_sites(powered_sites, installation, reporter, lambda: network.start_network(cloud, layout, sites))
+    file = clouds.publish_entries(layout, entries)
+    reporter.report("", "published")
+    return LabStartResult(sites, file, changed, _clouds_yaml_hint(layout, file))
 
 
-def _own(place: Place) -> Passwords:
-    place.root.mkdir(mode=0o700, parents=True, exist_ok=True)
-    return keep_passwords(place.root)
+def _prepare_lab_root(layout: LabLayout) -> LabPasswords:
+    layout.root.mkdir(mode=0o700, parents=True, exist_ok=True)
+    return ensure_passwords(layout.root)
 
 
-def assign(cloud: Cloud, place: Place) -> tuple[LabSite, ...]:
+def assign_addresses(cloud: Cloud, layout: LabLayout) -> tuple[LabSite, ...]:
     """Return the sites with their stored addresses, or with newly allocated ones, and store the allocation."""
-    path = place.root / "addresses.json"
-    kept = json.loads(path.read_text()) if path.exists() else {}
-    taken = [route.network for route in network.machine_routes(place.mark)]
-    slot = choose_slot(place.cloud, cloud.management, taken, kept.get("slot"))
+    path = layout.root / "addresses.json"
+    stored = json.loads(path.read_text()) if path.exists() else {}
+    taken = [route.network for route in network.read_machine_routes(layout.name_prefix)]
+    slot = choose_slot(layout.cloud, cloud.management, taken, stored.get("slot"))
     if slot is None:
         raise GateRefused(
             Text("no free /24 is left in 198.18.0.0/15 for the lab", "198.18.0.0/15 中已没有可供实验环境使用的 /24"),
             code="lab-addresses-exhausted",
-            where=place.cloud,
+            where=layout.cloud,
         )
-    sites = plan_sites(cloud, place, slot, kept.get("sites", {}))
+    sites = plan_sites(cloud, layout, slot, stored.get("sites", {}))
     numbers = {site.name: site.number for site in sites}
-    now = {"slot": slot, "sites": {**kept.get("sites", {}), **numbers}}
-    if now != kept:
+    now = {"slot": slot, "sites": {**stored.get("sites", {}), **numbers}}
+    if now != stored:
         write_private(path, json.dumps(now))
     return sites
 
 
-def known_sites(cloud: Cloud, place: Place) -> tuple[LabSite, ...]:
+def load_sites(cloud: Cloud, layout: LabLayout) -> tuple[LabSite, ...]:
     """Return the sites of a lab that has been started; raise OutsideFailed if it has not."""
-    path = place.root / "addresses.json"
+    path = layout.root / "addresses.json"
     if not path.exists():
-        raise not_up(place)
-    kept = json.loads(path.read_text())
-    return plan_sites(cloud, place, kept["slot"], kept["sites"])
+        raise lab_not_running_error(layout)
+    stored = json.loads(path.read_text())
+    return plan_sites(cloud, layout, stored["slot"], stored["sites"])
 
 
-def not_up(place: Place) -> OutsideFailed:
+def lab_not_running_error(layout: LabLayout) -> OutsideFailed:
     """Return the error for a lab that was never started or has been taken down."""
     return OutsideFailed(
         Text("this lab is not running", "该实验环境未运行"),
         code="lab-not-running",
-        where=place.cloud,
+        where=layout.cloud,
         fix=Text("run `govcloud lab up TOPOLOGY`", "请执行 govcloud lab up 拓扑文件"),
     )
 
@@ -183,12 +185,12 @@ class _Installation:
 
     venv: Path
     pristine: Path
-    passwords: Passwords
-    hosting: config.Hosting
+    passwords: LabPasswords
+    hosting: config.BootSettings
 
 
-def _raise_sites(
-    sites: Sequence[LabSite], installation: _Installation, watch: _Watch, wire: Callable[[], bool]
+def _start_sites(
+    sites: Sequence[LabSite], installation: _Installation, reporter: _StageReporter, wire: Callable[[], bool]
 ) -> bool:
     """Start the sites and wait until all their services respond; return whether anything had to be started.
 
@@ -196,54 +198,54 @@ def _raise_sites(
     """
 
     def prepare(site: LabSite) -> None:
-        _prepare(site, installation)
-        watch.tell(site.name, "prepared")
+        _prepare_site(site, installation)
+        reporter.report(site.name, "prepared")
 
     with ThreadPoolExecutor(max(1, len(sites))) as pool:
         list(pool.map(prepare, sites))
     wired = wire()
-    absent = launch.missing(sites)
+    absent = launch.find_stopped_services(sites)
     waiting = [
-        site for site in sites if not ready_mark(site).exists() or any(site in where for where in absent.values())
+        site for site in sites if not ready_marker(site).exists() or any(site in where for where in absent.values())
     ]
     for site in waiting:
-        ready_mark(site).unlink(missing_ok=True)
+        ready_marker(site).unlink(missing_ok=True)
     if absent:
-        launch.start(absent, installation.venv, sites[0].folder.parent / "zygotes.log")
+        launch.start_services(absent, installation.venv, sites[0].folder.parent / "zygotes.log")
 
     def finish(site: LabSite) -> None:
-        launch.await_site(site, installation.passwords.admin)
-        ready_mark(site).touch()
-        watch.tell(site.name, "ready")
+        launch.wait_for_site(site, installation.passwords.admin)
+        ready_marker(site).touch()
+        reporter.report(site.name, "ready")
 
     with ThreadPoolExecutor(max(1, len(sites))) as pool:
         list(pool.map(finish, waiting))
     return wired or bool(waiting)
 
 
-def ready_mark(site: LabSite) -> Path:
+def ready_marker(site: LabSite) -> Path:
     """Return the marker file that exists once all services of the site have responded."""
     return site.run / "ready"
 
 
-def _prepare(site: LabSite, installation: _Installation) -> None:
+def _prepare_site(site: LabSite, installation: _Installation) -> None:
     """Set up a site's namespace, directories, configuration and database; stop services whose settings changed."""
-    network.connect(site)
+    network.connect_control_plane(site)
     for folder in (site.etc, site.state, site.log, site.run):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    outdated = _configure(site, installation)
-    launch.stop(site, outdated)
-    database.clone(installation.pristine, site)
+    outdated = _write_configuration(site, installation)
+    launch.stop_services(site, outdated)
+    database.clone_template(installation.pristine, site)
     log = site.log / "mariadb.log"
-    database.start(site.data, site.socket, log, site.namespace)
-    database.wait(site.data, site.socket, log)
-    personalise(site, installation.passwords)
+    database.start_mariadb(site.data, site.socket, log, site.namespace)
+    database.wait_for_mariadb(site.data, site.socket, log)
+    set_site_identity(site, installation.passwords)
 
 
-def _configure(site: LabSite, installation: _Installation) -> list[Service]:
+def _write_configuration(site: LabSite, installation: _Installation) -> list[OpenStackService]:
     """Write the configuration files that changed and return the services that must restart."""
     outdated = []
-    for name, text in config.render(
+    for name, text in config.render_site_config(
         site, installation.venv, installation.passwords.service, installation.hosting
     ).items():
         path = site.etc / name
@@ -253,10 +255,10 @@ def _configure(site: LabSite, installation: _Installation) -> list[Service]:
     return outdated
 
 
-def _hint(place: Place, file: Path) -> Text:
-    if file == place.clouds_yaml:
+def _clouds_yaml_hint(layout: LabLayout, file: Path) -> Text:
+    if file == layout.clouds_yaml:
         return Text("", "")
     return Text(
-        f"{place.clouds_yaml} was not written by the lab and is unchanged; run: export OS_CLIENT_CONFIG_FILE={file}",
-        f"{place.clouds_yaml} 是您自己的文件，未作改动：请执行 export OS_CLIENT_CONFIG_FILE={file}",
+        f"{layout.clouds_yaml} was not written by the lab and is unchanged; run: export OS_CLIENT_CONFIG_FILE={file}",
+        f"{layout.clouds_yaml} 是您自己的文件，未作改动：请执行 export OS_CLIENT_CONFIG_FILE={file}",
     )

@@ -13,7 +13,7 @@ import pulumi  # noqa: E402 - the path must be set first
 
 from govcloud.errors import GovcloudError  # noqa: E402 - as above
 from stacks.program import build  # noqa: E402 - as above
-from topology.addressing.ledger import plan_for  # noqa: E402 - as above
+from topology.addressing.ledger import load_address_plan  # noqa: E402 - as above
 from topology.load import load_cloud  # noqa: E402 - as above
 
 
@@ -24,7 +24,7 @@ def main() -> None:
     try:
         cloud = load_cloud(topology)
         folder = topology if topology.is_dir() else topology.parent
-        build(cloud, plan_for(cloud, topology), config.require("site"), config.require("shard"), folder)
+        build(cloud, load_address_plan(cloud, topology), config.require("site"), config.require("shard"), folder)
     except GovcloudError as error:
         raise pulumi.RunError(error.say("en")) from error
 

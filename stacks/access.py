@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 
-GENERATION = "govcloud_generation"
+GENERATION_KEY = "govcloud_generation"
 """The clouds.yaml key whose value changes each time a disposable OpenStack is re-created at the same address."""
 
 
@@ -27,7 +27,7 @@ class SiteAccess:
     key: str | None = None
 
 
-def read_access(entry: str) -> SiteAccess:
+def read_site_access(entry: str) -> SiteAccess:
     """Return the connection settings of a clouds.yaml entry. Raises InputInvalid if the entry is unusable."""
     import openstack.config  # noqa: PLC0415 - the import takes a third of a second
     from keystoneauth1.exceptions import ClientException  # noqa: PLC0415 - as above
@@ -55,16 +55,16 @@ def read_access(entry: str) -> SiteAccess:
     )
 
 
-def keystones(entries: Mapping[str, str]) -> dict[str, str]:
+def keystone_addresses(entries: Mapping[str, str]) -> dict[str, str]:
     """Return the normalized Keystone address of each site. Sites with an unusable clouds.yaml entry are omitted."""
     found = {}
     for site, entry in entries.items():
         with suppress(InputInvalid):  # reported when the site is used
-            found[site] = _keystone(read_access(entry).auth_url)
+            found[site] = _normalize_keystone_url(read_site_access(entry).auth_url)
     return found
 
 
-def _keystone(auth_url: str) -> str:
+def _normalize_keystone_url(auth_url: str) -> str:
     """Normalize a Keystone URL: remove the API version and trailing slash, and add the default port."""
     parts = urlsplit(auth_url)
     path = parts.path.rstrip("/").removesuffix("/v3").removesuffix("/v2.0").rstrip("/")
@@ -74,7 +74,7 @@ def _keystone(auth_url: str) -> str:
 def refuse_shared_keystone(entries: Mapping[str, str]) -> None:
     """Raise InputInvalid when sites are regions of one Keystone."""
     sites: dict[str, list[str]] = {}
-    for site, keystone in keystones(entries).items():
+    for site, keystone in keystone_addresses(entries).items():
         sites.setdefault(keystone, []).append(site)
     for keystone, sharing in sites.items():
         if len(sharing) > 1:
@@ -94,12 +94,12 @@ def refuse_shared_keystone(entries: Mapping[str, str]) -> None:
             )
 
 
-def unverified(entries: Mapping[str, str]) -> Text | None:
+def unverified_tls_warning(entries: Mapping[str, str]) -> Text | None:
     """Return a warning about the sites whose TLS certificates are not verified, or None if there are none."""
     names = []
     for site, entry in entries.items():
         with suppress(InputInvalid):  # as above
-            names += [site] if read_access(entry).insecure else []
+            names += [site] if read_site_access(entry).insecure else []
     if not names:
         return None
     return Text(
@@ -119,5 +119,5 @@ def read_generations(entries: Mapping[str, str]) -> dict[str, str]:
     except ConfigException:
         known = {}
     # The id is used as a folder name under `former/`, so ignore any value that could be a path.
-    told = {site: str((known.get(entry) or {}).get(GENERATION, "")) for site, entry in entries.items()}
-    return {site: text if text.isalnum() else "" for site, text in told.items()}
+    generations = {site: str((known.get(entry) or {}).get(GENERATION_KEY, "")) for site, entry in entries.items()}
+    return {site: text if text.isalnum() else "" for site, text in generations.items()}

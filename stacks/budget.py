@@ -8,40 +8,40 @@ from dataclasses import dataclass
 
 from topology.model import Cloud
 
-REACH_SECONDS = 2.0
+SITE_CONNECT_TIMEOUT_S = 2.0
 """The TCP connect timeout. A site that exceeds it is unreachable; one that connects is reachable even if slow."""
 SLOW_SECONDS = 1.0
 """A response that takes longer than this is shown with its duration."""
 
 
 @dataclass(frozen=True)
-class Budget:
+class TimeBudget:
     """The time limits of one command: a per-request timeout for each site, and a deadline on the monotonic clock."""
 
-    answers: Mapping[str, float]
-    until: float
+    timeouts: Mapping[str, float]
+    deadline: float
 
     @property
-    def left(self) -> float:
+    def remaining(self) -> float:
         """The seconds remaining until the deadline."""
-        return max(0.0, self.until - time.monotonic())
+        return max(0.0, self.deadline - time.monotonic())
 
 
-def budget_of(cloud: Cloud) -> Budget:
+def cloud_budget(cloud: Cloud) -> TimeBudget:
     """Return the time budget of a command that starts now and queries all sites in parallel."""
-    return budget(allowed(cloud))
+    return start_budget(site_timeouts(cloud))
 
 
-def budget(answers: Mapping[str, float]) -> Budget:
+def start_budget(timeouts: Mapping[str, float]) -> TimeBudget:
     """Return a time budget that starts now and allows the slowest site one connection and one response."""
-    return Budget(answers, time.monotonic() + REACH_SECONDS + max(answers.values(), default=0.0))
+    return TimeBudget(timeouts, time.monotonic() + SITE_CONNECT_TIMEOUT_S + max(timeouts.values(), default=0.0))
 
 
-def allowed(cloud: Cloud) -> dict[str, float]:
+def site_timeouts(cloud: Cloud) -> dict[str, float]:
     """Return each site's timeout in seconds for one request (`sites.*.limits.api`)."""
     return {name: float(site.limits.api) for name, site in cloud.sites.items()}
 
 
-def alike(sites: Iterable[str], seconds: float) -> Budget:
+def uniform_budget(sites: Iterable[str], seconds: float) -> TimeBudget:
     """Return a time budget that starts now, with the same timeout for every site."""
-    return budget(dict.fromkeys(sites, seconds))
+    return start_budget(dict.fromkeys(sites, seconds))

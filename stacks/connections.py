@@ -17,7 +17,7 @@ from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
 
 @cache
-def pools(silence: float) -> Mapping[str, type[HTTPConnectionPool]]:
+def pool_classes(idle_timeout: float) -> Mapping[str, type[HTTPConnectionPool]]:
     """Return connection pool classes for a PoolManager's `pool_classes_by_scheme`.
 
     A request's connect timeout then limits only the TCP connect. The TLS handshake and each send may take
@@ -26,13 +26,13 @@ def pools(silence: float) -> Mapping[str, type[HTTPConnectionPool]]:
 
     class Plain(HTTPConnection):
         def _new_conn(self) -> socket.socket:
-            line = super()._new_conn()
-            line.settimeout(silence)
-            return line
+            sock = super()._new_conn()
+            sock.settimeout(idle_timeout)
+            return sock
 
         def request(self, *args: Any, **more: Any) -> None:
             if self.sock is not None:  # urllib3 would apply the connect timeout to sends on an open connection
-                self.timeout = silence
+                self.timeout = idle_timeout
             super().request(*args, **more)
 
     class Secured(Plain, HTTPSConnection):
@@ -47,7 +47,7 @@ def pools(silence: float) -> Mapping[str, type[HTTPConnectionPool]]:
     return {"http": PlainPool, "https": SecuredPool}
 
 
-def manager(proxy: str, silence: float, **settings: Any) -> urllib3.PoolManager:
+def create_pool_manager(proxy: str, idle_timeout: float, **settings: Any) -> urllib3.PoolManager:
     """Return a pool manager with these timeouts. It uses `proxy` unless that is empty."""
     made: urllib3.PoolManager
     if proxy:
@@ -56,11 +56,11 @@ def manager(proxy: str, silence: float, **settings: Any) -> urllib3.PoolManager:
         made = urllib3.ProxyManager(proxy, proxy_headers=headers, **settings)
     else:
         made = urllib3.PoolManager(**settings)
-    made.pool_classes_by_scheme = dict(pools(silence))
+    made.pool_classes_by_scheme = dict(pool_classes(idle_timeout))
     return made
 
 
-def trusting(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - same signature as in requests
+def tls_settings(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - same signature as in requests
     """Return the pool settings that verify certificates as `requests` does for the same `verify` value."""
     if not verify:
         return {"cert_reqs": "CERT_NONE"}
@@ -71,13 +71,13 @@ def trusting(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - sam
     return {"cert_reqs": "CERT_REQUIRED", "ca_cert_dir" if Path(bundle).is_dir() else "ca_certs": bundle}
 
 
-def proxy_of(url: str) -> str:
+def proxy_for_url(url: str) -> str:
     """Return the proxy that the environment configures for a URL, or "" if there is none."""
     proxy = select_proxy(url, get_environ_proxies(url)) or ""
     return proxy if not proxy or "://" in proxy else f"http://{proxy}"
 
 
-def shown(url: str) -> str:
+def redact_url(url: str) -> str:
     """Return a URL without its user name and password."""
     parts = urlsplit(url)
     return parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()

@@ -9,22 +9,22 @@ from pulumi_openstack import compute
 
 from stacks import inputs, names
 from stacks.access import SiteAccess
-from stacks.foundation_outputs import output_of
+from stacks.foundation_outputs import foundation_output
 from stacks.network import ZoneNetwork, build_security_group
-from stacks.servers import Ground, ServerGroup
+from stacks.servers import ServerDependencies, ServerGroup
 from stacks.tenancy import Tenancy
 
 
-def build_department(spec: inputs.DepartmentInputs, reach: SiteAccess) -> dict[str, Any]:
+def build_department(spec: inputs.DepartmentInputs, site_access: SiteAccess) -> dict[str, Any]:
     """Build the department and return the shard's outputs.
 
     The outputs are `project` (its id), `networks` (network, subnet and router ids by zone), `servers` (one entry per
     server) and `private_key` (the secret key of the department's key pair, or None if it has no servers).
     """
     foundation = pulumi.StackReference(names.stack_reference(spec.foundation))
-    tenancy = Tenancy(spec, foundation, reach)
-    networks = _networks(spec, foundation, tenancy)
-    key, rows = _servers(spec, foundation, tenancy, networks)
+    tenancy = Tenancy(spec, foundation, site_access)
+    networks = _build_networks(spec, foundation, tenancy)
+    key, rows = _build_servers(spec, foundation, tenancy, networks)
     return {
         "project": tenancy.project.id,
         "networks": {zone: network.outputs for zone, network in networks.items()},
@@ -33,21 +33,21 @@ def build_department(spec: inputs.DepartmentInputs, reach: SiteAccess) -> dict[s
     }
 
 
-def _networks(
+def _build_networks(
     spec: inputs.DepartmentInputs, foundation: pulumi.StackReference, tenancy: Tenancy
 ) -> dict[str, ZoneNetwork]:
-    edge = None if spec.edge_zone is None else output_of(foundation, "external")[spec.edge_zone]["id"]
+    edge = None if spec.edge_zone is None else foundation_output(foundation, "external")[spec.edge_zone]["id"]
     return {net.zone: ZoneNetwork(net, tenancy, edge) for net in spec.nets}
 
 
-def _pool(spec: inputs.DepartmentInputs, foundation: pulumi.StackReference) -> pulumi.Input[str] | None:
+def _floating_ip_pool(spec: inputs.DepartmentInputs, foundation: pulumi.StackReference) -> pulumi.Input[str] | None:
     """Return the name of the floating IP network. The provider does not accept its id."""
-    if spec.edge_network and names.is_id(spec.edge_network):
-        return output_of(foundation, "external")[spec.edge_zone]["name"]
+    if spec.edge_network and names.is_uuid(spec.edge_network):
+        return foundation_output(foundation, "external")[spec.edge_zone]["name"]
     return spec.edge_network
 
 
-def _servers(
+def _build_servers(
     spec: inputs.DepartmentInputs,
     foundation: pulumi.StackReference,
     tenancy: Tenancy,
@@ -61,15 +61,15 @@ def _servers(
         name=spec.department,
         opts=pulumi.ResourceOptions(parent=tenancy, provider=tenancy.own),
     )
-    ground = Ground(
+    dependencies = ServerDependencies(
         provider=tenancy.own,
         networks=networks,
         groups=groups,
-        shared_groups=output_of(foundation, "shared_groups"),
-        flavors=output_of(foundation, "flavors"),
-        images=output_of(foundation, "images"),
+        shared_groups=foundation_output(foundation, "shared_groups"),
+        flavors=foundation_output(foundation, "flavors"),
+        images=foundation_output(foundation, "images"),
         key=key,
-        edge_network=_pool(spec, foundation),
+        edge_network=_floating_ip_pool(spec, foundation),
     )
-    rows = [row for servers in spec.sets for row in ServerGroup(spec, servers, ground).outputs]
+    rows = [row for servers in spec.sets for row in ServerGroup(spec, servers, dependencies).outputs]
     return pulumi.Output.secret(key.private_key), rows

@@ -25,19 +25,19 @@ BUILDER_ROLE: RoleName = "member"
 """The role that a department's builder account needs to create servers, volumes and ports in its project."""
 
 
-def role_of(duty: DutyName, site: Site) -> str:
+def role_for_duty(duty: DutyName, site: Site) -> str:
     """Return the name of a duty's role in the site's Keystone. Two duties may map to the same role."""
-    return role_at(site, next(row.role for row in DUTY_ROLES if row.duty == duty))
+    return site_role_name(site, next(row.role for row in DUTY_ROLES if row.duty == duty))
 
 
-def role_at(site: Site, role: RoleName) -> str:
+def site_role_name(site: Site, role: RoleName) -> str:
     """Return the name that a role has in the site's Keystone."""
     return site.roles.get(role, role)
 
 
-def roles_at(site: Site) -> tuple[str, ...]:
+def site_role_names(site: Site) -> tuple[str, ...]:
     """Return the distinct names of all roles that govcloud assigns at a site."""
-    return tuple(sorted({role_at(site, role) for role in (*(row.role for row in DUTY_ROLES), BUILDER_ROLE)}))
+    return tuple(sorted({site_role_name(site, role) for role in (*(row.role for row in DUTY_ROLES), BUILDER_ROLE)}))
 
 
 def party_group(cloud: str, duty: DutyName, party: str) -> str:

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from stacks import names
-from stacks.inputs import Edge, Net, ProvidedEdge
-from stacks.seats import edge_vlans
+from stacks.inputs import EdgeNetworkInput, NetworkInput, ProvidedEdge
+from stacks.vlans import edge_vlans
 from topology.addressing.addresses import AddressPlan, edge_gateway, edge_pool
 from topology.model import Cloud, External
 
 
-def edges_of(cloud: Cloud, addresses: AddressPlan, site: str) -> tuple[tuple[Edge, ...], tuple[ProvidedEdge, ...]]:
+def external_networks(
+    cloud: Cloud, addresses: AddressPlan, site: str
+) -> tuple[tuple[EdgeNetworkInput, ...], tuple[ProvidedEdge, ...]]:
     """Return the external networks to create at a site, and the existing ones to look up."""
     vlans = edge_vlans(cloud.name, addresses.edge_zones)
     given = {zone: cloud.sites[site].external.get(zone, External()) for zone in vlans}
     made = tuple(
-        Edge(
+        EdgeNetworkInput(
             _net(cloud.name, addresses, site, zone, external),
             external.physical_network,
             None if external.type == "flat" else external.segment or vlans[zone],
@@ -31,8 +33,8 @@ def edge_network(cloud: Cloud, site: str, zone: str) -> str:
     return external.network or names.zone_network(cloud.name, zone)
 
 
-def _net(cloud: str, addresses: AddressPlan, site: str, zone: str, external: External) -> Net:
+def _net(cloud: str, addresses: AddressPlan, site: str, zone: str, external: External) -> NetworkInput:
     subnet = addresses.edge_subnet(site, zone)
     pool = edge_pool(subnet, external)
     name = names.zone_network(cloud, zone)
-    return Net(zone, name, str(subnet), str(edge_gateway(subnet, external)), str(pool.first), str(pool.last))
+    return NetworkInput(zone, name, str(subnet), str(edge_gateway(subnet, external)), str(pool.first), str(pool.last))

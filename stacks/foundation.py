@@ -43,7 +43,7 @@ class Foundation(pulumi.ComponentResource):
         group = identity.GroupV3(name, name=name, opts=self._options)
         return group.id
 
-    def _flavor(self, flavor: inputs.Flavor) -> pulumi.Output[str]:
+    def _flavor(self, flavor: inputs.FlavorInput) -> pulumi.Output[str]:
         made = compute.Flavor(
             flavor.name,
             name=flavor.name,
@@ -55,7 +55,7 @@ class Foundation(pulumi.ComponentResource):
         )
         return made.id
 
-    def _image(self, image: inputs.Image, topology_dir: Path) -> pulumi.Output[str]:
+    def _image(self, image: inputs.ImageInput, topology_dir: Path) -> pulumi.Output[str]:
         # An image is identified by its content hash. The local path is ignored because it differs between machines.
         options = pulumi.ResourceOptions.merge(
             self._options, pulumi.ResourceOptions(ignore_changes=["local_file_path"])
@@ -79,7 +79,7 @@ class Foundation(pulumi.ComponentResource):
 
         Only public images count, because an administrator also sees private ones, which any tenant can give this name.
         """
-        if names.is_id(image):
+        if names.is_uuid(image):
             return image
         options = pulumi.InvokeOutputOptions(provider=provider)
         return images.get_image_output(name=image, visibility="public", most_recent=True, opts=options).id
@@ -97,7 +97,7 @@ class Foundation(pulumi.ComponentResource):
         # Make departments wait for the RBAC policy: Neutron rejects use of the group before it is shared.
         return pulumi.Output.all(made.id, shared.id).apply(lambda ids: str(ids[0]))
 
-    def _edge(self, edge: inputs.Edge) -> dict[str, Any]:
+    def _edge(self, edge: inputs.EdgeNetworkInput) -> dict[str, Any]:
         net = edge.net
         network = networking.Network(
             net.name,
@@ -118,7 +118,7 @@ class Foundation(pulumi.ComponentResource):
 
     @staticmethod
     def _provided_edge(edge: inputs.ProvidedEdge, provider: Provider) -> dict[str, Any]:
-        by_id = names.is_id(edge.network)
+        by_id = names.is_uuid(edge.network)
         found = networking.get_network_output(
             network_id=edge.network if by_id else None,
             name=None if by_id else edge.network,
@@ -127,12 +127,12 @@ class Foundation(pulumi.ComponentResource):
         )
         return {"id": found.id, "name": found.name}
 
-    def _zone(self, net: inputs.Net) -> dict[str, Any]:
+    def _zone(self, net: inputs.NetworkInput) -> dict[str, Any]:
         network = networking.Network(net.name, name=net.name, shared=True, admin_state_up=True, opts=self._options)
         subnet = self._subnet(net, network, dhcp=True)
         return {"id": network.id, "name": net.name, "subnet": subnet.id}
 
-    def _subnet(self, net: inputs.Net, network: networking.Network, *, dhcp: bool) -> networking.Subnet:
+    def _subnet(self, net: inputs.NetworkInput, network: networking.Network, *, dhcp: bool) -> networking.Subnet:
         return networking.Subnet(
             net.name,
             name=net.name,

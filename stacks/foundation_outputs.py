@@ -8,7 +8,7 @@ from typing import Any
 import pulumi
 
 
-def output_of(foundation: pulumi.StackReference, name: str) -> pulumi.Output[Any]:
+def foundation_output(foundation: pulumi.StackReference, name: str) -> pulumi.Output[Any]:
     """Return an output of the foundation stack. In a preview, an output that does not exist yet is unknown.
 
     Outside a preview, a missing output raises KeyError and fails the program, as `require_output` does.

@@ -13,14 +13,16 @@ from govcloud.text import Text
 from topology.model import Cloud
 
 
-def image_contents(cloud: Cloud, folder: Path) -> dict[str, str]:
+def image_hashes(cloud: Cloud, folder: Path) -> dict[str, str]:
     """Return the SHA-256 of each image file under the topology's folder, or "" if it is unreadable or private.
 
     Images that every site already provides are omitted, because they are never uploaded.
     """
     uploaded = {name for site in cloud.sites.values() for name in cloud.images.keys() - site.images.keys()}
     files = {name: image.path_in(folder) for name, image in cloud.images.items() if name in uploaded}
-    return {name: "" if _is_private(file, folder) else _content(file.resolve()) for name, file in files.items() if file}
+    return {
+        name: "" if _is_private(file, folder) else _file_hash(file.resolve()) for name, file in files.items() if file
+    }
 
 
 def require_images(cloud: Cloud, contents: Mapping[str, str], folder: Path) -> None:
@@ -59,15 +61,15 @@ def _is_private(file: Path, folder: Path) -> bool:
         return False
 
 
-def _content(path: Path) -> str:
+def _file_hash(path: Path) -> str:
     try:
-        there = path.stat()
-        return _hashed(path, there.st_size, there.st_mtime_ns)
+        status = path.stat()
+        return _cached_file_hash(path, status.st_size, status.st_mtime_ns)
     except OSError:
         return ""
 
 
 @lru_cache
-def _hashed(path: Path, _size: int, _changed: int) -> str:
+def _cached_file_hash(path: Path, _size: int, _changed: int) -> str:
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()

@@ -9,7 +9,7 @@ from stacks import names
 
 
 @dataclass(frozen=True)
-class Flavor:
+class FlavorInput:
     """A Nova flavor to create. Memory and disk are in GiB."""
 
     name: str
@@ -19,7 +19,7 @@ class Flavor:
 
 
 @dataclass(frozen=True)
-class Image:
+class ImageInput:
     """A boot image to upload. `file` is relative to the topology's folder; `content` is the file's SHA-256."""
 
     name: str
@@ -39,7 +39,7 @@ class ProvidedImage:
 
 
 @dataclass(frozen=True)
-class Net:
+class NetworkInput:
     """A network with one subnet. `first` to `last` is the allocation pool; govcloud assigns the other addresses."""
 
     zone: str
@@ -51,10 +51,10 @@ class Net:
 
 
 @dataclass(frozen=True)
-class Edge:
+class EdgeNetworkInput:
     """An external network to create for floating IPs and router gateways. `vlan` is None for a flat network."""
 
-    net: Net
+    net: NetworkInput
     physical_network: str
     vlan: int | None
 
@@ -68,7 +68,7 @@ class ProvidedEdge:
 
 
 @dataclass(frozen=True)
-class Access:
+class RoleAssignmentInput:
     """A role assignment: a Keystone group and its role in a department's project."""
 
     group: str
@@ -76,7 +76,7 @@ class Access:
 
 
 @dataclass(frozen=True)
-class Opening:
+class IngressRuleInput:
     """One ingress rule. Without `port` it allows all ports of the protocol; without `prefix`, any source."""
 
     protocol: str
@@ -89,11 +89,11 @@ class SecurityGroup:
     """A security group and its ingress rules."""
 
     name: str
-    openings: tuple[Opening, ...]
+    openings: tuple[IngressRuleInput, ...]
 
 
 @dataclass(frozen=True)
-class Server:
+class ServerInput:
     """One server. `address` is fixed for a service server, and None if OpenStack allocates it."""
 
     name: str
@@ -118,12 +118,12 @@ class ServerSet:
     groups: tuple[str, ...]
     volume_gb: int
     floating: bool
-    servers: tuple[Server, ...]
+    servers: tuple[ServerInput, ...]
     entered: bool = False
 
 
 @dataclass(frozen=True)
-class Quota:
+class QuotaInput:
     """A department's quota at a site. Memory is in MiB and block storage in GiB."""
 
     cores: int
@@ -147,10 +147,10 @@ class FoundationInputs:
     openstack: str
     roles: tuple[str, ...]
     groups: tuple[str, ...]
-    flavors: tuple[Flavor, ...]
-    images: tuple[Image, ...]
-    edges: tuple[Edge, ...]
-    zones: tuple[Net, ...]
+    flavors: tuple[FlavorInput, ...]
+    images: tuple[ImageInput, ...]
+    edges: tuple[EdgeNetworkInput, ...]
+    zones: tuple[NetworkInput, ...]
     base_group: SecurityGroup
     provided_edges: tuple[ProvidedEdge, ...] = ()
     provided_images: tuple[ProvidedImage, ...] = ()
@@ -169,14 +169,14 @@ class DepartmentInputs:
     openstack: str
     foundation: str
     department: str
-    quota: Quota
-    access: tuple[Access, ...]
-    own_access: Access
+    quota: QuotaInput
+    access: tuple[RoleAssignmentInput, ...]
+    own_access: RoleAssignmentInput
     builder_role: str
     edge_zone: str | None
     edge_network: str | None
     availability_zone: str | None
-    nets: tuple[Net, ...]
+    nets: tuple[NetworkInput, ...]
     security_groups: tuple[SecurityGroup, ...]
     sets: tuple[ServerSet, ...]
 
@@ -186,4 +186,4 @@ class DepartmentInputs:
 
 
 ShardInputs = FoundationInputs | DepartmentInputs
-Plain = Mapping[str, object]
+PlainData = Mapping[str, object]

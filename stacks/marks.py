@@ -10,48 +10,54 @@ import pulumi
 
 from stacks import names
 
-Field = Literal["description", "metadata", "properties"]
+MarkField = Literal["description", "metadata", "properties"]
 
 
 @dataclass(frozen=True)
-class Mark:
+class MarkLocation:
     """The field that holds the mark of a resource type. If `field` is None, `reason` says how it is identified."""
 
     type: str
-    field: Field | None
+    field: MarkField | None
     reason: str = ""
 
 
-MARKS = (
-    Mark("identity/project:Project", "description"),
-    Mark("identity/user:User", "description"),
-    Mark("identity/groupV3:GroupV3", "description"),
-    Mark("identity/roleAssignment:RoleAssignment", None, "an association: its project is marked"),
-    Mark("compute/flavor:Flavor", "description"),
-    Mark("compute/instance:Instance", "metadata", "a description needs a later version of the API"),
-    Mark("compute/keypair:Keypair", None, "has no field for it: the account that owns it is marked"),
-    Mark("compute/serverGroup:ServerGroup", None, "has no field for it: its project is marked"),
-    Mark("compute/volumeAttach:VolumeAttach", None, "an association: its volume and its server are marked"),
-    Mark("compute/quotaSetV2:QuotaSetV2", None, "a setting of its project, which is marked"),
-    Mark("blockstorage/quoteSetV3:QuoteSetV3", None, "a setting of its project, which is marked"),
-    Mark("blockstorage/volume:Volume", "description", "Cinder changes the metadata of attached volumes"),
-    Mark("images/image:Image", "properties", "has no description"),
-    Mark("networking/network:Network", "description"),
-    Mark("networking/subnet:Subnet", "description"),
-    Mark("networking/router:Router", "description"),
-    Mark("networking/routerInterface:RouterInterface", None, "an association: its router is marked"),
-    Mark("networking/port:Port", "description"),
-    Mark("networking/floatingIp:FloatingIp", "description", "has no name, so its server's name follows the mark"),
-    Mark("networking/floatingIpAssociate:FloatingIpAssociate", None, "an association: its floating IP is marked"),
-    Mark("networking/secGroup:SecGroup", "description"),
-    Mark("networking/secGroupRule:SecGroupRule", None, "a new description would replace it: its group is marked"),
-    Mark("networking/quotaV2:QuotaV2", None, "a setting of its project, which is marked"),
-    Mark("networking/rbacPolicyV2:RbacPolicyV2", None, "an association: the group that it shares is marked"),
+MARK_LOCATIONS = (
+    MarkLocation("identity/project:Project", "description"),
+    MarkLocation("identity/user:User", "description"),
+    MarkLocation("identity/groupV3:GroupV3", "description"),
+    MarkLocation("identity/roleAssignment:RoleAssignment", None, "an association: its project is marked"),
+    MarkLocation("compute/flavor:Flavor", "description"),
+    MarkLocation("compute/instance:Instance", "metadata", "a description needs a later version of the API"),
+    MarkLocation("compute/keypair:Keypair", None, "has no field for it: the account that owns it is marked"),
+    MarkLocation("compute/serverGroup:ServerGroup", None, "has no field for it: its project is marked"),
+    MarkLocation("compute/volumeAttach:VolumeAttach", None, "an association: its volume and its server are marked"),
+    MarkLocation("compute/quotaSetV2:QuotaSetV2", None, "a setting of its project, which is marked"),
+    MarkLocation("blockstorage/quoteSetV3:QuoteSetV3", None, "a setting of its project, which is marked"),
+    MarkLocation("blockstorage/volume:Volume", "description", "Cinder changes the metadata of attached volumes"),
+    MarkLocation("images/image:Image", "properties", "has no description"),
+    MarkLocation("networking/network:Network", "description"),
+    MarkLocation("networking/subnet:Subnet", "description"),
+    MarkLocation("networking/router:Router", "description"),
+    MarkLocation("networking/routerInterface:RouterInterface", None, "an association: its router is marked"),
+    MarkLocation("networking/port:Port", "description"),
+    MarkLocation(
+        "networking/floatingIp:FloatingIp", "description", "has no name, so its server's name follows the mark"
+    ),
+    MarkLocation(
+        "networking/floatingIpAssociate:FloatingIpAssociate", None, "an association: its floating IP is marked"
+    ),
+    MarkLocation("networking/secGroup:SecGroup", "description"),
+    MarkLocation(
+        "networking/secGroupRule:SecGroupRule", None, "a new description would replace it: its group is marked"
+    ),
+    MarkLocation("networking/quotaV2:QuotaV2", None, "a setting of its project, which is marked"),
+    MarkLocation("networking/rbacPolicyV2:RbacPolicyV2", None, "an association: the group that it shares is marked"),
 )
-_FIELDS = {f"openstack:{row.type}": row.field for row in MARKS if row.field}
+_FIELDS = {f"openstack:{row.type}": row.field for row in MARK_LOCATIONS if row.field}
 
 
-def marking(stack: str) -> pulumi.ResourceTransformation:
+def mark_resources(stack: str) -> pulumi.ResourceTransformation:
     """Return a Pulumi transformation that adds the stack's ownership mark to each resource's creation request."""
     mark = names.owner_mark(stack)
 
@@ -59,13 +65,13 @@ def marking(stack: str) -> pulumi.ResourceTransformation:
         field = _FIELDS.get(args.type_)
         if field is None:
             return None
-        return pulumi.ResourceTransformationResult({**args.props, field: _marked(field, args.props, mark)}, args.opts)
+        return pulumi.ResourceTransformationResult({**args.props, field: _add_mark(field, args.props, mark)}, args.opts)
 
     return transform
 
 
-def _marked(field: Field, given: Mapping[str, Any], mark: str) -> str | dict[str, Any]:
-    there = given.get(field)
+def _add_mark(field: MarkField, inputs: Mapping[str, Any], mark: str) -> str | dict[str, Any]:
+    existing = inputs.get(field)
     if field == "description":
-        return f"{mark} {there}" if there else mark
-    return {**(there or {}), names.PROJECT: mark}
+        return f"{mark} {existing}" if existing else mark
+    return {**(existing or {}), names.PROJECT: mark}

@@ -8,31 +8,31 @@ from govcloud.errors import GateRefused, GovcloudError, InputInvalid, SiteUnreac
 from govcloud.text import Text
 
 
-def distinct(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[GovcloudError]:
+def deduplicate_errors(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[GovcloudError]:
     """Yield each distinct error among (site, error) pairs once, adding the number of stacks if there are several.
 
     An error in a file is reported once for all sites. A GateRefused that several stacks share already names them.
     """
     refusals: set[int] = set()
-    alike: dict[tuple[str, str], list[tuple[str, GovcloudError]]] = {}
+    groups: dict[tuple[str, str], list[tuple[str, GovcloudError]]] = {}
     for site, error in failed:
         if id(error) in refusals:
             continue
         if isinstance(error, GateRefused):
             refusals.add(id(error))
-        alike.setdefault((_place(site, error), error.what.en), []).append((site, error))
-    for (place, _), rows in alike.items():
-        yield _one(place, [site for site, _ in rows], rows[0][1])
+        groups.setdefault((_error_location(site, error), error.what.en), []).append((site, error))
+    for (location, _), rows in groups.items():
+        yield _combine_errors(location, [site for site, _ in rows], rows[0][1])
 
 
-def _place(site: str, error: GovcloudError) -> str:
+def _error_location(site: str, error: GovcloudError) -> str:
     """Return the location of an error: the file if it is an input error, otherwise the site."""
     return error.where if isinstance(error, InputInvalid) and error.where else site
 
 
-def _one(place: str, stacks: list[str], error: GovcloudError) -> GovcloudError:
+def _combine_errors(location: str, stacks: list[str], error: GovcloudError) -> GovcloudError:
     """Return one error for a group of equal errors. `stacks` holds the site of each affected stack."""
     if len(stacks) == len(set(stacks)) or isinstance(error, SiteUnreachable):
         return error
     what = Text(f"{error.what.en} ({len(stacks)} stacks)", f"{error.what.zh}（共 {len(stacks)} 个堆栈）")
-    return type(error)(what, code=error.code, where=place, fix=error.fix)
+    return type(error)(what, code=error.code, where=location, fix=error.fix)

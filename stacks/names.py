@@ -21,7 +21,7 @@ def department_shard(department: str) -> str:
     return f"dept.{department}" if department == FOUNDATION else department
 
 
-def is_id(text: str) -> bool:
+def is_uuid(text: str) -> bool:
     """Return whether a text is a Neutron or Glance id (a UUID) rather than a name."""
     return _ID.fullmatch(text) is not None
 

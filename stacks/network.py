@@ -14,7 +14,7 @@ from stacks.tenancy import Tenancy
 class ZoneNetwork(pulumi.ComponentResource):
     """One department's network, subnet and router in one zone. Floating IPs must depend on `routed`."""
 
-    def __init__(self, net: inputs.Net, tenancy: Tenancy, edge_id: pulumi.Output[str] | None) -> None:
+    def __init__(self, net: inputs.NetworkInput, tenancy: Tenancy, edge_id: pulumi.Output[str] | None) -> None:
         super().__init__("govcloud:stacks:ZoneNetwork", net.name)
         self._own = pulumi.ResourceOptions(parent=self, provider=tenancy.own)
         self.network = networking.Network(net.name, name=net.name, admin_state_up=True, opts=self._own)
@@ -39,7 +39,7 @@ class ZoneNetwork(pulumi.ComponentResource):
         router = None if self.router is None else self.router.id
         return {"network": self.network.id, "subnet": self.subnet.id, "router": router}
 
-    def _router(self, net: inputs.Net, tenancy: Tenancy, edge_id: pulumi.Output[str]) -> networking.Router:
+    def _router(self, net: inputs.NetworkInput, tenancy: Tenancy, edge_id: pulumi.Output[str]) -> networking.Router:
         # Use the administrator's provider: Neutron allows only administrators to set `enable_snat`.
         return networking.Router(
             net.name,
@@ -51,7 +51,7 @@ class ZoneNetwork(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self, provider=tenancy.site, depends_on=[tenancy.own]),
         )
 
-    def _interface(self, net: inputs.Net, router: networking.Router) -> networking.RouterInterface:
+    def _interface(self, net: inputs.NetworkInput, router: networking.Router) -> networking.RouterInterface:
         return networking.RouterInterface(net.name, router_id=router.id, subnet_id=self.subnet.id, opts=self._own)
 
 
@@ -76,7 +76,7 @@ def build_security_group(
     return made
 
 
-def _rule_name(group: str, opening: inputs.Opening) -> str:
+def _rule_name(group: str, opening: inputs.IngressRuleInput) -> str:
     port = "all" if opening.port is None else str(opening.port)
     source = "any" if opening.prefix is None else opening.prefix.replace("/", "_")
     return f"{group}-{opening.protocol}-{port}-{source}"

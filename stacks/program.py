@@ -11,48 +11,48 @@ import pulumi
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from stacks import names
-from stacks.access import SiteAccess, read_access
+from stacks.access import SiteAccess, read_site_access
 from stacks.department import build_department
 from stacks.foundation import Foundation
-from stacks.image_files import image_contents, require_images
+from stacks.image_files import image_hashes, require_images
 from stacks.inputs import FoundationInputs, ShardInputs
-from stacks.marks import marking
-from stacks.slices import department_inputs, foundation_inputs
+from stacks.marks import mark_resources
+from stacks.shard_inputs import department_inputs, foundation_inputs
 from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
-PARTS = ("blockstorage", "compute", "identity", "images", "networking")
+PROVIDER_MODULES = ("blockstorage", "compute", "identity", "images", "networking")
 
 
 def import_resources() -> None:
     """Import the provider's modules up front. The package loads them lazily, which is not thread-safe."""
-    for part in PARTS:
+    for part in PROVIDER_MODULES:
         getattr(import_module(f"pulumi_openstack.{part}"), "anything", None)
 
 
 def build(cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_dir: Path) -> None:
     """Build the shard `foundation` or a department's shard at `site`. Raises InputInvalid if it does not exist."""
-    contents = image_contents(cloud, topology_dir) if shard == names.FOUNDATION else {}
+    contents = image_hashes(cloud, topology_dir) if shard == names.FOUNDATION else {}
     if contents:
         require_images(cloud, contents, topology_dir)
-    build_shard(read_inputs(cloud, addresses, site, shard, contents), topology_dir)
+    build_shard(read_shard_inputs(cloud, addresses, site, shard, contents), topology_dir)
 
 
-def build_shard(inputs: ShardInputs, topology_dir: Path, reach: SiteAccess | None = None) -> None:
+def build_shard(inputs: ShardInputs, topology_dir: Path, site_access: SiteAccess | None = None) -> None:
     """Build a shard from its inputs and export its outputs; image files are looked up below `topology_dir`.
 
     `site_access` is read from clouds.yaml unless given.
     """
-    pulumi.runtime.register_stack_transformation(marking(inputs.stack))
+    pulumi.runtime.register_stack_transformation(mark_resources(inputs.stack))
     if isinstance(inputs, FoundationInputs):
         outputs = Foundation(inputs, topology_dir).outputs
     else:
-        outputs = build_department(inputs, reach or read_access(inputs.openstack))
+        outputs = build_department(inputs, site_access or read_site_access(inputs.openstack))
     for name, value in outputs.items():
         pulumi.export(name, value)
 
 
-def read_inputs(
+def read_shard_inputs(
     cloud: Cloud, addresses: AddressPlan, site: str, shard: str, contents: Mapping[str, str]
 ) -> ShardInputs:
     """Return the inputs of a shard's program. Raises InputInvalid if the cloud has no such shard."""

@@ -17,7 +17,7 @@ SPREAD_POLICY = "anti-affinity"
 
 
 @dataclass(frozen=True)
-class Ground:
+class ServerDependencies:
     """The resources that a department's servers depend on, by name."""
 
     provider: Provider
@@ -33,12 +33,14 @@ class Ground:
 class ServerGroup(pulumi.ComponentResource):
     """The identical servers of one application or service. `outputs` has one entry per server."""
 
-    def __init__(self, spec: inputs.DepartmentInputs, servers: inputs.ServerSet, ground: Ground) -> None:
+    def __init__(
+        self, spec: inputs.DepartmentInputs, servers: inputs.ServerSet, dependencies: ServerDependencies
+    ) -> None:
         kind = "Application" if servers.service is None else "Service"
         super().__init__(f"govcloud:stacks:{kind}", servers.name)
-        self._spec, self._set, self._ground = spec, servers, ground
-        self._zone = ground.networks[servers.zone]
-        self._options = pulumi.ResourceOptions(parent=self, provider=ground.provider)
+        self._spec, self._set, self._ground = spec, servers, dependencies
+        self._zone = dependencies.networks[servers.zone]
+        self._options = pulumi.ResourceOptions(parent=self, provider=dependencies.provider)
         self.outputs = self._servers()
         self.register_outputs({"servers": self.outputs})
 
@@ -46,21 +48,23 @@ class ServerGroup(pulumi.ComponentResource):
         if not self._set.servers:
             return []
         # Create the group even for a single server, because joining a group later would re-create the server.
-        apart = compute.ServerGroup(self._set.name, name=self._set.name, policies=SPREAD_POLICY, opts=self._options)
-        return [self._server(server, apart) for server in self._set.servers]
+        anti_affinity_group = compute.ServerGroup(
+            self._set.name, name=self._set.name, policies=SPREAD_POLICY, opts=self._options
+        )
+        return [self._server(server, anti_affinity_group) for server in self._set.servers]
 
-    def _server(self, server: inputs.Server, apart: compute.ServerGroup) -> dict[str, Any]:
+    def _server(self, server: inputs.ServerInput, anti_affinity_group: compute.ServerGroup) -> dict[str, Any]:
         # A separate port keeps its address and lets security groups change without re-creating the server.
         port = self._port(server)
-        instance = self._instance(server, port, apart)
-        outside = self._floating(server, port) if self._set.floating or self._set.entered else None
+        instance = self._instance(server, port, anti_affinity_group)
+        floating_ip = self._floating(server, port) if self._set.floating or self._set.entered else None
         volumes = [self._volume(server, instance)] if self._set.volume_gb else []
         return {
             "name": server.name,
             "id": instance.id,
             "address": server.address or port.all_fixed_ips[0],
-            "floating": outside if self._set.floating else None,
-            "entrance": outside if self._set.entered else None,
+            "floating": floating_ip if self._set.floating else None,
+            "entrance": floating_ip if self._set.entered else None,
             "application": self._set.application,
             "service": self._set.service,
             "kind": self._set.service_kind,
@@ -71,7 +75,7 @@ class ServerGroup(pulumi.ComponentResource):
             "volumes": volumes,
         }
 
-    def _port(self, server: inputs.Server) -> networking.Port:
+    def _port(self, server: inputs.ServerInput) -> networking.Port:
         fixed = networking.PortFixedIpArgs(subnet_id=self._zone.subnet.id, ip_address=server.address)
         return networking.Port(
             server.name,
@@ -87,9 +91,11 @@ class ServerGroup(pulumi.ComponentResource):
         own = self._ground.groups.get(name)
         return self._ground.shared_groups[name] if own is None else own.id
 
-    def _instance(self, server: inputs.Server, port: networking.Port, apart: compute.ServerGroup) -> compute.Instance:
+    def _instance(
+        self, server: inputs.ServerInput, port: networking.Port, anti_affinity_group: compute.ServerGroup
+    ) -> compute.Instance:
         # Changing the image would rebuild the server and erase its disk, so a new image applies only to new servers.
-        kept = pulumi.ResourceOptions(ignore_changes=["image_id"])
+        ignore_image = pulumi.ResourceOptions(ignore_changes=["image_id"])
         return compute.Instance(
             server.name,
             name=server.name,
@@ -98,22 +104,22 @@ class ServerGroup(pulumi.ComponentResource):
             key_pair=self._ground.key.name,
             availability_zone=self._spec.availability_zone,
             networks=[compute.InstanceNetworkArgs(port=port.id)],
-            scheduler_hints=[compute.InstanceSchedulerHintArgs(group=apart.id)],
+            scheduler_hints=[compute.InstanceSchedulerHintArgs(group=anti_affinity_group.id)],
             metadata=self._metadata(),
-            opts=pulumi.ResourceOptions.merge(self._options, kept),
+            opts=pulumi.ResourceOptions.merge(self._options, ignore_image),
         )
 
     def _metadata(self) -> dict[str, str]:
-        told = {
+        metadata = {
             "department": self._spec.department,
             "application": self._set.application,
             "tier": self._set.tier,
             "govcloud_service": self._set.service,
             "govcloud_kind": self._set.service_kind,
         }
-        return {key: value for key, value in told.items() if value is not None}
+        return {key: value for key, value in metadata.items() if value is not None}
 
-    def _floating(self, server: inputs.Server, port: networking.Port) -> pulumi.Output[str]:
+    def _floating(self, server: inputs.ServerInput, port: networking.Port) -> pulumi.Output[str]:
         address = networking.FloatingIp(
             server.name, pool=self._ground.edge_network, description=server.name, opts=self._options
         )
@@ -126,7 +132,7 @@ class ServerGroup(pulumi.ComponentResource):
         )
         return address.address
 
-    def _volume(self, server: inputs.Server, instance: compute.Instance) -> pulumi.Output[str]:
+    def _volume(self, server: inputs.ServerInput, instance: compute.Instance) -> pulumi.Output[str]:
         volume = blockstorage.Volume(
             server.name,
             name=server.name,

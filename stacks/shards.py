@@ -12,15 +12,12 @@ from typing import Literal
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from stacks import names
-from stacks.inputs import DepartmentInputs, FoundationInputs, Plain, ServerSet, ShardInputs
-from stacks.program_version import PROGRAM_VERSION
-from stacks.slices import department_inputs, foundation_inputs
+from stacks.inputs import DepartmentInputs, FoundationInputs, PlainData, ServerSet, ShardInputs
+from stacks.shard_inputs import department_inputs, foundation_inputs
 from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
-__all__ = ["MOST_RESOURCES", "PROGRAM_VERSION", "Shard", "count_resources", "plan_shards"]
-
-MOST_RESOURCES = 500
+MAX_SHARD_RESOURCES = 500
 
 
 @dataclass(frozen=True)
@@ -38,7 +35,7 @@ class Shard:
     typed: ShardInputs
 
     @cached_property
-    def inputs(self) -> Plain:
+    def inputs(self) -> PlainData:
         """Everything the shard's program reads, as plain data."""
         return asdict(self.typed)
 
@@ -102,11 +99,11 @@ def _count_set(servers: ServerSet) -> int:
 
 def _refuse_oversize(shard: Shard) -> None:
     count = count_resources(shard.typed)
-    if count > MOST_RESOURCES:
+    if count > MAX_SHARD_RESOURCES:
         raise InputInvalid(
             Text(
-                f"shard {shard.stack} would hold {count} resources, at most {MOST_RESOURCES} are allowed",
-                f"分片 {shard.stack} 将有 {count} 个资源，上限为 {MOST_RESOURCES}",
+                f"shard {shard.stack} would hold {count} resources, at most {MAX_SHARD_RESOURCES} are allowed",
+                f"分片 {shard.stack} 将有 {count} 个资源，上限为 {MAX_SHARD_RESOURCES}",
             ),
             code="shard-too-large",
             where=shard.stack,

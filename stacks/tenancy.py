@@ -7,8 +7,8 @@ from pulumi_openstack import Provider, blockstorage, compute, identity, networki
 
 from stacks import inputs
 from stacks.access import SiteAccess
-from stacks.foundation_outputs import output_of
-from stacks.passwords import MARKED, password
+from stacks.foundation_outputs import foundation_output
+from stacks.passwords import POLICY_SYMBOLS, generate_password
 
 
 class Tenancy(pulumi.ComponentResource):
@@ -18,23 +18,25 @@ class Tenancy(pulumi.ComponentResource):
     rights outside the project.
     """
 
-    def __init__(self, spec: inputs.DepartmentInputs, foundation: pulumi.StackReference, reach: SiteAccess) -> None:
+    def __init__(
+        self, spec: inputs.DepartmentInputs, foundation: pulumi.StackReference, site_access: SiteAccess
+    ) -> None:
         super().__init__("govcloud:stacks:Tenancy", spec.department)
         self.site = Provider(spec.site, cloud=spec.openstack, opts=pulumi.ResourceOptions(parent=self))
         self._options = pulumi.ResourceOptions(parent=self, provider=self.site)
-        self._roles = output_of(foundation, "roles")
+        self._roles = foundation_output(foundation, "roles")
         self.project = identity.Project(
             spec.department,
             name=spec.department,
             tags=["govcloud", spec.cloud],
             opts=self._options,
         )
-        quotas = self._quotas(spec)
-        self._people(spec, output_of(foundation, "groups"))
-        self.own = self._builder(spec, reach, quotas)
+        quotas = self._set_quotas(spec)
+        self._grant_group_roles(spec, foundation_output(foundation, "groups"))
+        self.own = self._create_builder_provider(spec, site_access, quotas)
         self.register_outputs({"project": self.project.id})
 
-    def _quotas(self, spec: inputs.DepartmentInputs) -> list[pulumi.Resource]:
+    def _set_quotas(self, spec: inputs.DepartmentInputs) -> list[pulumi.Resource]:
         quota = spec.quota
         return [
             compute.QuotaSetV2(
@@ -69,14 +71,14 @@ class Tenancy(pulumi.ComponentResource):
             ),
         ]
 
-    def _people(self, spec: inputs.DepartmentInputs, groups: pulumi.Output[dict[str, str]]) -> None:
+    def _grant_group_roles(self, spec: inputs.DepartmentInputs, groups: pulumi.Output[dict[str, str]]) -> None:
         own = spec.own_access
         users = identity.GroupV3(own.group, name=own.group, opts=self._options)
         self._grant(own, users.id)
         for access in spec.access:
             self._grant(access, groups[access.group])
 
-    def _grant(self, access: inputs.Access, group_id: pulumi.Output[str]) -> None:
+    def _grant(self, access: inputs.RoleAssignmentInput, group_id: pulumi.Output[str]) -> None:
         identity.RoleAssignment(
             f"{access.group}-{access.role}",
             project_id=self.project.id,
@@ -85,7 +87,9 @@ class Tenancy(pulumi.ComponentResource):
             opts=self._options,
         )
 
-    def _builder(self, spec: inputs.DepartmentInputs, reach: SiteAccess, quotas: list[pulumi.Resource]) -> Provider:
+    def _create_builder_provider(
+        self, spec: inputs.DepartmentInputs, site_access: SiteAccess, quotas: list[pulumi.Resource]
+    ) -> Provider:
         """Return a provider that acts as the department's own account.
 
         A provider that names a clouds.yaml entry ignores `tenant_id` and would build in the administrator's project, so
@@ -98,7 +102,7 @@ class Tenancy(pulumi.ComponentResource):
         user = identity.User(
             name,
             name=name,
-            password=pulumi.Output.secret(password(MARKED)),
+            password=pulumi.Output.secret(generate_password(POLICY_SYMBOLS)),
             default_project_id=self.project.id,
             ignore_change_password_upon_first_use=True,
             ignore_password_expiry=True,
@@ -114,13 +118,13 @@ class Tenancy(pulumi.ComponentResource):
         return Provider(
             spec.department,
             cloud="",
-            auth_url=reach.auth_url,
-            region=reach.region,
-            cacert_file=reach.ca_file,
-            insecure=reach.insecure,
-            endpoint_type=reach.endpoint_type,
-            cert=reach.cert,
-            key=reach.key,
+            auth_url=site_access.auth_url,
+            region=site_access.region,
+            cacert_file=site_access.ca_file,
+            insecure=site_access.insecure,
+            endpoint_type=site_access.endpoint_type,
+            cert=site_access.cert,
+            key=site_access.key,
             user_name=user.name,
             user_domain_id=user.domain_id,
             password=user.password,

@@ -13,9 +13,9 @@ import pytest
 from typer.main import get_command
 
 import cli
-from commands.frame import Defect, run, start
-from commands.words import GROUPS, WORDS
-from govcloud.console import Voice, language, printable
+from commands.help_texts import COMMAND_HELP, GROUP_HELP
+from commands.registration import Defect, run_cli, run_command
+from govcloud.console import Console, choose_language, strip_control_characters
 from govcloud.errors import (
     AnswerNo,
     GateRefused,
@@ -47,7 +47,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.parametrize("name", sorted(names()))
 def test_help_of_every_command_has_an_example(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Each --help ends with a line that can be typed."""
-    code = start(cli.app, [*name.split(), "--help"])
+    code = run_cli(cli.app, [*name.split(), "--help"])
     shown = capsys.readouterr().out
     assert code == 0
     assert f"  govcloud {name}" in shown
@@ -55,12 +55,12 @@ def test_help_of_every_command_has_an_example(name: str, capsys: pytest.CaptureF
 
 def test_words_and_commands_are_the_same_set() -> None:
     """No command without words, no words without a command."""
-    assert set(names()) == set(WORDS) | set(GROUPS)
+    assert set(names()) == set(COMMAND_HELP) | set(GROUP_HELP)
 
 
 def test_help_without_arguments_is_shown_with_2(capsys: pytest.CaptureFixture[str]) -> None:
     """Nothing asked is wrong usage, answered with the help."""
-    assert start(cli.app, []) == 2
+    assert run_cli(cli.app, []) == 2
     assert "Usage: govcloud" in capsys.readouterr().out
 
 
@@ -69,7 +69,7 @@ def test_help_without_arguments_is_shown_with_2(capsys: pytest.CaptureFixture[st
 )
 def test_wrong_usage_ends_with_2(line: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Wrong words are told on stderr, with the way to the help."""
-    assert start(cli.app, line.split()) == 2
+    assert run_cli(cli.app, line.split()) == 2
     told = capsys.readouterr()
     assert "--help" in told.err
     assert told.out == ""
@@ -77,13 +77,13 @@ def test_wrong_usage_ends_with_2(line: str, capsys: pytest.CaptureFixture[str]) 
 
 def test_wrong_usage_with_json_is_one_document(capsys: pytest.CaptureFixture[str]) -> None:
     """Scripts get a document for every ending."""
-    assert start(cli.app, ["deploy", "--json"]) == 2
+    assert run_cli(cli.app, ["deploy", "--json"]) == 2
     assert json.loads(capsys.readouterr().out)["error"]["kind"] == "WrongUsage"
 
 
 def test_missing_file_ends_with_3(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """What cannot be read is named."""
-    assert start(cli.app, ["plan", str(home / "none.yaml")]) == 3
+    assert run_cli(cli.app, ["plan", str(home / "none.yaml")]) == 3
     assert "none.yaml" in capsys.readouterr().err
 
 
@@ -91,7 +91,7 @@ def test_broken_topology_ends_with_3_and_all_findings(home: Path, capsys: pytest
     """A command that needs a topology tells every error of it."""
     path = write_city(home, {"health": 1})
     path.write_text(path.read_text().replace("vcpus: 1,", "vcpus: one,").replace("role: active", "roll: active", 1))
-    assert start(cli.app, ["plan", str(path), "--json"]) == 3
+    assert run_cli(cli.app, ["plan", str(path), "--json"]) == 3
     assert len(json.loads(capsys.readouterr().out)["findings"]) >= 2
 
 
@@ -99,7 +99,7 @@ def test_validate_of_a_broken_topology_ends_with_1(home: Path, capsys: pytest.Ca
     """Findings are the answer of validate, and the answer is no."""
     path = write_city(home, {"health": 1})
     path.write_text(path.read_text().replace("vcpus: 1,", "vcpus: one,"))
-    assert start(cli.app, ["validate", str(path)]) == 1
+    assert run_cli(cli.app, ["validate", str(path)]) == 1
     assert "smalltown.yaml:11" in capsys.readouterr().out
 
 
@@ -109,7 +109,7 @@ def test_deploy_of_an_unreachable_cloud_ends_with_its_code(
     """Without entries in clouds.yaml every site is told once, and nothing is built."""
     (home / "clouds.yaml").write_text("clouds: {}\n")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(home / "clouds.yaml"))
-    assert start(cli.app, ["deploy", str(write_city(home, {"health": 1})), "--yes", "--json"]) == 3
+    assert run_cli(cli.app, ["deploy", str(write_city(home, {"health": 1})), "--yes", "--json"]) == 3
     document = json.loads(capsys.readouterr().out)
     assert {error["where"] for error in document["errors"]} == {"east", "west"}
 
@@ -119,7 +119,7 @@ def test_options_before_and_after_the_command_are_the_same(home: Path, capsys: p
     path = str(write_city(home, {"health": 1}))
     shown = []
     for line in (["--json", "--lang", "zh", "validate", path], ["validate", path, "--json", "--lang", "zh"]):
-        start(cli.app, line)
+        run_cli(cli.app, line)
         shown.append(json.loads(capsys.readouterr().out))
     assert shown[0] == shown[1]
 
@@ -127,15 +127,15 @@ def test_options_before_and_after_the_command_are_the_same(home: Path, capsys: p
 def test_language_asked_for_wins_over_the_locale() -> None:
     """--lang, then LC_ALL, LC_MESSAGES, LANG."""
     chinese = {"LANG": "zh_CN.UTF-8"}
-    assert language(chinese) == "zh"
-    assert language({**chinese, "LC_ALL": "C.UTF-8"}) == "en"
-    assert language(chinese, "en") == "en"
-    assert language({}) == "en"
+    assert choose_language(chinese) == "zh"
+    assert choose_language({**chinese, "LC_ALL": "C.UTF-8"}) == "en"
+    assert choose_language(chinese, "en") == "en"
+    assert choose_language({}) == "en"
 
 
 def test_messages_in_chinese_are_chinese(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """A failure speaks the language asked for."""
-    start(cli.app, ["state", "export", "c.east.none", "--lang", "zh"])
+    run_cli(cli.app, ["state", "export", "c.east.none", "--lang", "zh"])
     assert "没有这个栈" in capsys.readouterr().err
 
 
@@ -166,7 +166,7 @@ def test_failures_end_with_their_code(failure: type[GovcloudError], code: int) -
     def work() -> int:
         raise failure(Text("a", "b"))
 
-    assert run(Voice("en"), work) == code
+    assert run_command(Console("en"), work) == code
 
 
 @pytest.mark.parametrize(
@@ -186,7 +186,7 @@ def test_exceptions_become_messages(
     def work() -> int:
         raise error
 
-    assert run(Voice("en"), work) == code
+    assert run_command(Console("en"), work) == code
     told = capsys.readouterr().err
     assert words in told
     assert "Traceback" not in told
@@ -198,7 +198,7 @@ def test_debug_shows_the_traceback(capsys: pytest.CaptureFixture[str]) -> None:
     def work() -> int:
         raise RuntimeError("odd")
 
-    run(Voice("en", debug=True), work)
+    run_command(Console("en", debug=True), work)
     assert "Traceback" in capsys.readouterr().err
 
 
@@ -215,8 +215,8 @@ def test_reader_that_went_away_leaves_the_exit_code(home: Path) -> None:
 
 def test_api_answers_cannot_steer_the_terminal() -> None:
     """Escape sequences in what others say are taken out."""
-    assert printable("a\x1b[31mb\x07\n泉州") == "a[31mb\n泉州"
-    assert printable("tax\u202egnp.exe\u200b\u2028\tok") == "taxgnp.exe\tok"
+    assert strip_control_characters("a\x1b[31mb\x07\n泉州") == "a[31mb\n泉州"
+    assert strip_control_characters("tax\u202egnp.exe\u200b\u2028\tok") == "taxgnp.exe\tok"
 
 
 @pytest.mark.slow
@@ -256,7 +256,7 @@ def _cpu_of(*command: str) -> float:
 
 def test_version_is_printed(capsys: pytest.CaptureFixture[str]) -> None:
     """--version needs no command."""
-    assert start(cli.app, ["--version"]) == 0
+    assert run_cli(cli.app, ["--version"]) == 0
     assert capsys.readouterr().out.startswith("govcloud ")
 
 

@@ -7,14 +7,20 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from govcloud.errors import TopologyInvalid
-from topology.checks import check
+from topology.checks import run_checks
 from topology.diagnostics.findings import Finding, Severity
-from topology.language.compose import compose
-from topology.language.merge import merge
-from topology.language.parts import NEEDED, gathered, is_part, part, second_clouds
+from topology.language.fragments import (
+    REQUIRED_SECTIONS,
+    find_extra_clouds,
+    fragment_finding,
+    is_fragment,
+    suggest_folder,
+)
+from topology.language.merge import merge_documents
 from topology.language.positions import Places
-from topology.language.schema_errors import parse
-from topology.language.source import Source, digest, printable, sources
+from topology.language.schema_errors import parse_cloud
+from topology.language.source import TopologyFile, hash_sources, printable_path, read_sources
+from topology.language.yaml_parser import parse_yaml
 from topology.model import Cloud
 
 
@@ -52,41 +58,48 @@ def read(path: Path) -> Reading:
     Raises:
         InputInvalid: the file or folder cannot be read at all.
     """
-    found = sources(path)
-    documents = [compose(source) for source in found]
+    found = read_sources(path)
+    documents = [parse_yaml(source) for source in found]
     # In a folder, a file that holds only comments is a placeholder, not an error.
-    documents = [document for document in documents if not document.blank] or documents[:1]
-    several = list(second_clouds(documents))
-    if several:
-        findings = [finding for document in documents for finding in document.findings] + several
-        return _reading(None, findings, Places(printable(path)), found, path)
-    data, places, findings = merge(printable(path), documents)
+    documents = [document for document in documents if not document.is_blank] or documents[:1]
+    extra_clouds = list(find_extra_clouds(documents))
+    if extra_clouds:
+        findings = [finding for document in documents for finding in document.findings] + extra_clouds
+        return _build_reading(None, findings, Places(printable_path(path)), found, path)
+    data, places, findings = merge_documents(printable_path(path), documents)
     cloud: Cloud | None = None
-    if all(document.whole for document in documents):
-        parsed = parse(data, places)
+    if all(document.is_complete for document in documents):
+        parsed = parse_cloud(data, places)
         cloud = parsed.cloud
         # Skip schema findings at paths that already have a YAML-level finding.
-        findings += _unexplained(parsed.findings, findings)
-        if is_part(data):
-            findings = [part(path, data), *(finding for finding in findings if finding.path not in NEEDED)]
+        findings += _drop_already_reported(parsed.findings, findings)
+        if is_fragment(data):
+            findings = [
+                fragment_finding(path, data),
+                *(finding for finding in findings if finding.path not in REQUIRED_SECTIONS),
+            ]
         else:
-            findings += _unexplained(check(parsed.partial, data, places, whole=cloud is not None), findings)
-            findings = gathered(path, data, findings)
-    return _reading(cloud, findings, places, found, path)
+            findings += _drop_already_reported(
+                run_checks(parsed.partial, data, places, whole=cloud is not None), findings
+            )
+            findings = suggest_folder(path, data, findings)
+    return _build_reading(cloud, findings, places, found, path)
 
 
-def _reading(
-    cloud: Cloud | None, findings: Sequence[Finding], places: Places, found: Sequence[Source], path: Path
+def _build_reading(
+    cloud: Cloud | None, findings: Sequence[Finding], places: Places, found: Sequence[TopologyFile], path: Path
 ) -> Reading:
     broken = any(f.severity is Severity.ERROR for f in findings)
     files = tuple(source.path for source in found)
-    return Reading(None if broken else cloud, tuple(sorted(findings, key=_order)), files, digest(found, path), places)
+    return Reading(
+        None if broken else cloud, tuple(sorted(findings, key=_sort_key)), files, hash_sources(found, path), places
+    )
 
 
-def _unexplained(later: Sequence[Finding], earlier: Sequence[Finding]) -> list[Finding]:
+def _drop_already_reported(later: Sequence[Finding], earlier: Sequence[Finding]) -> list[Finding]:
     known = {finding.path for finding in earlier}
     return [f for f in later if f.path not in known]
 
 
-def _order(finding: Finding) -> tuple[object, ...]:
+def _sort_key(finding: Finding) -> tuple[object, ...]:
     return finding.place, finding.id, finding.path

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 from pydantic import Field, StringConstraints
 
-from topology.kinds import NAMES
+from topology.kinds import SERVICE_KIND_NAMES
 from topology.language.model_sites import (
     Access,
     Capacity,
@@ -27,7 +27,7 @@ from topology.language.values import (
     Count,
     Day,
     Duration,
-    EvidencePlace,
+    EvidenceUrl,
     Login,
     Name,
     Network,
@@ -51,7 +51,7 @@ DutyName = Literal["supervise", "operate", "use"]
 if TYPE_CHECKING:
     ServiceKind = str
 else:
-    ServiceKind = Literal[NAMES]
+    ServiceKind = Literal[SERVICE_KIND_NAMES]
 
 
 class Zone(Strict):
@@ -202,7 +202,7 @@ class Supervisor(Party):
     """
 
     keys: Annotated[tuple[PublicKey, ...], Field(max_length=8)] = ()
-    evidence: EvidencePlace | None = None
+    evidence: EvidenceUrl | None = None
 
 
 class Duties(Strict):

@@ -9,15 +9,15 @@ from pathlib import Path
 
 from govcloud.errors import TopologyInvalid
 from govcloud.text import Text
-from topology.addressing.ledger import plan_for
+from topology.addressing.ledger import load_address_plan
 from topology.diagnostics.findings import Finding, Place, Severity
-from topology.language.source import linked_folders, printable
-from topology.language.text_rules import LINKED
+from topology.language.source import find_symlinked_folders, printable_path
+from topology.language.text_rules import SYMLINKED_FOLDER
 from topology.load import read
-from topology.review.acceptance import Acceptance, accept
-from topology.review.run import Reviewed, Unseen, review
+from topology.review.acceptance import Acceptance, apply_acceptances
+from topology.review.run import ReviewResult, SkippedCheck, review_topology
 
-_FIRST = Unseen(Text("the design, until the errors are fixed", "设计评审：请先更正错误"), frozenset())
+_REVIEW_SKIPPED = SkippedCheck(Text("the design, until the errors are fixed", "设计评审：请先更正错误"), frozenset())
 
 
 @dataclass(frozen=True)
@@ -56,36 +56,36 @@ def validate(paths: Iterable[Path], *, strict: bool = False, today: date | None 
     """
     topologies, accepted, unseen, remarks = [], list[Acceptance](), dict[Text, None](), list[Text]()
     for path in dict.fromkeys(paths):
-        reviewed, taken = _check(path, today or date.today())  # noqa: DTZ011 - the user's local date is intended
-        topologies.append((printable(path), (*_linked(path), *reviewed.findings)))
+        reviewed, taken = _validate_one(path, today or date.today())  # noqa: DTZ011 - the user's local date is intended
+        topologies.append((printable_path(path), (*_find_symlinked_folders(path), *reviewed.findings)))
         accepted += taken
         unseen |= dict.fromkeys(one.what for one in reviewed.unseen)
         remarks += reviewed.remarks
     return Checked(tuple(topologies), tuple(accepted), tuple(unseen), tuple(remarks), strict)
 
 
-def _check(path: Path, today: date) -> tuple[Reviewed, tuple[Acceptance, ...]]:
+def _validate_one(path: Path, today: date) -> tuple[ReviewResult, tuple[Acceptance, ...]]:
     """Return the errors of a topology or its address ledger; if both are valid, return its design review."""
     reading = read(path)
     if reading.cloud is None:
-        return Reviewed(reading.findings, (_FIRST,)), ()
+        return ReviewResult(reading.findings, (_REVIEW_SKIPPED,)), ()
     try:
-        plan_for(reading.cloud, path)
+        load_address_plan(reading.cloud, path)
     except TopologyInvalid as invalid:
-        return Reviewed(invalid.findings, (_FIRST,)), ()
+        return ReviewResult(invalid.findings, (_REVIEW_SKIPPED,)), ()
     folder = path if path.is_dir() else path.parent
-    reviewed = review(reading.cloud, folder, reading.places)
+    reviewed = review_topology(reading.cloud, folder, reading.places)
     unseen = frozenset(rule for one in reviewed.unseen for rule in one.rules)
-    findings, accepted = accept(reviewed.findings, reading.cloud.accepted, reading.places, today, unseen)
+    findings, accepted = apply_acceptances(reviewed.findings, reading.cloud.accepted, reading.places, today, unseen)
     in_order = tuple(sorted(findings, key=lambda finding: (finding.place, finding.id, finding.path)))
     return replace(reviewed, findings=in_order), accepted
 
 
-def _linked(path: Path) -> Iterator[Finding]:
-    for folder in linked_folders(path):
+def _find_symlinked_folders(path: Path) -> Iterator[Finding]:
+    for folder in find_symlinked_folders(path):
         message = Text("symbolic links to folders are not followed", "指向文件夹的符号链接不会被读取")
         fix = Text(
             "replace the link with the folder, or validate the folder directly",
             "请将文件夹本身放在此处，或直接指定该文件夹",
         )
-        yield LINKED.found(Place(printable(folder)), (), message, fix)
+        yield SYMLINKED_FOLDER.make_finding(Place(printable_path(folder)), (), message, fix)

@@ -10,26 +10,30 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Self
 
-from dr_drills.drills.cloud import OpenCloud
-from dr_drills.drills.script import refuse_unknown_site
-from dr_drills.evidence.approvals.approval import SKEW, Approval, read_approval, signer
-from dr_drills.evidence.approvals.people import operators, own_keys, refuse_nameless
-from dr_drills.evidence.approvals.pinning import approvers_of
-from dr_drills.evidence.approvals.signing import sign
-from dr_drills.evidence.journal.event import canonical
-from dr_drills.evidence.journal.heads import put_whole
-from dr_drills.failover.observe.evidence import Proof, ProofKind
+from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.resolution import require_known_site
+from dr_drills.evidence.approvals.approval import MAX_CLOCK_SKEW, Approval, read_approval, verify_signer
+from dr_drills.evidence.approvals.approvers_file import load_approvers
+from dr_drills.evidence.approvals.operator_identity import (
+    get_operator_names,
+    read_operator_fingerprints,
+    require_named_operator,
+)
+from dr_drills.evidence.approvals.signing import sign_text
+from dr_drills.evidence.journal.event import encode_canonical_json
+from dr_drills.evidence.journal.heads import write_text_atomically
+from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 from topology.load import load_cloud
 
-WHAT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"
-VALID = timedelta(hours=1)
+ATTESTATION_STATEMENT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"
+VALIDITY_PERIOD = timedelta(hours=1)
 """Attestations expire because power can return at any time."""
 
 
 @dataclass(frozen=True)
-class Word:
+class PowerOffAttestation:
     """A person's statement that a site's databases are off. `signed_at` is in UTC, ISO 8601."""
 
     cloud: str
@@ -37,12 +41,12 @@ class Word:
     who: str
     signed_at: str
     nonce: str
-    what: str = WHAT
+    what: str = ATTESTATION_STATEMENT
 
     @property
     def text(self) -> str:
         """The canonical JSON text, which is what gets signed."""
-        return canonical(asdict(self)).decode()
+        return encode_canonical_json(asdict(self)).decode()
 
     @classmethod
     def parse(cls, text: str) -> Self:
@@ -52,32 +56,34 @@ class Word:
             moment = datetime.fromisoformat(found.signed_at)
         except (TypeError, AttributeError) as error:
             raise ValueError("missing or unexpected fields") from error
-        if found.text != text or found.what != WHAT or moment.tzinfo is None:
+        if found.text != text or found.what != ATTESTATION_STATEMENT or moment.tzinfo is None:
             raise ValueError("not in the canonical format")
         return found
 
 
-def vouch(path: Path, site: str, who: str, key: Path, to: Path | None) -> Path:
+def sign_attestation(path: Path, site: str, who: str, key: Path, to: Path | None) -> Path:
     """Sign an attestation that a site's databases are off and return its file. Raises WrongUsage, InputInvalid."""
     cloud = load_cloud(path)
-    refuse_unknown_site(cloud, site, cloud.name)
-    word = Word(cloud.name, site, who, datetime.now(UTC).isoformat(timespec="seconds"), secrets.token_hex(16))
+    require_known_site(cloud, site, cloud.name)
+    attestation = PowerOffAttestation(
+        cloud.name, site, who, datetime.now(UTC).isoformat(timespec="seconds"), secrets.token_hex(16)
+    )
     name = f"{cloud.name}-{site}-{who}.off"
     file = to / name if to and to.is_dir() else to or Path(name)
-    put_whole(file, Approval(word.text, sign(word.text, key)).text)
+    write_text_atomically(file, Approval(attestation.text, sign_text(attestation.text, key)).text)
     return file
 
 
-def vouched(opened: OpenCloud, files: Sequence[Path]) -> dict[str, Proof]:
+def verify_attestations(opened: CloudConnection, files: Sequence[Path]) -> dict[str, OffProof]:
     """Verify attestation files and return the proofs by site. Raises GateRefused, InputInvalid."""
-    return dict(_proof(opened, read_approval(file), str(file)) for file in files)
+    return dict(_verify_attestation(opened, read_approval(file), str(file)) for file in files)
 
 
-def _proof(opened: OpenCloud, signed: Approval, where: str) -> tuple[str, Proof]:
-    refuse_nameless()
+def _verify_attestation(opened: CloudConnection, signed: Approval, where: str) -> tuple[str, OffProof]:
+    require_named_operator()
     cloud = opened.cloud
     try:
-        word = Word.parse(signed.statement)
+        attestation = PowerOffAttestation.parse(signed.statement)
     except ValueError as error:
         raise InputInvalid(
             Text(f"not a power-off attestation: {error}", f"不是断电确认文件：{error}"),
@@ -85,32 +91,37 @@ def _proof(opened: OpenCloud, signed: Approval, where: str) -> tuple[str, Proof]
             where=where,
             fix=Text("create one with `govcloud drill vouch`", "请用 `govcloud drill vouch` 生成"),
         ) from error
-    _, names, keys = signer(signed, word.who, approvers_of(opened.path, cloud, opened.home.folder, word.who))
-    refuse_unknown_site(cloud, word.site, cloud.name)
-    age = datetime.now(UTC) - datetime.fromisoformat(word.signed_at)
-    rows = (
-        (word.cloud != cloud.name, Text(f"it is for another cloud, {word.cloud}", f"针对的是另一个云 {word.cloud}")),
+    _, names, keys = verify_signer(
+        signed, attestation.who, load_approvers(opened.path, cloud, opened.home.folder, attestation.who)
+    )
+    require_known_site(cloud, attestation.site, cloud.name)
+    age = datetime.now(UTC) - datetime.fromisoformat(attestation.signed_at)
+    checks = (
         (
-            not -SKEW <= age <= VALID,
+            attestation.cloud != cloud.name,
+            Text(f"it is for another cloud, {attestation.cloud}", f"针对的是另一个云 {attestation.cloud}"),
+        ),
+        (
+            not -MAX_CLOCK_SKEW <= age <= VALIDITY_PERIOD,
             Text(
-                f"it was signed at {word.signed_at} and is valid for only 1 hour from then",
-                f"签署于 {word.signed_at}，仅在此后 1 小时内有效",
+                f"it was signed at {attestation.signed_at} and is valid for only 1 hour from then",
+                f"签署于 {attestation.signed_at}，仅在此后 1 小时内有效",
             ),
         ),
         (
-            bool(names & operators() or keys & own_keys()),
+            bool(names & get_operator_names() or keys & read_operator_fingerprints()),
             Text("it was signed by the operator, but a second person must sign it", "签名人就是操作员：须由第二人签署"),
         ),
     )
-    for refused, why in rows:
+    for refused, why in checks:
         if refused:
             raise GateRefused(
                 Text(f"power-off attestation rejected: {why.en}", f"断电确认无效：{why.zh}"),
                 code="attestation-rejected",
                 where=where,
             )
-    return word.site, Proof(
-        ProofKind.PERSON,
-        word.who,
-        Text(f"{word.who} attested that the site is powered off", f"{word.who} 确认该中心已断电"),
+    return attestation.site, OffProof(
+        OffProofKind.PERSON,
+        attestation.who,
+        Text(f"{attestation.who} attested that the site is powered off", f"{attestation.who} 确认该中心已断电"),
     )

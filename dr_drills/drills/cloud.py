@@ -8,33 +8,33 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.lab_access import FindLab, Lab
-from dr_drills.failover.hosts.fences import HostFences
-from dr_drills.failover.hosts.nova import NovaPower, Server
-from dr_drills.failover.hosts.own_power import OwnPower
-from dr_drills.failover.hosts.ssh import SshHosts
-from dr_drills.failover.observe.evidence import Proof
-from dr_drills.failover.observe.observer import Observer
-from dr_drills.workloads.watch import Watch
+from dr_drills.drills.lab_access import FindLab, LabAccess
+from dr_drills.failover.hosts.fallback_power import FallbackPowerControl
+from dr_drills.failover.hosts.fences import HostFirewallFencer
+from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
+from dr_drills.failover.hosts.ssh import SshCommandRunner
+from dr_drills.failover.observe.evidence import OffProof
+from dr_drills.failover.observe.observer import ClusterObserver
+from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.errors import InputInvalid
-from govcloud.home import Home, home_of
+from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
+from health.probes.credentials import ProbeCredentials
 from health.probes.fleet import Fleet
-from health.probes.trust import Keys
-from inventories.derive import derive
-from inventories.fences import Networks, networks_of
-from inventories.hosts import Register, register
-from inventories.keys import operator_keys
-from inventories.opening import Opened, open_hosts, use_doors
-from topology.addressing.ledger import plan_for
+from inventories.derive import derive_inventory
+from inventories.fences import SiteNetworks, site_networks
+from inventories.hosts import HostRegistry, build_host_registry
+from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
+from inventories.operator_credentials import issue_operator_credentials
+from topology.addressing.ledger import load_address_plan
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
-_FIRST = Text("deploy it first: govcloud deploy", "请先部署：govcloud deploy")
+_DEPLOY_HINT = Text("deploy it first: govcloud deploy", "请先部署：govcloud deploy")
 
 
 @dataclass
-class OpenCloud:
+class CloudConnection:
     """A deployed cloud with the connections that drills and recoveries use.
 
     `digest` is the hash of the topology, and `watch` holds the probe clients while they run. `hosts` and `borders`
@@ -44,21 +44,21 @@ class OpenCloud:
     path: Path
     cloud: Cloud
     digest: str
-    home: Home
+    home: StateDirectory
     fleet: Fleet
     variables: Mapping[str, Mapping[str, Any]]
-    networks: Networks
-    hosts: SshHosts | None
-    borders: HostFences | None
-    power: OwnPower
-    keys: Keys
-    observer: Observer
-    lab: Lab | None
-    watch: Watch | None = field(default=None)
-    vouched: Mapping[str, Proof] = field(default_factory=dict)
+    networks: SiteNetworks
+    hosts: SshCommandRunner | None
+    borders: HostFirewallFencer | None
+    power: FallbackPowerControl
+    keys: ProbeCredentials
+    observer: ClusterObserver
+    lab: LabAccess | None
+    watch: WorkloadRunner | None = field(default=None)
+    attestations: Mapping[str, OffProof] = field(default_factory=dict)
     """Verified power-off attestations, by site."""
 
-    def database_hosts(self) -> dict[tuple[str, str], str]:
+    def map_database_hosts(self) -> dict[tuple[str, str], str]:
         """Return the first database server of each service and site."""
         rows = [
             ((name, place.site), place.host)
@@ -68,58 +68,64 @@ class OpenCloud:
         return dict(reversed(rows))
 
 
-def open_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> OpenCloud:
+def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> CloudConnection:
     """Connect to the cloud of a topology file. Raises InputInvalid if it has no credentials yet."""
     reading = read(path)
     cloud = cloud_of(reading)
-    home = home_of(cloud.name, os.environ)
-    keys = operator_keys(home, os.environ, note)
+    home = get_state_directory(cloud.name, os.environ)
+    keys = issue_operator_credentials(home, os.environ, note)
     if keys is None:
         raise InputInvalid(
             Text("this cloud has not been configured yet", "该云尚未配置"),
             code="cloud-not-configured",
             where=cloud.name,
-            fix=_FIRST,
+            fix=_DEPLOY_HINT,
         )
-    inventory = open_hosts(register(cloud, plan_for(cloud, path)), path, os.environ, note)
-    use_doors(inventory)
-    variables, networks = inventory.inventory.variables, networks_of(inventory.register)
-    everyone, hosts = Fleet.of(variables), hosts_of(inventory)
-    fences = HostFences(everyone, hosts, networks)
-    entered = hosts.open(fences.hosts)
-    if fences.hosts and not entered:
-        host, why = next(iter(hosts.silent().items()))
+    inventory = open_inventory_for_hosts(
+        build_host_registry(cloud, load_address_plan(cloud, path)), path, os.environ, note
+    )
+    use_inventory_routes(inventory)
+    variables, networks = inventory.inventory.variables, site_networks(inventory.register)
+    fleet, hosts = Fleet.from_variables(variables), build_ssh_hosts(inventory)
+    fences = HostFirewallFencer(fleet, hosts, networks)
+    reachable = hosts.open(fences.hosts)
+    if fences.hosts and not reachable:
+        host, why = next(iter(hosts.list_login_failures().items()))
         note(Text(f"SSH login failed on every host; {host}: {why.en}", f"所有主机均无法登录；{host}：{why.zh}"))
-    borders = fences if entered else None
-    return OpenCloud(
+    borders = fences if reachable else None
+    return CloudConnection(
         path=path,
         cloud=cloud,
         digest=reading.digest,
         home=home,
-        fleet=everyone,
+        fleet=fleet,
         variables=variables,
         networks=networks,
-        hosts=hosts if entered else None,
+        hosts=hosts if reachable else None,
         borders=borders,
-        power=power_of(inventory),
-        keys=Keys.of(keys),
-        observer=Observer(everyone, Keys.of(keys), borders),
+        power=build_power_control(inventory),
+        keys=ProbeCredentials.from_operator_keys(keys),
+        observer=ClusterObserver(fleet, ProbeCredentials.from_operator_keys(keys), borders),
         lab=find_lab(cloud),
     )
 
 
-def hosts_of(inventory: Opened) -> SshHosts:
+def build_ssh_hosts(inventory: LoadedInventory) -> SshCommandRunner:
     """Return an SSH command runner for the hosts of an inventory."""
-    return SshHosts({host.name: (host.address, inventory.doors[host.name]) for host in inventory.register.hosts})
+    return SshCommandRunner(
+        {host.name: (host.address, inventory.ssh_targets[host.name]) for host in inventory.register.hosts}
+    )
 
 
-def power_of(inventory: Opened) -> OwnPower:
+def build_power_control(inventory: LoadedInventory) -> FallbackPowerControl:
     """Return power control for an inventory's hosts: through Nova first, then each site's `power_off` command."""
     sites = {host.name: inventory.cloud.sites[host.site] for host in inventory.register.hosts}
-    nova = NovaPower({host: Server(sites[host].openstack, id_) for host, id_ in inventory.built.servers.items()})
-    return OwnPower(nova, {host: site.power_off for host, site in sites.items() if site.power_off})
+    nova = NovaPower(
+        {host: NovaServerRef(sites[host].openstack, id_) for host, id_ in inventory.deployed.servers.items()}
+    )
+    return FallbackPowerControl(nova, {host: site.power_off for host, site in sites.items() if site.power_off})
 
 
-def fleet_of(hosts: Register) -> Fleet:
+def build_fleet(hosts: HostRegistry) -> Fleet:
     """Return the hosts of a cloud with their Ansible variables."""
-    return Fleet.of(derive(hosts).variables)
+    return Fleet.from_variables(derive_inventory(hosts).variables)

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from importlib.metadata import PackageNotFoundError, version
 from typing import Any
 
-from dr_drills.drills.forecast import Foreseen
-from dr_drills.drills.script import Script
-from dr_drills.evidence.report.centres import layout_of
+from dr_drills.drills.forecast import PredictedStep
+from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.evidence.report.site_map import describe_sites_and_links
 from topology.model import Cloud
 
 
-def facts_of(cloud: Cloud, script: Script, steps: Sequence[Foreseen]) -> dict[str, Any]:
+def build_run_facts(cloud: Cloud, script: ResolvedScenario, steps: Sequence[PredictedStep]) -> dict[str, Any]:
     """Return the fields of the `run-began` event that come from the topology, the scenario and the plan."""
     scenario = script.scenario
     return {
@@ -22,20 +22,20 @@ def facts_of(cloud: Cloud, script: Script, steps: Sequence[Foreseen]) -> dict[st
         "meaning": scenario.meaning.model_dump(),
         "level": script.level,
         "target": script.choice.document(),
-        "versions": _versions(),
+        "versions": _read_versions(),
         "expect": {
             "outage": scenario.expect.outage,
-            "rto_s": script.limit_s,
+            "rto_s": script.outage_limit_s,
             "rpo_s": script.rpo_s,
             "rpo_rows": 0 if scenario.expect.rows == "none" else None,
         },
         "steps": [one.document() for one in steps],
-        **layout_of(cloud),
+        **describe_sites_and_links(cloud),
         "script": script.document(),
     }
 
 
-def _versions() -> dict[str, str]:
+def _read_versions() -> dict[str, str]:
     try:
         return {"govcloud": version("govcloud")}
     except PackageNotFoundError:

@@ -6,28 +6,28 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from dr_drills.drills.script import Move, PlannedFault, Script
-from dr_drills.evidence.phases import PHASE_OF
-from topology.planning.plan import plan, position
-from topology.planning.steps import Consent, Refusal, Step
-from topology.planning.world import NodeView, Role, Seen, World
+from dr_drills.drills.resolution import PlannedFault, PlanRequest, ResolvedScenario
+from dr_drills.evidence.phases import PHASE_BY_ACTION
+from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, Tristate
+from topology.planning.plan import build_plan, find_rule_index
+from topology.planning.steps import PlanRefusal, PlanStep, RequiredApproval
 
 DETECT_PREDICTED_S = 1.0
 
 
 @dataclass(frozen=True)
-class Foreseen:
+class PredictedStep:
     """One predicted plan step. `refused` is set if its guard would not be met in the state predicted for that point."""
 
     service: str
     phase: str
-    step: Step
+    step: PlanStep
     predicted_s: float
-    refused: Refusal | None = None
+    refused: PlanRefusal | None = None
 
     @property
     def needs_second_person(self) -> bool:
-        return self.step.rule.consent is Consent.SECOND_PERSON
+        return self.step.rule.consent is RequiredApproval.SECOND_PERSON
 
     def document(self) -> dict[str, Any]:
         """Return the step as JSON values for the `run-began` event."""
@@ -46,62 +46,70 @@ class Foreseen:
         }
 
 
-def foresee(
-    script: Script, worlds: Mapping[str, World], learned: Mapping[str, float] | None = None
-) -> tuple[Foreseen, ...]:
+def predict_steps(
+    script: ResolvedScenario, states: Mapping[str, ClusterState], learned: Mapping[str, float] | None = None
+) -> tuple[PredictedStep, ...]:
     """Return the predicted steps in order. `learned` holds measured seconds by rule, which override the defaults."""
-    hit = {service: struck(worlds[service], script.faults) for service in script.services}
-    during, left = _walk(script.courses, hit, "", learned or {})
-    after, _ = _walk(script.afterwards, {name: mended(world) for name, world in left.items()}, "rejoin", learned or {})
+    hit = {service: simulate_faults(states[service], script.faults) for service in script.services}
+    during, left = _simulate_plans(script.courses, hit, "", learned or {})
+    after, _ = _simulate_plans(
+        script.afterwards, {name: simulate_healing(state) for name, state in left.items()}, "rejoin", learned or {}
+    )
     return (*during, *after)
 
 
-def struck(world: World, faults: Iterable[PlannedFault]) -> World:
+def simulate_faults(state: ClusterState, faults: Iterable[PlannedFault]) -> ClusterState:
     """Return the cluster state that is expected once the site faults are active and detected."""
     for fault in faults:
         if fault.kind == "site" and fault.lasts_s is None and fault.fault in {"cut", "power"}:
-            world = replace(world.with_site(fault.name, reached=Seen.NO), writes=Seen.UNKNOWN)
-            dark = NodeView(Role.UNKNOWN, Seen.UNKNOWN, Seen.UNKNOWN)
-            world = replace(world, nodes={**world.nodes, fault.name: dark})
-    gone = {name for name, site in world.sites.items() if site.reached is Seen.NO}
-    if len(gone & {*world.city, world.dr}) > 1:
-        world = replace(world, quorum=Seen.NO)
-    return world
+            state = replace(state.with_site(fault.name, reached=Tristate.NO), writes=Tristate.UNKNOWN)
+            unreachable = ObservedNode(NodeRole.UNKNOWN, Tristate.UNKNOWN, Tristate.UNKNOWN)
+            state = replace(state, nodes={**state.nodes, fault.name: unreachable})
+    gone = {name for name, site in state.sites.items() if site.reached is Tristate.NO}
+    if len(gone & {*state.city, state.dr}) > 1:
+        state = replace(state, quorum=Tristate.NO)
+    return state
 
 
-def mended(world: World) -> World:
+def simulate_healing(state: ClusterState) -> ClusterState:
     """Return the cluster state that is expected once every site is reachable again."""
-    for name in world.sites:
-        world = world.with_site(name, reached=Seen.YES)
-    return replace(world, quorum=Seen.YES)
+    for name in state.sites:
+        state = state.with_site(name, reached=Tristate.YES)
+    return replace(state, quorum=Tristate.YES)
 
 
-def _walk(
-    moves: Iterable[Move], before: Mapping[str, World], phase: str, learned: Mapping[str, float]
-) -> tuple[list[Foreseen], dict[str, World]]:
+def _simulate_plans(
+    requests: Iterable[PlanRequest], before: Mapping[str, ClusterState], phase: str, learned: Mapping[str, float]
+) -> tuple[list[PredictedStep], dict[str, ClusterState]]:
     """Return the steps of all services in execution order, and the cluster states after them."""
-    found, worlds, services = list[Foreseen](), dict(before), list(before)
-    for move in moves:
-        steps: list[Foreseen] = []
+    found, states, services = list[PredictedStep](), dict(before), list(before)
+    for request in requests:
+        steps: list[PredictedStep] = []
         for service in tuple(services):
-            planned = plan(move.kind, worlds[service], move.case)
-            if isinstance(planned, Refusal):
-                steps.append(_foreseen(service, planned.step, phase, learned, planned))
+            planned = build_plan(request.kind, states[service], request.case)
+            if isinstance(planned, PlanRefusal):
+                steps.append(_predict_step(service, planned.step, phase, learned, planned))
                 services.remove(service)
                 continue
             for step in planned.steps:
-                steps.append(_foreseen(service, step, phase, learned, None))
-                worlds[service] = step.rule.expect(worlds[service], move.case, step.target)
-        found += sorted(steps, key=lambda one: position(move.kind, one.step))
-    return found, worlds
+                steps.append(_predict_step(service, step, phase, learned, None))
+                states[service] = step.rule.expect(states[service], request.case, step.target)
+        found += sorted(steps, key=lambda one: find_rule_index(request.kind, one.step))
+    return found, states
 
 
-def _foreseen(service: str, step: Step, phase: str, learned: Mapping[str, float], refused: Refusal | None) -> Foreseen:
+def _predict_step(
+    service: str, step: PlanStep, phase: str, learned: Mapping[str, float], refused: PlanRefusal | None
+) -> PredictedStep:
     rule = step.rule
-    return Foreseen(service, phase or PHASE_OF[rule.action], step, learned.get(rule.id, rule.predicted_s), refused)
+    return PredictedStep(
+        service, phase or PHASE_BY_ACTION[rule.action], step, learned.get(rule.id, rule.predicted_s), refused
+    )
 
 
-def timeline(foreseen: Iterable[Foreseen], script: Script) -> Iterator[tuple[str, float, float, str]]:
+def predict_timeline(
+    predicted: Iterable[PredictedStep], script: ResolvedScenario
+) -> Iterator[tuple[str, float, float, str]]:
     """Yield (phase, start, duration, label) for the predicted run, in seconds from the first fault."""
     at = max((fault.after_s for fault in script.faults), default=0.0)
     for fault in sorted(script.faults, key=lambda fault: fault.after_s):
@@ -110,7 +118,7 @@ def timeline(foreseen: Iterable[Foreseen], script: Script) -> Iterator[tuple[str
         yield "detect", at, DETECT_PREDICTED_S, ""
         at += DETECT_PREDICTED_S
     held = False
-    for one in foreseen:
+    for one in predicted:
         if one.phase == "rejoin" and not held:
             held = True
             yield "hold", at, script.hold_s, ""

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from dr_drills.drills.cloud_operations import refuse_lacking
-from dr_drills.drills.lab_access import no_lab
-from dr_drills.drills.planning import Planned
+from dr_drills.drills.lab_access import build_no_lab_error
+from dr_drills.drills.planning import PlannedDrill
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
-from stacks.access import read_access
+from stacks.access import read_site_access
 from topology.derived.timings import has_fast_failover
 
 
-def refuse_plan(planned: Planned, named: str) -> None:
+def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
     """Raise GateRefused if the plan does not have the requested digest or cannot be executed."""
-    if named and named != planned.digest:
+    if digest and digest != planned.digest:
         raise GateRefused(
             Text(
                 "the plan is stale: the topology, the cluster state or the planning rules have changed",
@@ -29,7 +29,7 @@ def refuse_plan(planned: Planned, named: str) -> None:
             code="nothing-to-recover",
             where=planned.opened.cloud.name,
         )
-    _refuse_missing_agents(planned)
+    _require_failover_agents(planned)
     refuse_lacking(planned.opened, planned.steps)
     for one in planned.steps:
         if one.refused:
@@ -45,7 +45,7 @@ def refuse_plan(planned: Planned, named: str) -> None:
             )
 
 
-def _refuse_missing_agents(planned: Planned) -> None:
+def _require_failover_agents(planned: PlannedDrill) -> None:
     cloud, script = planned.opened.cloud, planned.script
     if script.scenario.recovery.by == "agent" and not any(has_fast_failover(cloud, name) for name in script.services):
         raise GateRefused(
@@ -59,14 +59,14 @@ def _refuse_missing_agents(planned: Planned) -> None:
         )
 
 
-def refuse_foreign(planned: Planned) -> None:
+def require_lab_for_faults(planned: PlannedDrill) -> None:
     """Raise GateRefused if the drill injects faults and clouds.yaml does not point to the lab on this machine."""
     if not planned.script.faults:
         return
     if planned.opened.lab is None:
-        raise no_lab(planned.script.faults[0].id)
+        raise build_no_lab_error(planned.script.faults[0].id)
     for site in planned.opened.lab.sites():
-        found = _leads_to(site.entry)
+        found = _read_auth_url(site.entry)
         if found and found.rstrip("/") != site.auth_url.rstrip("/"):
             raise GateRefused(
                 Text(
@@ -82,9 +82,9 @@ def refuse_foreign(planned: Planned) -> None:
             )
 
 
-def _leads_to(entry: str) -> str:
+def _read_auth_url(entry: str) -> str:
     """Return the Keystone URL of a clouds.yaml entry, or an empty string if the entry cannot be read."""
     try:
-        return read_access(entry).auth_url
+        return read_site_access(entry).auth_url
     except InputInvalid:
         return ""

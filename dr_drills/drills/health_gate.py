@@ -8,20 +8,22 @@ from dr_drills.drills.operations import Operations
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 
-SHOWN = 5
+MAX_FINDINGS_SHOWN = 5
 
 
-def in_force(ops: Operations) -> tuple[str, ...]:
+def describe_active_faults(ops: Operations) -> tuple[str, ...]:
     """Return one line for each injected fault that is still active."""
     return tuple(f"active fault: {f.fault} {f.kind} {f.name}" for f in sorted(ops.injector.in_force()))
 
 
-def refuse(found: Sequence[str]) -> None:
+def require_no_findings(findings: Sequence[str]) -> None:
     """Raise GateRefused if there is any finding or active fault."""
-    if found:
-        told = "; ".join(found[:SHOWN]) + (f" (+{len(found) - SHOWN})" if len(found) > SHOWN else "")
+    if findings:
+        summary = "; ".join(findings[:MAX_FINDINGS_SHOWN]) + (
+            f" (+{len(findings) - MAX_FINDINGS_SHOWN})" if len(findings) > MAX_FINDINGS_SHOWN else ""
+        )
         raise GateRefused(
-            Text(f"a drill can only start on a healthy cloud: {told}", f"只能在健康的云上开始演练：{told}"),
+            Text(f"a drill can only start on a healthy cloud: {summary}", f"只能在健康的云上开始演练：{summary}"),
             code="drill-cloud-unhealthy",
             fix=Text(
                 "see `govcloud status`; undo leftover faults with `govcloud drill heal`",

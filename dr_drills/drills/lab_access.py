@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Protocol
 
-from dr_drills.drills.scenarios.faults import InForce
-from dr_drills.failover.actions.tools import Hosts, Power
-from dr_drills.failover.hosts.fences import HostFences
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.failover.actions.tools import CommandRunner, PowerControl
+from dr_drills.failover.hosts.fences import HostFirewallFencer
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.fleet import Fleet
-from inventories.fences import Networks
+from inventories.fences import SiteNetworks
 from topology.model import Cloud
 
 
@@ -29,7 +29,7 @@ class LabInjector(Protocol):
     def enter(self, host: str, words: Sequence[str], seconds: float) -> str: ...
 
 
-class LabSite(Protocol):
+class LabSiteInfo(Protocol):
     """A site of a lab: its name, its entry in clouds.yaml, and its Keystone URL."""
 
     @property
@@ -41,18 +41,18 @@ class LabSite(Protocol):
 
 
 @dataclass(frozen=True)
-class Lab:
+class LabAccess:
     """Access to the lab that runs a cloud on this machine."""
 
     injector: LabInjector
-    sites: Callable[[], Iterable[LabSite]]
+    sites: Callable[[], Iterable[LabSiteInfo]]
 
 
-FindLab = Callable[[Cloud], Lab | None]
+FindLab = Callable[[Cloud], LabAccess | None]
 """Returns the lab of a cloud if it is up on this machine."""
 
 
-def no_lab(what: str) -> GateRefused:
+def build_no_lab_error(what: str) -> GateRefused:
     """Return the error for an attempt to inject a fault without a lab."""
     return GateRefused(
         Text("faults can only be injected into a lab on this machine", "只能对本机的实验环境注入故障"),
@@ -65,44 +65,46 @@ def no_lab(what: str) -> GateRefused:
     )
 
 
-class LabFaults:
+class LabFaultInjector:
     """Injects and heals faults in a lab. Without a lab, no fault is active and injecting one is an error."""
 
-    def __init__(self, lab: Lab | None) -> None:
+    def __init__(self, lab: LabAccess | None) -> None:
         self._lab = lab
 
     def inject(self, fault: str, kind: str, name: str) -> None:
-        self._injector(f"{fault} {kind} {name}").inject(fault, kind, name)
+        self._require_injector(f"{fault} {kind} {name}").inject(fault, kind, name)
 
     def heal(self, fault: str, kind: str, name: str) -> None:
-        self._injector(f"{fault} {kind} {name}").heal(fault, kind, name)
+        self._require_injector(f"{fault} {kind} {name}").heal(fault, kind, name)
 
-    def in_force(self) -> set[InForce]:
-        return {InForce(*applied) for applied in self._lab.injector.in_force()} if self._lab else set()
+    def in_force(self) -> set[ActiveFault]:
+        return {ActiveFault(*applied) for applied in self._lab.injector.in_force()} if self._lab else set()
 
-    def _injector(self, what: str) -> LabInjector:
+    def _require_injector(self, what: str) -> LabInjector:
         if self._lab is None:
-            raise no_lab(what)
+            raise build_no_lab_error(what)
         return self._lab.injector
 
 
 class OutOfBandAccess:
     """Stops databases and lifts fences when a run is cleaned up. `connect` opens access to the hosts on first use."""
 
-    def __init__(self, fleet: Fleet, networks: Networks, lab: Lab | None, enter: Callable[[], Hosts]) -> None:
+    def __init__(
+        self, fleet: Fleet, networks: SiteNetworks, lab: LabAccess | None, connect: Callable[[], CommandRunner]
+    ) -> None:
         self._fleet, self._lab = fleet, lab
-        self._fences = cache(lambda: HostFences(fleet, enter(), networks))
+        self._fences = cache(lambda: HostFirewallFencer(fleet, connect(), networks))
 
     def stop_databases(self, site: str) -> None:
         if self._lab is None:
-            raise no_lab(site)
-        for place in self._fleet.running("patroni_scope"):
+            raise build_no_lab_error(site)
+        for place in self._fleet.hosts_with("patroni_scope"):
             if place.site == site:
                 self._lab.injector.hold_down(place.host)
 
     def is_shut_out(self, site: str) -> bool:
-        told = set(self._fences().fenced().get(site, {}).values())
-        if True not in told and told != {False}:
+        states = set(self._fences().read_fences().get(site, {}).values())
+        if True not in states and states != {False}:
             raise OutsideFailed(
                 Text(
                     "cannot tell whether the site is fenced: not all hosts responded",
@@ -111,16 +113,16 @@ class OutOfBandAccess:
                 code="fence-state-unknown",
                 where=site,
             )
-        return True in told
+        return True in states
 
     def let_in(self, site: str) -> None:
         self._fences().unfence(site)
 
 
-class DrillPower:
+class LabPowerControl:
     """Power control for a lab's hosts: a host is off if a drill cut its power or if its cloud reports it off."""
 
-    def __init__(self, injector: LabInjector, cloud: Power) -> None:
+    def __init__(self, injector: LabInjector, cloud: PowerControl) -> None:
         self._injector, self._cloud = injector, cloud
 
     def off(self, host: str) -> bool:
@@ -133,7 +135,7 @@ class DrillPower:
         self._cloud.start(host)
 
 
-class LabHosts:
+class LabCommandRunner:
     """Runs commands on a lab's hosts without SSH. Used only by `drill heal`, which has no credentials."""
 
     def __init__(self, injector: LabInjector) -> None:

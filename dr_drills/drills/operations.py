@@ -9,14 +9,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
-from dr_drills.drills.scenarios.faults import Injector
+from dr_drills.drills.scenarios.faults import FaultInjector
 from dr_drills.evidence.journal.event import Event
-from dr_drills.failover.detection.witnesses import Heard
+from dr_drills.failover.detection.site_loss import ObserverReport
 from dr_drills.failover.observe.progress import ProgressWatch
-from dr_drills.workloads.objects import Objects
+from dr_drills.workloads.objects import ObjectWorkload
 from govcloud.text import Text
-from topology.planning.steps import Case, Step
-from topology.planning.world import Seen, World
+from topology.planning.cluster_state import ClusterState, Tristate
+from topology.planning.steps import PlanContext, PlanStep
 
 
 class Tried(Protocol):
@@ -44,7 +44,7 @@ class Result(Protocol):
     """How a step ended; `answer` is yes only when the world shows it."""
 
     @property
-    def answer(self) -> Seen: ...
+    def answer(self) -> Tristate: ...
     @property
     def seconds(self) -> float: ...
     @property
@@ -58,7 +58,7 @@ class Result(Protocol):
 class Sighting(Protocol):
     """Observers at several places who look at sites all the time."""
 
-    def heard(self, site: str) -> Sequence[Heard]:
+    def heard(self, site: str) -> Sequence[ObserverReport]:
         """Return what each of them says of a site now."""
 
 
@@ -103,10 +103,10 @@ class Operations:
     `judge` returns the verdict and its reasons from the events; `tell` hears every event as it is written.
     """
 
-    injector: Injector
+    injector: FaultInjector
     out_of_band: OutOfBand
-    observe: Callable[[], Mapping[str, World]]
-    act: Callable[[str, Step, Case], Result]
+    observe: Callable[[], Mapping[str, ClusterState]]
+    act: Callable[[str, PlanStep, PlanContext], Result]
     unwell: Callable[[], Sequence[str]]
     watch: Callable[[Path], AbstractContextManager[Watching]]
     sight: Callable[[Sequence[str]], AbstractContextManager[Sighting]]
@@ -119,6 +119,6 @@ class Operations:
     note: Callable[[Text], None] = lambda _: None
     seconds: Callable[[], float] = time.monotonic
     sleep: Callable[[float], None] = time.sleep
-    objects: Objects | None = None
-    watch_step: Callable[[str, Step], ProgressWatch] = lambda _service, _step: ProgressWatch()
+    objects: ObjectWorkload | None = None
+    watch_step: Callable[[str, PlanStep], ProgressWatch] = lambda _service, _step: ProgressWatch()
     watch_rejoin: Callable[[], Sequence[ProgressWatch]] = tuple

@@ -8,48 +8,48 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import OpenCloud, open_cloud
-from dr_drills.drills.facts import facts_of
-from dr_drills.drills.forecast import Foreseen, foresee
+from dr_drills.drills.cloud import CloudConnection, connect_to_cloud
+from dr_drills.drills.facts import build_run_facts
+from dr_drills.drills.forecast import PredictedStep, predict_steps
 from dr_drills.drills.lab_access import FindLab
-from dr_drills.drills.runs import plan_digest
-from dr_drills.drills.scenarios.catalogue import find, is_scenario, named
-from dr_drills.drills.scenarios.scenario import Level, Scenario
-from dr_drills.drills.script import Choice, Script, Stage, write
-from dr_drills.evidence.approvals.people import operator_name
-from dr_drills.evidence.approvals.pinning import pinned
-from dr_drills.evidence.report.kept import kept_reports, measured
+from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
+from dr_drills.drills.runs import compute_plan_digest
+from dr_drills.drills.scenarios.catalogue import find_scenario_file, is_scenario, load_named_scenario
+from dr_drills.drills.scenarios.scenario import DrillLevel, Scenario
+from dr_drills.evidence.approvals.approvers_file import get_signed_approvers_digest
+from dr_drills.evidence.approvals.operator_identity import get_operator_name
+from dr_drills.evidence.report.history import collect_step_durations, read_drill_reports
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from topology.load import load_cloud
-from topology.planning.world import World
+from topology.planning.cluster_state import ClusterState
 
 
 @dataclass(frozen=True)
-class Asked:
+class DrillOptions:
     """The command-line options of a drill. `targets` holds TargetSelection fields; `plan` is the approved digest."""
 
-    level: Level = "full"
-    named: Mapping[str, str] = field(default_factory=dict)
+    level: DrillLevel = "full"
+    targets: Mapping[str, str] = field(default_factory=dict)
     approval: Path | None = None
     allow_data_loss: bool = False
     plan: str = ""
     window: str = ""
     break_glass: bool = False
-    signed: tuple[Path, ...] = ()
-    vouched: tuple[Path, ...] = ()
+    signature_files: tuple[Path, ...] = ()
+    attestation_files: tuple[Path, ...] = ()
 
 
 @dataclass(frozen=True)
-class Planned:
+class PlannedDrill:
     """A drill that is planned and ready to start. `digest` identifies the plan that a second person approves.
 
     `approvers_sha256` is the hash of the approvers list signed by a supervising party, or "" if there is none.
     """
 
-    opened: OpenCloud
-    script: Script
-    steps: tuple[Foreseen, ...]
+    opened: CloudConnection
+    script: ResolvedScenario
+    steps: tuple[PredictedStep, ...]
     digest: str
     approvers_sha256: str = ""
 
@@ -61,54 +61,64 @@ class Planned:
     def needs_second_person(self) -> bool:
         return any(one.needs_second_person for one in self.steps)
 
-    def facts(self) -> dict[str, Any]:
+    def build_facts(self) -> dict[str, Any]:
         """Return the data of the `run-began` event."""
         return {
-            **facts_of(self.opened.cloud, self.script, self.steps),
+            **build_run_facts(self.opened.cloud, self.script, self.steps),
             "topology_sha256": self.opened.digest,
             "plan_sha256": self.digest,
             "approvers_sha256": self.approvers_sha256,
-            **operator(),
+            **describe_operator(),
         }
 
 
-def declared(path: Path, name: str, level: Level | None, given: Mapping[str, str]) -> tuple[str, Level, dict[str, str]]:
+def resolve_drill_name(
+    path: Path, name: str, level: DrillLevel | None, given: Mapping[str, str]
+) -> tuple[str, DrillLevel, dict[str, str]]:
     """Return the scenario, level and targets for a name. A drill declared in the topology supplies defaults."""
     drills = {} if is_scenario(name) else load_cloud(path).drills
     if name not in drills:
-        find(name, drills)
+        find_scenario_file(name, drills)
         return name, level or "full", dict(given)
     drill = drills[name]
     own = {"site": drill.site, "carrier": drill.carrier, "service": drill.service}
     return drill.scenario, level or drill.level, {key: value or own.get(key) or "" for key, value in given.items()}
 
 
-def plan_drill(path: Path, name: str, asked: Asked, find_lab: FindLab, note: Callable[[Text], None]) -> Planned:
+def plan_drill(
+    path: Path, name: str, options: DrillOptions, find_lab: FindLab, note: Callable[[Text], None]
+) -> PlannedDrill:
     """Plan a drill without changing anything. Raises WrongUsage, InputInvalid, GateRefused."""
-    scenario = named(name)
-    _refuse_level(scenario, asked.level)
-    opened = open_cloud(path, find_lab, note)
-    worlds = opened.observer.look()
-    machines = tuple(place.host for place in opened.fleet.places)
-    stage = Stage(opened.cloud, worlds, opened.database_hosts(), Choice(**asked.named), machines)
-    return planned_on(opened, worlds, write(scenario, stage, asked.level))
+    scenario = load_named_scenario(name)
+    _require_supported_level(scenario, options.level)
+    opened = connect_to_cloud(path, find_lab, note)
+    states = opened.observer.observe_all()
+    machines = tuple(place.host for place in opened.fleet.hosts)
+    context = ResolutionContext(
+        opened.cloud, states, opened.map_database_hosts(), TargetSelection(**options.targets), machines
+    )
+    return plan_resolved_scenario(opened, states, resolve_scenario(scenario, context, options.level))
 
 
-def planned_on(opened: OpenCloud, worlds: Mapping[str, World], script: Script) -> Planned:
+def plan_resolved_scenario(
+    opened: CloudConnection, states: Mapping[str, ClusterState], script: ResolvedScenario
+) -> PlannedDrill:
     """Plan a resolved scenario against the observed cluster states."""
-    lately = {rule: found.seconds for rule, found in measured(kept_reports(opened.home)).items()}
-    steps = foresee(script, worlds, lately)
-    approvers = pinned(opened.path, opened.cloud, opened.home.folder)
-    digest = plan_digest(script, [one.document() for one in steps], opened.digest, approvers)
-    return Planned(opened, script, steps, digest, approvers)
+    measured_s = {
+        rule: found.seconds for rule, found in collect_step_durations(read_drill_reports(opened.home)).items()
+    }
+    steps = predict_steps(script, states, measured_s)
+    approvers = get_signed_approvers_digest(opened.path, opened.cloud, opened.home.folder)
+    digest = compute_plan_digest(script, [one.document() for one in steps], opened.digest, approvers)
+    return PlannedDrill(opened, script, steps, digest, approvers)
 
 
-def operator() -> dict[str, str]:
+def describe_operator() -> dict[str, str]:
     """Return the operator's name and this machine's hostname as journal fields."""
-    return {"operator": operator_name(), "host": socket.gethostname()}
+    return {"operator": get_operator_name(), "host": socket.gethostname()}
 
 
-def _refuse_level(scenario: Scenario, level: str) -> None:
+def _require_supported_level(scenario: Scenario, level: str) -> None:
     if level not in scenario.levels:
         levels = ", ".join(scenario.levels)
         raise GateRefused(

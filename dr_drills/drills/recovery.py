@@ -6,100 +6,100 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
-from dr_drills.drills.cloud import OpenCloud
-from dr_drills.drills.planning import Planned, planned_on
-from dr_drills.drills.runs import drills_folder, refuse_open, runs, script_of
-from dr_drills.drills.scenarios.catalogue import named
-from dr_drills.drills.script import Move, refuse_unknown_site, script_of_move
-from dr_drills.evidence.approvals.approvers import person
-from dr_drills.evidence.approvals.people import operators
-from dr_drills.evidence.approvals.pinning import approvers_of
-from dr_drills.failover.next_steps import RECOVER
-from dr_drills.failover.observe.loss import ASK_S, Loss, possible_loss
+from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.planning import PlannedDrill, plan_resolved_scenario
+from dr_drills.drills.resolution import PlanRequest, build_single_plan_scenario, require_known_site
+from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario, require_no_open_run
+from dr_drills.drills.scenarios.catalogue import load_named_scenario
+from dr_drills.evidence.approvals.approvers import strip_party
+from dr_drills.evidence.approvals.approvers_file import load_approvers
+from dr_drills.evidence.approvals.operator_identity import get_operator_names
+from dr_drills.failover.next_steps import RECOVER_HINT
+from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, estimate_data_loss
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
-from health.probes.web import Web
-from topology.planning.recovery import Advice, advise, leader, move_in_order
-from topology.planning.steps import Kind
-from topology.planning.world import NOBODY, Role, Seen, World
+from health.probes.http_client import ProbeClient
+from topology.planning.cluster_state import NO_SITE, ClusterState, NodeRole, Tristate
+from topology.planning.recovery import ServiceDiagnosis, choose_planned_move, diagnose_service, find_primary_site
+from topology.planning.steps import PlanKind
 
-LOOKS, PAUSE_S = 6, 0.5
+MAX_POLLS, POLL_INTERVAL_S = 6, 0.5
 """Polling ends when two consecutive observations agree; after MAX_POLLS, the last observation is used."""
 
 
 @dataclass(frozen=True)
-class Outlook:
+class RecoveryAssessment:
     """The diagnosis of each database service, and the next recovery plan.
 
     `planned` covers all services that need the same plan as the worst affected one. `loss` estimates the data lost in a
     failover to the DR site, and `approvers` lists who may approve it as the second person.
     """
 
-    advice: Mapping[str, Advice]
-    planned: Planned | None = None
-    loss: Loss | None = None
+    diagnoses: Mapping[str, ServiceDiagnosis]
+    planned: PlannedDrill | None = None
+    loss: DataLossEstimate | None = None
     approvers: tuple[str, ...] = ()
 
     @property
-    def is_well(self) -> bool:
-        return all(one.is_well for one in self.advice.values())
+    def is_healthy(self) -> bool:
+        return all(one.is_healthy for one in self.diagnoses.values())
 
 
-def unfinished(opened: OpenCloud) -> str:
+def find_interrupted_recovery(opened: CloudConnection) -> str:
     """Return the name of an interrupted recovery run, or "". Raises GateRefused if it has faults or is corrupt."""
-    folder = drills_folder(opened.home)
-    left = [run for run in runs(folder) if run.is_open]
-    if left and (left[-1].damage or script_of(left[-1]).faults):
-        refuse_open(folder)
+    folder = get_drills_directory(opened.home)
+    left = [run for run in list_runs(folder) if run.is_open]
+    if left and (left[-1].read_error or read_run_scenario(left[-1]).faults):
+        require_no_open_run(folder)
     return left[-1].name if left else ""
 
 
 def plan_recovery(
-    opened: OpenCloud, worlds: Mapping[str, World], to: str, is_needed: Callable[[str, Kind], bool]
-) -> Outlook:
+    opened: CloudConnection, states: Mapping[str, ClusterState], to: str, is_needed: Callable[[str, PlanKind], bool]
+) -> RecoveryAssessment:
     """Return each database's situation and the next plan; `to` becomes primary where a plan leaves the choice.
 
     `is_needed` says whether a plan has work to do for a service, which the planner cannot always tell by itself.
     """
-    advice = {name: advise(world, to) for name, world in worlds.items()}
-    for name, one in advice.items():
+    diagnoses = {name: diagnose_service(state, to) for name, state in states.items()}
+    for name, one in diagnoses.items():
         if one.plan and not is_needed(name, one.plan.kind):
-            advice[name] = replace(one, plan=None)
-    ways = {name: one.plan for name, one in advice.items() if one.plan}
-    if not ways:
-        return Outlook(advice)
-    first = ways[min(ways, key=lambda name: advice[name].notice.served is Seen.YES)]
-    same = tuple(name for name, one in ways.items() if (one.kind, one.case) == (first.kind, first.case))
-    planned = _planned(opened, worlds, same, Move(first.kind, first.case))
-    loss = _loss(opened, same) if first.kind is Kind.CITY_FAILOVER else None
-    return Outlook(advice, planned, loss, _approvers(opened) if planned.needs_second_person else ())
+            diagnoses[name] = replace(one, plan=None)
+    plans = {name: one.plan for name, one in diagnoses.items() if one.plan}
+    if not plans:
+        return RecoveryAssessment(diagnoses)
+    first = plans[min(plans, key=lambda name: diagnoses[name].impact.served is Tristate.YES)]
+    same = tuple(name for name, one in plans.items() if (one.kind, one.case) == (first.kind, first.case))
+    planned = _plan_request(opened, states, same, PlanRequest(first.kind, first.case))
+    loss = _estimate_data_loss(opened, same) if first.kind is PlanKind.CITY_FAILOVER else None
+    return RecoveryAssessment(diagnoses, planned, loss, _list_approvers(opened) if planned.needs_second_person else ())
 
 
-def switchover(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] = time.sleep) -> Planned:
+def plan_switchover(opened: CloudConnection, to: str = "", sleep: Callable[[float], None] = time.sleep) -> PlannedDrill:
     """Plan a switchover of the databases to site `to`, by default the other active site.
 
     Raises GateRefused if a database has no primary, and WrongUsage if all primaries are already there.
     """
     if to:
-        refuse_unknown_site(opened.cloud, to, f"--to {to}")
-    worlds = observe_worlds(opened, sleep)
-    if not worlds:
+        require_known_site(opened.cloud, to, f"--to {to}")
+    states = observe_stable_states(opened, sleep)
+    if not states:
         raise InputInvalid(
             Text("this cloud has no database service", "该云没有数据库服务"),
             code="database-service-missing",
             where=opened.cloud.name,
         )
-    leaders = {name: leader(world) for name, world in worlds.items()}
-    lost = next((name for name, site in leaders.items() if site == NOBODY), "")
+    leaders = {name: find_primary_site(state) for name, state in states.items()}
+    lost = next((name for name, site in leaders.items() if site == NO_SITE), "")
     if lost:
         raise GateRefused(
             Text("the database has no primary, so a switchover is not possible", "该数据库没有主库，无法正常切换"),
             code="primary-missing",
             where=lost,
-            fix=RECOVER,
+            fix=RECOVER_HINT,
         )
-    first = next(iter(worlds))
-    to = to or next((site for site in worlds[first].city if site != leaders[first]), "")
+    first = next(iter(states))
+    to = to or next((site for site in states[first].city if site != leaders[first]), "")
     moved = tuple(name for name, site in leaders.items() if site != to)
     if not to or not moved:
         raise WrongUsage(
@@ -107,64 +107,74 @@ def switchover(opened: OpenCloud, to: str = "", sleep: Callable[[float], None] =
             code="already-primary",
             where=f"--to {to}",
         )
-    ways = {name: move_in_order(worlds[name], to) for name in moved}
-    way = ways[moved[0]]
-    assert way is not None
-    same = tuple(name for name in moved if ways[name] == way)
-    return _planned(opened, worlds, same, Move(*way))
+    plans = {name: choose_planned_move(states[name], to) for name in moved}
+    chosen = plans[moved[0]]
+    assert chosen is not None
+    same = tuple(name for name in moved if plans[name] == chosen)
+    return _plan_request(opened, states, same, PlanRequest(*chosen))
 
 
-def observe_worlds(opened: OpenCloud, sleep: Callable[[float], None] = time.sleep) -> Mapping[str, World]:
+def observe_stable_states(
+    opened: CloudConnection, sleep: Callable[[float], None] = time.sleep
+) -> Mapping[str, ClusterState]:
     """Poll until two consecutive observations give the same diagnosis, because an election may be in progress."""
     before: object = None
-    for _ in range(LOOKS):
-        worlds = _ignore_silent_hosts(opened, opened.observer.look())
-        said = {name: advise(world).situation for name, world in worlds.items()}
-        if said == before and not any(map(_holder_is_slow, worlds.values())):
+    for _ in range(MAX_POLLS):
+        states = _ignore_unreachable_hosts(opened, opened.observer.observe_all())
+        situations = {name: diagnose_service(state).situation for name, state in states.items()}
+        if situations == before and not any(map(_is_lease_holder_slow, states.values())):
             break
-        before = said
-        sleep(PAUSE_S)
-    return worlds
+        before = situations
+        sleep(POLL_INTERVAL_S)
+    return states
 
 
-def list_fenced_sites(opened: OpenCloud) -> frozenset[str]:
+def list_fenced_sites(opened: CloudConnection) -> frozenset[str]:
     """Return the sites that at least one host's firewall blocks."""
-    fences = opened.borders.fenced() if opened.borders else {}
+    fences = opened.borders.read_fences() if opened.borders else {}
     return frozenset(site for site, hosts in fences.items() if any(hosts.values()))
 
 
-def _ignore_silent_hosts(opened: OpenCloud, worlds: Mapping[str, World]) -> dict[str, World]:
+def _ignore_unreachable_hosts(opened: CloudConnection, states: Mapping[str, ClusterState]) -> dict[str, ClusterState]:
     """Treat a site as not fenced if every responding host says so: an unreachable host does not indicate a fence."""
-    fences = opened.borders.fenced() if opened.borders else {}
-    found = dict(worlds)
+    fences = opened.borders.read_fences() if opened.borders else {}
+    found = dict(states)
     for site in (site for site, hosts in fences.items() if set(hosts.values()) == {False, None}):
         found = {
-            name: world.with_site(site, fenced=Seen.NO) if site in world.sites else world
-            for name, world in found.items()
+            name: state.with_site(site, fenced=Tristate.NO) if site in state.sites else state
+            for name, state in found.items()
         }
     return found
 
 
-def _holder_is_slow(world: World) -> bool:
+def _is_lease_holder_slow(state: ClusterState) -> bool:
     """Return whether the lease holder's site responds but its database does not yet, as happens on a busy host."""
-    site = world.sites.get(world.holder)
-    return site is not None and site.reached is Seen.YES and world.nodes[world.holder].role is Role.UNKNOWN
+    site = state.sites.get(state.holder)
+    return site is not None and site.reached is Tristate.YES and state.nodes[state.holder].role is NodeRole.UNKNOWN
 
 
-def _planned(opened: OpenCloud, worlds: Mapping[str, World], services: tuple[str, ...], move: Move) -> Planned:
-    return planned_on(opened, worlds, script_of_move(named(str(move.kind)), opened.cloud, services, move))
+def _plan_request(
+    opened: CloudConnection, states: Mapping[str, ClusterState], services: tuple[str, ...], request: PlanRequest
+) -> PlannedDrill:
+    return plan_resolved_scenario(
+        opened,
+        states,
+        build_single_plan_scenario(load_named_scenario(str(request.kind)), opened.cloud, services, request),
+    )
 
 
-def _loss(opened: OpenCloud, services: tuple[str, ...]) -> Loss | None:
+def _estimate_data_loss(opened: CloudConnection, services: tuple[str, ...]) -> DataLossEstimate | None:
     databases = (opened.observer.databases[name] for name in services)
     places = [place for one in databases if one.dr for place in one.dr.places]
-    return possible_loss(places, Web(opened.keys, ASK_S), opened.hosts)
+    return estimate_data_loss(places, ProbeClient(opened.keys, QUERY_TIMEOUT_S), opened.hosts)
 
 
-def _approvers(opened: OpenCloud) -> tuple[str, ...]:
+def _list_approvers(opened: CloudConnection) -> tuple[str, ...]:
     """Return the listed approvers other than the operator; the run itself explains a list that cannot be used."""
     try:
-        listed = approvers_of(opened.path, opened.cloud, opened.home.folder, "")
+        listed = load_approvers(opened.path, opened.cloud, opened.home.folder, "")
     except GateRefused:
         return ()
-    return tuple(dict.fromkeys(n for entry in listed.entries for n in entry.names if person(n) not in operators()))
+    return tuple(
+        dict.fromkeys(n for entry in listed.entries for n in entry.names if strip_party(n) not in get_operator_names())
+    )

@@ -11,61 +11,61 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.history import is_over, open_faults
-from dr_drills.drills.script import Script
-from dr_drills.evidence.journal.event import Event, canonical
+from dr_drills.drills.history import has_run_ended, list_unhealed_faults
+from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.evidence.journal.event import Event, encode_canonical_json
 from dr_drills.evidence.journal.file import read_events
 from dr_drills.evidence.journal.local import JOURNAL
-from dr_drills.evidence.report.kept import FOLDER
+from dr_drills.evidence.report.history import DRILLS_FOLDER
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, WrongUsage
-from govcloud.home import Home
-from govcloud.locks import hold
+from govcloud.home import StateDirectory
+from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
-from topology.planning.plan import TABLE
+from topology.planning.plan import RULES_BY_PLAN_KIND
 
-LOCK = "lock"
+LOCK_FILE = "lock"
 
 
 @dataclass(frozen=True)
-class Run:
+class RecordedRun:
     """A run as read from its directory. `read_error` is set if its journal cannot be read."""
 
     name: str
     folder: Path
     events: tuple[Event, ...]
-    damage: GovcloudError | None = None
+    read_error: GovcloudError | None = None
 
     @property
     def is_open(self) -> bool:
         """Whether the run is unfinished, unreadable, or may have left a fault active."""
-        return self.damage is not None or not is_over(self.events) or bool(open_faults(self.events))
+        return self.read_error is not None or not has_run_ended(self.events) or bool(list_unhealed_faults(self.events))
 
 
-def drills_folder(home: Home) -> Path:
-    return home.folder / FOLDER
+def get_drills_directory(home: StateDirectory) -> Path:
+    return home.folder / DRILLS_FOLDER
 
 
-def new_name(scenario: str, now: datetime | None = None) -> str:
+def generate_run_name(scenario: str, now: datetime | None = None) -> str:
     """Return a timestamped name for a new run."""
     return f"{scenario}-{(now or datetime.now(UTC)):%Y%m%dT%H%M%SZ}"
 
 
-def runs(folder: Path) -> tuple[Run, ...]:
+def list_runs(folder: Path) -> tuple[RecordedRun, ...]:
     """Return all runs, the oldest first."""
-    found = (_read(path.parent) for path in folder.glob(f"*/{JOURNAL}"))
+    found = (_read_run(path.parent) for path in folder.glob(f"*/{JOURNAL}"))
     return tuple(sorted(found, key=lambda run: run.events[0].at if run.events else ""))
 
 
-def find(folder: Path, name: str) -> Run:
+def find_run(folder: Path, name: str) -> RecordedRun:
     """Return the named run, or the newest unfinished run if `name` is empty. Raises WrongUsage if there is none."""
-    there = runs(folder)
+    all_runs = list_runs(folder)
     if name:
-        found = next((run for run in there if run.name == name), None)
+        found = next((run for run in all_runs if run.name == name), None)
     else:
-        found = next((run for run in reversed(there) if run.is_open), None)
+        found = next((run for run in reversed(all_runs) if run.is_open), None)
     if found is None:
         what = Text(f"unknown run: {name}", f"没有名为 {name} 的演练") if name else _NONE_OPEN
-        names = ", ".join(run.name for run in there[-5:]) or "-"
+        names = ", ".join(run.name for run in all_runs[-5:]) or "-"
         raise WrongUsage(
             what,
             code="run-not-found",
@@ -79,20 +79,20 @@ _NONE_OPEN = Text("all runs have ended and their faults are healed", "所有演�
 
 
 @contextmanager
-def alone(folder: Path, command: str) -> Iterator[None]:
+def hold_local_drill_lock(folder: Path, command: str) -> Iterator[None]:
     """Hold the cloud's local drill lock. Raises GateRefused, naming the holder, if it is taken."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with hold(folder / LOCK, command):
+    with hold_cloud_lock(folder / LOCK_FILE, command):
         yield
 
 
-def in_force_since(folder: Path, topology: Path) -> Iterator[Text]:
+def describe_runs_with_faults(folder: Path, topology: Path) -> Iterator[Text]:
     """Yield one line for each run that may have active faults, with the command that heals them."""
-    for run in runs(folder):
-        faults = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in open_faults(run.events))
-        if not faults and not run.damage:
+    for run in list_runs(folder):
+        faults = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in list_unhealed_faults(run.events))
+        if not faults and not run.read_error:
             continue
-        if _is_held(run.folder / LOCK):
+        if _is_lock_held(run.folder / LOCK_FILE):
             yield Text(
                 f"drill {run.name} is running; active faults: {faults}",
                 f"演练 {run.name} 正在进行；生效中的故障：{faults}",
@@ -105,7 +105,7 @@ def in_force_since(folder: Path, topology: Path) -> Iterator[Text]:
             )
 
 
-def _is_held(lock: Path) -> bool:
+def _is_lock_held(lock: Path) -> bool:
     """Return whether a running process holds a lock. The kernel releases the locks of dead processes."""
     try:
         with lock.open("rb") as file:
@@ -117,9 +117,9 @@ def _is_held(lock: Path) -> bool:
     return False
 
 
-def refuse_open(folder: Path) -> None:
+def require_no_open_run(folder: Path) -> None:
     """Raise GateRefused if an interrupted run has been neither resumed nor healed."""
-    left = [run.name for run in runs(folder) if run.is_open]
+    left = [run.name for run in list_runs(folder) if run.is_open]
     if left:
         raise GateRefused(
             Text(f"an earlier run is unfinished: {left[-1]}", f"有演练尚未结束：{left[-1]}"),
@@ -132,12 +132,12 @@ def refuse_open(folder: Path) -> None:
         )
 
 
-def script_of(run: Run) -> Script:
+def read_run_scenario(run: RecordedRun) -> ResolvedScenario:
     """Return the resolved scenario recorded in a run's journal. Raises InputInvalid if it is missing."""
-    if run.damage:
-        raise run.damage
+    if run.read_error:
+        raise run.read_error
     try:
-        return Script.parse(run.events[0].data["script"])
+        return ResolvedScenario.parse(run.events[0].data["script"])
     except (IndexError, KeyError, ValueError, TypeError) as error:
         raise InputInvalid(
             Text("the journal does not contain the run's scenario", "日志中没有该演练的场景"),
@@ -146,8 +146,8 @@ def script_of(run: Run) -> Script:
         ) from error
 
 
-def plan_digest(
-    script: Script, steps: Sequence[Mapping[str, Any]], topology_sha256: str, approvers_sha256: str = ""
+def compute_plan_digest(
+    script: ResolvedScenario, steps: Sequence[Mapping[str, Any]], topology_sha256: str, approvers_sha256: str = ""
 ) -> str:
     """Return the hex SHA-256 of a plan. It changes with the topology, the cluster state and the planning rules.
 
@@ -157,19 +157,22 @@ def plan_digest(
     rows = [{name: value for name, value in step.items() if name != "predicted_s"} for step in steps]
     document = {"script": script.document(), "steps": rows, "topology_sha256": topology_sha256}
     document |= {"approvers_sha256": approvers_sha256} if approvers_sha256 else {}
-    return sha256(canonical(document)).hexdigest()
+    return sha256(encode_canonical_json(document)).hexdigest()
 
 
-def refuse_stale(run: Run, topology_sha256: str, plan: str = "") -> None:
+def require_current_plan(run: RecordedRun, topology_sha256: str, plan: str = "") -> None:
     """Raise GateRefused if a run's recorded plan is out of date or does not have the requested digest `plan`."""
     facts = run.events[0].data
     steps, approvers = facts.get("steps") or [], str(facts.get("approvers_sha256") or "")
-    rules = {rule.id: (rule.timeout_s, str(rule.consent)) for rows in TABLE.values() for rule in rows}
+    rules = {rule.id: (rule.timeout_s, str(rule.consent)) for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
     rows = (
         (facts.get("topology_sha256") != topology_sha256, _TOPOLOGY_CHANGED),
         (bool(plan) and facts.get("plan_sha256") != plan, _OTHER_PLAN),
-        (facts.get("plan_sha256") != plan_digest(script_of(run), steps, topology_sha256, approvers), _PLAN_CHANGED),
-        (any(rules.get(one["rule"]) != (one["timeout_s"], one["consent"]) for one in steps), _TABLES_CHANGED),
+        (
+            facts.get("plan_sha256") != compute_plan_digest(read_run_scenario(run), steps, topology_sha256, approvers),
+            _PLAN_CHANGED,
+        ),
+        (any(rules.get(one["rule"]) != (one["timeout_s"], one["consent"]) for one in steps), _RULES_CHANGED),
     )
     for stale, why in rows:
         if stale:
@@ -184,11 +187,11 @@ def refuse_stale(run: Run, topology_sha256: str, plan: str = "") -> None:
 _TOPOLOGY_CHANGED = Text("the topology has changed since the run began", "演练开始后拓扑已变化")
 _OTHER_PLAN = Text("the run's plan is not the one given with --plan", "该演练的计划与 --plan 指定的不同")
 _PLAN_CHANGED = Text("the plan in the journal does not match its recorded digest", "日志中的计划与其摘要不符")
-_TABLES_CHANGED = Text("the planning rules have changed since the run began", "演练开始后规划规则已变化")
+_RULES_CHANGED = Text("the planning rules have changed since the run began", "演练开始后规划规则已变化")
 
 
-def _read(folder: Path) -> Run:
+def _read_run(folder: Path) -> RecordedRun:
     try:
-        return Run(folder.name, folder, read_events(folder))
+        return RecordedRun(folder.name, folder, read_events(folder))
     except GovcloudError as error:
-        return Run(folder.name, folder, (), error)
+        return RecordedRun(folder.name, folder, (), error)

@@ -10,14 +10,14 @@ from pathlib import Path
 from dr_drills.drills.scenarios.scenario import Scenario
 from topology.language.time_zones import drill_calendars
 from topology.model import Cloud, Drill
-from topology.planning.plan import TABLE
-from topology.planning.steps import Consent
+from topology.planning.plan import RULES_BY_PLAN_KIND
+from topology.planning.steps import RequiredApproval
 
-NOTE = "# Written by `govcloud drill schedule`; change the topology, not this file.\n"
+UNIT_HEADER = "# Written by `govcloud drill schedule`; change the topology, not this file.\n"
 
 
 @dataclass(frozen=True)
-class Caller:
+class UnitEnvironment:
     """The program, user, directory and environment of a unit. By default systemd would run it as root in /."""
 
     program: Path
@@ -26,14 +26,16 @@ class Caller:
     environ: Mapping[str, str]
 
 
-def may_lose(drill: Drill, scenario: Scenario) -> bool:
+def needs_approval(drill: Drill, scenario: Scenario) -> bool:
     """Return whether a drill has a step that can lose data and therefore needs a second person's approval."""
     courses = (*scenario.recovery.courses, *scenario.recovery.afterwards)
-    rules = (rule for course in courses for rule in TABLE[course.plan])
-    return drill.level != "tabletop" and any(rule.consent is Consent.SECOND_PERSON for rule in rules)
+    rules = (rule for course in courses for rule in RULES_BY_PLAN_KIND[course.plan])
+    return drill.level != "tabletop" and any(rule.consent is RequiredApproval.SECOND_PERSON for rule in rules)
 
 
-def units(cloud: Cloud, topology: Path, caller: Caller, approvals: Mapping[str, Path]) -> dict[str, str]:
+def render_drill_units(
+    cloud: Cloud, topology: Path, caller: UnitEnvironment, approvals: Mapping[str, Path]
+) -> dict[str, str]:
     """Return the unit files by name. `approvals` has a directory for each drill that needs an approval.
 
     A run missed while the machine was off starts late (Persistent=), but the command refuses to run outside its window.
@@ -42,13 +44,13 @@ def units(cloud: Cloud, topology: Path, caller: Caller, approvals: Mapping[str, 
     found: dict[str, str] = {}
     for name, calendar in drill_calendars(cloud).items():
         unit, drill = f"govcloud-drill-{cloud.name}-{name}", cloud.drills[name]
-        line = [*words(drill, topology, approvals.get(name)), "--window", f"{drill.window}/{calendar}"]
-        found[f"{unit}.service"] = service_unit(f"drill {name} of {cloud.name}", line, caller)
-        found[f"{unit}.timer"] = timer_unit(f"drill {name} of {cloud.name}", calendar)
+        line = [*build_drill_arguments(drill, topology, approvals.get(name)), "--window", f"{drill.window}/{calendar}"]
+        found[f"{unit}.service"] = render_service_unit(f"drill {name} of {cloud.name}", line, caller)
+        found[f"{unit}.timer"] = render_timer_unit(f"drill {name} of {cloud.name}", calendar)
     return found
 
 
-def words(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
+def build_drill_arguments(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
     """Return the command arguments of a scheduled drill. --allow-data-loss has no effect without a signed approval."""
     line = ["drill", "run", str(topology), drill.scenario, "--level", drill.level]
     line += ["--site", drill.site] if drill.site else []
@@ -58,11 +60,11 @@ def words(drill: Drill, topology: Path, approvals: Path | None) -> list[str]:
     return line
 
 
-def service_unit(title: str, arguments: list[str], caller: Caller, note: str = NOTE) -> str:
+def render_service_unit(title: str, arguments: list[str], caller: UnitEnvironment, note: str = UNIT_HEADER) -> str:
     variables = (shlex.quote(f"{name}={value}") for name, value in caller.environ.items())
     # systemd expands $ in a command line, even inside quotes.
     command = shlex.join([str(caller.program), *arguments]).replace("$", "$$")
-    return _plain(
+    return _escape_specifiers(
         f"{note}[Unit]\nDescription=govcloud {title}\nAfter=network-online.target\nWants=network-online.target\n\n"
         f"[Service]\nType=oneshot\nUser={caller.user}\nWorkingDirectory=-{caller.folder}\n"
         + "".join(f"Environment={one}\n" for one in variables)
@@ -70,13 +72,13 @@ def service_unit(title: str, arguments: list[str], caller: Caller, note: str = N
     )
 
 
-def timer_unit(title: str, calendar: str, note: str = NOTE) -> str:
+def render_timer_unit(title: str, calendar: str, note: str = UNIT_HEADER) -> str:
     return (
         f"{note}[Unit]\nDescription=govcloud {title}\n\n"
         f"[Timer]\nOnCalendar={calendar}\nPersistent=true\nAccuracySec=1min\n\n[Install]\nWantedBy=timers.target\n"
     )
 
 
-def _plain(text: str) -> str:
+def _escape_specifiers(text: str) -> str:
     """Escape %, which systemd expands as a specifier everywhere in a unit file."""
     return text.replace("%", "%%")

@@ -11,13 +11,13 @@ from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.text import Text
 from topology.language.values import duration
 
-SECONDS = 10
-IN_UTC = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC")
-CLEAN = {"LC_ALL": "C", "PATH": "/usr/bin:/bin"}
-Elapse = Callable[[str, datetime], datetime | None]
+COMMAND_TIMEOUT_S = 10
+UTC_TIME_PATTERN = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC")
+CLEAN_ENVIRONMENT = {"LC_ALL": "C", "PATH": "/usr/bin:/bin"}
+NextTimeFinder = Callable[[str, datetime], datetime | None]
 
 
-def refuse_outside(window: str, now: datetime | None = None, ask: Elapse | None = None) -> None:
+def require_open_window(window: str, now: datetime | None = None, find_next: NextTimeFinder | None = None) -> None:
     """Raise GateRefused when the window `SECONDS/CALENDAR` is not open now; an empty one is always open.
 
     A window opens each time the systemd calendar expression elapses and stays open for SECONDS.
@@ -34,7 +34,7 @@ def refuse_outside(window: str, now: datetime | None = None, ask: Elapse | None 
             code="drill-window-invalid",
         )
     at = now or datetime.now(UTC)
-    opened = (ask or next_elapse)(calendar, at - timedelta(seconds=int(seconds)))
+    opened = (find_next or find_next_scheduled_time)(calendar, at - timedelta(seconds=int(seconds)))
     if opened is None or opened > at:
         raise GateRefused(
             Text(
@@ -46,16 +46,18 @@ def refuse_outside(window: str, now: datetime | None = None, ask: Elapse | None 
         )
 
 
-def next_elapse(calendar: str, after: datetime) -> datetime | None:
+def find_next_scheduled_time(calendar: str, after: datetime) -> datetime | None:
     """Return the first scheduled time after `after`, or None. Raises OutsideFailed if systemd-analyze fails."""
-    words = ["systemd-analyze", "calendar", f"--base-time=@{int(after.timestamp())}", "--iterations=1", calendar]
+    argv = ["systemd-analyze", "calendar", f"--base-time=@{int(after.timestamp())}", "--iterations=1", calendar]
     try:
-        done = subprocess.run(words, capture_output=True, text=True, timeout=SECONDS, check=True, env=CLEAN)
+        done = subprocess.run(
+            argv, capture_output=True, text=True, timeout=COMMAND_TIMEOUT_S, check=True, env=CLEAN_ENVIRONMENT
+        )
     except (OSError, subprocess.SubprocessError) as error:
         raise OutsideFailed(
             Text(f"systemd-analyze failed: {error}", f"systemd-analyze 执行失败：{error}"),
             code="systemd-analyze-failed",
             where=calendar,
         ) from error
-    found = IN_UTC.findall(done.stdout)
+    found = UTC_TIME_PATTERN.findall(done.stdout)
     return datetime.strptime(f"{found[-1]}+0000", "%Y-%m-%d %H:%M:%S%z") if found else None

@@ -10,18 +10,18 @@ from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.file import Journal
 
 
-class Log:
+class RunLog:
     """Writes events to a journal and tracks the current phase. `seconds` is the journal's monotonic clock."""
 
-    def __init__(self, journal: Journal, tell: Callable[[Event], None], seconds: Callable[[], float]) -> None:
-        self._journal, self._tell, self._seconds = journal, tell, seconds
+    def __init__(self, journal: Journal, notify: Callable[[Event], None], seconds: Callable[[], float]) -> None:
+        self._journal, self._notify, self._seconds = journal, notify, seconds
         self._phase, self._began = "", 0.0
 
     @property
     def events(self) -> tuple[Event, ...]:
         return self._journal.events
 
-    def undo(self) -> None:
+    def start_rollback(self) -> None:
         """Switch to rollback mode, in which a full disk no longer stops the run."""
         self._journal.undoing = True
 
@@ -30,17 +30,17 @@ class Log:
         known = len(self._journal.events)
         event = self._journal.append(kind, row, **data)
         for fresh in self._journal.events[known:]:
-            self._tell(fresh)
+            self._notify(fresh)
         return event
 
-    def enter(self, phase: str) -> None:
+    def enter_phase(self, phase: str) -> None:
         """Start a phase, first ending the current one with the verdict pass."""
         if phase != self._phase:
-            self.leave()
+            self.end_phase()
             self.write(EventKind.PHASE_BEGAN, phase, phase=phase)
             self._phase, self._began = phase, self._seconds()
 
-    def leave(self, verdict: str = "pass", **more: Any) -> None:
+    def end_phase(self, verdict: str = "pass", **more: Any) -> None:
         """End the open phase, if there is one."""
         if self._phase:
             phase, self._phase = self._phase, ""
@@ -50,10 +50,10 @@ class Log:
     @contextmanager
     def phase(self, phase: str) -> Iterator[None]:
         """Run the block as a phase. If it raises, the phase ends with the verdict unknown."""
-        self.enter(phase)
+        self.enter_phase(phase)
         try:
             yield
         except BaseException:
-            self.leave("unknown")
+            self.end_phase("unknown")
             raise
-        self.leave()
+        self.end_phase()

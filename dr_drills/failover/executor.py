@@ -6,46 +6,48 @@ from collections import Counter
 from collections.abc import Sequence
 
 from dr_drills.drills.operations import Operations
-from dr_drills.drills.script import Move
+from dr_drills.drills.resolution import PlanRequest
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.phases import PHASE_OF
-from dr_drills.evidence.run_log import Log
-from dr_drills.failover.next_steps import LOOK
+from dr_drills.evidence.phases import PHASE_BY_ACTION
+from dr_drills.evidence.run_log import RunLog
+from dr_drills.failover.next_steps import STATUS_HINT
 from dr_drills.failover.observe.progress import ProgressWatch, join_texts
 from govcloud.errors import GateRefused, OutcomeUnknown
 from govcloud.text import Text
-from topology.planning.plan import plan, position
-from topology.planning.steps import Action, Consent, Plan, Refusal, Step
-from topology.planning.world import Seen
+from topology.planning.cluster_state import Tristate
+from topology.planning.plan import build_plan, find_rule_index
+from topology.planning.steps import Plan, PlanRefusal, PlanStep, RequiredApproval, StepAction
 
-REFUSED_S = 60.0
+GUARD_TIMEOUT_S = 60.0
 """How long a step's guard may stay unmet without progress. Right after a fault, much of the state is still unknown."""
-LOOK_S = 0.1
-TURNS = 3
+POLL_INTERVAL_S = 0.1
+MAX_STEP_ATTEMPTS = 3
 """How many times one step is attempted before the plan is aborted."""
-RETRY = Text("fix the cause, then run the command again", "请排除原因后重新执行该命令")
-SHARED = frozenset({Action.UNFENCE, Action.FORCE_STORE, Action.WIPE_MEMBER, Action.ADD_MEMBER, Action.ROUTE})
+RETRY_HINT = Text("fix the cause, then run the command again", "请排除原因后重新执行该命令")
+SHARED_ACTIONS = frozenset(
+    {StepAction.UNFENCE, StepAction.FORCE_STORE, StepAction.WIPE_MEMBER, StepAction.ADD_MEMBER, StepAction.ROUTE}
+)
 
 
-class Courses:
+class PlanExecutor:
     """Executes failover plans step by step and records each step in the journal.
 
     `approved` says whether a second person approved the steps that can lose data.
     """
 
-    def __init__(self, log: Log, ops: Operations, *, approved: bool) -> None:
+    def __init__(self, log: RunLog, ops: Operations, *, approved: bool) -> None:
         self._log, self._ops, self._approved = log, ops, approved
 
-    def carry_out(self, moves: Sequence[Move], services: Sequence[str], only_phase: str = "") -> None:
+    def execute_plans(self, requests: Sequence[PlanRequest], services: Sequence[str], only_phase: str = "") -> None:
         """Run the remaining steps of each requested plan for each service. Completed steps are not repeated.
 
         `only_phase` records all steps under that one journal phase. Raises GateRefused when a step's guard stays
         unmet, and OutcomeUnknown when a step has no observable effect.
         """
-        for move in moves:
-            self._carry_out(move, services, only_phase)
+        for request in requests:
+            self._execute_plan(request, services, only_phase)
 
-    def _carry_out(self, move: Move, services: Sequence[str], only_phase: str) -> None:
+    def _execute_plan(self, request: PlanRequest, services: Sequence[str], only_phase: str) -> None:
         """Run each step for all services before starting the next step.
 
         While one service is blocked by a guard, the others continue but skip SHARED_ACTIONS. Services share fences,
@@ -55,40 +57,40 @@ class Courses:
         watches: dict[str, ProgressWatch] = {}
         tries = Counter[tuple[str, str]]()
         while True:
-            worlds = self._ops.observe()
-            plans = {service: plan(move.kind, worlds[service], move.case) for service in services}
+            states = self._ops.observe()
+            plans = {service: build_plan(request.kind, states[service], request.case) for service in services}
             due = {name: one.steps[0] for name, one in plans.items() if isinstance(one, Plan) and one.steps}
-            refused = [(name, one) for name, one in plans.items() if isinstance(one, Refusal)]
+            refused = [(name, one) for name, one in plans.items() if isinstance(one, PlanRefusal)]
             if refused:
-                due = {name: step for name, step in due.items() if step.rule.action not in SHARED}
+                due = {name: step for name, step in due.items() if step.rule.action not in SHARED_ACTIONS}
             if due:
-                service, step = min(due.items(), key=lambda row: position(move.kind, row[1]))
+                service, step = min(due.items(), key=lambda row: find_rule_index(request.kind, row[1]))
                 refused_since, watches = None, {}
                 tries[service, step.id] += 1
-                if tries[service, step.id] > TURNS:
-                    raise _stuck(service, step)
-                self._log.enter(only_phase or PHASE_OF[step.rule.action])
-                self._do(service, step, move)
+                if tries[service, step.id] > MAX_STEP_ATTEMPTS:
+                    raise _build_no_effect_error(service, step)
+                self._log.enter_phase(only_phase or PHASE_BY_ACTION[step.rule.action])
+                self._execute_step(service, step, request)
             elif refused:
                 watches |= {name: self._ops.watch_step(name, one.step) for name, one in refused if name not in watches}
                 advanced = [watch.has_advanced() for watch in watches.values()]
                 refused_since = self._ops.seconds() if refused_since is None or any(advanced) else refused_since
-                if self._ops.seconds() - refused_since > REFUSED_S:
-                    raise _shut(*refused[0], watches[refused[0][0]].describe_stall())
-                self._ops.sleep(LOOK_S)
+                if self._ops.seconds() - refused_since > GUARD_TIMEOUT_S:
+                    raise _build_guard_error(*refused[0], watches[refused[0][0]].describe_stall())
+                self._ops.sleep(POLL_INTERVAL_S)
             else:
                 return
 
-    def _do(self, service: str, step: Step, move: Move) -> None:
+    def _execute_step(self, service: str, step: PlanStep, request: PlanRequest) -> None:
         rule = step.rule
-        if rule.consent is Consent.SECOND_PERSON and not self._approved:
-            raise _unapproved(service, step)
+        if rule.consent is RequiredApproval.SECOND_PERSON and not self._approved:
+            raise _build_approval_error(service, step)
         facts = {"step": f"{service}/{step.id}", "rule": rule.id, "target": step.target, "service": service}
         costs = {"predicted_s": rule.predicted_s, "budget_s": rule.timeout_s, "consent": str(rule.consent)}
         why = {"reason": rule.reason._asdict(), "serves": rule.serves}
         self._log.write(EventKind.STEP_INTENT, rule.id, **facts, **costs, **why)
-        result = self._ops.act(service, step, move.case)
-        done = result.answer is Seen.YES
+        result = self._ops.act(service, step, request.case)
+        done = result.answer is Tristate.YES
         self._log.write(
             EventKind.STEP_DONE if done else EventKind.STEP_DOUBT,
             rule.id,
@@ -102,35 +104,41 @@ class Courses:
         if result.is_final:
             why_not = result.detail
             what = Text(f"step {step.id} failed: {why_not.en}", f"步骤 {step.id} 失败：{why_not.zh}")
-            failure = GateRefused if result.answer is Seen.NO else OutcomeUnknown
+            failure = GateRefused if result.answer is Tristate.NO else OutcomeUnknown
             raise failure(
-                what, code="step-failed" if failure is GateRefused else "step-outcome-unknown", where=service, fix=RETRY
+                what,
+                code="step-failed" if failure is GateRefused else "step-outcome-unknown",
+                where=service,
+                fix=RETRY_HINT,
             )
 
 
-def _shut(service: str, refusal: Refusal, stall: Text) -> GateRefused:
+def _build_guard_error(service: str, refusal: PlanRefusal, stall: Text) -> GateRefused:
     step, why = refusal.step, join_texts([refusal.unmet, stall]) if stall.en else refusal.unmet
     return GateRefused(
         Text(
-            f"step {step.id} is blocked: its precondition is still not met after {REFUSED_S:.0f} s: {why.en}",
-            f"步骤 {step.id} 被阻止：等待 {REFUSED_S:.0f} 秒后前提条件仍不满足：{why.zh}",
+            f"step {step.id} is blocked: its precondition is still not met after {GUARD_TIMEOUT_S:.0f} s: {why.en}",
+            f"步骤 {step.id} 被阻止：等待 {GUARD_TIMEOUT_S:.0f} 秒后前提条件仍不满足：{why.zh}",
         ),
         code="step-guard-unmet",
         where=service,
-        fix=LOOK,
+        fix=STATUS_HINT,
     )
 
 
-def _stuck(service: str, step: Step) -> OutcomeUnknown:
+def _build_no_effect_error(service: str, step: PlanStep) -> OutcomeUnknown:
     return OutcomeUnknown(
-        Text(f"step {step.id} ran {TURNS} times with no effect", f"步骤 {step.id} 已执行 {TURNS} 次但未见生效"),
+        Text(
+            f"step {step.id} ran {MAX_STEP_ATTEMPTS} times with no effect",
+            f"步骤 {step.id} 已执行 {MAX_STEP_ATTEMPTS} 次但未见生效",
+        ),
         code="step-no-effect",
         where=service,
-        fix=LOOK,
+        fix=STATUS_HINT,
     )
 
 
-def _unapproved(service: str, step: Step) -> GateRefused:
+def _build_approval_error(service: str, step: PlanStep) -> GateRefused:
     return GateRefused(
         Text(
             f"step {step.id} can lose data and needs a second person's approval",

@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from dr_drills.evidence.journal.event import Event, EventKind
 from govcloud.text import Text
 
-LOOK = Text("check the cloud's state: govcloud status", "请查看云的状态：govcloud status")
-RECOVER = Text(
+STATUS_HINT = Text("check the cloud's state: govcloud status", "请查看云的状态：govcloud status")
+RECOVER_HINT = Text(
     "run `govcloud recover TOPOLOGY` to diagnose the problem and recover",
     "请执行 `govcloud recover 拓扑文件` 诊断问题并恢复",
 )
 
 
-def way_back(events: Sequence[Event]) -> Text:
+def suggest_next_step(events: Sequence[Event]) -> Text:
     """Return the hint for a run that may be incomplete: `recover` if any step was started, otherwise `status`."""
-    return RECOVER if any(event.kind == EventKind.STEP_INTENT for event in events) else LOOK
+    return RECOVER_HINT if any(event.kind == EventKind.STEP_INTENT for event in events) else STATUS_HINT

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
-CALL_S = 1.0
+ATTEMPT_TIMEOUT_S = 1.0
 """The time limit of one attempt. For an application client it starts once DNS has returned the addresses."""
 
 
-class Outcome(StrEnum):
+class AttemptOutcome(StrEnum):
     """The outcome of an attempt. `refused` certainly had no effect; `indeterminate` may or may not have had one."""
 
     ACKNOWLEDGED = "acknowledged"
@@ -18,7 +18,7 @@ class Outcome(StrEnum):
     INDETERMINATE = "indeterminate"
 
 
-class Kind(StrEnum):
+class ClientKind(StrEnum):
     """The kind of a test client.
 
     A writer inserts rows through the database proxies and a reader queries through them. A citizen acts as an end user:
@@ -34,12 +34,12 @@ class Kind(StrEnum):
     @property
     def writes(self) -> bool:
         """Return whether this kind of client writes its marker to a database or an object store."""
-        return self in {Kind.WRITER, Kind.CITIZEN, Kind.UPLOADER}
+        return self in {ClientKind.WRITER, ClientKind.CITIZEN, ClientKind.UPLOADER}
 
     @property
-    def doubt(self) -> Outcome:
+    def unclear_outcome(self) -> AttemptOutcome:
         """Return the outcome of an attempt with no clear response: indeterminate for writes, refused for reads."""
-        return Outcome.INDETERMINATE if self.writes else Outcome.REFUSED
+        return AttemptOutcome.INDETERMINATE if self.writes else AttemptOutcome.REFUSED
 
 
 @dataclass(frozen=True)
@@ -54,23 +54,23 @@ class Attempt:
     marker: str
     began_s: float
     ended_s: float
-    outcome: Outcome
+    outcome: AttemptOutcome
     where: str = ""
     detail: str = ""
 
     @property
     def acknowledged(self) -> bool:
-        return self.outcome is Outcome.ACKNOWLEDGED
+        return self.outcome is AttemptOutcome.ACKNOWLEDGED
 
 
-class Client(Protocol):
+class WorkloadClient(Protocol):
     """A test client that uses a service from outside the sites. `name` is unique within a run."""
 
     @property
     def name(self) -> str: ...
 
     @property
-    def kind(self) -> Kind: ...
+    def kind(self) -> ClientKind: ...
 
     @property
     def service(self) -> str: ...

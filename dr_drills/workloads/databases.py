@@ -6,12 +6,12 @@ import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from dr_drills.workloads.attempts import CALL_S, Attempt, Kind, Outcome
-from dr_drills.workloads.lines import Lines
-from dr_drills.workloads.session import Refused, Reply
+from dr_drills.workloads.attempts import ATTEMPT_TIMEOUT_S, Attempt, AttemptOutcome, ClientKind
+from dr_drills.workloads.connection_pool import ConnectionPool
+from dr_drills.workloads.session import Refused, StatementResult
 from govcloud.parallel import NoAnswer
 
-READ = b"SELECT host(inet_server_addr()), EXISTS (SELECT FROM applications)"
+READ_QUERY = b"SELECT host(inet_server_addr()), EXISTS (SELECT FROM applications)"
 
 
 @dataclass(frozen=True)
@@ -22,9 +22,9 @@ class DatabaseClient:
     """
 
     name: str
-    kind: Kind
+    kind: ClientKind
     service: str
-    lines: Lines
+    pool: ConnectionPool
     statement: bytes
     sites: Mapping[str, str]
 
@@ -34,30 +34,30 @@ class DatabaseClient:
         A commit that succeeds with a warning is indeterminate, because it did not wait for the synchronous standby.
         """
         began_s = time.monotonic()
-        shown = marker if self.kind.writes else ""
-        outcome, where, detail = self._run(shown, began_s + CALL_S)
-        return Attempt(self.name, shown, began_s, time.monotonic(), outcome, where, detail)
+        recorded_marker = marker if self.kind.writes else ""
+        outcome, where, detail = self._run(recorded_marker, began_s + ATTEMPT_TIMEOUT_S)
+        return Attempt(self.name, recorded_marker, began_s, time.monotonic(), outcome, where, detail)
 
     def close(self) -> None:
-        self.lines.close()
+        self.pool.close()
 
-    def _run(self, marker: str, until_s: float) -> tuple[Outcome, str, str]:
+    def _run(self, marker: str, deadline_s: float) -> tuple[AttemptOutcome, str, str]:
         try:
-            session = self.lines.take(until_s)
+            session = self.pool.acquire(deadline_s)
         except NoAnswer as error:
-            return Outcome.REFUSED, "", error.what.en
+            return AttemptOutcome.REFUSED, "", error.what.en
         try:
             parameters = [marker.encode()] if marker else []
-            reply = session.ask(self.statement, parameters, until_s - time.monotonic())
+            reply = session.execute(self.statement, parameters, deadline_s - time.monotonic())
         except NoAnswer as error:
-            self.lines.drop(session)
-            outcome = Outcome.REFUSED if isinstance(error, Refused) else self.kind.doubt
+            self.pool.discard(session)
+            outcome = AttemptOutcome.REFUSED if isinstance(error, Refused) else self.kind.unclear_outcome
             return outcome, "", f"through {session.login.address}: {error.what.en}"
-        self.lines.give(session)
-        return self._judged(reply)
+        self.pool.release(session)
+        return self._classify_reply(reply)
 
-    def _judged(self, reply: Reply) -> tuple[Outcome, str, str]:
+    def _classify_reply(self, reply: StatementResult) -> tuple[AttemptOutcome, str, str]:
         where = self.sites.get(reply.row[0], reply.row[0])
         if reply.warnings:
-            return self.kind.doubt, where, "; ".join(reply.warnings)
-        return Outcome.ACKNOWLEDGED, where, ""
+            return self.kind.unclear_outcome, where, "; ".join(reply.warnings)
+        return AttemptOutcome.ACKNOWLEDGED, where, ""

@@ -7,13 +7,13 @@ from collections.abc import Collection, Iterable
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from dr_drills.workloads.attempts import Attempt, Outcome
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 
-SHOWN = 20
+MAX_LISTED_MARKERS = 20
 
 
 @dataclass(frozen=True)
-class Ledger:
+class WriteLedger:
     """Counts of written markers, by what the client was told and what the database holds.
 
     `lost`: acknowledged, but missing at the end. `missing_before`: acknowledged, but missing before the site rejoined.
@@ -36,14 +36,14 @@ class Ledger:
         return {**asdict(self), "lost_markers": list(self.lost_markers)}
 
 
-def count(
+def build_write_ledger(
     attempts: Iterable[Attempt],
     before: Collection[str],
     after: Collection[str],
     *,
     before_s: float = math.inf,
     after_s: float = math.inf,
-) -> Ledger:
+) -> WriteLedger:
     """Compare the write attempts with the markers found in the database.
 
     `before` and `after` are the markers found before and after the failed site rejoined. If the clients were still
@@ -51,23 +51,26 @@ def count(
     """
     found, kept = frozenset(before), frozenset(after)
     tried = [attempt for attempt in attempts if attempt.marker and attempt.ended_s <= after_s]
-    acknowledged = _with(tried, Outcome.ACKNOWLEDGED)
-    indeterminate = _with(tried, Outcome.INDETERMINATE) - acknowledged
-    refused = _with(tried, Outcome.REFUSED) - acknowledged - indeterminate
-    missing = _with((attempt for attempt in tried if attempt.ended_s <= before_s), Outcome.ACKNOWLEDGED) - found
+    acknowledged = _select_markers(tried, AttemptOutcome.ACKNOWLEDGED)
+    indeterminate = _select_markers(tried, AttemptOutcome.INDETERMINATE) - acknowledged
+    refused = _select_markers(tried, AttemptOutcome.REFUSED) - acknowledged - indeterminate
+    missing = (
+        _select_markers((attempt for attempt in tried if attempt.ended_s <= before_s), AttemptOutcome.ACKNOWLEDGED)
+        - found
+    )
     lost = acknowledged - kept
-    return Ledger(
+    return WriteLedger(
         acknowledged=len(acknowledged),
         lost=len(lost),
         recovered=len(missing & kept),
         unexpected=len(refused & (found | kept)),
         indeterminate_present=len(indeterminate & kept),
         indeterminate_absent=len(indeterminate - kept),
-        lost_markers=tuple(sorted(lost)[:SHOWN]),
+        lost_markers=tuple(sorted(lost)[:MAX_LISTED_MARKERS]),
         missing_before=len(missing),
         lost_since_s=min((one.ended_s for one in tried if one.acknowledged and one.marker in lost), default=None),
     )
 
 
-def _with(attempts: Iterable[Attempt], outcome: Outcome) -> frozenset[str]:
+def _select_markers(attempts: Iterable[Attempt], outcome: AttemptOutcome) -> frozenset[str]:
     return frozenset(attempt.marker for attempt in attempts if attempt.outcome is outcome)

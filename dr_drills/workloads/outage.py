@@ -10,13 +10,13 @@ from typing import Any, NamedTuple
 
 from dr_drills.workloads.attempts import Attempt
 
-PAUSE_S = 1.0
+MAX_PAUSE_S = 1.0
 """A slower response counts as an outage; a longer gap between attempts counts as a possible outage."""
-CONNECTING_S = 0.3
+CONNECT_ALLOWANCE_S = 0.3
 """Opening a new connection may take this long even when the service is healthy."""
 
 
-class Span(NamedTuple):
+class OutageSpan(NamedTuple):
     """An interval without service. It ended between `low_s` and `back_s`; `back_s` is None if it never ended."""
 
     began_s: float
@@ -49,46 +49,46 @@ class Outage:
     fault_s: float
     hold_s: float
     seen_s: float
-    spans: tuple[Span, ...]
-    observed: tuple[Span, ...]
+    spans: tuple[OutageSpan, ...]
+    observed: tuple[OutageSpan, ...]
 
     def document(self) -> dict[str, Any]:
         """Return the outage as JSON values."""
         return {**asdict(self), **{name: [s._asdict() for s in getattr(self, name)] for name in ("spans", "observed")}}
 
 
-def outage(attempts: Iterable[Attempt], fault_s: float, hold_s: float) -> Outage:
+def compute_client_outage(attempts: Iterable[Attempt], fault_s: float, hold_s: float) -> Outage:
     """Compute one client's outage after a fault. `attempts` may include attempts from before the fault.
 
     The outage is measured from the fault, however late the first interruption begins, and includes every interruption
     that follows within `hold_s`.
     """
-    everything = sorted(attempts, key=lambda attempt: (attempt.began_s, attempt.ended_s, not attempt.acknowledged))
-    after = [attempt for attempt in everything if attempt.ended_s >= fault_s]
+    ordered = sorted(attempts, key=lambda attempt: (attempt.began_s, attempt.ended_s, not attempt.acknowledged))
+    after = [attempt for attempt in ordered if attempt.ended_s >= fault_s]
     seen_s = max((attempt.ended_s for attempt in after), default=fault_s)
-    prompt_s = _prompt(everything, fault_s)
-    return _outage(
-        spans=merged(_interruptions(after, fault_s, prompt_s, pause_s=PAUSE_S)),
-        observed=merged(_interruptions(after, fault_s, prompt_s, pause_s=math.inf)),
+    normal_latency_s = _estimate_normal_latency(ordered, fault_s)
+    return _build_outage(
+        spans=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, pause_s=MAX_PAUSE_S)),
+        observed=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, pause_s=math.inf)),
         fault_s=fault_s,
         hold_s=hold_s,
         seen_s=seen_s,
         attempts=len(after),
         failed=sum(not attempt.acknowledged for attempt in after),
-        longest_gap_s=_longest_gap(everything, fault_s, seen_s),
+        longest_gap_s=_find_longest_gap(ordered, fault_s, seen_s),
     )
 
 
-def whole(outages: Sequence[Outage]) -> Outage:
+def combine_outages(outages: Sequence[Outage]) -> Outage:
     """Combine the clients' outages into the service's: it has recovered when all clients succeed and keep succeeding.
 
     Raises ValueError if there are no outages, or if they belong to different faults.
     """
     if len({one.fault_s for one in outages}) != 1:
         raise ValueError("expected at least one outage, all after the same fault")
-    return _outage(
-        spans=merged(span for one in outages for span in one.spans),
-        observed=merged(span for one in outages for span in one.observed),
+    return _build_outage(
+        spans=merge_spans(span for one in outages for span in one.spans),
+        observed=merge_spans(span for one in outages for span in one.observed),
         fault_s=outages[0].fault_s,
         hold_s=max(one.hold_s for one in outages),
         seen_s=min(one.seen_s for one in outages),
@@ -98,12 +98,12 @@ def whole(outages: Sequence[Outage]) -> Outage:
     )
 
 
-def during(one: Outage, everything: Outage) -> Outage:
+def restrict_to_overall_outage(one: Outage, overall: Outage) -> Outage:
     """Restrict a client's outage to the overall outage. Interruptions that began after it are separate outages."""
-    if everything.back_s is None:
+    if overall.back_s is None:
         return one
-    narrowed = _outage(
-        spans=tuple(span for span in one.spans if span.began_s <= everything.back_s),
+    narrowed = _build_outage(
+        spans=tuple(span for span in one.spans if span.began_s <= overall.back_s),
         observed=one.observed,
         fault_s=one.fault_s,
         hold_s=one.hold_s,
@@ -115,22 +115,22 @@ def during(one: Outage, everything: Outage) -> Outage:
     return replace(narrowed, spans=one.spans)
 
 
-def merged(spans: Iterable[Span]) -> tuple[Span, ...]:
+def merge_spans(spans: Iterable[OutageSpan]) -> tuple[OutageSpan, ...]:
     """Sort spans and merge those that overlap or touch."""
-    found: list[Span] = []
+    found: list[OutageSpan] = []
     for span in sorted(spans, key=lambda span: span.began_s):
-        if found and span.began_s <= _end(found[-1]):
+        if found and span.began_s <= _get_span_end(found[-1]):
             last = found.pop()
-            back_s = None if None in {last.back_s, span.back_s} else max(_end(last), _end(span))
-            found.append(Span(last.began_s, back_s, max(last.low_s, span.low_s)))
+            back_s = None if None in {last.back_s, span.back_s} else max(_get_span_end(last), _get_span_end(span))
+            found.append(OutageSpan(last.began_s, back_s, max(last.low_s, span.low_s)))
         else:
             found.append(span)
     return tuple(found)
 
 
-def _outage(
-    spans: tuple[Span, ...],
-    observed: tuple[Span, ...],
+def _build_outage(
+    spans: tuple[OutageSpan, ...],
+    observed: tuple[OutageSpan, ...],
     fault_s: float,
     hold_s: float,
     seen_s: float,
@@ -138,8 +138,8 @@ def _outage(
     failed: int,
     longest_gap_s: float,
 ) -> Outage:
-    last = _until_it_holds(spans, hold_s) or Span(fault_s, fault_s, fault_s)
-    certain = _until_it_holds(tuple(span for span in observed if span.began_s <= _end(last)), hold_s)
+    last = _find_recovery_span(spans, hold_s) or OutageSpan(fault_s, fault_s, fault_s)
+    certain = _find_recovery_span(tuple(span for span in observed if span.began_s <= _get_span_end(last)), hold_s)
     back_s, low_s = last.back_s, certain.low_s - fault_s if certain else 0.0
     seconds = None if back_s is None else back_s - fault_s
     high_s = seconds if spans else longest_gap_s
@@ -162,41 +162,43 @@ def _outage(
     )
 
 
-def _until_it_holds(spans: tuple[Span, ...], hold_s: float) -> Span | None:
+def _find_recovery_span(spans: tuple[OutageSpan, ...], hold_s: float) -> OutageSpan | None:
     """Return the first interruption that is followed by `hold_s` without another; None if there are none."""
     for span, following in pairwise(spans):
-        if following.began_s - _end(span) >= hold_s:
+        if following.began_s - _get_span_end(span) >= hold_s:
             return span
     return spans[-1] if spans else None
 
 
-def _end(span: Span) -> float:
+def _get_span_end(span: OutageSpan) -> float:
     return math.inf if span.back_s is None else span.back_s
 
 
-def _interruptions(after: Sequence[Attempt], fault_s: float, prompt_s: float, *, pause_s: float) -> Iterator[Span]:
+def _find_interruptions(
+    after: Sequence[Attempt], fault_s: float, normal_latency_s: float, *, pause_s: float
+) -> Iterator[OutageSpan]:
     """Yield a span for each failure, each slow answer, and each time longer than `pause_s` without an attempt."""
     if not after:
-        yield Span(fault_s, None, fault_s)
+        yield OutageSpan(fault_s, None, fault_s)
     last_s = fault_s
-    for attempt, next_good in zip(after, _answered_next(after), strict=True):
+    for attempt, next_good in zip(after, _find_next_successes(after), strict=True):
         began_s = max(attempt.began_s, fault_s)
         if began_s - last_s > pause_s:
-            yield _span(last_s, next_good, prompt_s)
-        if not attempt.acknowledged or attempt.ended_s - began_s > PAUSE_S:
-            yield _span(began_s, next_good, prompt_s)
+            yield _build_span(last_s, next_good, normal_latency_s)
+        if not attempt.acknowledged or attempt.ended_s - began_s > MAX_PAUSE_S:
+            yield _build_span(began_s, next_good, normal_latency_s)
         last_s = max(last_s, attempt.ended_s)
 
 
-def _span(began_s: float, next_good: Attempt | None, prompt_s: float) -> Span:
+def _build_span(began_s: float, next_good: Attempt | None, normal_latency_s: float) -> OutageSpan:
     """Build the span up to the next success. If that was unusually slow, the outage lasted almost until it ended."""
     if next_good is None:
-        return Span(began_s, None, began_s)
-    held_s = next_good.ended_s - prompt_s
-    return Span(began_s, next_good.ended_s, max(began_s, held_s) if next_good.began_s < held_s else began_s)
+        return OutageSpan(began_s, None, began_s)
+    held_s = next_good.ended_s - normal_latency_s
+    return OutageSpan(began_s, next_good.ended_s, max(began_s, held_s) if next_good.began_s < held_s else began_s)
 
 
-def _answered_next(after: Sequence[Attempt]) -> list[Attempt | None]:
+def _find_next_successes(after: Sequence[Attempt]) -> list[Attempt | None]:
     """Return, for each attempt, the earliest-acknowledged attempt among itself and those started later."""
     found: list[Attempt | None] = []
     first: Attempt | None = None
@@ -207,13 +209,13 @@ def _answered_next(after: Sequence[Attempt]) -> list[Attempt | None]:
     return found[::-1]
 
 
-def _prompt(everything: Sequence[Attempt], fault_s: float) -> float:
+def _estimate_normal_latency(everything: Sequence[Attempt], fault_s: float) -> float:
     """Return the longest normal response time, based on attempts before the fault; infinite if none succeeded."""
     took = sorted(one.ended_s - one.began_s for one in everything if one.acknowledged and one.ended_s < fault_s)
-    return max(2 * took[len(took) * 19 // 20], CONNECTING_S) if took else math.inf
+    return max(2 * took[len(took) * 19 // 20], CONNECT_ALLOWANCE_S) if took else math.inf
 
 
-def _longest_gap(everything: Sequence[Attempt], fault_s: float, seen_s: float) -> float:
+def _find_longest_gap(everything: Sequence[Attempt], fault_s: float, seen_s: float) -> float:
     """Return the longest time without an acknowledgement, starting from the last one before the fault."""
     ends = sorted(attempt.ended_s for attempt in everything if attempt.acknowledged)
     before = max((end for end in ends if end < fault_s), default=fault_s)

@@ -16,12 +16,12 @@ from psycopg.pq.abc import PGcancelConn, PGconn, PGresult
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.database import Login, log_in, words
-from health.probes.trust import Keys, in_memory
+from health.probes.credentials import ProbeCredentials, memory_file
+from health.probes.database import DatabaseLogin, build_connection_params, log_in
 
-GOOD = frozenset({ExecStatus.COMMAND_OK, ExecStatus.TUPLES_OK})
-AWAY = "the database system is "
-WAITS = {PollingStatus.READING: select.POLLIN, PollingStatus.WRITING: select.POLLOUT}
+SUCCESS_STATUSES = frozenset({ExecStatus.COMMAND_OK, ExecStatus.TUPLES_OK})
+NOT_ACCEPTING_MESSAGE = "the database system is "
+POLL_EVENTS = {PollingStatus.READING: select.POLLIN, PollingStatus.WRITING: select.POLLOUT}
 
 
 class Refused(NoAnswer):
@@ -35,7 +35,7 @@ class Away(NoAnswer):
 
 
 @dataclass(frozen=True)
-class Reply:
+class StatementResult:
     """A statement's first row as text, and the server's warnings.
 
     A commit whose wait for the synchronous standby was cancelled succeeds, with only a warning.
@@ -45,23 +45,26 @@ class Reply:
     warnings: tuple[str, ...]
 
 
-class Session:
+class DatabaseSession:
     """One PostgreSQL connection. Uses libpq directly, because psycopg's timeouts cannot be less than two seconds."""
 
-    def __init__(self, login: Login, keys: Keys, seconds: float, *, writes: bool) -> None:
+    def __init__(self, login: DatabaseLogin, keys: ProbeCredentials, seconds: float, *, writes: bool) -> None:
         """Connect within `seconds`. Raises NoAnswer, in which case no statement has been sent."""
         self.login = login
         self._warnings: list[str] = []
         with ExitStack() as stack:
-            authority = stack.enter_context(in_memory(keys.authority))
-            told, until_s = words(login, authority, seconds, writes=writes), time.monotonic() + seconds
-            self._raw = log_in(login, keys, lambda one: _connect(make_conninfo(**told, password=one), until_s))
+            authority = stack.enter_context(memory_file(keys.ca_certificate))
+            parameters, deadline_s = (
+                build_connection_params(login, authority, seconds, writes=writes),
+                time.monotonic() + seconds,
+            )
+            self._raw = log_in(login, keys, lambda one: _connect(make_conninfo(**parameters, password=one), deadline_s))
             stack.callback(self._raw.finish)
             self._raw.nonblocking = 1
-            self._raw.notice_handler = self._hear
-            self._held = stack.pop_all()
+            self._raw.notice_handler = self._collect_warning
+            self._resources = stack.pop_all()
 
-    def ask(self, statement: bytes, parameters: Sequence[bytes], seconds: float) -> Reply:
+    def execute(self, statement: bytes, parameters: Sequence[bytes], seconds: float) -> StatementResult:
         """Run one statement in its own transaction, and return once that has ended.
 
         Raises Refused if the statement certainly had no effect, or NoAnswer if its outcome is unknown.
@@ -71,11 +74,11 @@ class Session:
             self._raw.send_query_params(statement, parameters)
             results = list(self._results(time.monotonic() + seconds))
         except psycopg.Error as error:
-            raise _no_answer(str(error)) from error
+            raise _build_connection_error(str(error)) from error
         for result in results:
-            if result.status not in GOOD:
-                raise _failure(result, lives=self._raw.status == ConnStatus.OK)
-        return Reply(_row(results[0]), tuple(self._warnings))
+            if result.status not in SUCCESS_STATUSES:
+                raise _classify_failure(result, is_alive=self._raw.status == ConnStatus.OK)
+        return StatementResult(_decode_first_row(results[0]), tuple(self._warnings))
 
     def cancel(self, seconds: float) -> None:
         """Ask the server to cancel the running statement, waiting at most `seconds`.
@@ -87,73 +90,73 @@ class Session:
         with suppress(psycopg.Error, NoAnswer):
             line = self._raw.cancel_conn()
             line.start()
-            _complete(line.poll, line, time.monotonic() + seconds)
+            _poll_until_connected(line.poll, line, time.monotonic() + seconds)
 
     def close(self) -> None:
-        self._held.close()
+        self._resources.close()
 
-    def _results(self, until_s: float) -> Iterator[PGresult]:
+    def _results(self, deadline_s: float) -> Iterator[PGresult]:
         """Yield results until the server is ready for the next query; only then is a successful result committed."""
         while True:
             while (unsent := self._raw.flush()) or self._raw.is_busy():
-                _wait(self._raw.socket, select.POLLIN | (select.POLLOUT if unsent else 0), until_s)
+                _wait_for_socket(self._raw.socket, select.POLLIN | (select.POLLOUT if unsent else 0), deadline_s)
                 self._raw.consume_input()
             result = self._raw.get_result()
             if result is None:
                 return
             yield result
 
-    def _hear(self, notice: PGresult) -> None:
+    def _collect_warning(self, notice: PGresult) -> None:
         if notice.error_field(DiagnosticField.SEVERITY_NONLOCALIZED) == b"WARNING":
-            said = notice.error_field(DiagnosticField.MESSAGE_PRIMARY) or b""
-            self._warnings.append(said.decode(errors="replace"))
+            message = notice.error_field(DiagnosticField.MESSAGE_PRIMARY) or b""
+            self._warnings.append(message.decode(errors="replace"))
 
 
-def _connect(conninfo: str, until_s: float) -> PGconn:
+def _connect(conninfo: str, deadline_s: float) -> PGconn:
     raw = pq.PGconn.connect_start(conninfo.encode())
     try:
-        _complete(raw.connect_poll, raw, until_s)
+        _poll_until_connected(raw.connect_poll, raw, deadline_s)
     except BaseException:
         raw.finish()
         raise
     return raw
 
 
-def _complete(poll: Callable[[], int], line: PGconn | PGcancelConn, until_s: float) -> None:
+def _poll_until_connected(poll: Callable[[], int], connection: PGconn | PGcancelConn, deadline_s: float) -> None:
     """Poll until the connection is established. Raises NoAnswer."""
     try:
-        while (state := PollingStatus(poll())) in WAITS:
-            _wait(line.socket, WAITS[state], until_s)
+        while (state := PollingStatus(poll())) in POLL_EVENTS:
+            _wait_for_socket(connection.socket, POLL_EVENTS[state], deadline_s)
     except psycopg.Error as error:
-        raise _no_answer(str(error)) from error
+        raise _build_connection_error(str(error)) from error
     if state is not PollingStatus.OK:
-        said = line.get_error_message()
-        raise _no_answer(said, Away if AWAY in said else NoAnswer)
+        message = connection.get_error_message()
+        raise _build_connection_error(message, Away if NOT_ACCEPTING_MESSAGE in message else NoAnswer)
 
 
-def _wait(line: int, events: int, until_s: float) -> None:
+def _wait_for_socket(fd: int, events: int, deadline_s: float) -> None:
     poll = select.poll()
-    poll.register(line, events)
-    left_s = until_s - time.monotonic()
+    poll.register(fd, events)
+    left_s = deadline_s - time.monotonic()
     if left_s <= 0 or not poll.poll(left_s * 1000):
         raise NoAnswer(Text("the database did not respond in time", "数据库未在时限内响应"), code="sql-session-timeout")
 
 
-def _failure(result: PGresult, *, lives: bool) -> NoAnswer:
+def _classify_failure(result: PGresult, *, is_alive: bool) -> NoAnswer:
     """Classify a failure. A session can die after committing, so only an ERROR in a live one proves a rollback."""
-    said = " ".join(result.get_error_message().split())
-    proven = lives and result.error_field(DiagnosticField.SEVERITY_NONLOCALIZED) == b"ERROR"
-    return Refused(Text(said, said)) if proven else _no_answer(said)
+    message = " ".join(result.get_error_message().split())
+    proven = is_alive and result.error_field(DiagnosticField.SEVERITY_NONLOCALIZED) == b"ERROR"
+    return Refused(Text(message, message)) if proven else _build_connection_error(message)
 
 
-def _no_answer(said: str, kind: type[NoAnswer] = NoAnswer) -> NoAnswer:
-    detail = " ".join(said.split())
+def _build_connection_error(message: str, kind: type[NoAnswer] = NoAnswer) -> NoAnswer:
+    detail = " ".join(message.split())
     return kind(
         Text(f"the database connection failed: {detail}", f"数据库连接失败：{detail}"), code="sql-session-failed"
     )
 
 
-def _row(result: PGresult) -> tuple[str, ...]:
+def _decode_first_row(result: PGresult) -> tuple[str, ...]:
     if not result.ntuples:
         return ()
     return tuple((result.get_value(0, column) or b"").decode() for column in range(result.nfields))

@@ -8,34 +8,34 @@ from dataclasses import dataclass
 from dr_drills.drills.operations import Tried, Watching
 
 ACKNOWLEDGED = "acknowledged"
-SILENT_S = 1.0
+CUT_OFF_AFTER_S = 1.0
 """A client with no acknowledgement for this long is considered cut off."""
-LOOK_S = 0.2
+POLL_INTERVAL_S = 0.2
 
 
-def last_acknowledged(attempts: Sequence[Tried]) -> float | None:
+def find_last_acknowledged_time(attempts: Sequence[Tried]) -> float | None:
     """Return when the last acknowledged attempt ended, None when there is none."""
     return next((a.ended_s for a in reversed(attempts) if a.outcome == ACKNOWLEDGED), None)
 
 
-def cut_off(watching: Watching, now: float) -> tuple[str, ...]:
+def list_cut_off_clients(watching: Watching, now: float) -> tuple[str, ...]:
     """Return the clients that have had no acknowledgement for CUT_OFF_AFTER_S."""
-    ends = {name: last_acknowledged(watching.attempts(name)) for name in watching.rates()}
-    return tuple(name for name, end in ends.items() if end is None or now - end > SILENT_S)
+    ends = {name: find_last_acknowledged_time(watching.attempts(name)) for name in watching.rates()}
+    return tuple(name for name, end in ends.items() if end is None or now - end > CUT_OFF_AFTER_S)
 
 
-def well_since(attempts: Sequence[Tried], now: float) -> float | None:
+def find_healthy_since(attempts: Sequence[Tried], now: float) -> float | None:
     """Return when the client's current streak of acknowledged attempts began; None if it is failing now."""
     began: float | None = None
     for attempt in reversed(attempts):
-        if attempt.outcome != ACKNOWLEDGED or (began is None and now - attempt.ended_s > SILENT_S):
+        if attempt.outcome != ACKNOWLEDGED or (began is None and now - attempt.ended_s > CUT_OFF_AFTER_S):
             break
         began = attempt.began_s
     return began
 
 
 @dataclass(frozen=True)
-class Waiter:
+class ClientWaiter:
     """Polls the test clients' results. If `needs_clients` is false, a cloud without clients counts as healthy."""
 
     watching: Watching
@@ -43,25 +43,25 @@ class Waiter:
     sleep: Callable[[float], None]
     needs_clients: bool = True
 
-    def for_trouble(self, limit_s: float) -> tuple[str, ...]:
+    def wait_for_outage(self, limit_s: float) -> tuple[str, ...]:
         """Wait until some client is cut off and return the names of all that are; empty after `limit_s`."""
         end = self.seconds() + limit_s
-        while not (found := cut_off(self.watching, self.seconds())) and self.seconds() < end:
-            self.sleep(LOOK_S)
+        while not (found := list_cut_off_clients(self.watching, self.seconds())) and self.seconds() < end:
+            self.sleep(POLL_INTERVAL_S)
         return found
 
-    def for_all_well(self, hold_s: float, limit_s: float) -> bool:
+    def wait_until_healthy(self, hold_s: float, limit_s: float) -> bool:
         """Wait until every client has been served continuously for `hold_s` from now. Return False after `limit_s`."""
         if not self.needs_clients and not self.watching.rates():
             return True
         began = self.seconds()
-        while not self._all_well(hold_s, began):
+        while not self._are_all_healthy(hold_s, began):
             if self.seconds() > began + limit_s:
                 return False
-            self.sleep(LOOK_S)
+            self.sleep(POLL_INTERVAL_S)
         return True
 
-    def _all_well(self, hold_s: float, since: float) -> bool:
+    def _are_all_healthy(self, hold_s: float, since: float) -> bool:
         now = self.seconds()
-        begins = [well_since(self.watching.attempts(name), now) for name in self.watching.rates()]
+        begins = [find_healthy_since(self.watching.attempts(name), now) for name in self.watching.rates()]
         return bool(begins) and all(begin is not None and now - max(begin, since) >= hold_s for begin in begins)

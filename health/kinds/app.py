@@ -10,20 +10,20 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.durability import WAITS_FOR_NOBODY
-from health.kind import Kind, Question, Rule, Subject
-from health.kinds.postgresql import SYNCHRONOUS
-from health.probes.application import HealthReading, fetch_scan, look_up, read_health
-from health.probes.database import Login
-from health.probes.fleet import Fleet, Place
-from health.probes.postgresql import read_server
-from health.probes.web import Web
-from health.proofs.proof import Disproved, Proof
-from health.proofs.tools import Tools
+from health.durability import ASYNC_COMMIT_VALUES
+from health.kinds.postgresql import SYNC_STATES
+from health.probes.application import HealthReading, fetch_scan, look_up_receipt, read_health
+from health.probes.database import DatabaseLogin
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import ProbeClient
+from health.probes.postgresql import read_postgres
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
-from health.status.view import Remark, failed, known, silence
+from health.status.view import HealthFinding, failed, known_or_none, probe_failure
 
-SCAN = b"%PDF-1.4\n% govcloud verify\n"
+TEST_SCAN = b"%PDF-1.4\n% govcloud verify\n"
 """The test upload. Its content is constant, so all smoke test runs together leave only one small object behind."""
 
 
@@ -32,97 +32,105 @@ class ApplicationView:
     """The status of one application: the host and the health response of each instance, by host name."""
 
     name: str
-    places: Mapping[str, Place]
+    hosts: Mapping[str, Host]
     health: Mapping[str, HealthReading | Unknown]
     kind: str = "app"
     versions: tuple[str, ...] = ()
 
     @property
-    def ready(self) -> tuple[str, ...]:
-        return tuple(h for h, said in self.health.items() if isinstance(said, HealthReading) and said.state == "ready")
+    def ready_hosts(self) -> tuple[str, ...]:
+        return tuple(
+            h for h, reading in self.health.items() if isinstance(reading, HealthReading) and reading.state == "ready"
+        )
 
     @property
     def may_lose(self) -> int | None:
-        return len(self.ready) - 1 if self.ready else None
+        return len(self.ready_hosts) - 1 if self.ready_hosts else None
 
     def summary(self) -> Text:
-        said = {host: known(told) for host, told in self.health.items()}
-        text = ", ".join(f"{self.places[host].site} {told.state if told else '?'}" for host, told in said.items())
+        reading = {host: known_or_none(response) for host, response in self.health.items()}
+        text = ", ".join(
+            f"{self.hosts[host].site} {response.state if response else '?'}" for host, response in reading.items()
+        )
         return Text(text, text)
 
     def document(self) -> dict[str, Any]:
         return {
-            host: {"site": self.places[host].site, "state": None, "unknown": said.reason.en}
-            if isinstance(said, Unknown)
-            else {"site": self.places[host].site, "state": said.state, "database": said.primary or None}
-            for host, said in self.health.items()
+            host: {"site": self.hosts[host].site, "state": None, "unknown": reading.reason.en}
+            if isinstance(reading, Unknown)
+            else {"site": self.hosts[host].site, "state": reading.state, "database": reading.primary or None}
+            for host, reading in self.health.items()
         }
 
 
-def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
-    for place in fleet.running("app_health_port"):
-        yield Question(read_health, place.host, (web, place.address, int(place.own["app_health_port"])))
+def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
+    for place in fleet.hosts_with("app_health_port"):
+        yield ProbeCall(read_health, place.host, (web, place.address, int(place.variables["app_health_port"])))
 
 
-def application_views(fleet: Fleet, readings: Readings) -> Iterator[ApplicationView]:
+def list_application_views(fleet: Fleet, readings: Readings) -> Iterator[ApplicationView]:
     """Yield one view per application."""
-    places = fleet.running("app_health_port")
+    places = fleet.hosts_with("app_health_port")
     for service in dict.fromkeys(place.service for place in places):
-        mine = {place.host: place for place in places if place.service == service}
-        yield ApplicationView(service, mine, {host: readings.of(read_health)[host] for host in mine})
+        instances = {place.host: place for place in places if place.service == service}
+        yield ApplicationView(service, instances, {host: readings.of(read_health)[host] for host in instances})
 
 
-def _serves(view: ApplicationView) -> Iterator[Remark]:
-    for host, said in view.health.items():
-        if isinstance(said, Unknown):
-            yield silence(host, said)
-        elif view.places[host].active and said.state != "ready":
-            yield failed(host, f"the instance is {said.state}, expected ready", f"实例状态为 {said.state}，应为 ready")
-        elif said.state not in {"ready", "standby"}:
+def _check_instance_states(view: ApplicationView) -> Iterator[HealthFinding]:
+    for host, reading in view.health.items():
+        if isinstance(reading, Unknown):
+            yield probe_failure(host, reading)
+        elif view.hosts[host].active and reading.state != "ready":
             yield failed(
-                host, f"the instance is {said.state}, expected standby", f"实例状态为 {said.state}，应为 standby"
+                host, f"the instance is {reading.state}, expected ready", f"实例状态为 {reading.state}，应为 ready"
+            )
+        elif reading.state not in {"ready", "standby"}:
+            yield failed(
+                host, f"the instance is {reading.state}, expected standby", f"实例状态为 {reading.state}，应为 standby"
             )
 
 
-def _receipts(tools: Tools) -> Iterator[Proof]:
-    apps = list(tools.apps)
+def _list_receipt_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    apps = list(tools.active_instances)
     pairs = [(a, b) for a, b in permutations(apps, 2) if a.service == b.service and a.site != b.site]
     alone = [(a, a) for a in apps if not any(a in pair for pair in pairs)]
     for writer, reader in (*pairs, *alone):
-        run = partial(_write_here_read_there, tools, writer, reader, tools.new_key(writer))
-        yield Proof("V01", writer.service, f"{writer.site} -> {reader.site}", run)
+        run = partial(_verify_cross_site_read, tools, writer, reader, tools.new_key(writer))
+        yield SmokeTest("V01", writer.service, f"{writer.site} -> {reader.site}", run)
 
 
-def _write_here_read_there(tools: Tools, writer: Place, reader: Place, key: str) -> Text:
-    _refuse_alone(tools, writer)
-    _refuse_weak_commit(tools, writer)
-    given = tools.receipt(writer, key)
-    _refuse_alone(tools, writer)
-    seen = look_up(tools.web, reader.address, given.number, int(reader.own["app_port"]))
-    if seen is None or (seen.number, seen.answered_by) != (given.number, reader.site):
+def _verify_cross_site_read(tools: SmokeTestContext, writer: Host, reader: Host, key: str) -> Text:
+    _require_sync_standby(tools, writer)
+    _require_sync_commit(tools, writer)
+    receipt = tools.submit_test_form(writer, key)
+    _require_sync_standby(tools, writer)
+    found = look_up_receipt(tools.web, reader.address, receipt.number, int(reader.variables["app_port"]))
+    if found is None or (found.number, found.answered_by) != (receipt.number, reader.site):
         raise Disproved(
-            f"receipt {given.number} was issued at {writer.site} but cannot be found at {reader.site}",
-            f"{writer.site} 出具的回执 {given.number} 在 {reader.site} 查不到",
+            f"receipt {receipt.number} was issued at {writer.site} but cannot be found at {reader.site}",
+            f"{writer.site} 出具的回执 {receipt.number} 在 {reader.site} 查不到",
         )
     return Text(
-        f"receipt {given.number} was written at {writer.site} and read at {reader.site}",
-        f"在 {writer.site} 写入的回执 {given.number} 可在 {reader.site} 读到",
+        f"receipt {receipt.number} was written at {writer.site} and read at {reader.site}",
+        f"在 {writer.site} 写入的回执 {receipt.number} 可在 {reader.site} 读到",
     )
 
 
-def _scans(tools: Tools) -> Iterator[Proof]:
-    for writer in tools.apps:
-        if "app_scans" in writer.own:
-            others = (app for app in tools.apps if app.service == writer.service and app.site != writer.site)
+def _list_scan_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for writer in tools.active_instances:
+        if "app_scans" in writer.variables:
+            others = (
+                app for app in tools.active_instances if app.service == writer.service and app.site != writer.site
+            )
             reader = next(others, writer)
-            run = partial(_scan_comes_back, tools, writer, reader, tools.new_key(writer))
-            yield Proof("V21", writer.service, f"{writer.site} -> {reader.site}", run)
+            run = partial(_verify_scan_download, tools, writer, reader, tools.new_key(writer))
+            yield SmokeTest("V21", writer.service, f"{writer.site} -> {reader.site}", run)
 
 
-def _scan_comes_back(tools: Tools, writer: Place, reader: Place, key: str) -> Text:
-    number = tools.receipt(writer, key, SCAN).number
-    page = fetch_scan(tools.web, reader.address, number, key, int(reader.own["app_port"]))
-    if page.body != SCAN:
+def _verify_scan_download(tools: SmokeTestContext, writer: Host, reader: Host, key: str) -> Text:
+    number = tools.submit_test_form(writer, key, TEST_SCAN).number
+    page = fetch_scan(tools.web, reader.address, number, key, int(reader.variables["app_port"]))
+    if page.body != TEST_SCAN:
         raise Disproved(
             f"the scan for receipt {number} cannot be downloaded intact at {reader.site} (HTTP {page.status})",
             f"回执 {number} 的扫描件无法在 {reader.site} 取回（{page.status}）",
@@ -133,22 +141,22 @@ def _scan_comes_back(tools: Tools, writer: Place, reader: Place, key: str) -> Te
     )
 
 
-def _refuse_alone(tools: Tools, app: Place) -> None:
+def _require_sync_standby(tools: SmokeTestContext, app: Host) -> None:
     """Raise Disproved if synchronous replication is required but the primary has no synchronous standby."""
-    place, said = tools.primary(app)
-    if place.own["patroni_synchronous"] and not any(f.sync_state in SYNCHRONOUS for f in said.followers):
+    place, reading = tools.find_primary(app)
+    if place.variables["patroni_synchronous"] and not any(f.sync_state in SYNC_STATES for f in reading.followers):
         raise Disproved(
             f"the primary {place.host} has no synchronous standby: commits are acknowledged without replication",
             f"主库 {place.host} 没有同步备库：提交未经复制即被确认",
         )
 
 
-def _refuse_weak_commit(tools: Tools, app: Place) -> None:
-    place, _ = tools.primary(app)
-    if place.own["patroni_synchronous"]:
-        login = Login(place.address, app.own["app_database"], app.own["app_database_user"])
-        for owner, value in read_server(tools.web, login).commits:
-            if value.lower() in WAITS_FOR_NOBODY:
+def _require_sync_commit(tools: SmokeTestContext, app: Host) -> None:
+    place, _ = tools.find_primary(app)
+    if place.variables["patroni_synchronous"]:
+        login = DatabaseLogin(place.address, app.variables["app_database"], app.variables["app_database_user"])
+        for owner, value in read_postgres(tools.web, login).commits:
+            if value.lower() in ASYNC_COMMIT_VALUES:
                 raise Disproved(
                     f"synchronous_commit is {value} for {owner} on {place.host}: see `govcloud status`",
                     f"{place.host} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
@@ -156,24 +164,26 @@ def _refuse_weak_commit(tools: Tools, app: Place) -> None:
 
 
 RULES = (
-    Rule(
+    HealthRule(
         "S31",
         Text(
             "Instances are ready at the active sites and on standby at the DR site.",
             "生产中心的实例就绪，灾备中心的实例待命。",
         ),
-        _serves,
+        _check_instance_states,
     ),
 )
-PROOFS = (
-    Rule(
+SMOKE_TESTS = (
+    HealthRule(
         "V01",
         Text(
             "A write acknowledged at one active site is readable at the other.",
             "一个生产中心确认的写入可在另一个生产中心读到。",
         ),
-        _receipts,
+        _list_receipt_tests,
     ),
-    Rule("V21", Text("An uploaded scan can be downloaded again.", "随申请提交的扫描件可以取回。"), _scans),
+    HealthRule(
+        "V21", Text("An uploaded scan can be downloaded again.", "随申请提交的扫描件可以取回。"), _list_scan_tests
+    ),
 )
-KIND = Kind((Subject(application_views, RULES),), PROOFS, _questions)
+KIND = ServiceChecks((RuleGroup(list_application_views, RULES),), SMOKE_TESTS, _list_probes)

@@ -9,25 +9,25 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.kind import Kind, Question, Rule, Subject, asked
 from health.probes.application import HealthReading, read_health
-from health.probes.entrance import EntranceReading, resolve
-from health.probes.fleet import Fleet, Place
+from health.probes.fleet import Fleet, Host
+from health.probes.gslb import DnsReading, resolve_name
+from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
-from health.probes.web import Web
-from health.proofs.proof import Disproved, Proof
-from health.proofs.tools import Tools
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_with
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
-from health.status.view import Remark, failed, silence
+from health.status.view import HealthFinding, failed, probe_failure
 
 
 @dataclass(frozen=True)
-class EntranceView:
+class DnsView:
     """The status of one DNS name: each server's answer, and each application's state by address (None if unknown)."""
 
     name: str
-    answers: Mapping[str, EntranceReading | Unknown]
+    answers: Mapping[str, DnsReading | Unknown]
     sites: Mapping[str, str]
     states: Mapping[str, str | None]
     ttl: int
@@ -35,30 +35,30 @@ class EntranceView:
     versions: tuple[str, ...] = ()
 
     @property
-    def told(self) -> dict[str, EntranceReading]:
-        return {host: said for host, said in self.answers.items() if isinstance(said, EntranceReading)}
+    def responses(self) -> dict[str, DnsReading]:
+        return {host: response for host, response in self.answers.items() if isinstance(response, DnsReading)}
 
     @property
     def may_lose(self) -> int | None:
         """Return how many DNS servers can fail while at least one still answers."""
-        answering = sum(1 for said in self.told.values() if said.addresses)
+        answering = sum(1 for response in self.responses.values() if response.addresses)
         return answering - 1 if answering else None
 
     def summary(self) -> Text:
-        sets = sorted({", ".join(said.addresses) or "-" for said in self.told.values()})
+        sets = sorted({", ".join(response.addresses) or "-" for response in self.responses.values()})
         answers = " | ".join(sets) or "?"
-        count, all_ = len(self.told), len(self.answers)
-        return Text(f"{count} of {all_} servers answer: {answers}", f"{all_} 个中 {count} 个应答：{answers}")
+        count, total = len(self.responses), len(self.answers)
+        return Text(f"{count} of {total} servers answer: {answers}", f"{total} 个中 {count} 个应答：{answers}")
 
     def document(self) -> dict[str, Any]:
         return {
             self.sites[host]: {
                 "host": host,
-                "addresses": None if isinstance(said, Unknown) else list(said.addresses),
-                "ttl": None if isinstance(said, Unknown) else said.ttl,
-                "unknown": said.reason.en if isinstance(said, Unknown) else None,
+                "addresses": None if isinstance(response, Unknown) else list(response.addresses),
+                "ttl": None if isinstance(response, Unknown) else response.ttl,
+                "unknown": response.reason.en if isinstance(response, Unknown) else None,
             }
-            for host, said in self.answers.items()
+            for host, response in self.answers.items()
         }
 
 
@@ -67,99 +67,109 @@ class ProxyView:
     """The status of one database's proxies: where each routes writes, and which servers report being primary."""
 
     name: str
-    ways: Mapping[str, tuple[str, ...] | Unknown]
+    write_backends: Mapping[str, tuple[str, ...] | Unknown]
     primaries: tuple[str, ...]
     kind: str = "proxy"
     versions: tuple[str, ...] = ()
 
     @property
-    def told(self) -> dict[str, tuple[str, ...]]:
-        return {host: servers for host, servers in self.ways.items() if not isinstance(servers, Unknown)}
+    def responses(self) -> dict[str, tuple[str, ...]]:
+        return {host: servers for host, servers in self.write_backends.items() if not isinstance(servers, Unknown)}
 
     @property
     def targets(self) -> tuple[str, ...]:
         """Return every server that some proxy sends writes to, each once."""
-        return tuple(dict.fromkeys(server for servers in self.told.values() for server in servers))
+        return tuple(dict.fromkeys(server for servers in self.responses.values() for server in servers))
 
     @property
     def may_lose(self) -> int | None:
         """Return how many proxies can fail while at least one still routes writes."""
-        leading = sum(1 for servers in self.told.values() if servers)
-        return leading - 1 if leading else None
+        routing = sum(1 for servers in self.responses.values() if servers)
+        return routing - 1 if routing else None
 
     def summary(self) -> Text:
-        where, count, all_ = " | ".join(self.targets) or "?", len(self.told), len(self.ways)
-        return Text(f"{count} of {all_} proxies route writes to {where}", f"{all_} 个中 {count} 个将写入路由到 {where}")
+        where, count, total = " | ".join(self.targets) or "?", len(self.responses), len(self.write_backends)
+        return Text(
+            f"{count} of {total} proxies route writes to {where}", f"{total} 个中 {count} 个将写入路由到 {where}"
+        )
 
     def document(self) -> dict[str, Any]:
         return {
             host: {"writes_to": None, "unknown": servers.reason.en}
             if isinstance(servers, Unknown)
             else {"writes_to": list(servers), "unknown": None}
-            for host, servers in self.ways.items()
+            for host, servers in self.write_backends.items()
         }
 
 
-def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
+def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     # Spend half of the connect timeout on UDP, and half on a TCP connection that shows whether the server is reachable.
-    patience = (web.reach / 2, web.seconds) if web.reach < web.seconds else (web.seconds,)
-    for place in fleet.running("dns_names"):
-        for name in _names(place.own):
-            yield Question(resolve, (place.host, name), (place.address, name, *patience))
-    yield from asked(read_proxy, "haproxy_clusters")(fleet, web)
+    timeouts = (web.connect_timeout / 2, web.seconds) if web.connect_timeout < web.seconds else (web.seconds,)
+    for place in fleet.hosts_with("dns_names"):
+        for name in _names_by_fqdn(place.variables):
+            yield ProbeCall(resolve_name, (place.host, name), (place.address, name, *timeouts))
+    yield from probe_hosts_with(read_proxy, "haproxy_clusters")(fleet, web)
 
 
-def _names(own: Mapping[str, Any]) -> dict[str, Mapping[str, Any]]:
+def _names_by_fqdn(variables: Mapping[str, Any]) -> dict[str, Mapping[str, Any]]:
     """Return the settings of each name that a DNS server serves, by fully qualified name."""
-    return {f"{name['name']}.{own['dns_domain']}": name for name in own["dns_names"]}
+    return {f"{name['name']}.{variables['dns_domain']}": name for name in variables["dns_names"]}
 
 
-def entrance_views(fleet: Fleet, readings: Readings) -> Iterator[EntranceView]:
+def list_dns_views(fleet: Fleet, readings: Readings) -> Iterator[DnsView]:
     """Yield one view per name that the DNS servers serve."""
-    servers = fleet.running("dns_names")
-    states = {p.address: _state(readings.of(read_health)[p.host]) for p in fleet.running("app_health_port")}
-    for name in dict.fromkeys(name for place in servers for name in _names(place.own)):
-        mine = [place for place in servers if name in _names(place.own)]
-        answers = {place.host: readings.of(resolve)[place.host, name] for place in mine}
-        sites = {place.host: place.site for place in mine}
-        yield EntranceView(name, answers, sites, states, int(mine[0].own["dns_ttl"]))
+    servers = fleet.hosts_with("dns_names")
+    states = {p.address: _app_state(readings.of(read_health)[p.host]) for p in fleet.hosts_with("app_health_port")}
+    for name in dict.fromkeys(name for place in servers for name in _names_by_fqdn(place.variables)):
+        serving_hosts = [place for place in servers if name in _names_by_fqdn(place.variables)]
+        answers = {place.host: readings.of(resolve_name)[place.host, name] for place in serving_hosts}
+        sites = {place.host: place.site for place in serving_hosts}
+        yield DnsView(name, answers, sites, states, int(serving_hosts[0].variables["dns_ttl"]))
 
 
-def _state(told: HealthReading | Unknown) -> str | None:
-    return told.state if isinstance(told, HealthReading) else None
+def _app_state(reading: HealthReading | Unknown) -> str | None:
+    return reading.state if isinstance(reading, HealthReading) else None
 
 
-def proxy_views(fleet: Fleet, readings: Readings) -> Iterator[ProxyView]:
+def list_proxy_views(fleet: Fleet, readings: Readings) -> Iterator[ProxyView]:
     """Yield one view per database that is behind the proxies."""
-    proxies = fleet.running("haproxy_clusters")
-    said = {host: told for host, told in readings.of(read_patroni).items() if isinstance(told, PatroniReading)}
-    for service in dict.fromkeys(str(row["service"]) for place in proxies for row in place.own["haproxy_clusters"]):
-        servers = {place.host for place in fleet.running("patroni_scope") if place.service == service}
-        primaries = tuple(host for host, told in said.items() if host in servers and told.role == "primary")
-        ways = {place.host: _way(readings, place, service) for place in proxies if _leads_to(place, service)}
-        yield ProxyView(service, ways, primaries)
+    proxies = fleet.hosts_with("haproxy_clusters")
+    response = {
+        host: reading for host, reading in readings.of(read_patroni).items() if isinstance(reading, PatroniReading)
+    }
+    for service in dict.fromkeys(
+        str(row["service"]) for place in proxies for row in place.variables["haproxy_clusters"]
+    ):
+        servers = {place.host for place in fleet.hosts_with("patroni_scope") if place.service == service}
+        primaries = tuple(host for host, reading in response.items() if host in servers and reading.role == "primary")
+        backends = {
+            place.host: _write_backends(readings, place, service)
+            for place in proxies
+            if _proxies_service(place, service)
+        }
+        yield ProxyView(service, backends, primaries)
 
 
-def _leads_to(place: Place, service: str) -> bool:
-    return any(row["service"] == service for row in place.own["haproxy_clusters"])
+def _proxies_service(place: Host, service: str) -> bool:
+    return any(row["service"] == service for row in place.variables["haproxy_clusters"])
 
 
-def _way(readings: Readings, place: Place, service: str) -> tuple[str, ...] | Unknown:
-    told = readings.of(read_proxy)[place.host]
-    return told.ways.get(f"{service}-write", ()) if isinstance(told, ProxyReading) else told
+def _write_backends(readings: Readings, place: Host, service: str) -> tuple[str, ...] | Unknown:
+    reading = readings.of(read_proxy)[place.host]
+    return reading.backends.get(f"{service}-write", ()) if isinstance(reading, ProxyReading) else reading
 
 
-def _answered(view: EntranceView) -> Iterator[Remark]:
-    for host, said in view.answers.items():
-        if isinstance(said, Unknown):
-            yield silence(host, said)
-        elif not said.addresses:
+def _check_dns_answers(view: DnsView) -> Iterator[HealthFinding]:
+    for host, response in view.answers.items():
+        if isinstance(response, Unknown):
+            yield probe_failure(host, response)
+        elif not response.addresses:
             yield failed(host, "the DNS answer contains no address", "DNS 应答中没有地址")
 
 
-def _leads_to_ready(view: EntranceView) -> Iterator[Remark]:
-    for host, said in view.told.items():
-        for address in said.addresses:
+def _check_targets_ready(view: DnsView) -> Iterator[HealthFinding]:
+    for host, response in view.responses.items():
+        for address in response.addresses:
             state = view.states.get(address)
             if address not in view.states:
                 yield failed(
@@ -175,32 +185,32 @@ def _leads_to_ready(view: EntranceView) -> Iterator[Remark]:
                 )
 
 
-def _brief(view: EntranceView) -> Iterator[Remark]:
-    for host, said in view.told.items():
-        if said.ttl is not None and said.ttl > view.ttl:
+def _check_ttl(view: DnsView) -> Iterator[HealthFinding]:
+    for host, response in view.responses.items():
+        if response.ttl is not None and response.ttl > view.ttl:
             yield failed(
                 host,
-                f"the DNS answer has a TTL of {said.ttl} s, more than the declared {view.ttl} s",
-                f"DNS 应答的 TTL 为 {said.ttl} 秒，超过声明的 {view.ttl} 秒",
+                f"the DNS answer has a TTL of {response.ttl} s, more than the declared {view.ttl} s",
+                f"DNS 应答的 TTL 为 {response.ttl} 秒，超过声明的 {view.ttl} 秒",
             )
 
 
-def _leads(view: ProxyView) -> Iterator[Remark]:
-    for host, servers in view.ways.items():
+def _check_write_backend(view: ProxyView) -> Iterator[HealthFinding]:
+    for host, servers in view.write_backends.items():
         if isinstance(servers, Unknown):
-            yield silence(host, servers)
+            yield probe_failure(host, servers)
         elif not servers:
             yield failed(host, "the proxy has no available backend for writes", "代理没有可用的写入后端")
 
 
-def _to_one(view: ProxyView) -> Iterator[Remark]:
+def _check_single_write_target(view: ProxyView) -> Iterator[HealthFinding]:
     if len(view.targets) > 1:
         names = ", ".join(view.targets)
         yield failed("", f"writes go to more than one server: {names}", f"写入指向不止一台服务器：{names}")
 
 
-def _to_the_primary(view: ProxyView) -> Iterator[Remark]:
-    for host, servers in view.told.items():
+def _check_routes_to_primary(view: ProxyView) -> Iterator[HealthFinding]:
+    for host, servers in view.responses.items():
         for server in servers:
             if view.primaries and server not in view.primaries:
                 yield failed(
@@ -210,21 +220,23 @@ def _to_the_primary(view: ProxyView) -> Iterator[Remark]:
                 )
 
 
-def _entrances(tools: Tools) -> Iterator[Proof]:
-    for server in tools.fleet.running("dns_names"):
-        for name in server.own["dns_names"]:
-            full = f"{name['name']}.{server.own['dns_domain']}"
-            yield Proof("V04", server.service, f"{server.host} {full}", partial(_leads_in, tools, server, full, name))
+def _list_dns_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for server in tools.fleet.hosts_with("dns_names"):
+        for name in server.variables["dns_names"]:
+            fqdn = f"{name['name']}.{server.variables['dns_domain']}"
+            yield SmokeTest(
+                "V04", server.service, f"{server.host} {fqdn}", partial(_verify_dns_answer, tools, server, fqdn, name)
+            )
 
 
-def _leads_in(tools: Tools, server: Place, full: str, name: Mapping[str, Any]) -> Text:
-    answer = resolve(server.address, full, tools.seconds)
+def _verify_dns_answer(tools: SmokeTestContext, server: Host, fqdn: str, name: Mapping[str, Any]) -> Text:
+    answer = resolve_name(server.address, fqdn, tools.seconds)
     active = name["groups"][0]
-    said = ", ".join(answer.addresses) or "-"
+    response = ", ".join(answer.addresses) or "-"
     if not answer.addresses or not set(answer.addresses) <= set(active):
         raise Disproved(
-            f"DNS returns {said}, expected only addresses from {', '.join(active)}",
-            f"DNS 应答为 {said}，应在 {', '.join(active)} 之中",
+            f"DNS returns {response}, expected only addresses from {', '.join(active)}",
+            f"DNS 应答为 {response}，应在 {', '.join(active)} 之中",
         )
     for address in answer.addresses:
         state = read_health(tools.web, address, int(name["port"])).state
@@ -232,40 +244,54 @@ def _leads_in(tools: Tools, server: Place, full: str, name: Mapping[str, Any]) -
             raise Disproved(
                 f"DNS returns {address}, but that instance is {state}", f"DNS 返回 {address}，但该实例状态为 {state}"
             )
-    return Text(f"DNS returns {said}; all are ready", f"DNS 返回 {said}，均就绪")
+    return Text(f"DNS returns {response}; all are ready", f"DNS 返回 {response}，均就绪")
 
 
-def _proxies(tools: Tools) -> Iterator[Proof]:
-    apps = list(tools.applications())
-    for proxy in tools.fleet.running("haproxy_clusters"):
-        for cluster in proxy.own["haproxy_clusters"]:
-            app = next((a for a in apps if cluster["service"] in {c.service for c in tools.copies(a)}), None)
+def _list_proxy_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    apps = list(tools.one_instance_per_app())
+    for proxy in tools.fleet.hosts_with("haproxy_clusters"):
+        for cluster in proxy.variables["haproxy_clusters"]:
+            app = next((a for a in apps if cluster["service"] in {c.service for c in tools.database_servers(a)}), None)
             if app:
                 port = int(cluster["write_port"])
-                yield Proof("V05", proxy.service, f"{proxy.host}:{port}", partial(_leads_on, tools, proxy, app, port))
+                yield SmokeTest(
+                    "V05", proxy.service, f"{proxy.host}:{port}", partial(_verify_proxy_route, tools, proxy, app, port)
+                )
                 if pool := cluster.get("pool_port"):
-                    check = partial(_leads_on, tools, proxy, app, int(pool), pooled=True)
-                    yield Proof("V05", proxy.service, f"{proxy.host}:{pool}", check)
+                    check = partial(_verify_proxy_route, tools, proxy, app, int(pool), pooled=True)
+                    yield SmokeTest("V05", proxy.service, f"{proxy.host}:{pool}", check)
 
 
-def _leads_on(tools: Tools, proxy: Place, app: Place, port: int, *, pooled: bool = False) -> Text:
-    if not tools.leads_to_primary(proxy, app, port, pooled=pooled):
+def _verify_proxy_route(tools: SmokeTestContext, proxy: Host, app: Host, port: int, *, pooled: bool = False) -> Text:
+    if not tools.routes_to_primary(proxy, app, port, pooled=pooled):
         raise Disproved("the proxy routes to a read-only server", "代理路由到只读服务器")
     return Text("the proxy routes to the primary", "代理路由到主库")
 
 
-ENTRANCE_RULES = (
-    Rule("S21", Text("Every DNS server answers.", "每台 DNS 服务器都应答。"), _answered),
-    Rule("S22", Text("DNS returns only instances that are ready.", "DNS 仅返回就绪的实例。"), _leads_to_ready),
-    Rule("S23", Text("DNS TTLs do not exceed the declared value.", "DNS 应答的 TTL 不超过声明值。"), _brief),
+DNS_RULES = (
+    HealthRule("S21", Text("Every DNS server answers.", "每台 DNS 服务器都应答。"), _check_dns_answers),
+    HealthRule(
+        "S22", Text("DNS returns only instances that are ready.", "DNS 仅返回就绪的实例。"), _check_targets_ready
+    ),
+    HealthRule("S23", Text("DNS TTLs do not exceed the declared value.", "DNS 应答的 TTL 不超过声明值。"), _check_ttl),
 )
 PROXY_RULES = (
-    Rule("S24", Text("Every proxy has a backend for writes.", "每个代理都能转发写入。"), _leads),
-    Rule("S25", Text("All proxies route writes to the same server.", "所有代理将写入路由到同一台服务器。"), _to_one),
-    Rule("S26", Text("Proxies route writes to the primary.", "代理将写入路由到主库。"), _to_the_primary),
+    HealthRule("S24", Text("Every proxy has a backend for writes.", "每个代理都能转发写入。"), _check_write_backend),
+    HealthRule(
+        "S25",
+        Text("All proxies route writes to the same server.", "所有代理将写入路由到同一台服务器。"),
+        _check_single_write_target,
+    ),
+    HealthRule("S26", Text("Proxies route writes to the primary.", "代理将写入路由到主库。"), _check_routes_to_primary),
 )
-PROOFS = (
-    Rule("V04", Text("Every DNS server returns ready instances.", "每台 DNS 服务器都返回就绪的实例。"), _entrances),
-    Rule("V05", Text("Every site's proxy routes to the primary.", "各中心的代理均路由到主库。"), _proxies),
+SMOKE_TESTS = (
+    HealthRule(
+        "V04", Text("Every DNS server returns ready instances.", "每台 DNS 服务器都返回就绪的实例。"), _list_dns_tests
+    ),
+    HealthRule(
+        "V05", Text("Every site's proxy routes to the primary.", "各中心的代理均路由到主库。"), _list_proxy_tests
+    ),
 )
-KIND = Kind((Subject(entrance_views, ENTRANCE_RULES), Subject(proxy_views, PROXY_RULES)), PROOFS, _questions)
+KIND = ServiceChecks(
+    (RuleGroup(list_dns_views, DNS_RULES), RuleGroup(list_proxy_views, PROXY_RULES)), SMOKE_TESTS, _list_probes
+)

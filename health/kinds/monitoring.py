@@ -11,46 +11,47 @@ from urllib.parse import urlencode
 
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
-from health.kind import Kind, Question, Rule, Subject, asked
-from health.probes.exporter import samples
-from health.probes.fleet import Fleet, Place
-from health.probes.web import Page, Web
-from health.proofs.proof import Disproved, Proof
-from health.proofs.tools import Tools
+from health.probes.exporter import parse_samples
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import HttpResponse, ProbeClient
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_with
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
-from health.status.view import Remark, failed, known, silence
+from health.status.view import HealthFinding, failed, known_or_none, probe_failure
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 
 HEARTBEAT = "Heartbeat"
 """The alert that always fires."""
-LOG_SECONDS = 900
+MAX_LOG_AGE_S = 900
 """Maximum age of a host's latest log entry. Even an idle host logs every five minutes."""
 Labels = Mapping[str, str]
 
 
-def query(web: Web, address: str, expression: str) -> tuple[Labels, ...]:
+def query_prometheus(web: ProbeClient, address: str, expression: str) -> tuple[Labels, ...]:
     """Return the labels of each series that a PromQL expression yields now. Raises NoAnswer."""
-    page = _accepted(web.get(f"https://{address}:{PROMETHEUS}/api/v1/query?{urlencode({'query': expression})}"))
-    return tuple(row["metric"] for row in page.document()["data"]["result"])
+    response = _require_ok(web.get(f"https://{address}:{PROMETHEUS}/api/v1/query?{urlencode({'query': expression})}"))
+    return tuple(row["metric"] for row in response.parse_json()["data"]["result"])
 
 
-def read_alerts(web: Web, address: str) -> tuple[Labels, ...]:
+def read_alerts(web: ProbeClient, address: str) -> tuple[Labels, ...]:
     """Return the alerts that fire in a Prometheus. Raises NoAnswer."""
-    return query(web, address, 'ALERTS{alertstate="firing"}')
+    return query_prometheus(web, address, 'ALERTS{alertstate="firing"}')
 
 
-def read_heartbeat(web: Web, address: str) -> bool:
+def read_heartbeat(web: ProbeClient, address: str) -> bool:
     """Return whether an Alertmanager is receiving the heartbeat alert. Raises NoAnswer."""
     url = f"https://{address}:{ALERTMANAGER}/api/v2/alerts?filter=alertname%3D{HEARTBEAT}"
-    return bool(_accepted(web.get(url)).document())
+    return bool(_require_ok(web.get(url)).parse_json())
 
 
-def _accepted(page: Page) -> Page:
-    if page.status != 200:
+def _require_ok(response: HttpResponse) -> HttpResponse:
+    if response.status != 200:
         raise NoAnswer(
-            Text(f"request failed with HTTP {page.status}", f"请求失败（HTTP {page.status}）"), code="probe-http-error"
+            Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
+            code="probe-http-error",
         )
-    return page
+    return response
 
 
 @dataclass(frozen=True)
@@ -64,88 +65,92 @@ class MonitoringView:
     versions: tuple[str, ...] = ()
 
     def firing(self, host: str) -> set[str]:
-        return {alert["alertname"] for alert in known(self.alerts[host]) or ()}
+        return {alert["alertname"] for alert in known_or_none(self.alerts[host]) or ()}
 
     @property
-    def names(self) -> list[str]:
+    def alert_names(self) -> list[str]:
         """The alerts that fire on any server."""
         return sorted({name for host in self.alerts for name in self.firing(host)} - {HEARTBEAT})
 
     @property
-    def working(self) -> list[str]:
-        return [host for host in self.alerts if HEARTBEAT in self.firing(host) and known(self.heartbeats[host])]
+    def healthy_hosts(self) -> list[str]:
+        return [host for host in self.alerts if HEARTBEAT in self.firing(host) and known_or_none(self.heartbeats[host])]
 
     @property
     def may_lose(self) -> int | None:
-        return len(self.working) - 1 if self.working else None
+        return len(self.healthy_hosts) - 1 if self.healthy_hosts else None
 
     def summary(self) -> Text:
-        count, total = len(self.working), len(self.alerts)
-        names = ", ".join(self.names) or ("-" if count else "?")
+        count, total = len(self.healthy_hosts), len(self.alerts)
+        names = ", ".join(self.alert_names) or ("-" if count else "?")
         return Text(
             f"{count} of {total} servers healthy; alerts: {names}", f"{total} 个中 {count} 个正常；告警：{names}"
         )
 
     def document(self) -> dict[str, Any]:
-        return {"servers": list(self.alerts), "working": self.working, "alerts": self.names}
+        return {"servers": list(self.alerts), "working": self.healthy_hosts, "alerts": self.alert_names}
 
 
-def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
+def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     for reader in (read_alerts, read_heartbeat):
-        yield from asked(reader, "monitoring_address")(fleet, web)
+        yield from probe_hosts_with(reader, "monitoring_address")(fleet, web)
 
 
-def _services(fleet: Fleet) -> dict[str, list[Place]]:
-    places = fleet.running("monitoring_address")
+def _hosts_by_service(fleet: Fleet) -> dict[str, list[Host]]:
+    places = fleet.hosts_with("monitoring_address")
     return {one.service: [place for place in places if place.service == one.service] for one in places}
 
 
-def monitoring_views(fleet: Fleet, readings: Readings) -> Iterator[MonitoringView]:
+def list_monitoring_views(fleet: Fleet, readings: Readings) -> Iterator[MonitoringView]:
     """Yield a view per monitoring service."""
-    for name, places in _services(fleet).items():
+    for name, places in _hosts_by_service(fleet).items():
         alerts = {place.host: readings.of(read_alerts)[place.host] for place in places}
         yield MonitoringView(name, alerts, {host: readings.of(read_heartbeat)[host] for host in alerts})
 
 
-def _evaluates(view: MonitoringView) -> Iterator[Remark]:
+def _check_rule_evaluation(view: MonitoringView) -> Iterator[HealthFinding]:
     for host, alerts in view.alerts.items():
         if isinstance(alerts, Unknown):
-            yield silence(host, alerts)
+            yield probe_failure(host, alerts)
         elif HEARTBEAT not in view.firing(host):
             yield failed(host, "Prometheus evaluates no alert rules", "Prometheus 未评估告警规则")
         elif "ProbesDown" in view.firing(host):
             yield failed(host, "prometheus-blackbox-exporter does not answer", "prometheus-blackbox-exporter 没有应答")
 
 
-def _receives(view: MonitoringView) -> Iterator[Remark]:
+def _check_heartbeat(view: MonitoringView) -> Iterator[HealthFinding]:
     for host, heartbeat in view.heartbeats.items():
         if isinstance(heartbeat, Unknown):
-            yield silence(host, heartbeat)
+            yield probe_failure(host, heartbeat)
         elif not heartbeat:
             yield failed(host, "Alertmanager gets no alerts from Prometheus", "Alertmanager 收不到 Prometheus 的告警")
 
 
-def _delivers(view: MonitoringView) -> Iterator[Remark]:
-    if "WebhookFailing" in view.names:
-        look = "journalctl -u prometheus-alertmanager"
-        yield failed("", f"alert delivery to the webhook is failing: see {look}", f"webhook 不接收告警：请查看 {look}")
+def _check_webhook(view: MonitoringView) -> Iterator[HealthFinding]:
+    if "WebhookFailing" in view.alert_names:
+        command = "journalctl -u prometheus-alertmanager"
+        yield failed(
+            "", f"alert delivery to the webhook is failing: see {command}", f"webhook 不接收告警：请查看 {command}"
+        )
 
 
-def _logs_arrive(view: MonitoringView) -> Iterator[Remark]:
-    alerts = (alert for told in view.alerts.values() for alert in known(told) or ())
+def _check_log_shipping(view: MonitoringView) -> Iterator[HealthFinding]:
+    alerts = (alert for reading in view.alerts.values() for alert in known_or_none(reading) or ())
     for host in sorted({alert["instance"] for alert in alerts if alert["alertname"] == "LogsMissing"}):
-        look = "journalctl -u govcloud-log-shipper"
-        yield failed(host, f"no logs are arriving from this host: see {look}", f"该主机的日志未送达：请查看 {look}")
+        command = "journalctl -u govcloud-log-shipper"
+        yield failed(
+            host, f"no logs are arriving from this host: see {command}", f"该主机的日志未送达：请查看 {command}"
+        )
 
 
-def _metrics(tools: Tools) -> Iterator[Proof]:
-    for place in tools.fleet.running("monitoring_address"):
-        yield Proof("V31", place.service, place.host, partial(_scrapes, tools.web, place))
+def _list_scrape_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for place in tools.fleet.hosts_with("monitoring_address"):
+        yield SmokeTest("V31", place.service, place.host, partial(_verify_scrapes, tools.web, place))
 
 
-def _scrapes(web: Web, place: Place) -> Text:
-    wanted = [target["labels"] for target in place.own["monitoring_targets"]]
-    up = {(row["instance"], row["job"]) for row in query(web, place.address, "up == 1 unless pg_up == 0")}
+def _verify_scrapes(web: ProbeClient, place: Host) -> Text:
+    wanted = [target["labels"] for target in place.variables["monitoring_targets"]]
+    up = {(row["instance"], row["job"]) for row in query_prometheus(web, place.address, "up == 1 unless pg_up == 0")}
     if down := sorted({(row["instance"], row["job"]) for row in wanted} - up):
         names = ", ".join(f"{host} ({job})" for host, job in down)
         raise Disproved(f"no metrics from {names}", f"未采集到指标：{names}")
@@ -154,63 +159,73 @@ def _scrapes(web: Web, place: Place) -> Text:
     return Text(f"Prometheus scrapes {len(wanted)} targets", f"已采集 {len(wanted)} 个目标")
 
 
-def _logs(tools: Tools) -> Iterator[Proof]:
-    hosts = {place.host for place in tools.fleet.places}
-    for place in tools.fleet.running("monitoring_address"):
-        yield Proof("V32", place.service, place.host, partial(_stores, tools.web, place, hosts))
+def _list_log_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    hosts = {place.host for place in tools.fleet.hosts}
+    for place in tools.fleet.hosts_with("monitoring_address"):
+        yield SmokeTest("V32", place.service, place.host, partial(_verify_recent_logs, tools.web, place, hosts))
 
 
-def _stores(web: Web, place: Place, hosts: set[str]) -> Text:
-    found = list(samples(_accepted(web.get(f"http://{place.address}:{NODE}/metrics")).body.decode()))
-    since = next(value for name, _, value in found if name == "node_time_seconds") - LOG_SECONDS
+def _verify_recent_logs(web: ProbeClient, place: Host, hosts: set[str]) -> Text:
+    found = list(parse_samples(_require_ok(web.get(f"http://{place.address}:{NODE}/metrics")).body.decode()))
+    since = next(value for name, _, value in found if name == "node_time_seconds") - MAX_LOG_AGE_S
     recent = {row["host"] for name, row, at in found if name == "govcloud_log_timestamp_seconds" and at > since}
     if missing := ", ".join(sorted(hosts - recent)):
         raise Disproved(f"no recent logs from {missing}", f"没有近期日志：{missing}")
     return Text(f"recent logs are stored for {len(hosts)} hosts", f"存有 {len(hosts)} 台主机的近期日志")
 
 
-def _webhooks(tools: Tools) -> Iterator[Proof]:
-    for name, places in _services(tools.fleet).items():
-        if places[0].own["monitoring_webhook"]:
-            yield Proof("V33", name, "webhook", _Delivery(tools.web, places))
+def _list_webhook_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for name, places in _hosts_by_service(tools.fleet).items():
+        if places[0].variables["monitoring_webhook"]:
+            yield SmokeTest("V33", name, "webhook", _WebhookTest(tools.web, places))
 
 
 @dataclass
-class _Delivery:
+class _WebhookTest:
     """The webhook smoke test: the first call fires a test alert; a call passes once a later notification succeeded."""
 
-    web: Web
-    places: Sequence[Place]
+    web: ProbeClient
+    places: Sequence[Host]
     before: float | None = None
 
     def __call__(self) -> Text:
-        delivered, first = sum(map(self._delivered, self.places)), self.places[0]
+        delivered, first = sum(map(self._count_delivered, self.places)), self.places[0]
         if self.before is None:
-            labels = {"alertname": "DeployTest", "severity": "none", "cloud": first.own["monitoring_cloud"]}
-            words = {"summary": "A test by govcloud deploy", "summary_zh": "govcloud deploy 发出的测试"}
-            alert = {"labels": labels | {"test": secrets.token_hex(4)}, "annotations": words}
-            _accepted(self.web.post(f"https://{first.address}:{ALERTMANAGER}/api/v2/alerts", [alert]))
+            labels = {"alertname": "DeployTest", "severity": "none", "cloud": first.variables["monitoring_cloud"]}
+            annotations = {"summary": "A test by govcloud deploy", "summary_zh": "govcloud deploy 发出的测试"}
+            alert = {"labels": labels | {"test": secrets.token_hex(4)}, "annotations": annotations}
+            _require_ok(self.web.post(f"https://{first.address}:{ALERTMANAGER}/api/v2/alerts", [alert]))
             self.before = delivered
-        url = first.own["monitoring_webhook"]
+        url = first.variables["monitoring_webhook"]
         if delivered <= self.before:
             raise Disproved(f"{url} has not accepted a test alert", f"{url} 未接收测试告警")
         return Text(f"{url} accepts alerts", f"{url} 可接收告警")
 
-    def _delivered(self, place: Place) -> float:
+    def _count_delivered(self, place: Host) -> float:
         signs = {"alertmanager_notification_requests_total": 1, "alertmanager_notification_requests_failed_total": -1}
-        page = _accepted(self.web.get(f"https://{place.address}:{ALERTMANAGER}/metrics"))
-        return sum(signs[name] * value for name, _, value in samples(page.body.decode()) if name in signs)
+        response = _require_ok(self.web.get(f"https://{place.address}:{ALERTMANAGER}/metrics"))
+        return sum(signs[name] * value for name, _, value in parse_samples(response.body.decode()) if name in signs)
 
 
 RULES = (
-    Rule("S81", Text("Every Prometheus evaluates its rules.", "每个 Prometheus 都在评估规则。"), _evaluates),
-    Rule("S82", Text("Every Alertmanager gets alerts.", "每个 Alertmanager 都能收到告警。"), _receives),
-    Rule("S83", Text("The webhook accepts alerts.", "webhook 可接收告警。"), _delivers),
-    Rule("S84", Text("The logs of every host arrive.", "每台主机的日志都已送达。"), _logs_arrive),
+    HealthRule(
+        "S81", Text("Every Prometheus evaluates its rules.", "每个 Prometheus 都在评估规则。"), _check_rule_evaluation
+    ),
+    HealthRule("S82", Text("Every Alertmanager gets alerts.", "每个 Alertmanager 都能收到告警。"), _check_heartbeat),
+    HealthRule("S83", Text("The webhook accepts alerts.", "webhook 可接收告警。"), _check_webhook),
+    HealthRule("S84", Text("The logs of every host arrive.", "每台主机的日志都已送达。"), _check_log_shipping),
 )
-PROOFS = (
-    Rule("V31", Text("Every monitoring server scrapes all targets.", "每台监控服务器都采集全部目标。"), _metrics),
-    Rule("V32", Text("Every monitoring server has every host's logs.", "每台监控服务器都存有各主机的日志。"), _logs),
-    Rule("V33", Text("An alert reaches the webhook.", "告警可送达 webhook。"), _webhooks),
+SMOKE_TESTS = (
+    HealthRule(
+        "V31",
+        Text("Every monitoring server scrapes all targets.", "每台监控服务器都采集全部目标。"),
+        _list_scrape_tests,
+    ),
+    HealthRule(
+        "V32",
+        Text("Every monitoring server has every host's logs.", "每台监控服务器都存有各主机的日志。"),
+        _list_log_tests,
+    ),
+    HealthRule("V33", Text("An alert reaches the webhook.", "告警可送达 webhook。"), _list_webhook_tests),
 )
-KIND = Kind((Subject(monitoring_views, RULES),), PROOFS, _questions)
+KIND = ServiceChecks((RuleGroup(list_monitoring_views, RULES),), SMOKE_TESTS, _list_probes)

@@ -11,45 +11,52 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health import backups
-from health.kind import Kind, Question, Rule, Subject
-from health.probes.fleet import Fleet, Place
-from health.probes.objects import ServerReading, copy_at, delete_object, object_stores, put_object, read_server
-from health.probes.web import Web
-from health.proofs.proof import Disproved, Proof
-from health.proofs.tools import Tools
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import ProbeClient
+from health.probes.objects import (
+    ObjectServerReading,
+    delete_object,
+    get_local_object,
+    list_object_stores,
+    put_object,
+    read_object_server,
+)
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
-from health.status.view import Remark, failed, silence
+from health.status.view import HealthFinding, failed, probe_failure
 
-FULL_BYTES = 16 << 20
+MIN_FREE_BYTES = 16 << 20
 """A disk with less free space than this counts as full, because the remainder is too small for an object."""
 
 
 @dataclass(frozen=True)
-class StoreView:
+class ObjectStoreView:
     """The status of one object store. `replicas` maps each server to its replica number; a write needs `quorum`."""
 
     name: str
-    servers: Mapping[str, ServerReading | Unknown]
+    servers: Mapping[str, ObjectServerReading | Unknown]
     replicas: Mapping[str, int]
     quorum: int
     kind: str = "object-store"
 
     @property
-    def answering(self) -> dict[str, ServerReading]:
-        return {host: said for host, said in self.servers.items() if isinstance(said, ServerReading)}
+    def answering(self) -> dict[str, ObjectServerReading]:
+        return {host: reading for host, reading in self.servers.items() if isinstance(reading, ObjectServerReading)}
 
     @property
     def versions(self) -> tuple[str, ...]:
-        return tuple(sorted({said.version for said in self.answering.values()}))
+        return tuple(sorted({reading.version for reading in self.answering.values()}))
 
     @property
-    def copies(self) -> int:
+    def replica_count(self) -> int:
         return len(set(self.replicas.values()))
 
     @property
-    def writable(self) -> int:
+    def writable_replicas(self) -> int:
         """Return how many replicas a write reaches through the best-connected server."""
-        return max(self._writable(), default=0)
+        return max(self._count_writable_replicas(), default=0)
 
     @property
     def may_lose(self) -> int | None:
@@ -57,75 +64,86 @@ class StoreView:
 
         In a partial network partition, all writes may depend on the one site that reaches both others.
         """
-        spare = (count - self.quorum for count in self._writable() if count >= self.quorum)
-        return min(spare, default=0 if self.writes_alone else None)
+        spare = (count - self.quorum for count in self._count_writable_replicas() if count >= self.quorum)
+        return min(spare, default=0 if self.has_unreplicated_writes else None)
 
     @property
-    def writes_alone(self) -> bool:
+    def has_unreplicated_writes(self) -> bool:
         """Return whether a site acknowledges writes with a single replica."""
-        return any(said.alone and said.free_bytes >= FULL_BYTES for said in self.answering.values())
+        return any(reading.alone and reading.free_bytes >= MIN_FREE_BYTES for reading in self.answering.values())
 
-    def _writable(self) -> Iterator[int]:
-        usable = {host for host, said in self.answering.items() if said.free_bytes >= FULL_BYTES}
-        for said in self.answering.values():
-            reached = usable.difference(said.unreachable)
-            yield self.copies - len({replica for host, replica in self.replicas.items() if host not in reached})
+    def _count_writable_replicas(self) -> Iterator[int]:
+        usable = {host for host, reading in self.answering.items() if reading.free_bytes >= MIN_FREE_BYTES}
+        for reading in self.answering.values():
+            reached = usable.difference(reading.unreachable)
+            yield self.replica_count - len({replica for host, replica in self.replicas.items() if host not in reached})
 
     def summary(self) -> Text:
-        room = [said.free_bytes for said in self.answering.values()]
-        free = f"{min(room) / (1 << 30):.0f}" if room else "?"
-        if self.writes_alone:
+        free_bytes = [reading.free_bytes for reading in self.answering.values()]
+        free = f"{min(free_bytes) / (1 << 30):.0f}" if free_bytes else "?"
+        if self.has_unreplicated_writes:
             return Text(
-                f"degraded: one site acknowledges writes with 1 of {self.copies} replicas; {free} GiB free",
-                f"降级：单个中心仅以 {self.copies} 份副本中的 1 份确认写入；剩余 {free} GiB",
+                f"degraded: one site acknowledges writes with 1 of {self.replica_count} replicas; {free} GiB free",
+                f"降级：单个中心仅以 {self.replica_count} 份副本中的 1 份确认写入；剩余 {free} GiB",
             )
         return Text(
-            f"{self.writable} of {self.copies} replicas writable, a write needs {self.quorum}; {free} GiB free",
-            f"{self.copies} 份副本中 {self.writable} 份可写，写入需要 {self.quorum} 份；剩余 {free} GiB",
+            f"{self.writable_replicas} of {self.replica_count} replicas writable, a write needs {self.quorum}; {free} GiB free",
+            f"{self.replica_count} 份副本中 {self.writable_replicas} 份可写，写入需要 {self.quorum} 份；剩余 {free} GiB",
         )
 
     def document(self) -> dict[str, Any]:
         servers = {
-            host: {"unknown": said.reason.en} if isinstance(said, Unknown) else {**asdict(said), "unknown": None}
-            for host, said in self.servers.items()
+            host: {"unknown": reading.reason.en}
+            if isinstance(reading, Unknown)
+            else {**asdict(reading), "unknown": None}
+            for host, reading in self.servers.items()
         }
-        return {"copies": self.copies, "writable": self.writable, "quorum": self.quorum, "servers": servers}
+        return {
+            "copies": self.replica_count,
+            "writable": self.writable_replicas,
+            "quorum": self.quorum,
+            "servers": servers,
+        }
 
 
-def _questions(fleet: Fleet, web: Web) -> Iterator[Question]:
-    for places in object_stores(fleet, web.keys).values():
-        yield from (Question(read_server, place.host, (web, place)) for place in places)
+def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
+    for places in list_object_stores(fleet, web.keys).values():
+        yield from (ProbeCall(read_object_server, place.host, (web, place)) for place in places)
 
 
-def store_views(fleet: Fleet, readings: Readings) -> Iterator[StoreView]:
+def list_object_store_views(fleet: Fleet, readings: Readings) -> Iterator[ObjectStoreView]:
     """Yield one view per object store that was probed."""
-    told = readings.of(read_server)
-    for name, places in object_stores(fleet).items():
-        if places[0].host in told:
-            own = places[0].own
-            replicas = {server["name"]: server["replica"] for server in own["object_store_servers"]}
-            yield StoreView(name, {p.host: told[p.host] for p in places}, replicas, own["object_store_quorum"])
+    responses = readings.of(read_object_server)
+    for name, places in list_object_stores(fleet).items():
+        if places[0].host in responses:
+            variables = places[0].variables
+            replicas = {server["name"]: server["replica"] for server in variables["object_store_servers"]}
+            yield ObjectStoreView(
+                name, {p.host: responses[p.host] for p in places}, replicas, variables["object_store_quorum"]
+            )
 
 
-def _connected(view: StoreView) -> Iterator[Remark]:
-    for host, said in view.servers.items():
-        if isinstance(said, Unknown):
-            yield silence(host, said)
-        elif apart := [other for other in said.unreachable if other in view.answering]:
-            yield failed(host, f"the server cannot reach {', '.join(apart)}", f"无法连接 {'、'.join(apart)}")
+def _check_connectivity(view: ObjectStoreView) -> Iterator[HealthFinding]:
+    for host, reading in view.servers.items():
+        if isinstance(reading, Unknown):
+            yield probe_failure(host, reading)
+        elif unreachable := [other for other in reading.unreachable if other in view.answering]:
+            yield failed(
+                host, f"the server cannot reach {', '.join(unreachable)}", f"无法连接 {'、'.join(unreachable)}"
+            )
 
 
-def _replicated(view: StoreView) -> Iterator[Remark]:
-    if any(said.free_bytes < FULL_BYTES for said in view.answering.values()):
+def _check_replication(view: ObjectStoreView) -> Iterator[HealthFinding]:
+    if any(reading.free_bytes < MIN_FREE_BYTES for reading in view.answering.values()):
         return  # a full disk stalls replication, and rule S55 already reports it
-    for host, said in view.answering.items():
-        if not said.in_sync and not said.unreachable:
+    for host, reading in view.answering.items():
+        if not reading.in_sync and not reading.unreachable:
             yield failed(host, "objects are still being replicated to the other servers", "仍在向其他服务器复制对象")
 
 
-def _has_room(view: StoreView) -> Iterator[Remark]:
-    for host, said in view.answering.items():
-        if said.free_bytes < FULL_BYTES:
+def _check_free_space(view: ObjectStoreView) -> Iterator[HealthFinding]:
+    for host, reading in view.answering.items():
+        if reading.free_bytes < MIN_FREE_BYTES:
             yield failed(
                 host,
                 "the disk is full and new objects are refused: raise volume_gb and deploy",
@@ -133,15 +151,15 @@ def _has_room(view: StoreView) -> Iterator[Remark]:
             )
 
 
-def _waits(view: StoreView) -> Iterator[Remark]:
-    for host, said in view.answering.items():
-        if said.takeover:
+def _check_unreplicated_writes(view: ObjectStoreView) -> Iterator[HealthFinding]:
+    for host, reading in view.answering.items():
+        if reading.takeover:
             yield failed(
                 host,
                 "since the DR failover, new objects have one replica; replication resumes when an active site is back",
                 "灾备接管后新对象只有一份副本；任一生产中心恢复后自动恢复复制",
             )
-        elif said.alone:
+        elif reading.alone:
             yield failed(
                 host,
                 "this site acknowledges writes without replication: once another site is back, remove "
@@ -150,18 +168,18 @@ def _waits(view: StoreView) -> Iterator[Remark]:
             )
 
 
-def _round_trips(tools: Tools) -> Iterator[Proof]:
-    for name, places in object_stores(tools.fleet, tools.keys).items():
+def _list_replication_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for name, places in list_object_stores(tools.fleet, tools.keys).items():
         for place in places:
-            run = partial(_round_trip, tools.web, place, places, f"verify/{secrets.token_hex(8)}")
-            yield Proof("V20", name, place.host, run)
+            run = partial(_verify_replication, tools.web, place, places, f"verify/{secrets.token_hex(8)}")
+            yield SmokeTest("V20", name, place.host, run)
 
 
-def _round_trip(web: Web, writer: Place, places: Sequence[Place], name: str) -> Text:
+def _verify_replication(web: ProbeClient, writer: Host, places: Sequence[Host], name: str) -> Text:
     content, sites = secrets.token_bytes(4096), {place.site: place for place in places}
     put_object(web, writer, name, content)
     try:
-        lacking = [site for site, place in sites.items() if copy_at(web, place, name) != content]
+        lacking = [site for site, place in sites.items() if get_local_object(web, place, name) != content]
     finally:
         delete_object(web, writer, name)
     if lacking:
@@ -176,20 +194,28 @@ def _round_trip(web: Web, writer: Place, places: Sequence[Place], name: str) -> 
 
 
 RULES = (
-    Rule("S53", Text("The servers of an object store reach each other.", "对象存储的各服务器互相连通。"), _connected),
-    Rule("S54", Text("Every object is fully replicated.", "每个对象的副本齐全。"), _replicated),
-    Rule("S55", Text("There is free space for new objects.", "有空间存放新对象。"), _has_room),
-    Rule(
-        "S56", Text("No site acknowledges object writes without replication.", "没有中心被设为单独写入对象。"), _waits
+    HealthRule(
+        "S53",
+        Text("The servers of an object store reach each other.", "对象存储的各服务器互相连通。"),
+        _check_connectivity,
+    ),
+    HealthRule("S54", Text("Every object is fully replicated.", "每个对象的副本齐全。"), _check_replication),
+    HealthRule("S55", Text("There is free space for new objects.", "有空间存放新对象。"), _check_free_space),
+    HealthRule(
+        "S56",
+        Text("No site acknowledges object writes without replication.", "没有中心被设为单独写入对象。"),
+        _check_unreplicated_writes,
     ),
 )
-PROOFS = (
-    Rule(
+SMOKE_TESTS = (
+    HealthRule(
         "V20",
         Text("An object written through any server is at every site.", "经任一服务器写入的对象在每个中心都有副本。"),
-        _round_trips,
+        _list_replication_tests,
     ),
 )
-KIND = Kind(
-    (Subject(backups.backup_views, backups.RULES), Subject(store_views, RULES)), (*backups.PROOFS, *PROOFS), _questions
+KIND = ServiceChecks(
+    (RuleGroup(backups.list_backup_views, backups.RULES), RuleGroup(list_object_store_views, RULES)),
+    (*backups.SMOKE_TESTS, *SMOKE_TESTS),
+    _list_probes,
 )

@@ -9,13 +9,13 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.kind import Kind, Rule, Subject, asked
-from health.probes.fleet import Fleet, Place
+from health.probes.fleet import Fleet, Host
 from health.probes.repository import RepositoryReading, read_repository
-from health.proofs.proof import Disproved, Proof
-from health.proofs.tools import Tools
+from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_hosts_with
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
-from health.status.view import Remark, failed, silence
+from health.status.view import HealthFinding, failed, probe_failure
 
 
 @dataclass(frozen=True)
@@ -28,56 +28,62 @@ class RepositoryView:
     versions: tuple[str, ...] = ()
 
     @property
-    def serving(self) -> dict[str, int]:
-        said = {host: told for host, told in self.servers.items() if isinstance(told, RepositoryReading)}
-        return {host: told.packages for host, told in said.items() if told.packages}
+    def package_counts(self) -> dict[str, int]:
+        responses = {host: reading for host, reading in self.servers.items() if isinstance(reading, RepositoryReading)}
+        return {host: reading.packages for host, reading in responses.items() if reading.packages}
 
     @property
     def may_lose(self) -> int | None:
-        return len(self.serving) - 1 if self.serving else None
+        return len(self.package_counts) - 1 if self.package_counts else None
 
     def summary(self) -> Text:
-        count, all_ = len(self.serving), len(self.servers)
-        packages = " | ".join(str(n) for n in sorted(set(self.serving.values()))) or "?"
-        return Text(f"{count} of {all_} serve {packages} packages", f"{all_} 个中 {count} 个提供 {packages} 个软件包")
+        count, total = len(self.package_counts), len(self.servers)
+        packages = " | ".join(str(n) for n in sorted(set(self.package_counts.values()))) or "?"
+        return Text(f"{count} of {total} serve {packages} packages", f"{total} 个中 {count} 个提供 {packages} 个软件包")
 
     def document(self) -> dict[str, Any]:
         return {
-            host: {"packages": None, "unknown": told.reason.en}
-            if isinstance(told, Unknown)
-            else {"packages": told.packages, "unknown": None}
-            for host, told in self.servers.items()
+            host: {"packages": None, "unknown": reading.reason.en}
+            if isinstance(reading, Unknown)
+            else {"packages": reading.packages, "unknown": None}
+            for host, reading in self.servers.items()
         }
 
 
-def repository_views(fleet: Fleet, readings: Readings) -> Iterator[RepositoryView]:
+def list_repository_views(fleet: Fleet, readings: Readings) -> Iterator[RepositoryView]:
     """Yield one view per repository service."""
-    places = fleet.running("repository_address")
+    places = fleet.hosts_with("repository_address")
     for service in dict.fromkeys(place.service for place in places):
-        mine = [place.host for place in places if place.service == service]
-        yield RepositoryView(service, {host: readings.of(read_repository)[host] for host in mine})
+        host_names = [place.host for place in places if place.service == service]
+        yield RepositoryView(service, {host: readings.of(read_repository)[host] for host in host_names})
 
 
-def _serves(view: RepositoryView) -> Iterator[Remark]:
-    for host, told in view.servers.items():
-        if isinstance(told, Unknown):
-            yield silence(host, told)
-        elif not told.packages:
+def _check_serves_packages(view: RepositoryView) -> Iterator[HealthFinding]:
+    for host, reading in view.servers.items():
+        if isinstance(reading, Unknown):
+            yield probe_failure(host, reading)
+        elif not reading.packages:
             yield failed(host, "the package index is empty", "软件包索引为空")
 
 
-def _repositories(tools: Tools) -> Iterator[Proof]:
-    for place in tools.fleet.running("repository_address"):
-        yield Proof("V07", place.service, place.host, partial(_index, tools, place))
+def _list_index_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for place in tools.fleet.hosts_with("repository_address"):
+        yield SmokeTest("V07", place.service, place.host, partial(_verify_index, tools, place))
 
 
-def _index(tools: Tools, place: Place) -> Text:
+def _verify_index(tools: SmokeTestContext, place: Host) -> Text:
     count = read_repository(tools.web, place.address).packages
     if not count:
         raise Disproved("the package index is empty", "软件包索引为空")
     return Text(f"the index lists {count} packages", f"索引含 {count} 个软件包")
 
 
-RULES = (Rule("S41", Text("Every repository serves packages.", "每个软件源都提供软件包。"), _serves),)
-PROOFS = (Rule("V07", Text("Every repository serves packages.", "每个软件源都可提供软件包。"), _repositories),)
-KIND = Kind((Subject(repository_views, RULES),), PROOFS, asked(read_repository, "repository_address"))
+RULES = (
+    HealthRule("S41", Text("Every repository serves packages.", "每个软件源都提供软件包。"), _check_serves_packages),
+)
+SMOKE_TESTS = (
+    HealthRule("V07", Text("Every repository serves packages.", "每个软件源都可提供软件包。"), _list_index_tests),
+)
+KIND = ServiceChecks(
+    (RuleGroup(list_repository_views, RULES),), SMOKE_TESTS, probe_hosts_with(read_repository, "repository_address")
+)

@@ -8,54 +8,56 @@ from typing import Any
 
 from govcloud.errors import GovcloudError
 from govcloud.text import NOTHING, Text
-from health.preflight.facts import Facts
-from health.preflight.needs import Needs
+from health.preflight.facts import SiteFacts
+from health.preflight.requirements import SiteRequirements
 from health.verdicts import Verdict
 
-GRAVEST = (Verdict.FAIL, Verdict.UNKNOWN, Verdict.PASS)
+VERDICTS_BY_SEVERITY = (Verdict.FAIL, Verdict.UNKNOWN, Verdict.PASS)
 
 
 @dataclass(frozen=True)
-class Remark:
+class PreflightFinding:
     """One finding of a preflight check: what was observed and what is required.
 
     `site_request` is what to ask the site's operators for; `fix` is what the user can change, usually in the topology.
     """
 
     verdict: Verdict
-    there: Text
+    observed: Text
     needed: Text = NOTHING
-    ask: Text = NOTHING
+    site_request: Text = NOTHING
     fix: Text = NOTHING
 
-    def anywhere(self, site: str) -> Remark:
+    def for_any_site(self, site: str) -> PreflightFinding:
         """Return a copy with `sites.<site>.` replaced by `sites.*.`, so that equal findings of sites can be merged."""
-        texts = (self.there, self.needed, self.ask, self.fix)
-        return Remark(self.verdict, *(Text(*(part.replace(f"sites.{site}.", "sites.*.") for part in t)) for t in texts))
+        texts = (self.observed, self.needed, self.site_request, self.fix)
+        return PreflightFinding(
+            self.verdict, *(Text(*(part.replace(f"sites.{site}.", "sites.*.") for part in t)) for t in texts)
+        )
 
     def document(self) -> dict[str, Any]:
-        texts = {"there": self.there, "needed": self.needed, "ask": self.ask, "fix": self.fix}
+        texts = {"there": self.observed, "needed": self.needed, "ask": self.site_request, "fix": self.fix}
         return {"verdict": str(self.verdict), **{name: text._asdict() for name, text in texts.items()}}
 
 
-def passed(there: Text) -> Remark:
-    return Remark(Verdict.PASS, there)
+def passed(observed: Text) -> PreflightFinding:
+    return PreflightFinding(Verdict.PASS, observed)
 
 
-def failed(there: Text, needed: Text, ask: Text = NOTHING, fix: Text = NOTHING) -> Remark:
-    return Remark(Verdict.FAIL, there, needed, ask, fix)
+def failed(observed: Text, needed: Text, site_request: Text = NOTHING, fix: Text = NOTHING) -> PreflightFinding:
+    return PreflightFinding(Verdict.FAIL, observed, needed, site_request, fix)
 
 
-def unknown(there: Text, needed: Text, ask: Text = NOTHING, fix: Text = NOTHING) -> Remark:
-    return Remark(Verdict.UNKNOWN, there, needed, ask, fix)
+def unknown(observed: Text, needed: Text, site_request: Text = NOTHING, fix: Text = NOTHING) -> PreflightFinding:
+    return PreflightFinding(Verdict.UNKNOWN, observed, needed, site_request, fix)
 
 
-Judge = Callable[[Needs, Facts], Iterable[Remark]]
+Evaluator = Callable[[SiteRequirements, SiteFacts], Iterable[PreflightFinding]]
 """A pure function that evaluates one check. Reading an unavailable fact raises, which makes the check unknown."""
 
 
 @dataclass(frozen=True)
-class Check:
+class PreflightCheck:
     """One preflight check. `needed` describes what the site must provide; `reads` names the facts that it uses.
 
     `applies` returns whether the topology needs the check at a site. `quick` checks also run before every deployment
@@ -65,39 +67,39 @@ class Check:
     id: str
     title: Text
     needed: Text
-    judge: Judge
+    evaluate: Evaluator
     reads: tuple[str, ...] = ()
-    applies: Callable[[Needs], bool] = lambda _: True
+    applies: Callable[[SiteRequirements], bool] = lambda _: True
     quick: bool = False
 
 
 @dataclass(frozen=True)
-class Result:
+class PreflightResult:
     """The verdict and findings of one preflight check at one site."""
 
-    check: Check
+    check: PreflightCheck
     verdict: Verdict
-    remarks: tuple[Remark, ...] = ()
+    findings: tuple[PreflightFinding, ...] = ()
 
     @property
-    def open(self) -> tuple[Remark, ...]:
+    def problems(self) -> tuple[PreflightFinding, ...]:
         """The findings that did not pass."""
-        return tuple(remark for remark in self.remarks if remark.verdict is not Verdict.PASS)
+        return tuple(finding for finding in self.findings if finding.verdict is not Verdict.PASS)
 
     def document(self) -> dict[str, Any]:
-        return {"verdict": str(self.verdict), "remarks": [remark.document() for remark in self.remarks]}
+        return {"verdict": str(self.verdict), "remarks": [finding.document() for finding in self.findings]}
 
 
-def judged(check: Check, needs: Needs, facts: Facts) -> Result:
+def evaluate_check(check: PreflightCheck, needs: SiteRequirements, facts: SiteFacts) -> PreflightResult:
     """Evaluate one check against the facts of a site."""
     if not check.applies(needs):
-        return Result(check, Verdict.NOT_NEEDED)
+        return PreflightResult(check, Verdict.NOT_NEEDED)
     if check.reads and isinstance(facts.login, GovcloudError) and "login" not in check.reads:
-        return Result(check, Verdict.UNKNOWN)  # the login check alone reports the failed login
-    remarks: list[Remark] = []
+        return PreflightResult(check, Verdict.UNKNOWN)  # the login check alone reports the failed login
+    findings: list[PreflightFinding] = []
     try:
-        remarks.extend(check.judge(needs, facts))
-    except GovcloudError as silent:
-        remarks.append(Remark(Verdict.UNKNOWN, silent.what, fix=silent.fix))
-    found = {remark.verdict for remark in remarks}
-    return Result(check, next((v for v in GRAVEST if v in found), Verdict.PASS), tuple(remarks))
+        findings.extend(check.evaluate(needs, facts))
+    except GovcloudError as error:
+        findings.append(PreflightFinding(Verdict.UNKNOWN, error.what, fix=error.fix))
+    found = {finding.verdict for finding in findings}
+    return PreflightResult(check, next((v for v in VERDICTS_BY_SEVERITY if v in found), Verdict.PASS), tuple(findings))

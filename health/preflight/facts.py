@@ -9,21 +9,21 @@ from typing import Literal, TypeVar
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
-from inventories.origin import Origin
+from inventories.source_address import SourceAddressCheck
 
 T = TypeVar("T")
-UNASKED = OutsideFailed(Text("not queried", "未查询"), code="preflight-fact-unread")
+NOT_QUERIED = OutsideFailed(Text("not queried", "未查询"), code="preflight-fact-unread")
 
 
-def known(answer: T | GovcloudError) -> T:
+def require_fact(fact: T | GovcloudError) -> T:
     """Return the value of a fact, or raise the error that prevented reading it."""
-    if isinstance(answer, GovcloudError):
-        raise answer
-    return answer
+    if isinstance(fact, GovcloudError):
+        raise fact
+    return fact
 
 
 @dataclass(frozen=True)
-class Login:
+class KeystoneLogin:
     """The result of the Keystone login: its duration, the token's roles and scope, and the catalog's regions."""
 
     seconds: float
@@ -35,7 +35,7 @@ class Login:
 
 
 @dataclass(frozen=True)
-class Service:
+class ApiVersion:
     """The newest version of an OpenStack API, and its newest microversion if it has any."""
 
     version: tuple[int, ...]
@@ -43,7 +43,7 @@ class Service:
 
 
 @dataclass(frozen=True)
-class Network:
+class SiteNetwork:
     """A shared, external or provider network in Neutron, with its physical network and segmentation id."""
 
     id: str
@@ -56,7 +56,7 @@ class Network:
 
 
 @dataclass(frozen=True)
-class Subnet:
+class SiteSubnet:
     """A Neutron subnet. `without_nat` means it is external, shared, or behind a router with SNAT disabled."""
 
     id: str
@@ -66,11 +66,11 @@ class Subnet:
     gateway: IPv4Address | None = None
     pools: tuple[tuple[IPv4Address, IPv4Address], ...] = ()
     mark: str = ""
-    plain: bool = False
+    without_nat: bool = False
 
 
 @dataclass(frozen=True)
-class Physical:
+class PhysicalNetworks:
     """The physical networks that Neutron reports; `vlans` has their VLAN ranges (first, last) where available."""
 
     names: frozenset[str] = frozenset()
@@ -78,7 +78,7 @@ class Physical:
 
 
 @dataclass(frozen=True)
-class Taken:
+class TakenName:
     """An existing OpenStack object whose name must be unique; `mark` is its description, which shows its owner."""
 
     kind: str
@@ -87,7 +87,7 @@ class Taken:
 
 
 @dataclass(frozen=True)
-class Host:
+class ComputeHost:
     """A Nova compute host; `up` means it is running and enabled."""
 
     name: str
@@ -96,7 +96,7 @@ class Host:
 
 
 @dataclass(frozen=True)
-class Room:
+class FreeCapacity:
     """The free capacity of one compute host, including overcommit."""
 
     vcpus: int
@@ -105,7 +105,7 @@ class Room:
 
 
 @dataclass(frozen=True)
-class Pool:
+class CinderPool:
     """A Cinder storage pool; `free_gb` is None if it is unlimited or not reported."""
 
     name: str
@@ -113,7 +113,7 @@ class Pool:
 
 
 @dataclass(frozen=True)
-class StoredImage:
+class GlanceImage:
     """An image in Glance."""
 
     id: str
@@ -137,38 +137,38 @@ class ImageFile:
 
 
 @dataclass(frozen=True)
-class Trial:
+class TrialResult:
     """A successful trial deployment: the seconds it took to create a small server and log in to it."""
 
     seconds: float
 
 
 @dataclass(frozen=True)
-class Facts:
+class SiteFacts:
     """Everything that preflight read from one site. `twins` are the other sites that use the same Keystone."""
 
-    login: Login | GovcloudError = UNASKED
+    login: KeystoneLogin | GovcloudError = NOT_QUERIED
     twins: tuple[str, ...] = ()
-    services: Mapping[str, Service | GovcloudError] | GovcloudError = UNASKED
-    roles: frozenset[str] | GovcloudError = UNASKED
-    networks: tuple[Network, ...] | GovcloudError = UNASKED
-    subnets: tuple[Subnet, ...] | GovcloudError = UNASKED
-    addresses: Mapping[str, int] | GovcloudError = UNASKED
+    services: Mapping[str, ApiVersion | GovcloudError] | GovcloudError = NOT_QUERIED
+    roles: frozenset[str] | GovcloudError = NOT_QUERIED
+    networks: tuple[SiteNetwork, ...] | GovcloudError = NOT_QUERIED
+    subnets: tuple[SiteSubnet, ...] | GovcloudError = NOT_QUERIED
+    addresses: Mapping[str, int] | GovcloudError = NOT_QUERIED
     """The number of IP addresses in use, by external network."""
-    physical: Physical | GovcloudError = UNASKED
-    taken: tuple[Taken, ...] | GovcloudError = UNASKED
-    allowance: Mapping[str, int] | GovcloudError = UNASKED
+    physical: PhysicalNetworks | GovcloudError = NOT_QUERIED
+    taken: tuple[TakenName, ...] | GovcloudError = NOT_QUERIED
+    allowance: Mapping[str, int] | GovcloudError = NOT_QUERIED
     """The remaining Neutron quota of the admin project, by resource; -1 means unlimited."""
-    segments: int | GovcloudError | None = UNASKED
+    segments: int | GovcloudError | None = NOT_QUERIED
     """How many more tenant networks Neutron can create; None if it does not report that."""
-    rooms: tuple[Room, ...] | GovcloudError = UNASKED
-    hosts: tuple[Host, ...] | GovcloudError = UNASKED
-    pools: tuple[Pool, ...] | GovcloudError = UNASKED
-    hypervisors: frozenset[str] | GovcloudError = UNASKED
+    rooms: tuple[FreeCapacity, ...] | GovcloudError = NOT_QUERIED
+    hosts: tuple[ComputeHost, ...] | GovcloudError = NOT_QUERIED
+    pools: tuple[CinderPool, ...] | GovcloudError = NOT_QUERIED
+    hypervisors: frozenset[str] | GovcloudError = NOT_QUERIED
     """The hypervisor types, as Nova names them."""
-    images: tuple[StoredImage, ...] | GovcloudError = UNASKED
+    images: tuple[GlanceImage, ...] | GovcloudError = NOT_QUERIED
     files: Mapping[str, ImageFile] = field(default_factory=dict)
     """The local image files, by image name."""
-    origin: Origin | GovcloudError = UNASKED
+    origin: SourceAddressCheck | GovcloudError = NOT_QUERIED
     bundle: bool = False
-    trial: Trial | GovcloudError = UNASKED
+    trial: TrialResult | GovcloudError = NOT_QUERIED

@@ -11,32 +11,32 @@ from health.preflight.facts import ImageFile
 QCOW2 = b"QFI\xfb"
 BOOT_SIGNATURE = b"\x55\xaa"
 """The last two bytes of the first sector of every bootable PC disk, including GPT disks."""
-LONGEST_RECIPE = 64 * 1024
+MAX_RECIPE_BYTES = 64 * 1024
 GB = 1 << 30
 
 
-def look_at(path: Path) -> ImageFile:
+def inspect_image_file(path: Path) -> ImageFile:
     """Return the format and virtual size of an image file; reads only its first bytes."""
     try:
         with path.open("rb") as file:
-            head = file.read(LONGEST_RECIPE + 1)
+            head = file.read(MAX_RECIPE_BYTES + 1)
         size = path.stat().st_size
     except OSError:
         return ImageFile("missing")
     if head.startswith(QCOW2):
-        return ImageFile("qcow2", _gigabytes(int.from_bytes(head[24:32])))
+        return ImageFile("qcow2", _round_up_to_gb(int.from_bytes(head[24:32])))
     if head[510:512] == BOOT_SIGNATURE:
-        return ImageFile("disk", _gigabytes(size))
+        return ImageFile("disk", _round_up_to_gb(size))
     return ImageFile("recipe" if _is_recipe(head) else "other")
 
 
-def _gigabytes(size: int) -> int:
+def _round_up_to_gb(size: int) -> int:
     return -(-size // GB)
 
 
 def _is_recipe(head: bytes) -> bool:
     """Return whether the bytes are a recipe: the YAML file from which the lab builds a base system."""
-    if len(head) > LONGEST_RECIPE or b"\0" in head:
+    if len(head) > MAX_RECIPE_BYTES or b"\0" in head:
         return False
     try:
         found = yaml.safe_load(head.decode())

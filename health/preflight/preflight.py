@@ -11,93 +11,111 @@ from pathlib import Path
 
 from govcloud.errors import GateRefused, GovcloudError
 from govcloud.text import Text
-from health.preflight.check import Check, Result, judged
-from health.preflight.checks import CHECKS, QUICK
-from health.preflight.facts import Facts
-from health.preflight.image_file import look_at
-from health.preflight.needs import Needs, needs_of
+from health.preflight.check import PreflightCheck, PreflightResult, evaluate_check
+from health.preflight.checks.operator_access import TRIAL_CHECK, TRIAL_SKIPPED
+from health.preflight.facts import SiteFacts
+from health.preflight.image_file import inspect_image_file
+from health.preflight.registry import CHECKS, QUICK_CHECKS
 from health.preflight.report import PreflightReport
-from health.preflight.rows.ways import TRIAL_CHECK, UNTRIED
+from health.preflight.requirements import SiteRequirements, compute_requirements
 from health.preflight.survey import read_site
-from health.preflight.trial import try_out
+from health.preflight.trial import run_trial
 from health.verdicts import Verdict
 from playbooks.controller.find_bundle import find_bundle
-from stacks.rollout.former import dated, void
+from stacks.rollout.locking import warn_unverified_tls
+from stacks.rollout.obsolete_state import obsolete_records, records_with_generation
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.terminal import Terminal
-from stacks.rollout.working import tell_unverified
 from stacks.rollout.workspace import Workspace, open_workspace
-from stacks.store.sharing import look
+from stacks.store.sharing import try_pull_state
 
 
-def preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, trial: bool = False) -> PreflightReport:
+def run_preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, trial: bool = False) -> PreflightReport:
     """Run the preflight checks of a topology and return the report; nothing is changed except by a trial."""
     workspace = open_workspace(source, os.environ, sites)
-    asked = ", ".join(workspace.sites)
-    terminal.note(Text(f"checking {asked}", f"正在检查 {asked}"))
-    tell_unverified(workspace, terminal.note)
-    look(workspace.home, terminal.note)
-    needs = needs_here(workspace)
-    facts = survey(workspace, needs, CHECKS)
-    report = judge(workspace.cloud.name, needs, facts, CHECKS)
+    site_names = ", ".join(workspace.sites)
+    terminal.note(Text(f"checking {site_names}", f"正在检查 {site_names}"))
+    warn_unverified_tls(workspace, terminal.note)
+    try_pull_state(workspace.home, terminal.note)
+    needs = requirements_by_site(workspace)
+    facts = read_all_sites(workspace, needs, CHECKS)
+    report = evaluate_checks(workspace.cloud.name, needs, facts, CHECKS)
     if not trial:
         return report
-    fit = tuple(site for site, results in report.sites.items() if not any(_hopeless(result) for result in results))
-    standing = [site for site, needed in needs.items() if not needed.edges]
-    tried = try_out(workspace, fit, standing, terminal) if fit and TRIAL_CHECK.applies(needs[fit[0]]) else {}
-    facts = {site: replace(told, trial=tried.get(site, UNTRIED)) for site, told in facts.items()}
-    return judge(workspace.cloud.name, needs, facts, (*CHECKS, TRIAL_CHECK))
+    eligible = tuple(
+        site for site, results in report.sites.items() if not any(_blocks_trial(result) for result in results)
+    )
+    deployed = [site for site, needed in needs.items() if not needed.edges]
+    tried = (
+        run_trial(workspace, eligible, deployed, terminal)
+        if eligible and TRIAL_CHECK.applies(needs[eligible[0]])
+        else {}
+    )
+    facts = {site: replace(site_facts, trial=tried.get(site, TRIAL_SKIPPED)) for site, site_facts in facts.items()}
+    return evaluate_checks(workspace.cloud.name, needs, facts, (*CHECKS, TRIAL_CHECK))
 
 
-def _hopeless(result: Result) -> bool:
+def _blocks_trial(result: PreflightResult) -> bool:
     """Return whether a result rules out creating a server. Local checks, such as SSH access, do not block a trial."""
     return result.verdict is Verdict.FAIL and bool(result.check.reads)
 
 
-def needs_here(workspace: Workspace) -> dict[str, Needs]:
+def requirements_by_site(workspace: Workspace) -> dict[str, SiteRequirements]:
     """Return what is still to be deployed at each selected site."""
     records = known_stacks(workspace.home)
-    former = {record.stack for record in void(dated(records.values()), workspace.generations)}
-    standing = {stack: record for stack, record in records.items() if stack not in former}
+    former = {
+        record.stack for record in obsolete_records(records_with_generation(records.values()), workspace.generations)
+    }
+    current = {stack: record for stack, record in records.items() if stack not in former}
     cloud, addresses, shards = workspace.cloud, workspace.addresses, workspace.shards
-    return {site: needs_of(cloud, addresses, shards, site, standing) for site in workspace.sites}
+    return {site: compute_requirements(cloud, addresses, shards, site, current) for site in workspace.sites}
 
 
-def survey(workspace: Workspace, needs: Mapping[str, Needs], checks: tuple[Check, ...]) -> dict[str, Facts]:
+def read_all_sites(
+    workspace: Workspace, needs: Mapping[str, SiteRequirements], checks: tuple[PreflightCheck, ...]
+) -> dict[str, SiteFacts]:
     """Read the facts that the checks need from all sites in parallel."""
     import_module("openstack.connection")  # import now, so that the slow import does not use up each thread's timeout
     paths = {name: image.path_in(workspace.folder) for name, image in workspace.cloud.images.items()}
-    files = {name: look_at(path) for name, path in paths.items() if path}
+    files = {name: inspect_image_file(path) for name, path in paths.items() if path}
     bundle = find_bundle(workspace.cloud, workspace.folder) is not None
 
-    def read(site: str) -> Facts:
-        questions = {question for check in checks if check.applies(needs[site]) for question in check.reads}
-        return read_site(needs[site], questions, files, bundle=bundle)
+    def read(site: str) -> SiteFacts:
+        fact_names = {fact_name for check in checks if check.applies(needs[site]) for fact_name in check.reads}
+        return read_site(needs[site], fact_names, files, bundle=bundle)
 
     with ThreadPoolExecutor(len(needs), "preflight") as pool:
         return dict(zip(needs, pool.map(read, needs), strict=True))
 
 
-def judge(
-    cloud: str, needs: Mapping[str, Needs], facts: Mapping[str, Facts], checks: tuple[Check, ...]
+def evaluate_checks(
+    cloud: str,
+    needs: Mapping[str, SiteRequirements],
+    facts: Mapping[str, SiteFacts],
+    checks: tuple[PreflightCheck, ...],
 ) -> PreflightReport:
     """Evaluate the checks against the facts of every site; performs no I/O."""
-    results = {site: tuple(judged(check, needs[site], told) for check in checks) for site, told in facts.items()}
+    results = {
+        site: tuple(evaluate_check(check, needs[site], site_facts) for check in checks)
+        for site, site_facts in facts.items()
+    }
     return PreflightReport(cloud, checks, results)
 
 
-def refuse_unbuildable(workspace: Workspace) -> None:
+def require_deployable(workspace: Workspace) -> None:
     """Raise GateRefused if the quick checks show that a deployment would fail partway through.
 
     A site where the login fails is skipped here: the deployment reports it and continues with the other sites.
     """
-    needs = {site: needed for site, needed in needs_here(workspace).items() if needed.open}
+    needs = {site: needed for site, needed in requirements_by_site(workspace).items() if needed.pending}
     if not needs:
         return
-    facts = survey(workspace, needs, QUICK)
-    entered = {site: told for site, told in facts.items() if not isinstance(told.login, GovcloudError)}
-    report = judge(workspace.cloud.name, needs, entered, QUICK)
-    found = [message for message in report.details() if message.remark.verdict is Verdict.FAIL]
+    facts = read_all_sites(workspace, needs, QUICK_CHECKS)
+    logged_in = {
+        site: site_facts for site, site_facts in facts.items() if not isinstance(site_facts.login, GovcloudError)
+    }
+    report = evaluate_checks(workspace.cloud.name, needs, logged_in, QUICK_CHECKS)
+    found = [message for message in report.list_problems() if message.finding.verdict is Verdict.FAIL]
     if found:
         listed = [message.text() for message in found]
         en, zh = "\n".join(text.en for text in listed), "\n".join(text.zh for text in listed)

@@ -8,35 +8,41 @@ from typing import Any
 
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
-from health.preflight.check import Check, Remark, Result
-from health.verdicts import exit_code
+from health.preflight.check import PreflightCheck, PreflightFinding, PreflightResult
+from health.verdicts import exit_code_for
 
-NEEDED = Text("needed", "需要")
-ASK = Text("ask the site's team", "请中心运维团队处理")
-FIX = Text("fix on your side", "您可自行处理")
+NEEDED_LABEL = Text("needed", "需要")
+SITE_REQUEST_LABEL = Text("ask the site's team", "请中心运维团队处理")
+FIX_LABEL = Text("fix on your side", "您可自行处理")
 
 
 @dataclass(frozen=True)
-class Detail:
+class PreflightProblem:
     """One problem in the report, with the sites where it occurs and the checks that it affects."""
 
     sites: tuple[str, ...]
-    checks: tuple[Check, ...]
-    remark: Remark
+    checks: tuple[PreflightCheck, ...]
+    finding: PreflightFinding
 
     def text(self) -> Text:
         """Return the message: the cause, what is required, what to ask the site's team for, and the user's own fix."""
-        remark, titles = self.remark, [check.title for check in self.checks]
+        remark, titles = self.finding, [check.title for check in self.checks]
         head = Text(
-            f"{', '.join(self.sites)}, {'; '.join(title.en for title in titles)}: {remark.there.en}",
-            f"{'、'.join(self.sites)}，{'；'.join(title.zh for title in titles)}：{remark.there.zh}",
+            f"{', '.join(self.sites)}, {'; '.join(title.en for title in titles)}: {remark.observed.en}",
+            f"{'、'.join(self.sites)}，{'；'.join(title.zh for title in titles)}：{remark.observed.zh}",
         )
         rows = [
-            (word, text) for word, text in ((NEEDED, remark.needed), (ASK, remark.ask), (FIX, remark.fix)) if text.en
+            (label, text)
+            for label, text in (
+                (NEEDED_LABEL, remark.needed),
+                (SITE_REQUEST_LABEL, remark.site_request),
+                (FIX_LABEL, remark.fix),
+            )
+            if text.en
         ]
         return Text(
-            "\n".join([head.en, *(f"  {word.en}: {text.en}" for word, text in rows)]),
-            "\n".join([head.zh, *(f"  {word.zh}：{text.zh}" for word, text in rows)]),
+            "\n".join([head.en, *(f"  {label.en}: {text.en}" for label, text in rows)]),
+            "\n".join([head.zh, *(f"  {label.zh}：{text.zh}" for label, text in rows)]),
         )
 
 
@@ -45,32 +51,32 @@ class PreflightReport:
     """The result of `govcloud preflight`: each site's results, in the order of the checks."""
 
     cloud: str
-    checks: tuple[Check, ...]
-    sites: Mapping[str, tuple[Result, ...]]
+    checks: tuple[PreflightCheck, ...]
+    sites: Mapping[str, tuple[PreflightResult, ...]]
 
     @property
     def exit_code(self) -> int:
         """0 if every check passed, 1 if one failed, 5 if none failed but a result is unknown."""
-        return exit_code(result.verdict for results in self.sites.values() for result in results)
+        return exit_code_for(result.verdict for results in self.sites.values() for result in results)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         """Always empty: failed checks are part of the report, not separate errors."""
         return ()
 
-    def details(self) -> Iterator[Detail]:
+    def list_problems(self) -> Iterator[PreflightProblem]:
         """Yield the problems in the order of the checks, merging those that several sites or checks share."""
-        said: dict[Remark, dict[str, list[tuple[Check, Remark]]]] = {}
+        grouped: dict[PreflightFinding, dict[str, list[tuple[PreflightCheck, PreflightFinding]]]] = {}
         for number, check in enumerate(self.checks):
             for site, results in self.sites.items():
-                for remark in dict.fromkeys(results[number].open):
-                    said.setdefault(remark.anywhere(site), {}).setdefault(site, []).append((check, remark))
-        for alike, places in said.items():
-            by_checks: dict[tuple[Check, ...], list[str]] = {}
-            for site, found in places.items():
+                for remark in dict.fromkeys(results[number].problems):
+                    grouped.setdefault(remark.for_any_site(site), {}).setdefault(site, []).append((check, remark))
+        for generic, by_site in grouped.items():
+            by_checks: dict[tuple[PreflightCheck, ...], list[str]] = {}
+            for site, found in by_site.items():
                 by_checks.setdefault(tuple(check for check, _ in found), []).append(site)
             for checks, sites in by_checks.items():
-                yield Detail(tuple(sites), checks, alike if len(sites) > 1 else places[sites[0]][0][1])
+                yield PreflightProblem(tuple(sites), checks, generic if len(sites) > 1 else by_site[sites[0]][0][1])
 
     def document(self) -> dict[str, Any]:
         return {

@@ -11,54 +11,58 @@ from ipaddress import IPv4Address
 from typing import Any
 
 from govcloud.errors import GovcloudError
-from health.preflight.apis import Apis
-from health.preflight.facts import Facts, ImageFile, Login
-from health.preflight.needs import Needs
-from health.preflight.reading import QUESTIONS, Asking
-from health.preflight.ways import way_in
-from stacks.access import keystones
-from stacks.rollout.sites import Connection, connect, understood
+from health.preflight.access import find_access_source
+from health.preflight.apis import OpenStackReader
+from health.preflight.facts import ImageFile, KeystoneLogin, SiteFacts
+from health.preflight.queries import FACT_QUERIES, QueryContext
+from health.preflight.requirements import SiteRequirements
+from stacks.access import keystone_addresses
+from stacks.rollout.sites import Connection, call_catching_errors, connect
 
-AT_ONCE = 4
+MAX_CONCURRENT_CALLS = 4
 """Maximum number of concurrent API calls; more would slow a small site down."""
 
 
-def read_site(needs: Needs, questions: Collection[str], files: Mapping[str, ImageFile], *, bundle: bool) -> Facts:
+def read_site(
+    needs: SiteRequirements, fact_names: Collection[str], files: Mapping[str, ImageFile], *, bundle: bool
+) -> SiteFacts:
     """Query a site for the named facts, and add what is known locally (image files, bundle, source address)."""
     site = needs.site
-    here = Facts(twins=twins(needs), files=files, bundle=bundle)
-    reached = understood(site, partial(_log_in, needs))
-    if isinstance(reached, GovcloudError):
-        return replace(here, login=reached, origin=way_in(needs.cloud, needs.addresses, site))
-    connection, login = reached
-    ask = Asking(Apis(connection), needs, login.project, login.domain)
-    with ThreadPoolExecutor(AT_ONCE, f"preflight-{site}") as pool:
-        asked = {
-            name: pool.submit(understood, site, partial(QUESTIONS[name], ask))
-            for name in QUESTIONS
-            if name in questions
+    local_facts = SiteFacts(twins=find_sites_sharing_keystone(needs), files=files, bundle=bundle)
+    session = call_catching_errors(site, partial(_log_in, needs))
+    if isinstance(session, GovcloudError):
+        return replace(local_facts, login=session, origin=find_access_source(needs.cloud, needs.addresses, site))
+    connection, login = session
+    context = QueryContext(OpenStackReader(connection), needs, login.project, login.domain)
+    with ThreadPoolExecutor(MAX_CONCURRENT_CALLS, f"preflight-{site}") as pool:
+        futures = {
+            name: pool.submit(call_catching_errors, site, partial(FACT_QUERIES[name], context))
+            for name in FACT_QUERIES
+            if name in fact_names
         }
-        answers: dict[str, Any] = {name: answer.result() for name, answer in asked.items()}
-    told = replace(here, login=login, **answers)
-    return replace(told, origin=way_in(needs.cloud, needs.addresses, site, _provided(needs, told)))
+        answers: dict[str, Any] = {name: answer.result() for name, answer in futures.items()}
+    facts = replace(local_facts, login=login, **answers)
+    return replace(
+        facts, origin=find_access_source(needs.cloud, needs.addresses, site, _find_external_gateway(needs, facts))
+    )
 
 
-def _provided(needs: Needs, told: Facts) -> IPv4Address | None:
+def _find_external_gateway(needs: SiteRequirements, facts: SiteFacts) -> IPv4Address | None:
     """Return the gateway address of the site's existing external network, or None if it was not read."""
-    if isinstance(told.networks, GovcloudError) or isinstance(told.subnets, GovcloudError):
+    if isinstance(facts.networks, GovcloudError) or isinstance(facts.subnets, GovcloudError):
         return None
     wanted = {edge.given.network for edge in needs.edges}
-    ids = {net.id for net in told.networks if {net.id, net.name} & wanted}
-    return next((subnet.gateway for subnet in told.subnets if subnet.network in ids), None)
+    ids = {net.id for net in facts.networks if {net.id, net.name} & wanted}
+    return next((subnet.gateway for subnet in facts.subnets if subnet.network in ids), None)
 
 
-def _log_in(needs: Needs) -> tuple[Connection, Login]:
+def _log_in(needs: SiteRequirements) -> tuple[Connection, KeystoneLogin]:
     connection = connect(needs.declared.openstack, needs.declared.limits.api)
-    began = time.monotonic()
+    started = time.monotonic()
     access = connection.session.auth.get_access(connection.session)
     regions = {endpoint["region_id"] for service in access.service_catalog.catalog for endpoint in service["endpoints"]}
-    return connection, Login(
-        seconds=time.monotonic() - began,
+    return connection, KeystoneLogin(
+        seconds=time.monotonic() - started,
         roles=frozenset(access.role_names),
         project=access.project_id or "",
         domain=access.project_domain_id or access.domain_id or "",
@@ -67,8 +71,8 @@ def _log_in(needs: Needs) -> tuple[Connection, Login]:
     )
 
 
-def twins(needs: Needs) -> tuple[str, ...]:
+def find_sites_sharing_keystone(needs: SiteRequirements) -> tuple[str, ...]:
     """Return the other sites whose entries in clouds.yaml name the same Keystone."""
-    found = keystones({name: site.openstack for name, site in needs.cloud.sites.items()})
-    mine = found.pop(needs.site, None)
-    return tuple(name for name, url in found.items() if url == mine)
+    found = keystone_addresses({name: site.openstack for name, site in needs.cloud.sites.items()})
+    own_url = found.pop(needs.site, None)
+    return tuple(name for name, url in found.items() if url == own_url)

@@ -14,45 +14,45 @@ from typing import Any
 import yaml
 
 from govcloud.errors import GovcloudError, Interrupted, OutsideFailed
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from govcloud.text import Text
-from health.preflight.facts import Trial
-from health.preflight.needs import trial_name
-from inventories.opening import open_inventory
-from inventories.runtime import sweep, write_private
-from playbooks.controller.login import Ways, enter_all
+from health.preflight.facts import TrialResult
+from health.preflight.requirements import trial_name
+from inventories.loading import open_inventory
+from inventories.runtime import remove_directory, write_private
+from playbooks.controller.login import HostAccessBackends, check_logins
 from stacks.names import zone_network
 from stacks.rollout.deploy import deploy
 from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
-from stacks.rollout.progress import Board
+from stacks.rollout.progress import ProgressBoard
 from stacks.rollout.stack_index import known_stacks
-from stacks.rollout.stop import stoppable
+from stacks.rollout.stop import graceful_stop
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace
-from stacks.store.address import LOCAL
-from stacks.store.memory import Memory
+from stacks.store.address import LOCAL_ONLY
+from stacks.store.sync_record import SyncRecord
 from topology.addressing import ledger
-from topology.addressing.addresses import plan
-from topology.addressing.slots import Ledger
+from topology.addressing.addresses import plan_addresses
+from topology.addressing.slots import AddressLedger
 from topology.model import Cloud, Department, FlavorSize
 
 SERVICE = "server"
 FILE = "trial.yaml"
 
 
-def trial_topology(cloud: Cloud, sites: Collection[str], standing: Collection[str]) -> dict[str, Any]:
+def build_trial_topology(cloud: Cloud, sites: Collection[str], deployed: Collection[str]) -> dict[str, Any]:
     """Return a topology with one server at each of `sites`, using the cloud's own settings; performs no I/O.
 
     Sites whose foundation is already `deployed` reuse its external networks: a physical network may allow only one.
     """
-    name, (image, flavor) = trial_name(cloud.name), _smallest(cloud)
+    name, (image, flavor) = trial_name(cloud.name), _choose_image_and_flavor(cloud)
     size = flavor.model_dump()
     return {
         "cloud": name,
         "management": str(cloud.management),
-        "sites": {site: _site(cloud, site, image, stands=site in standing) for site in cloud.sites},
+        "sites": {site: _build_trial_site(cloud, site, image, is_deployed=site in deployed) for site in cloud.sites},
         "zones": {zone: given.model_dump(mode="json", exclude_unset=True) for zone, given in cloud.zones.items()},
         "images": {image: cloud.images[image].model_dump(mode="json", exclude_unset=True)},
         "services": {
@@ -68,7 +68,7 @@ def trial_topology(cloud: Cloud, sites: Collection[str], standing: Collection[st
     }
 
 
-def _smallest(cloud: Cloud) -> tuple[str, FlavorSize]:
+def _choose_image_and_flavor(cloud: Cloud) -> tuple[str, FlavorSize]:
     """Return the most commonly used image, and the smallest flavor that is used with it."""
     shapes = [(service.image, service.flavor) for service in cloud.services.values()]
     shapes += [(template.image, template.flavor) for template in cloud.templates.values()]
@@ -78,19 +78,19 @@ def _smallest(cloud: Cloud) -> tuple[str, FlavorSize]:
     return image, min(flavors, key=lambda flavor: (flavor.ram_gb, flavor.vcpus, flavor.disk_gb))
 
 
-def _site(cloud: Cloud, name: str, image: str, *, stands: bool) -> dict[str, Any]:
+def _build_trial_site(cloud: Cloud, name: str, image: str, *, is_deployed: bool) -> dict[str, Any]:
     site = cloud.sites[name]
     made: dict[str, Any] = site.model_dump(mode="json", exclude_unset=True)
     made["images"] = {image: site.images[image]} if image in site.images else {}
-    if stands:
+    if is_deployed:
         edges = [zone for zone, given in cloud.zones.items() if given.kind == "edge"]
-        lent = {zone: {"network": zone_network(cloud.name, zone)} for zone in edges}
-        made["external"] = {**lent, **{zone: e for zone, e in made.get("external", {}).items() if e.get("network")}}
+        reused = {zone: {"network": zone_network(cloud.name, zone)} for zone in edges}
+        made["external"] = {**reused, **{zone: e for zone, e in made.get("external", {}).items() if e.get("network")}}
     return made
 
 
 @dataclass(frozen=True)
-class _Quiet:
+class _AutoConfirmTerminal:
     """A terminal that hides the plan and confirms every prompt, because all trial resources are destroyed again."""
 
     terminal: Terminal
@@ -104,85 +104,87 @@ class _Quiet:
     def confirm(self, _question: Text, _expect: str) -> bool:
         return True
 
-    def watch(self, board: Board) -> AbstractContextManager[None]:
+    def watch(self, board: ProgressBoard) -> AbstractContextManager[None]:
         return self.terminal.watch(board)
 
 
-def try_out(
-    workspace: Workspace, sites: tuple[str, ...], standing: Collection[str], terminal: Terminal
-) -> Mapping[str, Trial | GovcloudError]:
+def run_trial(
+    workspace: Workspace, sites: tuple[str, ...], deployed: Collection[str], terminal: Terminal
+) -> Mapping[str, TrialResult | GovcloudError]:
     """Run the trial and return, for each site, the time until the SSH login succeeded or the error.
 
     Leftovers of an earlier trial are destroyed first. After Ctrl-C, cleans up and then raises Interrupted.
     """
-    quiet, cloud = _Quiet(terminal), workspace.cloud
+    quiet, cloud = _AutoConfirmTerminal(terminal), workspace.cloud
     source = workspace.home.root / "trials" / cloud.name / FILE
-    if source.exists() and (left := _take_away(source, cloud.name, quiet)):
-        return dict.fromkeys(sites, left)
-    _write(workspace, source, trial_topology(cloud, sites, standing))
-    found: Mapping[str, Trial | GovcloudError] = {}
-    left = None
+    if source.exists() and (cleanup_error := _destroy_trial(source, cloud.name, quiet)):
+        return dict.fromkeys(sites, cleanup_error)
+    _write_trial_files(workspace, source, build_trial_topology(cloud, sites, deployed))
+    found: Mapping[str, TrialResult | GovcloudError] = {}
+    cleanup_error = None
     try:
-        found = _tried(source, sites, quiet)
+        found = _deploy_and_log_in(source, sites, quiet)
     except Interrupted:
         raise
     except GovcloudError as error:
         found = dict.fromkeys(sites, error)
     finally:
-        left = _take_away(source, cloud.name, quiet)
-        if left:
-            terminal.note(Text(left.say("en"), left.say("zh")))
-    return dict.fromkeys(sites, left) if left else found
+        cleanup_error = _destroy_trial(source, cloud.name, quiet)
+        if cleanup_error:
+            terminal.note(Text(cleanup_error.say("en"), cleanup_error.say("zh")))
+    return dict.fromkeys(sites, cleanup_error) if cleanup_error else found
 
 
-def _write(workspace: Workspace, source: Path, topology: dict[str, Any]) -> None:
+def _write_trial_files(workspace: Workspace, source: Path, topology: dict[str, Any]) -> None:
     """Write the trial's topology, an address ledger with a free slot for its department, and links to its images."""
     source.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     cloud, name = workspace.cloud, topology["cloud"]
     one = Department.model_validate(topology["departments"][name])
     more = cloud.model_copy(update={"departments": {**cloud.departments, name: one}})
-    seats = plan(more, workspace.addresses.ledger).ledger
-    ledger.write(ledger.path_for(source), Ledger(seats.sites, {name: seats.departments[name]}))
+    slots = plan_addresses(more, workspace.addresses.ledger).ledger
+    ledger.write_ledger(ledger.ledger_path(source), AddressLedger(slots.sites, {name: slots.departments[name]}))
     for image, given in topology["images"].items():
         if path := cloud.images[image].path_in(workspace.folder):
             (source.parent / image).unlink(missing_ok=True)
             (source.parent / image).symlink_to(path.resolve())
             given["file"] = image
-    Memory(LOCAL).save(home_of(trial_name(cloud.name), os.environ).folder)
+    SyncRecord(LOCAL_ONLY).save(get_state_directory(trial_name(cloud.name), os.environ).folder)
     write_private(source, yaml.safe_dump(topology, allow_unicode=True, sort_keys=False))
 
 
-def _tried(source: Path, sites: tuple[str, ...], quiet: _Quiet) -> dict[str, Trial | GovcloudError]:
-    began = time.monotonic()
+def _deploy_and_log_in(
+    source: Path, sites: tuple[str, ...], quiet: _AutoConfirmTerminal
+) -> dict[str, TrialResult | GovcloudError]:
+    started = time.monotonic()
     built = deploy(source, RunOptions(sites, yes=True), quiet)
     if built.interrupted:
         raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
-    found: dict[str, Trial | GovcloudError] = {}
+    found: dict[str, TrialResult | GovcloudError] = {}
     for end in built.ended:
         if end.error:
             found.setdefault(end.plan.site, end.error)
     opened = open_inventory(source, os.environ, quiet.note)
     try:
-        built_ones = opened.built.servers
+        built_ones = opened.deployed.servers
         hosts = {h.name: h.site for h in opened.register.hosts if h.name in built_ones and h.site not in found}
-        with stoppable(quiet.note) as stop:
-            barred = enter_all(opened, hosts, {}, stop, Ways(), refresh=False, note=quiet.note)
+        with graceful_stop(quiet.note) as stop:
+            login_errors = check_logins(opened, hosts, {}, stop, HostAccessBackends(), refresh=False, note=quiet.note)
             if stop.is_set():
                 raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
     finally:
-        sweep(opened.folder)
-    entered = Trial(time.monotonic() - began)
-    return {**found, **{site: barred.get(host, entered) for host, site in hosts.items()}}
+        remove_directory(opened.folder)
+    success = TrialResult(time.monotonic() - started)
+    return {**found, **{site: login_errors.get(host, success) for host, site in hosts.items()}}
 
 
-def _take_away(source: Path, cloud: str, quiet: _Quiet) -> GovcloudError | None:
+def _destroy_trial(source: Path, cloud: str, quiet: _AutoConfirmTerminal) -> GovcloudError | None:
     """Destroy the trial's resources; return an error if some remain, which the next trial then removes."""
-    home = home_of(trial_name(cloud), os.environ)
+    home = get_state_directory(trial_name(cloud), os.environ)
     if known_stacks(home):
         quiet.note(Text("removing the trial resources", "正在清除试建的资源"))
-        gone = destroy(source, RunOptions(yes=True), quiet)
+        destroyed = destroy(source, RunOptions(yes=True), quiet)
         if known_stacks(home):
-            why = next((message.what for message in gone.messages), Text("unknown", "未知"))
+            why = next((message.what for message in destroyed.messages), Text("unknown", "未知"))
             return OutsideFailed(
                 Text(f"the trial resources could not be removed: {why.en}", f"试建的资源未能清除：{why.zh}"),
                 code="trial-cleanup-failed",

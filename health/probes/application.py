@@ -9,10 +9,10 @@ from urllib3 import encode_multipart_formdata
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.web import Page, Patience, Web
+from health.probes.http_client import HttpResponse, ProbeClient, RequestTimeouts
 
 HEALTH_PORT = 8080
-MAYBE = "indeterminate"
+INDETERMINATE = "indeterminate"
 """The error that the service returns when it does not know whether a submission was stored."""
 
 
@@ -43,19 +43,19 @@ class ReceiptReading:
     answered_by: str
 
 
-def read_health(web: Web, address: str, port: int = HEALTH_PORT) -> HealthReading:
+def read_health(web: ProbeClient, address: str, port: int = HEALTH_PORT) -> HealthReading:
     """Return the health that the application instance at an address reports. Raises NoAnswer."""
-    said = web.get(f"http://{address}:{port}/health").document()
-    return HealthReading(*(str(said.get(name, "")) for name in ("state", "site", "primary")))
+    payload = web.get(f"http://{address}:{port}/health").parse_json()
+    return HealthReading(*(str(payload.get(name, "")) for name in ("state", "site", "primary")))
 
 
-def apply(
-    web: Web,
+def submit_form(
+    web: ProbeClient,
     address: str,
     key: str,
     applicant: str,
     port: int = 443,
-    patience: Patience | None = None,
+    timeouts: RequestTimeouts | None = None,
     scan: bytes = b"",
 ) -> ReceiptReading:
     """Submit a certificate application through one instance and return the receipt; `key` makes it idempotent.
@@ -66,28 +66,30 @@ def apply(
     url = f"https://{address}:{port}/api/applications"
     if scan:
         body, content_type = encode_multipart_formdata({**fields, "scan": ("scan.pdf", scan)})
-        return _receipt(web.request("POST", url, body, {"Content-Type": content_type}))
-    return _receipt(web.post(url, fields, patience))
+        return _parse_receipt(web.request("POST", url, body, {"Content-Type": content_type}))
+    return _parse_receipt(web.post(url, fields, timeouts))
 
 
-def fetch_scan(web: Web, address: str, number: str, key: str, port: int = 443) -> Page:
+def fetch_scan(web: ProbeClient, address: str, number: str, key: str, port: int = 443) -> HttpResponse:
     """Download the scan attached to a submission and return the HTTP response. Raises NoAnswer."""
     return web.get(f"https://{address}:{port}/api/receipts/{quote(number, safe='')}/scan?key={key}")
 
 
-def look_up(web: Web, address: str, number: str, port: int = 443) -> ReceiptReading | None:
+def look_up_receipt(web: ProbeClient, address: str, number: str, port: int = 443) -> ReceiptReading | None:
     """Look up a receipt through one instance; return None if it does not exist. Raises NoAnswer."""
-    page = web.get(f"https://{address}:{port}/api/receipts/{quote(number, safe='')}")
-    return None if page.status == 404 else _receipt(page)
+    response = web.get(f"https://{address}:{port}/api/receipts/{quote(number, safe='')}")
+    return None if response.status == 404 else _parse_receipt(response)
 
 
-def _receipt(page: Page) -> ReceiptReading:
-    said = page.document()
-    if page.status not in {200, 201}:
-        reason = said.get("error")
-        failure = NoAnswer if reason == MAYBE else NotReceived
+def _parse_receipt(response: HttpResponse) -> ReceiptReading:
+    payload = response.parse_json()
+    if response.status not in {200, 201}:
+        reason = payload.get("error")
+        failure = NoAnswer if reason == INDETERMINATE else NotReceived
         raise failure(
-            Text(f"request failed with HTTP {page.status}: {reason}", f"请求失败（HTTP {page.status}）：{reason}"),
-            code="submission-outcome-unknown" if reason == MAYBE else "submission-rejected",
+            Text(
+                f"request failed with HTTP {response.status}: {reason}", f"请求失败（HTTP {response.status}）：{reason}"
+            ),
+            code="submission-outcome-unknown" if reason == INDETERMINATE else "submission-rejected",
         )
-    return ReceiptReading(str(said["receipt"]), str(said["site"]), str(said["answered_by"]))
+    return ReceiptReading(str(payload["receipt"]), str(payload["site"]), str(payload["answered_by"]))

@@ -11,15 +11,15 @@ import psycopg
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.ends import end_of
-from health.probes.trust import Keys, in_memory
+from health.probes.credentials import ProbeCredentials, memory_file
+from health.probes.endpoints import resolve_probe_endpoint
 
 PORT = 5432
 Connection = TypeVar("Connection")
 
 
 @dataclass(frozen=True)
-class Login:
+class DatabaseLogin:
     """The address, database and user of a PostgreSQL connection.
 
     If `proxied`, the host name is not verified, because the certificate is that of whichever server the proxy chose.
@@ -33,9 +33,9 @@ class Login:
     pooled: bool = False
 
 
-def query(
-    login: Login,
-    keys: Keys,
+def query_row(
+    login: DatabaseLogin,
+    keys: ProbeCredentials,
     statement: LiteralString,
     parameters: Sequence[Any],
     seconds: float,
@@ -44,7 +44,7 @@ def query(
 ) -> tuple[Any, ...]:
     """Run one statement and return its first row. Raises NoAnswer on an error or if there is no row."""
     try:
-        with connected(login, keys, seconds, writes=writes) as connection:
+        with open_connection(login, keys, seconds, writes=writes) as connection:
             row = connection.execute(statement, parameters).fetchone()
     except psycopg.Error as error:
         detail = " ".join(str(error).split())
@@ -59,41 +59,43 @@ def query(
 
 
 @contextmanager
-def connected(
-    login: Login, keys: Keys, seconds: float, *, writes: bool, **more: str
+def open_connection(
+    login: DatabaseLogin, keys: ProbeCredentials, seconds: float, *, writes: bool, **more: str
 ) -> Iterator[psycopg.Connection[tuple[Any, ...]]]:
     """Yield an open connection; `more` are extra libpq parameters. Raises psycopg.Error, NotReached."""
-    with in_memory(keys.authority) as authority:
-        told = words(login, authority, seconds, writes=writes) | more
-        with log_in(login, keys, lambda password: psycopg.connect(**told, password=password)) as connection:
+    with memory_file(keys.ca_certificate) as ca_path:
+        params = build_connection_params(login, ca_path, seconds, writes=writes) | more
+        with log_in(login, keys, lambda password: psycopg.connect(**params, password=password)) as connection:
             yield connection
 
 
-def log_in(login: Login, keys: Keys, connect: Callable[[str], Connection]) -> Connection:
+def log_in(login: DatabaseLogin, keys: ProbeCredentials, connect: Callable[[str], Connection]) -> Connection:
     """Connect with the account's password; if that is refused during a password rotation, try the other one."""
-    own, *other = keys.passwords_of(login.user)
+    password, *other = keys.passwords_of(login.user)
     try:
-        return connect(own)
+        return connect(password)
     except (psycopg.Error, NoAnswer) as error:
         if not other or "password authentication failed" not in str(error):
             raise
     return connect(other[0])
 
 
-def words(login: Login, authority: str, seconds: float, *, writes: bool) -> dict[str, Any]:
+def build_connection_params(login: DatabaseLogin, ca_path: str, seconds: float, *, writes: bool) -> dict[str, Any]:
     """Return the libpq connection parameters; `ca_path` is the CA certificate to trust. Raises NotReached."""
     read_only = "off" if writes else "on"
-    end = end_of(login.address, login.port)
-    elsewhere = {} if end.host == login.address else {"hostaddr": end.host}  # the certificate is for `host`
+    endpoint = resolve_probe_endpoint(login.address, login.port)
+    host_override = (
+        {} if endpoint.host == login.address else {"hostaddr": endpoint.host}
+    )  # the certificate is for `host`
     options = f"-c statement_timeout={int(seconds * 1000)} -c default_transaction_read_only={read_only}"
     return {
         "host": login.address,
-        **elsewhere,
-        "port": end.port,
+        **host_override,
+        "port": endpoint.port,
         "dbname": login.database,
         "user": login.user,
         "sslmode": "verify-ca" if login.proxied else "verify-full",
-        "sslrootcert": authority,
+        "sslrootcert": ca_path,
         "gssencmode": "disable",
         "connect_timeout": max(2, round(seconds)),
         "tcp_user_timeout": int(seconds * 1000),

@@ -11,13 +11,13 @@ from dataclasses import dataclass, field
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.failover import AgentReading, parse_agent_metrics
-from health.probes.web import Web
+from health.probes.http_client import ProbeClient
 
 PORT = 9100
-QUEUED = "govcloud_archive_queue_oldest_timestamp_seconds"
-LOST = "govcloud_archive_lost_timestamp_seconds"
-LINE = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$")
-LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
+ARCHIVE_QUEUE_METRIC = "govcloud_archive_queue_oldest_timestamp_seconds"
+LOST_WAL_METRIC = "govcloud_archive_lost_timestamp_seconds"
+SAMPLE_PATTERN = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$")
+LABEL_PATTERN = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 Sample = tuple[str, dict[str, str], float]
 
 
@@ -30,7 +30,7 @@ class RoundTrip:
 
 
 @dataclass(frozen=True)
-class Backup:
+class BackupAges:
     """The seconds since the last successful full backup, incremental backup and WAL archiving; None for never."""
 
     full: float | None = None
@@ -53,7 +53,7 @@ class BackupBudget:
 
 
 @dataclass(frozen=True)
-class System:
+class SystemStatus:
     """A host's OS release, package versions, certificate lifetimes and time synchronization.
 
     `days_left` is keyed by certificate (`host` and `ca`). `time_source` is None if chrony is not running.
@@ -82,80 +82,85 @@ class HostReading:
     skew: float
     version: str
     round_trips: Mapping[str, RoundTrip] = field(default_factory=dict)
-    backups: Mapping[str, Backup] = field(default_factory=dict)
+    backups: Mapping[str, BackupAges] = field(default_factory=dict)
     free: Mapping[str, float] = field(default_factory=dict)
     on_root: bool = False
     queued: Mapping[str, float] = field(default_factory=dict)
-    system: System = field(default_factory=System)
+    system: SystemStatus = field(default_factory=SystemStatus)
     backup_budget: BackupBudget | None = None
     lost_wal: Mapping[tuple[str, str], float] = field(default_factory=dict)
     failover: AgentReading = field(default_factory=AgentReading)
 
-    def free_at(self, path: str) -> float | None:
+    def free_bytes_at(self, path: str) -> float | None:
         """Return the free bytes of the file system that contains `path`, or None if the host does not report it."""
         above = [folder for folder in self.free if f"{path}/".startswith(f"{folder.rstrip('/')}/")]
         return self.free[max(above, key=len)] if above else None
 
 
-def read_host(web: Web, address: str) -> HostReading:
+def read_host(web: ProbeClient, address: str) -> HostReading:
     """Fetch and parse the node exporter metrics at an address. Raises NoAnswer."""
-    began = time.time()
-    page = web.get(f"http://{address}:{PORT}/metrics")
-    if page.status != 200:
+    started = time.time()
+    response = web.get(f"http://{address}:{PORT}/metrics")
+    if response.status != 200:
         raise NoAnswer(
-            Text(f"request failed with HTTP {page.status}", f"请求失败（HTTP {page.status}）"), code="probe-http-error"
+            Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
+            code="probe-http-error",
         )
-    return parsed(page.body.decode(errors="replace"), time.time(), began)
+    return parse_host_metrics(response.body.decode(errors="replace"), time.time(), started)
 
 
-def parsed(text: str, now: float, began: float | None = None) -> HostReading:
+def parse_host_metrics(text: str, now: float, started: float | None = None) -> HostReading:
     """Parse a metrics page that was requested at `started` and received at `now` (Unix times).
 
     Clock skew is how far the host's time lies outside that interval. Raises NoAnswer if the page has no host time.
     """
-    found = list(samples(text))
+    found = list(parse_samples(text))
     clock = next((value for name, _, value in found if name == "node_time_seconds"), math.nan)
     if math.isnan(clock):
         raise NoAnswer(
             Text("the metrics do not include the host's time", "指标中没有主机时间"), code="metrics-time-missing"
         )
     version = next((labels.get("version", "") for name, labels, _ in found if name == "node_exporter_build_info"), "")
-    skew = max(clock - now, 0.0) + min(clock - (now if began is None else began), 0.0)
+    skew = max(clock - now, 0.0) + min(clock - (now if started is None else started), 0.0)
     free = {row["mountpoint"]: value for name, row, value in found if name == "node_filesystem_avail_bytes"}
     on_root = any(name == "govcloud_data_on_root_disk" and value for name, _, value in found)
-    queued = {row["repository"]: clock - value for name, row, value in found if name == QUEUED}
-    lost = {(row["repository"], row["reason"]): clock - value for name, row, value in found if name == LOST and value}
+    queued = {row["repository"]: clock - value for name, row, value in found if name == ARCHIVE_QUEUE_METRIC}
+    lost = {
+        (row["repository"], row["reason"]): clock - value
+        for name, row, value in found
+        if name == LOST_WAL_METRIC and value
+    }
     return HostReading(
         skew,
         version,
-        _round_trips(found, clock),
-        _backups(found, clock),
+        _parse_round_trips(found, clock),
+        _parse_backups(found, clock),
         free,
         on_root,
         queued,
-        _system(found, clock),
+        _parse_system_status(found, clock),
         backup_budget=_parse_backup_budget(found, clock),
         lost_wal=lost,
         failover=parse_agent_metrics(found, clock),
     )
 
 
-def samples(text: str) -> Iterator[Sample]:
+def parse_samples(text: str) -> Iterator[Sample]:
     """Yield (name, labels, value) for each sample in a Prometheus text page."""
     for line in text.splitlines():
-        found = LINE.match(line)
+        found = SAMPLE_PATTERN.match(line)
         if found and not line.startswith("#"):
             try:
-                yield found[1], dict(LABEL.findall(found[2] or "")), float(found[3])
+                yield found[1], dict(LABEL_PATTERN.findall(found[2] or "")), float(found[3])
             except ValueError:
                 continue
 
 
-def _system(found: list[Sample], clock: float) -> System:
+def _parse_system_status(found: list[Sample], clock: float) -> SystemStatus:
     def rows(metric: str) -> list[tuple[dict[str, str], float]]:
         return [(labels, value) for name, labels, value in found if name == f"govcloud_{metric}"]
 
-    return System(
+    return SystemStatus(
         next((row["release"] for row, _ in rows("release_info")), ""),
         {row["package"]: row["version"] for row, _ in rows("package_info")},
         bool(rows("patch_unfinished")),
@@ -165,12 +170,12 @@ def _system(found: list[Sample], clock: float) -> System:
     )
 
 
-def _round_trips(found: list[Sample], clock: float) -> dict[str, RoundTrip]:
-    tried = {row["site"]: value for name, row, value in found if name == "govcloud_round_trip_timestamp_seconds"}
-    came = {row["site"]: value for name, row, value in found if name == "govcloud_round_trip_seconds"}
+def _parse_round_trips(found: list[Sample], clock: float) -> dict[str, RoundTrip]:
+    attempted_at = {row["site"]: value for name, row, value in found if name == "govcloud_round_trip_timestamp_seconds"}
+    measured = {row["site"]: value for name, row, value in found if name == "govcloud_round_trip_seconds"}
     return {
-        site: RoundTrip(None if math.isnan(came.get(site, math.nan)) else came[site], clock - at)
-        for site, at in tried.items()
+        site: RoundTrip(None if math.isnan(measured.get(site, math.nan)) else measured[site], clock - at)
+        for site, at in attempted_at.items()
     }
 
 
@@ -182,7 +187,7 @@ def _parse_backup_budget(found: list[Sample], clock: float) -> BackupBudget | No
     return BackupBudget(values["used_bytes"], values["budget_bytes"], clock - checked, expired and clock - expired)
 
 
-def _backups(found: list[Sample], clock: float) -> dict[str, Backup]:
+def _parse_backups(found: list[Sample], clock: float) -> dict[str, BackupAges]:
     ages: dict[str, dict[str, float]] = {}
     for name, labels, value in found:
         stanza = labels.get("stanza", "")
@@ -192,6 +197,6 @@ def _backups(found: list[Sample], clock: float) -> dict[str, Backup]:
             ages.setdefault(stanza, {})["archived"] = clock - value
     failures = {row["stanza"]: int(value) for name, row, value in found if name == "govcloud_backup_failures"}
     return {
-        stanza: Backup(age.get("full"), age.get("incremental"), age.get("archived"), failures.get(stanza, 0))
+        stanza: BackupAges(age.get("full"), age.get("incremental"), age.get("archived"), failures.get(stanza, 0))
         for stanza, age in ages.items()
     }

@@ -6,12 +6,12 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Self
 
-Variables = Mapping[str, Mapping[str, Any]]
+HostVariables = Mapping[str, Mapping[str, Any]]
 """The inventory's variables by host."""
 
 
 @dataclass(frozen=True)
-class Place:
+class Host:
     """One host of the inventory, with its site, service and Ansible variables.
 
     `active` means that the host is at an active site rather than at the DR site.
@@ -23,51 +23,53 @@ class Place:
     kind: str
     address: str
     active: bool
-    own: Mapping[str, Any] = field(compare=False, repr=False)
+    variables: Mapping[str, Any] = field(compare=False, repr=False)
 
 
 @dataclass(frozen=True)
 class Fleet:
     """All hosts of a cloud, in inventory order."""
 
-    places: tuple[Place, ...]
+    hosts: tuple[Host, ...]
 
     @classmethod
-    def of(cls, variables: Variables, only: Collection[str] = ()) -> Self:
+    def from_variables(cls, variables: HostVariables, only: Collection[str] = ()) -> Self:
         """Build a fleet from inventory variables: all hosts, or only those of the services in `only`."""
         rows = (
-            Place(
+            Host(
                 host,
-                str(own["govcloud_site"]),
-                str(own["govcloud_service"]),
-                str(own["govcloud_kind"]),
-                str(own["govcloud_address"]),
-                own["govcloud_site_role"] == "active",
-                own,
+                str(host_vars["govcloud_site"]),
+                str(host_vars["govcloud_service"]),
+                str(host_vars["govcloud_kind"]),
+                str(host_vars["govcloud_address"]),
+                host_vars["govcloud_site_role"] == "active",
+                host_vars,
             )
-            for host, own in variables.items()
+            for host, host_vars in variables.items()
         )
         return cls(tuple(place for place in rows if not only or place.service in only))
 
-    def running(self, part: str) -> tuple[Place, ...]:
+    def hosts_with(self, variable: str) -> tuple[Host, ...]:
         """Return the hosts that define an inventory variable, which shows that they run the related component."""
-        return tuple(place for place in self.places if part in place.own)
+        return tuple(place for place in self.hosts if variable in place.variables)
 
-    def of_kind(self, kind: str) -> tuple[Place, ...]:
-        return tuple(place for place in self.places if place.kind == kind)
+    def of_kind(self, kind: str) -> tuple[Host, ...]:
+        return tuple(place for place in self.hosts if place.kind == kind)
 
     @property
     def sites(self) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(place.site for place in self.places))
+        return tuple(dict.fromkeys(place.site for place in self.hosts))
 
-    def clusters(self) -> dict[str, tuple[Place, ...]]:
+    def patroni_clusters(self) -> dict[str, tuple[Host, ...]]:
         """Return the database servers of each Patroni scope."""
-        return self._by("patroni_scope")
+        return self._group_by("patroni_scope")
 
-    def stores(self) -> dict[str, tuple[Place, ...]]:
+    def etcd_clusters(self) -> dict[str, tuple[Host, ...]]:
         """Return the members of each etcd cluster."""
-        return self._by("etcd_cluster")
+        return self._group_by("etcd_cluster")
 
-    def _by(self, part: str) -> dict[str, tuple[Place, ...]]:
-        names = dict.fromkeys(str(place.own[part]) for place in self.running(part))
-        return {name: tuple(p for p in self.running(part) if str(p.own[part]) == name) for name in names}
+    def _group_by(self, variable: str) -> dict[str, tuple[Host, ...]]:
+        names = dict.fromkeys(str(place.variables[variable]) for place in self.hosts_with(variable))
+        return {
+            name: tuple(p for p in self.hosts_with(variable) if str(p.variables[variable]) == name) for name in names
+        }

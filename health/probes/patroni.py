@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from health.probes.web import Web
+from health.probes.http_client import ProbeClient
 
 PORT = 8008
 
 
 @dataclass(frozen=True)
-class Follower:
+class StreamingStandby:
     """A standby that streams from this server; `sync_state` is sync, quorum, potential or async."""
 
     name: str
@@ -41,39 +41,41 @@ class PatroniReading:
     replayed_at: datetime | None
     synchronous: bool
     paused: bool
-    followers: tuple[Follower, ...]
+    followers: tuple[StreamingStandby, ...]
     at: datetime
     system: str = ""
     streams: bool = True
 
 
-def read_patroni(web: Web, address: str) -> PatroniReading:
+def read_patroni(web: ProbeClient, address: str) -> PatroniReading:
     """Return the status that Patroni reports at an address. Raises NoAnswer."""
-    return parsed(web.get(f"https://{address}:{PORT}/patroni").document(), datetime.now(UTC))
+    return parse_patroni_status(web.get(f"https://{address}:{PORT}/patroni").parse_json(), datetime.now(UTC))
 
 
-def parsed(said: dict[str, Any], at: datetime) -> PatroniReading:
+def parse_patroni_status(payload: dict[str, Any], at: datetime) -> PatroniReading:
     """Parse the response to `GET /patroni`; missing fields become None, False or empty."""
-    log, own = said.get("xlog") or {}, said.get("patroni") or {}
-    stamp = log.get("replayed_timestamp")
+    xlog, patroni = payload.get("xlog") or {}, payload.get("patroni") or {}
+    stamp = xlog.get("replayed_timestamp")
     return PatroniReading(
-        scope=str(own.get("scope", "")),
-        role=str(said.get("role", "")),
-        state=str(said.get("state", "")),
-        timeline=said.get("timeline"),
-        patroni=str(own.get("version", "")),
-        server=int(said.get("server_version") or 0),
-        written=log.get("location"),
-        received=log.get("received_location"),
-        replayed=log.get("replayed_location"),
+        scope=str(patroni.get("scope", "")),
+        role=str(payload.get("role", "")),
+        state=str(payload.get("state", "")),
+        timeline=payload.get("timeline"),
+        patroni=str(patroni.get("version", "")),
+        server=int(payload.get("server_version") or 0),
+        written=xlog.get("location"),
+        received=xlog.get("received_location"),
+        replayed=xlog.get("replayed_location"),
         replayed_at=datetime.fromisoformat(stamp) if stamp else None,
-        synchronous=bool(said.get("sync_standby") or said.get("quorum_standby")),
-        paused=bool(said.get("pause")),
+        synchronous=bool(payload.get("sync_standby") or payload.get("quorum_standby")),
+        paused=bool(payload.get("pause")),
         followers=tuple(
-            Follower(str(row.get("application_name", "")), str(row.get("state", "")), str(row.get("sync_state", "")))
-            for row in said.get("replication") or ()
+            StreamingStandby(
+                str(row.get("application_name", "")), str(row.get("state", "")), str(row.get("sync_state", ""))
+            )
+            for row in payload.get("replication") or ()
         ),
         at=at,
-        system=str(said.get("database_system_identifier") or ""),
-        streams=said.get("replication_state") == "streaming",
+        system=str(payload.get("database_system_identifier") or ""),
+        streams=payload.get("replication_state") == "streaming",
     )

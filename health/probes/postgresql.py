@@ -9,12 +9,12 @@ from typing import Any, LiteralString, NamedTuple
 
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
-from health.probes.database import Login, query
-from health.probes.ends import end_of
-from health.probes.web import UNTRUSTED, Web
+from health.probes.database import DatabaseLogin, query_row
+from health.probes.endpoints import resolve_probe_endpoint
+from health.probes.http_client import CA_MISSING, ProbeClient
 
 # If the probing account overrides synchronous_commit, pg_settings hides the server-wide value; only overrides show.
-ASK = """
+STATUS_SQL = """
 WITH here AS (
     SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END AS lsn
 ), commits AS (
@@ -44,18 +44,18 @@ SELECT
     (SELECT max(greatest(age(datfrozenxid), mxid_age(datminmxid))) FROM pg_database)
 FROM here, pg_stat_archiver
 """
-FULL = re.compile("too many clients|connection slots are reserved|too many connections for")
+CONNECTION_LIMIT_PATTERN = re.compile("too many clients|connection slots are reserved|too many connections for")
 """Matches the login errors for an exhausted connection limit of the server, the role or the database."""
 
 
-class Commits(NamedTuple):
+class CommitSetting(NamedTuple):
     """A synchronous_commit setting. `owner` is its scope: SYSTEM, `ROLE a`, `DATABASE b` or `ROLE a IN DATABASE b`."""
 
     owner: str
     value: str
 
 
-class Slot(NamedTuple):
+class ReplicationSlot(NamedTuple):
     """A replication slot. `status` is reserved, extended, unreserved or lost; `held` is the retained WAL in bytes."""
 
     name: str
@@ -64,7 +64,7 @@ class Slot(NamedTuple):
 
 
 @dataclass(frozen=True)
-class ServerReading:
+class PostgresReading:
     """The durability settings and WAL status of one PostgreSQL server. `standbys` is synchronous_standby_names.
 
     `archived` is the seconds since a WAL segment was last archived and `unarchived` the bytes of WAL from that segment
@@ -72,41 +72,41 @@ class ServerReading:
     `xid_age` is the age of the oldest unfrozen transaction or multixact id in any database.
     """
 
-    commits: tuple[Commits, ...]
+    commits: tuple[CommitSetting, ...]
     standbys: str
     archives: bool
     archived: float | None
     failures: int
     unarchived: int | None
-    slots: tuple[Slot, ...]
+    slots: tuple[ReplicationSlot, ...]
     fsync: bool
     archive_command: str
     xid_age: int | None = None
 
 
-def read_server(web: Web, login: Login) -> ServerReading:
+def read_postgres(web: ProbeClient, login: DatabaseLogin) -> PostgresReading:
     """Query a server's durability settings and WAL status with an application's account. Raises NoAnswer."""
-    commits, *log, slots, fsync, command, xid_age = _query(web, login, ASK)
+    commits, *log, slots, fsync, command, xid_age = _query(web, login, STATUS_SQL)
     standbys, archives, archived, failures, unarchived = log
-    settings, kept = tuple(Commits(*row) for row in commits), tuple(Slot(*row) for row in slots)
-    return ServerReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command, xid_age)
+    settings, kept = tuple(CommitSetting(*row) for row in commits), tuple(ReplicationSlot(*row) for row in slots)
+    return PostgresReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command, xid_age)
 
 
-def probe_pooler(web: Web, login: Login) -> bool:
+def probe_pooler(web: ProbeClient, login: DatabaseLogin) -> bool:
     """Run a query through the connection pooler of a database host. Raises NoAnswer."""
     return _query(web, login, "SELECT true") == (True,)
 
 
-def _query(web: Web, login: Login, statement: LiteralString) -> tuple[Any, ...]:
+def _query(web: ProbeClient, login: DatabaseLogin, statement: LiteralString) -> tuple[Any, ...]:
     if web.keys is None:
-        raise NoAnswer(UNTRUSTED, code="probe-ca-missing")
-    end = end_of(login.address, login.port)
+        raise NoAnswer(CA_MISSING, code="probe-ca-missing")
+    endpoint = resolve_probe_endpoint(login.address, login.port)
     try:  # libpq would wait longer for a host that accepts no connection
-        socket.create_connection((end.host, end.port), web.reach).close()
+        socket.create_connection((endpoint.host, endpoint.port), web.connect_timeout).close()
     except OSError as error:
         reason = error.strerror or str(error)
-        shut = isinstance(error, ConnectionRefusedError)
+        refused = isinstance(error, ConnectionRefusedError)
         raise NotReached(
-            Text(f"no answer: {reason}", f"没有应答：{reason}"), code="database-connect-failed", shut=shut
+            Text(f"no answer: {reason}", f"没有应答：{reason}"), code="database-connect-failed", is_refused=refused
         ) from error
-    return query(login, web.keys, statement, (), web.seconds)
+    return query_row(login, web.keys, statement, (), web.seconds)

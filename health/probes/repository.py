@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.web import Web
+from health.probes.http_client import ProbeClient
 
 PACKAGE = re.compile(rb"^Package: ", re.MULTILINE)
 
@@ -19,7 +19,7 @@ class RepositoryReading:
     packages: int
 
 
-def read_repository(web: Web, address: str) -> RepositoryReading:
+def read_repository(web: ProbeClient, address: str) -> RepositoryReading:
     """Count the packages in the index of the repository at an address. Raises NoAnswer."""
     page = web.get(f"https://{address}/Packages")
     if page.status != 200:

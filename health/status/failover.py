@@ -9,12 +9,12 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.kind import Rule
 from health.probes.exporter import read_host
 from health.probes.failover import AgentReading, FailoverCount
 from health.probes.fleet import Fleet
+from health.service_checks import HealthRule
 from health.status.readings import Readings
-from health.status.view import Remark, failed, unknown
+from health.status.view import HealthFinding, failed, unknown
 
 MAX_AGENT_SILENCE_SECONDS = 30
 
@@ -70,14 +70,14 @@ def _format_time(timestamp: float) -> str:
 def list_failover_views(fleet: Fleet, readings: Readings) -> Iterator[FailoverView]:
     """Yield a view for each cluster whose tier has `failover: fast`."""
     agents: dict[str, dict[str, AgentReading | Unknown]] = {}
-    for place in fleet.running("failover_clusters"):
-        for cluster in place.own["failover_clusters"]:
+    for place in fleet.hosts_with("failover_clusters"):
+        for cluster in place.variables["failover_clusters"]:
             host = readings.of(read_host)[place.host]
             agents.setdefault(cluster["scope"], {})[place.host] = host if isinstance(host, Unknown) else host.failover
     return (FailoverView(scope, by_host) for scope, by_host in agents.items())
 
 
-def _check_agents_run(view: FailoverView) -> Iterator[Remark]:
+def _check_agents_run(view: FailoverView) -> Iterator[HealthFinding]:
     running = view.running
     for host, agent in view.agents.items():
         if isinstance(agent, Unknown):
@@ -90,4 +90,6 @@ def _check_agents_run(view: FailoverView) -> Iterator[Remark]:
             )
 
 
-FAILOVER_RULES = (Rule("S91", Text("Every failover agent is running.", "每个切换代理都在运行。"), _check_agents_run),)
+FAILOVER_RULES = (
+    HealthRule("S91", Text("Every failover agent is running.", "每个切换代理都在运行。"), _check_agents_run),
+)

@@ -8,15 +8,15 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, TypeVar
 
-from govcloud.parallel import Unknown, ask
-from health.kind import Question, kinds
+from govcloud.parallel import Unknown, call_parallel
 from health.probes.exporter import read_host
 from health.probes.fleet import Fleet
-from health.probes.web import Web
+from health.probes.http_client import ProbeClient
+from health.service_checks import ProbeCall, load_service_checks
 from stacks.budget import SLOW_SECONDS
 
-Told = TypeVar("Told")
-Ask = Callable[[Mapping[Any, Callable[[], Any]], float], dict[Any, Any]]
+Response = TypeVar("Response")
+ParallelCaller = Callable[[Mapping[Any, Callable[[], Any]], float], dict[Any, Any]]
 """A function that runs calls in parallel with an overall timeout in seconds, like `call_parallel`."""
 
 
@@ -27,42 +27,48 @@ class Readings:
     `responses` is keyed by probe function, then by host. `slow` has the response times of slow hosts in seconds.
     """
 
-    told: Mapping[Callable[..., Any], Mapping[Any, Any]] = field(default_factory=dict)
+    responses: Mapping[Callable[..., Any], Mapping[Any, Any]] = field(default_factory=dict)
     slow: Mapping[str, float] = field(default_factory=dict)
 
-    def of(self, reader: Callable[..., Told]) -> Mapping[Any, Told | Unknown]:
+    def of(self, reader: Callable[..., Response]) -> Mapping[Any, Response | Unknown]:
         """Return the results of one probe function, by the key of each call (usually the host name)."""
-        return self.told.get(reader, {})
+        return self.responses.get(reader, {})
 
 
-def read_all(
-    fleet: Fleet, web: Web, seconds: float, asking: Ask = ask, readers: Collection[Callable[..., Any]] = ()
+def probe_fleet(
+    fleet: Fleet,
+    web: ProbeClient,
+    seconds: float,
+    run_parallel: ParallelCaller = call_parallel,
+    readers: Collection[Callable[..., Any]] = (),
 ) -> Readings:
     """Run all probes, or only those in `readers`, in parallel; return within `seconds` even if hosts are unreachable.
 
     The timeouts of the individual calls are set in `web`.
     """
-    questions = [Question(read_host, place.host, (web, place.address)) for place in fleet.places]
-    questions += [question for kind in kinds() for question in kind.questions(fleet, web)]
-    took: dict[str, float] = {}
-    answers = asking(
+    calls = [ProbeCall(read_host, place.host, (web, place.address)) for place in fleet.hosts]
+    calls += [call for kind in load_service_checks() for call in kind.probes(fleet, web)]
+    durations: dict[str, float] = {}
+    answers = run_parallel(
         {
-            (reader, key): partial(_timed, took, reader, key, words)
-            for reader, key, words in questions
+            (reader, key): partial(_run_timed, durations, reader, key, args)
+            for reader, key, args in calls
             if not readers or reader in readers
         },
         seconds,
     )
-    told: dict[Callable[..., Any], dict[Any, Any]] = {}
+    results: dict[Callable[..., Any], dict[Any, Any]] = {}
     for (reader, key), answer in answers.items():
-        told.setdefault(reader, {})[key] = answer
-    return Readings(told, {host: spent for host, spent in took.copy().items() if spent > SLOW_SECONDS})
+        results.setdefault(reader, {})[key] = answer
+    return Readings(results, {host: spent for host, spent in durations.copy().items() if spent > SLOW_SECONDS})
 
 
-def _timed(took: dict[str, float], reader: Callable[..., Told], key: Any, words: tuple[Any, ...]) -> Told:
+def _run_timed(
+    durations: dict[str, float], reader: Callable[..., Response], key: Any, args: tuple[Any, ...]
+) -> Response:
     """Run one probe and record the longest response time of its host in `durations`."""
-    began = time.monotonic()
-    told = reader(*words)
+    started = time.monotonic()
+    results = reader(*args)
     host = key if isinstance(key, str) else key[0]
-    took[host] = max(took.get(host, 0.0), time.monotonic() - began)
-    return told
+    durations[host] = max(durations.get(host, 0.0), time.monotonic() - started)
+    return results

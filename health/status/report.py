@@ -6,24 +6,26 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from health.kind import Rule, kinds
-from health.probes.fleet import Fleet, Variables
-from health.probes.trust import Keys
-from health.probes.web import Web
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Fleet, HostVariables
+from health.probes.http_client import ProbeClient
+from health.service_checks import HealthRule, load_service_checks
 from health.status.failover import FAILOVER_RULES, list_failover_views
-from health.status.lines import HOSTS_RULES, LINE_RULES, hosts_views, line_views
-from health.status.readings import Readings, read_all
-from health.status.upkeep import UPKEEP_RULES, upkeep_of
-from health.status.view import View
-from health.verdicts import Row, Verdict, exit_code, worst
-from stacks.budget import REACH_SECONDS, Budget
+from health.status.links import HOSTS_RULES, LINK_RULES, list_hosts_views, list_link_views
+from health.status.readings import Readings, probe_fleet
+from health.status.upkeep import UPKEEP_RULES, build_upkeep_view
+from health.status.view import StatusView
+from health.verdicts import CheckResult, Verdict, combine_verdicts, exit_code_for
+from stacks.budget import SITE_CONNECT_TIMEOUT_S, TimeBudget
 from topology.derived.links import link_names
 from topology.model import Cloud, Link
 
-SUBJECTS = tuple(sorted((one for kind in kinds() for one in kind.subjects), key=lambda one: one.rules[0].id))
-RULES: tuple[Rule, ...] = (
-    *(rule for one in SUBJECTS for rule in one.rules),
-    *LINE_RULES,
+RULE_GROUPS = tuple(
+    sorted((one for kind in load_service_checks() for one in kind.rule_groups), key=lambda one: one.rules[0].id)
+)
+RULES: tuple[HealthRule, ...] = (
+    *(rule for one in RULE_GROUPS for rule in one.rules),
+    *LINK_RULES,
     *HOSTS_RULES,
     *UPKEEP_RULES,
     *FAILOVER_RULES,
@@ -31,36 +33,36 @@ RULES: tuple[Rule, ...] = (
 
 
 @dataclass(frozen=True)
-class Seen:
+class EvaluatedView:
     """A status view of one service, link or host group, together with the findings of its health rules."""
 
-    view: View
-    remarks: tuple[Row, ...]
+    view: StatusView
+    findings: tuple[CheckResult, ...]
 
     @property
     def verdict(self) -> Verdict:
-        return worst(row.verdict for row in self.remarks)
+        return combine_verdicts(row.verdict for row in self.findings)
 
 
 @dataclass(frozen=True)
 class HealthReport:
     """The result of `govcloud status`: all evaluated views, services first, then links and hosts."""
 
-    seen: tuple[Seen, ...]
+    views: tuple[EvaluatedView, ...]
 
     @property
-    def remarks(self) -> tuple[Row, ...]:
-        return tuple(row for one in self.seen for row in one.remarks)
+    def findings(self) -> tuple[CheckResult, ...]:
+        return tuple(row for one in self.views for row in one.findings)
 
     @property
     def exit_code(self) -> int:
         """0 if everything is healthy, 1 if a rule failed, 5 if none failed but a result is unknown."""
-        return exit_code(row.verdict for row in self.remarks)
+        return exit_code_for(row.verdict for row in self.findings)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON report: {kind: {name: {verdict, may_lose, versions, facts}}} and the findings."""
         things: dict[str, dict[str, Any]] = {}
-        for one in self.seen:
+        for one in self.views:
             view = one.view
             things.setdefault(view.kind, {})[view.name] = {
                 "verdict": str(one.verdict),
@@ -68,34 +70,40 @@ class HealthReport:
                 "versions": list(view.versions),
                 "facts": view.document(),
             }
-        return {"things": things, "remarks": [row.document() for row in self.remarks]}
+        return {"things": things, "remarks": [row.document() for row in self.findings]}
 
 
-def health_of(cloud: Cloud, hosts: Variables, keys: Keys | None, budget: Budget) -> HealthReport:
+def check_health(cloud: Cloud, hosts: HostVariables, keys: ProbeCredentials | None, budget: TimeBudget) -> HealthReport:
     """Check all services, links and hosts within a time budget. Without credentials, TLS probes are unknown.
 
     The connect timeout is short so that unreachable hosts fail fast; slow hosts get the full response timeout.
     """
-    fleet = Fleet.of(hosts)
-    web = Web(keys, max(budget.answers.values()), REACH_SECONDS)
-    return assess(fleet, read_all(fleet, web, budget.left), link_names(cloud))
+    fleet = Fleet.from_variables(hosts)
+    web = ProbeClient(keys, max(budget.timeouts.values()), SITE_CONNECT_TIMEOUT_S)
+    return evaluate_health(fleet, probe_fleet(fleet, web, budget.remaining), link_names(cloud))
 
 
-def assess(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> HealthReport:
+def evaluate_health(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> HealthReport:
     """Evaluate the health rules on existing probe results, without contacting any host."""
-    return HealthReport(tuple(_seen(view, rules) for view, rules in _views(fleet, readings, links)))
+    return HealthReport(
+        tuple(_evaluate_view(view, rules) for view, rules in _list_views_with_rules(fleet, readings, links))
+    )
 
 
-def _views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Iterator[tuple[View, tuple[Rule, ...]]]:
-    for views, rules in SUBJECTS:
+def _list_views_with_rules(
+    fleet: Fleet, readings: Readings, links: Mapping[str, Link]
+) -> Iterator[tuple[StatusView, tuple[HealthRule, ...]]]:
+    for views, rules in RULE_GROUPS:
         yield from ((view, rules) for view in views(fleet, readings))
     yield from ((view, FAILOVER_RULES) for view in list_failover_views(fleet, readings))
-    yield from ((view, LINE_RULES) for view in line_views(fleet, readings, links))
-    yield from ((view, HOSTS_RULES) for view in hosts_views(readings))
-    if (upkeep := upkeep_of(fleet, readings)).systems:
+    yield from ((view, LINK_RULES) for view in list_link_views(fleet, readings, links))
+    yield from ((view, HOSTS_RULES) for view in list_hosts_views(readings))
+    if (upkeep := build_upkeep_view(fleet, readings)).systems:
         yield upkeep, UPKEEP_RULES
 
 
-def _seen(view: View, rules: tuple[Rule, ...]) -> Seen:
-    rows = (Row(rule.id, r.verdict, view.name, r.where, r.message) for rule in rules for r in rule.judge(view))
-    return Seen(view, tuple(rows))
+def _evaluate_view(view: StatusView, rules: tuple[HealthRule, ...]) -> EvaluatedView:
+    rows = (
+        CheckResult(rule.id, r.verdict, view.name, r.where, r.message) for rule in rules for r in rule.evaluate(view)
+    )
+    return EvaluatedView(view, tuple(rows))

@@ -8,14 +8,14 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.text import Text
-from health.kind import Rule
-from health.probes.exporter import HostReading, System, read_host
+from health.probes.exporter import HostReading, SystemStatus, read_host
 from health.probes.fleet import Fleet
+from health.service_checks import HealthRule
 from health.status.readings import Readings
-from health.status.view import Remark, failed
-from playbooks.controller.bundle.versions import behind, index_of, newest
+from health.status.view import HealthFinding, failed
+from playbooks.controller.bundle.versions import newest_by_name, outdated_packages, read_bundle_index
 
-LEAST_DAYS = 30
+MIN_CERTIFICATE_DAYS = 30
 
 
 @dataclass(frozen=True)
@@ -25,8 +25,8 @@ class UpkeepView:
     A pending update is not a failure: the cloud still serves users, and drills can run.
     """
 
-    systems: Mapping[str, System]
-    offered: Mapping[str, Mapping[str, str]]
+    systems: Mapping[str, SystemStatus]
+    bundle_versions: Mapping[str, Mapping[str, str]]
     name: str = "upkeep"
     kind: str = "upkeep"
     may_lose: int | None = None
@@ -35,25 +35,30 @@ class UpkeepView:
     def versions(self) -> tuple[str, ...]:
         return tuple(sorted({f"Debian {system.release}" for system in self.systems.values()}))
 
-    def behind(self, host: str) -> dict[str, tuple[str, str]]:
-        return behind(self.systems[host].packages, self.offered[self.systems[host].release])
+    def outdated_packages(self, host: str) -> dict[str, tuple[str, str]]:
+        return outdated_packages(self.systems[host].packages, self.bundle_versions[self.systems[host].release])
 
     def not_in_bundle(self, host: str) -> list[str]:
-        return sorted(self.systems[host].packages.keys() - self.offered[self.systems[host].release].keys())
+        return sorted(self.systems[host].packages.keys() - self.bundle_versions[self.systems[host].release].keys())
 
     @property
-    def to_patch(self) -> list[str]:
-        return [host for host, system in self.systems.items() if system.patch_unfinished or self.behind(host)]
+    def hosts_to_patch(self) -> list[str]:
+        return [
+            host for host, system in self.systems.items() if system.patch_unfinished or self.outdated_packages(host)
+        ]
 
     def summary(self) -> Text:
-        en, zh = zip(*self._said(), strict=True)
+        en, zh = zip(*self._summary_parts(), strict=True)
         return Text("; ".join(en), "；".join(zh))
 
-    def _said(self) -> Iterator[Text]:
-        if not all(self.offered.values()):
+    def _summary_parts(self) -> Iterator[Text]:
+        if not all(self.bundle_versions.values()):
             yield Text("no local bundle to compare package versions with", "本机没有可供比对的软件包目录")
         else:
-            hosts, names = len(self.to_patch), sorted({name for host in self.systems for name in self.behind(host)})
+            hosts, names = (
+                len(self.hosts_to_patch),
+                sorted({name for host in self.systems for name in self.outdated_packages(host)}),
+            )
             some = f" ({', '.join(names[:3])}{f', +{len(names) - 3}' * (len(names) > 3)})" * bool(names)
             yield Text(f"{hosts} hosts to patch{some}", f"{hosts} 台主机待更新{some}")
             if count := len({name for host in self.systems for name in self.not_in_bundle(host)}):
@@ -67,8 +72,8 @@ class UpkeepView:
         return {
             host: {
                 "release": system.release,
-                "behind": self.behind(host) if self.offered[system.release] else None,
-                "not_in_bundle": self.not_in_bundle(host) if self.offered[system.release] else None,
+                "behind": self.outdated_packages(host) if self.bundle_versions[system.release] else None,
+                "not_in_bundle": self.not_in_bundle(host) if self.bundle_versions[system.release] else None,
                 "patch_unfinished": system.patch_unfinished,
                 "certificate_days": {name: int(left) for name, left in system.days_left.items()},
                 "time_source": system.time_source,
@@ -77,21 +82,24 @@ class UpkeepView:
         }
 
 
-def upkeep_of(fleet: Fleet, readings: Readings) -> UpkeepView:
+def build_upkeep_view(fleet: Fleet, readings: Readings) -> UpkeepView:
     """Return the maintenance status of the responding hosts; reads the bundle's index if the inventory names one."""
-    told = readings.of(read_host).items()
-    systems = {host: one.system for host, one in told if isinstance(one, HostReading) and one.system.release}
-    bundle = next((Path(place.own["repository_bundle"]) for place in fleet.running("repository_bundle")), None)
+    responses = readings.of(read_host).items()
+    systems = {host: one.system for host, one in responses if isinstance(one, HostReading) and one.system.release}
+    bundle = next((Path(place.variables["repository_bundle"]) for place in fleet.hosts_with("repository_bundle")), None)
     offered = {
-        suite: {name: stanza.version for name, stanza in newest(index_of(bundle, suite) if bundle else ()).items()}
+        suite: {
+            name: stanza.version
+            for name, stanza in newest_by_name(read_bundle_index(bundle, suite) if bundle else ()).items()
+        }
         for suite in {system.release for system in systems.values()}
     }
     return UpkeepView(systems, offered)
 
 
-def _certificates(view: UpkeepView) -> Iterator[Remark]:
+def _check_certificates(view: UpkeepView) -> Iterator[HealthFinding]:
     for host, system in view.systems.items():
-        if (left := min(system.days_left.values(), default=LEAST_DAYS)) < LEAST_DAYS:
+        if (left := min(system.days_left.values(), default=MIN_CERTIFICATE_DAYS)) < MIN_CERTIFICATE_DAYS:
             yield failed(
                 host,
                 f"a certificate expires in {max(left, 0):.0f} days: run govcloud secrets renew",
@@ -99,7 +107,7 @@ def _certificates(view: UpkeepView) -> Iterator[Remark]:
             )
 
 
-def _time_sources(view: UpkeepView) -> Iterator[Remark]:
+def _check_time_sources(view: UpkeepView) -> Iterator[HealthFinding]:
     for host, system in view.systems.items():
         if system.time_declared and not system.time_source:
             yield failed(
@@ -110,6 +118,12 @@ def _time_sources(view: UpkeepView) -> Iterator[Remark]:
 
 
 UPKEEP_RULES = (
-    Rule("S73", Text("Certificates are valid for at least 30 days.", "证书剩余有效期不少于 30 天。"), _certificates),
-    Rule("S74", Text("Clocks sync with the declared time servers.", "时钟与所声明的时间服务器同步。"), _time_sources),
+    HealthRule(
+        "S73", Text("Certificates are valid for at least 30 days.", "证书剩余有效期不少于 30 天。"), _check_certificates
+    ),
+    HealthRule(
+        "S74",
+        Text("Clocks sync with the declared time servers.", "时钟与所声明的时间服务器同步。"),
+        _check_time_sources,
+    ),
 )

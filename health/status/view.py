@@ -8,10 +8,10 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.verdicts import Verdict
 
-Told = TypeVar("Told")
+Response = TypeVar("Response")
 
 
-class View(Protocol):
+class StatusView(Protocol):
     """The observed state of one service, cluster or link, shown as one row of `govcloud status`."""
 
     @property
@@ -34,7 +34,7 @@ class View(Protocol):
         """Return the facts as JSON values."""
 
 
-class Remark(NamedTuple):
+class HealthFinding(NamedTuple):
     """A problem that a health rule found. `where` is a host or site, or empty if it concerns the whole service."""
 
     verdict: Verdict
@@ -42,19 +42,19 @@ class Remark(NamedTuple):
     message: Text
 
 
-def failed(where: str, en: str, zh: str) -> Remark:
-    return Remark(Verdict.FAIL, where, Text(en, zh))
+def failed(where: str, en: str, zh: str) -> HealthFinding:
+    return HealthFinding(Verdict.FAIL, where, Text(en, zh))
 
 
-def unknown(where: str, reason: Text) -> Remark:
-    return Remark(Verdict.UNKNOWN, where, reason)
+def unknown(where: str, reason: Text) -> HealthFinding:
+    return HealthFinding(Verdict.UNKNOWN, where, reason)
 
 
-def silence(where: str, told: Unknown) -> Remark:
+def probe_failure(where: str, result: Unknown) -> HealthFinding:
     """Return the finding for a failed probe: FAIL if the host refused the connection, otherwise UNKNOWN."""
-    return Remark(Verdict.FAIL if told.shut else Verdict.UNKNOWN, where, told.reason)
+    return HealthFinding(Verdict.FAIL if result.is_refused else Verdict.UNKNOWN, where, result.reason)
 
 
-def known(told: Told | Unknown) -> Told | None:
+def known_or_none(result: Response | Unknown) -> Response | None:
     """Return the probe result, or None if it is Unknown."""
-    return None if isinstance(told, Unknown) else told
+    return None if isinstance(result, Unknown) else result

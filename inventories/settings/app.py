@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.clusters import sql
-from inventories.hosts import Host, Register
-from inventories.settings.object_store import SCANS, access_key, account_of
-from inventories.uses import used
+from inventories.clusters import sql_identifier
+from inventories.dependencies import require_dependency
+from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings.object_store import SCANS_BUCKET, access_key, app_account_name
 from topology.kinds import object_store
-from topology.kinds.dns import write_port
+from topology.kinds.dns import get_write_port
 from topology.model import SiteRole
 
 ROLES = ("app",)
@@ -18,7 +18,7 @@ HEALTH_PORT = 8080
 HEALTH_PATH = "/health"
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {
         "app_service": host.service,
         "app_host": host.name,
@@ -27,35 +27,35 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
         "app_port": PORT,
         "app_health_port": HEALTH_PORT,
         "app_serves": register.role(host) is SiteRole.ACTIVE,
-        "app_database": sql(host.service),
-        "app_database_user": sql(host.service),
-        "app_entrances": _entrances(register, host),
-        **_scans(register, host),
+        "app_database": sql_identifier(host.service),
+        "app_database_user": sql_identifier(host.service),
+        "app_entrances": _list_database_proxies(register, host),
+        **_scan_storage_variables(register, host),
     }
 
 
-def _scans(register: Register, host: Host) -> dict[str, Any]:
-    store = object_store.store_of(register.cloud, host.service)
+def _scan_storage_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    store = object_store.find_app_store(register.cloud, host.service)
     if store is None:
         return {}
-    account = account_of(host.service)
-    servers = (server for site in register.near(host.site) for server in register.of(store, site))
+    account = app_account_name(host.service)
+    servers = (server for site in register.sites_local_first(host.site) for server in register.of_service(store, site))
     return {
         "app_scans": {
             "store": store,
             "account": account,
             "access_key": access_key(account),
-            "bucket": SCANS,
+            "bucket": SCANS_BUCKET,
             "endpoints": [f"https://{server.address}:{object_store.PORT}" for server in servers],
         }
     }
 
 
-def _entrances(register: Register, host: Host) -> list[dict[str, Any]]:
-    entrance = used(register.cloud, host.service, "dns")
-    port = write_port(register.cloud, entrance, used(register.cloud, host.service, "postgresql"))
+def _list_database_proxies(register: HostRegistry, host: PlannedHost) -> list[dict[str, Any]]:
+    dns_service = require_dependency(register.cloud, host.service, "dns")
+    port = get_write_port(register.cloud, dns_service, require_dependency(register.cloud, host.service, "postgresql"))
     return [
         {"site": site, **proxy.peer, "port": port}
-        for site in register.near(host.site)
-        for proxy in register.of(entrance, site)
+        for site in register.sites_local_first(host.site)
+        for proxy in register.of_service(dns_service, site)
     ]

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.fences import networks_of, rules_of, table_of
-from inventories.hosts import Host, Register
+from inventories.fences import fence_table_name, render_fence_rules, site_networks
+from inventories.hosts import HostRegistry, PlannedHost
 from topology.language.releases import RELEASES
 from topology.model import SiteRole
-from topology.review.parties import is_taken
+from topology.review.parties import is_reserved_account
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
-    return {**_identity(register, host), **_base(register, host)}
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    return {**_identity_variables(register, host), **_base_role_variables(register, host)}
 
 
-def _identity(register: Register, host: Host) -> dict[str, Any]:
+def _identity_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = register.service(host)
     return {
         "govcloud_site": host.site,
@@ -30,7 +30,7 @@ def _identity(register: Register, host: Host) -> dict[str, Any]:
     }
 
 
-def _base(register: Register, host: Host) -> dict[str, Any]:
+def _base_role_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     cloud, site = register.cloud, register.cloud.sites[host.site]
     suite = cloud.release_of(host.service)
     folder = "" if suite == cloud.releases[0] else f"/{suite}"
@@ -39,38 +39,42 @@ def _base(register: Register, host: Host) -> dict[str, Any]:
         "base_host": host.name,
         "base_address": host.address,
         "base_hosts": [other.peer for other in register.hosts],
-        "base_repositories": _repositories(register, host.site),
+        "base_repositories": _list_package_repositories(register, host.site),
         "base_groups": [
-            {"name": f"gov-{duty}", "duty": duty, "parties": sorted(one for one in parties if not is_taken(cloud, one))}
+            {
+                "name": f"gov-{duty}",
+                "duty": duty,
+                "parties": sorted(one for one in parties if not is_reserved_account(cloud, one)),
+            }
             for duty, parties in (("operate", cloud.duties.operate), ("supervise", cloud.duties.supervise))
         ],
         "base_networks": [str(zone.addresses) for zone in cloud.zones.values() if zone.kind == "tenant"],
         "base_management": str(cloud.management),
         **({"base_management_here": [str(site.access.management)]} if site.access.management else {}),
-        "base_fences": _fences(register, host),
-        **_time(register, host),
+        "base_fences": _fence_rules(register, host),
+        **_time_server_variables(register, host),
     }
 
 
-def _fences(register: Register, host: Host) -> dict[str, str]:
+def _fence_rules(register: HostRegistry, host: PlannedHost) -> dict[str, str]:
     """Return the nftables rules that fence each other site, by table name."""
-    networks = networks_of(register)
-    return {table_of(site): rules_of(site, networks) for site in networks if site != host.site}
+    networks = site_networks(register)
+    return {fence_table_name(site): render_fence_rules(site, networks) for site in networks if site != host.site}
 
 
-def _time(register: Register, host: Host) -> dict[str, list[str]]:
+def _time_server_variables(register: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:
     """Return the site's NTP servers for its repository hosts, which relay the time; for every host if it has none."""
     servers = register.cloud.sites[host.site].time_servers
-    keepers = {other.name for other in register.of_kind("repository") if other.site == host.site}
-    return {"base_time_servers": list(servers)} if servers and (host.name in keepers or not keepers) else {}
+    relays = {other.name for other in register.of_kind("repository") if other.site == host.site}
+    return {"base_time_servers": list(servers)} if servers and (host.name in relays or not relays) else {}
 
 
-def _repositories(register: Register, site: str) -> list[dict[str, str]]:
+def _list_package_repositories(register: HostRegistry, site: str) -> list[dict[str, str]]:
     """Return all package repositories, those of the local site first."""
     hosts = register.of_kind("repository")
     return [
         {"site": near, "name": host.name, "url": f"https://{host.name}"}
-        for near in register.near(site)
+        for near in register.sites_local_first(site)
         for host in hosts
         if host.site == near
     ]

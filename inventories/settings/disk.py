@@ -5,18 +5,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from inventories.hosts import Host, Register
+from inventories.hosts import HostRegistry, PlannedHost
 
 
 @dataclass(frozen=True)
-class Data:
+class DataDirectory:
     """The data directory of a service kind, and the systemd units that must not start unless it is mounted."""
 
     path: str
     units: tuple[str, ...]
 
 
-def variables(register: Register, host: Host, volume: str | None, data: Data | None) -> dict[str, Any]:
+def variables(
+    register: HostRegistry, host: PlannedHost, volume: str | None, data: DataDirectory | None
+) -> dict[str, Any]:
     """Return the mount variables; empty if the volume does not exist or the service kind stores no data."""
     if volume is None or data is None:
         return {}

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.hosts import Host, Register
+from inventories.dependencies import list_dependents
+from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import haproxy
 from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
-from inventories.uses import users
 from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.model import Cloud, SiteRole
 
@@ -15,26 +15,26 @@ ROLES = ("dns", "haproxy")
 ETCD_CLIENT = True
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = register.service(host)
     return {
         "dns_address": host.address,
-        "dns_domain": domain(register.cloud),
+        "dns_domain": service_domain(register.cloud),
         "dns_ttl": int(service.ttl),
         "dns_check_interval": DNS_CHECK_SECONDS,
-        "dns_servers": [other.peer for other in register.of(host.service)],
-        "dns_names": [_name(register, app) for app in users(register.cloud, host.service, "app")],
+        "dns_servers": [other.peer for other in register.of_service(host.service)],
+        "dns_names": [_name_settings(register, app) for app in list_dependents(register.cloud, host.service, "app")],
         **haproxy.variables(register, host),
     }
 
 
-def domain(cloud: Cloud) -> str:
+def service_domain(cloud: Cloud) -> str:
     """Return the DNS domain of the cloud's services."""
     return f"{cloud.name}.internal"
 
 
-def _name(register: Register, app: str) -> dict[str, Any]:
+def _name_settings(register: HostRegistry, app: str) -> dict[str, Any]:
     """Return the settings of one DNS name; `groups` lists the active sites' addresses, then the DR fallback."""
     roles = (SiteRole.ACTIVE, SiteRole.DR)
-    groups = [[host.address for host in register.of_role(app, role)] for role in roles]
+    groups = [[host.address for host in register.of_site_role(app, role)] for role in roles]
     return {"name": app, "port": HEALTH_PORT, "path": HEALTH_PATH, "groups": groups}

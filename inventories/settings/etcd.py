@@ -8,21 +8,26 @@ from typing import Any
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from inventories.clusters import is_etcd_client
-from inventories.hosts import Host, Register
+from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.distances import longest_round_trip
-from topology.derived.timings import MOST_ELECTION_MS, store_timings
+from topology.derived.timings import MAX_ELECTION_MS
+from topology.derived.timings import compute_etcd_timings as store_timings
 
 ROLES = ("etcd",)
 ETCD_CLIENT = True
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
-    return member(register, host, host.service, register.of(host.service))
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    return member_variables(register, host, host.service, register.of_service(host.service))
 
 
-def member(register: Register, host: Host, cluster: str, members: Sequence[Host]) -> dict[str, Any]:
+def member_variables(
+    register: HostRegistry, host: PlannedHost, cluster: str, members: Sequence[PlannedHost]
+) -> dict[str, Any]:
     """Return the variables of one etcd member."""
-    heartbeat, election = timings(longest_round_trip(register.cloud, [m.site for m in members], f"services.{cluster}"))
+    heartbeat, election = compute_etcd_timings(
+        longest_round_trip(register.cloud, [m.site for m in members], f"services.{cluster}")
+    )
     return {
         "etcd_name": host.name,
         "etcd_address": host.address,
@@ -34,15 +39,15 @@ def member(register: Register, host: Host, cluster: str, members: Sequence[Host]
     }
 
 
-def timings(round_trip_ms: float) -> tuple[int, int]:
+def compute_etcd_timings(round_trip_ms: float) -> tuple[int, int]:
     """Return the heartbeat interval and election timeout in ms. Raises InputInvalid if they exceed etcd's limit."""
     heartbeat, election = store_timings(round_trip_ms)
-    if election > MOST_ELECTION_MS:
+    if election > MAX_ELECTION_MS:
         raise InputInvalid(
             Text(
                 f"a round trip of {round_trip_ms:g} ms between members needs an election timeout of {election} ms, "
-                f"but etcd allows at most {MOST_ELECTION_MS} ms",
-                f"成员往返 {round_trip_ms:g} 毫秒，选举超时需 {election} 毫秒，超过 etcd 上限 {MOST_ELECTION_MS}",
+                f"but etcd allows at most {MAX_ELECTION_MS} ms",
+                f"成员往返 {round_trip_ms:g} 毫秒，选举超时需 {election} 毫秒，超过 etcd 上限 {MAX_ELECTION_MS}",
             ),
             code="etcd-latency-too-high",
             where="links",

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.clusters import store
-from inventories.hosts import Host, Register
+from inventories.clusters import etcd_members
+from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.distances import longest_round_trip
 from topology.derived.timings import PING_INTERVAL_SECONDS, compute_agent_timings, has_fast_failover
 from topology.model import SiteRole
@@ -13,16 +13,16 @@ from topology.model import SiteRole
 OBSERVING_KINDS = frozenset({"etcd", "postgresql"})
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     """Return the variables; a host that observes nothing gets an empty list, so that an earlier agent is stopped."""
     if register.service(host).kind not in OBSERVING_KINDS:
         return {}
     clusters, round_trip_ms = [], 0.0
     for name in register.cloud.of_kind("postgresql"):
-        databases = register.of_role(name, SiteRole.ACTIVE)
+        databases = register.of_site_role(name, SiteRole.ACTIVE)
         if not (databases and has_fast_failover(register.cloud, name)):
             continue
-        members = store(register, databases[0])
+        members = etcd_members(register, databases[0])
         if host.service == name or host in members:
             clusters.append({"scope": name, "databases": _describe(databases), "etcd": _describe(members)})
             sites = [member.site for member in members]
@@ -38,5 +38,5 @@ def variables(register: Register, host: Host) -> dict[str, Any]:
     return {"failover_clusters": clusters, "failover_timings": timings}
 
 
-def _describe(hosts: tuple[Host, ...]) -> list[dict[str, Any]]:
+def _describe(hosts: tuple[PlannedHost, ...]) -> list[dict[str, Any]]:
     return [{**host.peer, "site": host.site} for host in hosts]

@@ -4,28 +4,28 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.clusters import scope, store
-from inventories.hosts import Host, Register
-from topology.kinds.dns import databases, pool_port, write_port
+from inventories.clusters import etcd_members, patroni_scope
+from inventories.hosts import HostRegistry, PlannedHost
+from topology.kinds.dns import get_pool_port, get_write_port, list_proxied_databases
 from topology.language.postgresql_parameters import count_pooler_clients
 from topology.model import SiteRole
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
-    led_to = databases(register.cloud, host.service)
-    if not led_to:
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    proxied = list_proxied_databases(register.cloud, host.service)
+    if not proxied:
         return {}
     return {
         "haproxy_site": host.site,
         "haproxy_address": host.address,
-        "haproxy_clusters": [_cluster(register, host.service, database) for database in led_to],
+        "haproxy_clusters": [_cluster_settings(register, host.service, database) for database in proxied],
     }
 
 
-def _cluster(register: Register, entrance: str, database: str) -> dict[str, Any]:
-    city = register.of_role(database, SiteRole.ACTIVE)
-    port = write_port(register.cloud, entrance, database)
-    service, pooled = register.cloud.services[database], pool_port(register.cloud, entrance, database)
+def _cluster_settings(register: HostRegistry, dns_service: str, database: str) -> dict[str, Any]:
+    active_hosts = register.of_site_role(database, SiteRole.ACTIVE)
+    port = get_write_port(register.cloud, dns_service, database)
+    service, pooled = register.cloud.services[database], get_pool_port(register.cloud, dns_service, database)
     return {
         "service": database,
         "write_port": port,
@@ -33,15 +33,15 @@ def _cluster(register: Register, entrance: str, database: str) -> dict[str, Any]
         "connections": service.connections,
         **({"pool_port": pooled, "pool_clients": count_pooler_clients(service)} if pooled else {}),
         "city_scope": database,
-        "city": [{**host.peer, "site": host.site} for host in city],
-        "city_etcd": [member.peer for member in store(register, city[0])] if city else [],
+        "city": [{**host.peer, "site": host.site} for host in active_hosts],
+        "city_etcd": [member.peer for member in etcd_members(register, active_hosts[0])] if active_hosts else [],
         "dr": [
             {
-                "scope": scope(register, host),
+                "scope": patroni_scope(register, host),
                 **host.peer,
                 "site": host.site,
-                "etcd": [member.peer for member in store(register, host)],
+                "etcd": [member.peer for member in etcd_members(register, host)],
             }
-            for host in register.of_role(database, SiteRole.DR)
+            for host in register.of_site_role(database, SiteRole.DR)
         ],
     }

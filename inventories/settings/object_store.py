@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.hosts import Host, Register
+from inventories.dependencies import find_dependency
+from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import backup
-from inventories.settings.disk import Data
-from inventories.uses import used_by_choice
-from topology.kinds.object_store import PEER_PORTS, PORT, apps_of, replicas_of
+from inventories.settings.disk import DataDirectory
+from topology.kinds.object_store import PEER_PORTS, PORT, build_replica_model, list_store_apps
 from topology.model import Cloud, SiteRole
 
 ROLES = ("object_store", "backup")
-DATA = Data("/var/lib/pgbackrest", ("pgbackrest",))
-OPERATOR, CHECKS = "operator", "checks"
+DATA = DataDirectory("/var/lib/pgbackrest", ("pgbackrest",))
+OPERATOR_ACCOUNT, CHECKS_BUCKET = "operator", "checks"
 """The account and the bucket that smoke tests and drills use."""
-SCANS = "scans"
+SCANS_BUCKET = "scans"
 PATRONI_PORT = 8008
 
 
-def account_of(app: str) -> str:
+def app_account_name(app: str) -> str:
     return f"app-{app}"
 
 
@@ -32,27 +32,30 @@ def secret_name(store: str, account: str) -> str:
     return f"{store}/{account}"
 
 
-def buckets(cloud: Cloud, store: str) -> dict[str, str]:
+def buckets_by_account(cloud: Cloud, store: str) -> dict[str, str]:
     """Return the bucket of each account of an object store."""
-    return {OPERATOR: CHECKS, **{account_of(app): SCANS for app in apps_of(cloud, store)}}
+    return {
+        OPERATOR_ACCOUNT: CHECKS_BUCKET,
+        **{app_account_name(app): SCANS_BUCKET for app in list_store_apps(cloud, store)},
+    }
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
-    databases = [_database(database) for database in find_takeover_databases(register, host)]
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    databases = [_database_settings(database) for database in find_takeover_databases(register, host)]
     return {
         "object_store_cluster": f"{register.cloud.name}/{host.service}",
         "object_store_port": PORT,
         "object_store_peer_ports": dict(PEER_PORTS),
         "object_store_path": f"{DATA.path}/objects",
-        "object_store_quorum": replicas_of(register.cloud, host.service).quorum,
-        "object_store_servers": [_server(register, other) for other in register.of(host.service)],
-        "object_store_buckets": buckets(register.cloud, host.service),
+        "object_store_quorum": build_replica_model(register.cloud, host.service).quorum,
+        "object_store_servers": [_server_settings(register, other) for other in register.of_service(host.service)],
+        "object_store_buckets": buckets_by_account(register.cloud, host.service),
         **({"object_store_databases": databases} if databases else {}),
-        **backup.server(register, host),
+        **backup.server_variables(register, host),
     }
 
 
-def find_takeover_databases(register: Register, host: Host) -> list[Host]:
+def find_takeover_databases(register: HostRegistry, host: PlannedHost) -> list[PlannedHost]:
     """Return the database hosts that an object store server at a DR site watches to detect a DR failover.
 
     These are the databases of the store's applications or, if there are none, those that back up to the store.
@@ -62,23 +65,23 @@ def find_takeover_databases(register: Register, host: Host) -> list[Host]:
     if cloud.sites[host.site].role is not SiteRole.DR:
         return []
     local = [one for one in register.of_kind("postgresql") if (one.site, one.zone) == (host.site, host.zone)]
-    of_apps = {name for app in apps_of(cloud, host.service) for name in cloud.services[app].uses}
+    of_apps = {name for app in list_store_apps(cloud, host.service) for name in cloud.services[app].uses}
     return [one for one in local if one.service in of_apps] or [
-        one for one in local if used_by_choice(cloud, one.service, "object-store") == host.service
+        one for one in local if find_dependency(cloud, one.service, "object-store") == host.service
     ]
 
 
-def _database(host: Host) -> dict[str, str]:
-    endpoint, tunnel = (f"{address}:{PATRONI_PORT}" for address in (host.address, _loopback(host)))
+def _database_settings(host: PlannedHost) -> dict[str, str]:
+    endpoint, tunnel = (f"{address}:{PATRONI_PORT}" for address in (host.address, _loopback_address(host)))
     return {"name": host.name, "endpoint": endpoint, "tunnel": tunnel}
 
 
-def _loopback(host: Host) -> str:
+def _loopback_address(host: PlannedHost) -> str:
     return f"127.{host.address.partition('.')[2]}"
 
 
-def _server(register: Register, host: Host) -> dict[str, Any]:
-    replicas = replicas_of(register.cloud, host.service)
+def _server_settings(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    replicas = build_replica_model(register.cloud, host.service)
     sites = [site for site, _ in replicas.servers]
     replica = sites.index(host.site) if len(sites) > 1 else (host.number - 1) % replicas.copies
-    return {**host.peer, "site": host.site, "replica": replica, "loopback": _loopback(host)}
+    return {**host.peer, "site": host.site, "replica": replica, "loopback": _loopback_address(host)}

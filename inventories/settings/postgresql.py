@@ -6,49 +6,52 @@ from typing import Any
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from inventories.clusters import scope, sql, standby_scope, store
-from inventories.hosts import MIB_PER_GIB, Host, Register
+from inventories.clusters import etcd_members, patroni_scope, sql_identifier, standby_scope
+from inventories.dependencies import list_dependents
+from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
 from inventories.settings import backup, etcd
-from inventories.settings.disk import Data
-from inventories.uses import users
-from topology.derived.timings import timings
+from inventories.settings.disk import DataDirectory
+from topology.derived.timings import compute_patroni_timings
 from topology.language.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
 from topology.model import Service, SiteRole
 
 ROLES = ("patroni", "etcd", "backup")
 ETCD_CLIENT = True
-DATA = Data("/var/lib/postgresql", ("patroni",))
+DATA = DataDirectory("/var/lib/postgresql", ("patroni",))
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
-    _refuse_no_primary(register, host.service)
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    _require_active_host(register, host.service)
     standby = register.role(host) is SiteRole.DR
-    city, remote = _city(register, host.service), _remote(register, host.service)
+    active, remote = _active_hosts(register, host.service), _dr_hosts(register, host.service)
     return {
-        **_store(register, host),
-        "patroni_scope": scope(register, host),
+        **_local_etcd_variables(register, host),
+        "patroni_scope": patroni_scope(register, host),
         "patroni_name": host.name,
         "patroni_address": host.address,
-        "patroni_etcd": [member.peer for member in store(register, host)],
-        **_timings(register, host),
-        **(_standby(register, host) if standby else _primary(register, host)),
-        "patroni_peers": [peer.peer for peer in (*city, *remote)],
-        "patroni_others": [other.peer for other in (city if standby else remote)],
+        "patroni_etcd": [member.peer for member in etcd_members(register, host)],
+        **_timing_variables(register, host),
+        **(_standby_cluster_variables(register, host) if standby else _primary_cluster_variables(register, host)),
+        "patroni_peers": [peer.peer for peer in (*active, *remote)],
+        "patroni_others": [other.peer for other in (active if standby else remote)],
         "patroni_clients": list(
             map(str, (register.cloud.zones[host.zone].addresses, *register.cloud.management_at(host.site)))
         ),
-        "patroni_databases": databases(register, host.service),
+        "patroni_databases": list_app_databases(register, host.service),
         **_derive_capacity(register, host),
-        **backup.client(register, host),
+        **backup.client_variables(register, host),
     }
 
 
-def databases(register: Register, service: str) -> list[dict[str, str]]:
+def list_app_databases(register: HostRegistry, service: str) -> list[dict[str, str]]:
     """Return the name and owner of a database for each application that uses this service."""
-    return [{"name": sql(app), "owner": sql(app)} for app in users(register.cloud, service, "app")]
+    return [
+        {"name": sql_identifier(app), "owner": sql_identifier(app)}
+        for app in list_dependents(register.cloud, service, "app")
+    ]
 
 
-def _derive_capacity(register: Register, host: Host) -> dict[str, Any]:
+def _derive_capacity(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = register.service(host)
     parameters = service.parameters.items()
     return {
@@ -59,7 +62,7 @@ def _derive_capacity(register: Register, host: Host) -> dict[str, Any]:
         "patroni_max_connections": service.connections + RESERVED_CONNECTIONS,
         "patroni_parameters": {name: value for name, value in parameters if name not in CLUSTER_WIDE},
         "patroni_cluster_parameters": {name: int(value) for name, value in parameters if name in CLUSTER_WIDE},
-        "patroni_pooler": _size_pooler(service, len(databases(register, host.service))),
+        "patroni_pooler": _size_pooler(service, len(list_app_databases(register, host.service))),
     }
 
 
@@ -74,56 +77,58 @@ def _size_pooler(service: Service, pools: int) -> dict[str, Any]:
     return {"mode": service.pooler, "clients": count_pooler_clients(service), "pool_size": size}
 
 
-def _timings(register: Register, host: Host) -> dict[str, Any]:
+def _timing_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     name = register.service(host).tier
-    ttl, loop_wait, retry_timeout = timings(register.cloud.tiers[name] if name else None, f"tiers.{name}.rto")
+    ttl, loop_wait, retry_timeout = compute_patroni_timings(
+        register.cloud.tiers[name] if name else None, f"tiers.{name}.rto"
+    )
     return {"patroni_ttl": ttl, "patroni_loop_wait": loop_wait, "patroni_retry_timeout": retry_timeout}
 
 
-def _primary(register: Register, host: Host) -> dict[str, Any]:
+def _primary_cluster_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = register.service(host)
     tier = register.cloud.tiers[service.tier] if service.tier else None
-    remote = dict.fromkeys(other.site for other in _remote(register, host.service))
+    remote = dict.fromkeys(other.site for other in _dr_hosts(register, host.service))
     # Patroni is unaware of sites. Requiring more standbys than share the primary's site forces one to be remote.
-    most = max(service.placement[other.site] for other in _city(register, host.service))
+    max_per_site = max(service.placement[other.site] for other in _active_hosts(register, host.service))
     return {
         "patroni_synchronous": service.sync == "city",
-        **({"patroni_synchronous_copies": most} if most > 1 else {}),
+        **({"patroni_synchronous_copies": max_per_site} if max_per_site > 1 else {}),
         "patroni_strict": bool(tier and tier.strict),
         "patroni_standby_of": [],
         "patroni_standby_slot": "",
-        "patroni_slots": [sql(standby_scope(host.service, site)) for site in remote],
+        "patroni_slots": [sql_identifier(standby_scope(host.service, site)) for site in remote],
     }
 
 
-def _standby(register: Register, host: Host) -> dict[str, Any]:
+def _standby_cluster_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {
         "patroni_synchronous": False,
         "patroni_strict": False,
-        "patroni_standby_of": [other.peer for other in _city(register, host.service)],
-        "patroni_standby_slot": sql(scope(register, host)),
+        "patroni_standby_of": [other.peer for other in _active_hosts(register, host.service)],
+        "patroni_standby_slot": sql_identifier(patroni_scope(register, host)),
         "patroni_slots": [],
     }
 
 
-def _store(register: Register, host: Host) -> dict[str, Any]:
+def _local_etcd_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     """Return the etcd variables of a DR host that runs its standby cluster's etcd; empty for other hosts."""
-    members = store(register, host)
+    members = etcd_members(register, host)
     if register.role(host) is SiteRole.ACTIVE or host not in members:
         return {}
-    return etcd.member(register, host, scope(register, host), members)
+    return etcd.member_variables(register, host, patroni_scope(register, host), members)
 
 
-def _city(register: Register, service: str) -> tuple[Host, ...]:
-    return register.of_role(service, SiteRole.ACTIVE)
+def _active_hosts(register: HostRegistry, service: str) -> tuple[PlannedHost, ...]:
+    return register.of_site_role(service, SiteRole.ACTIVE)
 
 
-def _remote(register: Register, service: str) -> tuple[Host, ...]:
-    return register.of_role(service, SiteRole.DR)
+def _dr_hosts(register: HostRegistry, service: str) -> tuple[PlannedHost, ...]:
+    return register.of_site_role(service, SiteRole.DR)
 
 
-def _refuse_no_primary(register: Register, service: str) -> None:
-    if not _city(register, service):
+def _require_active_host(register: HostRegistry, service: str) -> None:
+    if not _active_hosts(register, service):
         raise InputInvalid(
             Text(
                 "the database has no server at an active site, so none can be primary",

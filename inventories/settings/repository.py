@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.hosts import Host, Register
+from inventories.hosts import HostRegistry, PlannedHost
 
 ROLES = ("repository",)
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     filled = {} if register.bundle is None else {"repository_bundle": str(register.bundle)}
     return {"repository_address": host.address, **filled}

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.hosts import Host, Register
+from inventories.hosts import HostRegistry, PlannedHost
 
 
-def variables(register: Register, host: Host) -> dict[str, Any]:
+def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     monitors = [monitor.peer for monitor in register.of_kind("monitoring")]
     if not monitors:
         return {}

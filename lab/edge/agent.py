@@ -11,31 +11,31 @@ import traceback
 from dataclasses import dataclass
 from pathlib import Path
 
-from lab.daemons import detach, hold, tell_ready
-from lab.edge.api import Api
-from lab.edge.firewall import render
-from lab.edge.picture import Picture
-from lab.edge.plan import plan_site
-from lab.edge.program import Programmer
-from lab.edge.reading import Reader
-from lab.namespaces import within
+from lab.daemons import daemonize, hold_lock, signal_ready
+from lab.edge.api import NeutronClient
+from lab.edge.firewall import render_security_groups
+from lab.edge.plan import plan_site_network
+from lab.edge.program import NetworkConfigurator
+from lab.edge.reading import SnapshotReader
+from lab.edge.snapshot import NeutronSnapshot
+from lab.namespaces import call_in_namespace
 from lab.passwords import write_private
-from lab.wan.settle import read_wiring, reroute
+from lab.wan.reconcile import read_wiring, reroute
 
-GATHER_S = 0.5
+DEBOUNCE_S = 0.5
 """How long to wait for more change notifications, because OpenStack makes changes in bursts."""
-REST, REST_S = 4.0, 10.0
+COOLDOWN_FACTOR, MAX_COOLDOWN_S = 4.0, 10.0
 """After a reconciliation, notifications wait this multiple of its duration, up to this many seconds.
 
 This limits the load on Neutron while a cloud is being deployed. A booting host's sync request never waits.
 """
-LOOK_AGAIN_S = 180.0
+RESYNC_INTERVAL_S = 180.0
 RETRY_S = 1.0
-ASKED_S = 60.0
+SYNC_TIMEOUT_S = 60.0
 
 
 @dataclass(frozen=True)
-class Spec:
+class NetworkAgentSpec:
     """Startup configuration of a site's agent. `mark` is the router namespace prefix and `passwords` a file path."""
 
     site: str
@@ -51,131 +51,131 @@ class Spec:
         return Path(self.run) / self.site
 
 
-class Agent:
+class NetworkAgent:
     """Reconciles a site's network on a change notification, on a sync request, and every three minutes."""
 
-    def __init__(self, spec: Spec) -> None:
+    def __init__(self, spec: NetworkAgentSpec) -> None:
         self._spec = spec
-        self._reader = Reader(Api(spec.address, Path(spec.passwords)).ask)
-        self._programmer = Programmer(spec.edge, spec.mark)
+        self._reader = SnapshotReader(NeutronClient(spec.address, Path(spec.passwords)).list_objects)
+        self._programmer = NetworkConfigurator(spec.edge, spec.mark)
         self._state = threading.Condition()
-        self._asked = self._answered = 0
-        self._nudged = True
-        self._picture = Picture()
-        self._told: set[str] = set()
+        self._last_requested = self._last_completed = 0
+        self._has_changes = True
+        self._snapshot = NeutronSnapshot()
+        self._notified_ids: set[str] = set()
         self._announced: tuple[str, ...] | None = None
 
-    def nudge(self, words: str) -> None:
+    def notify_change(self, message: str) -> None:
         """Handle a change notification. It triggers a reconciliation if it names an object that is in use."""
-        told = set(words.split())
+        ids = set(message.split())
         with self._state:
-            self._told |= {word for word in told if ":" not in word}
-            if self._picture.concerns() & told:
-                self._nudged = True
+            self._notified_ids |= {word for word in ids if ":" not in word}
+            if self._snapshot.list_watched_keys() & ids:
+                self._has_changes = True
                 self._state.notify_all()
 
     def sync(self) -> bool:
         """Wait until Neutron's current state has been applied. Return False on timeout."""
         with self._state:
-            self._asked += 1
-            mine = self._asked
+            self._last_requested += 1
+            mine = self._last_requested
             self._state.notify_all()
-            return self._state.wait_for(lambda: self._answered >= mine, ASKED_S)
+            return self._state.wait_for(lambda: self._last_completed >= mine, SYNC_TIMEOUT_S)
 
-    def work(self) -> None:
+    def run_forever(self) -> None:
         """Run the reconciliation loop forever."""
-        rest = 0.0
+        cooldown = 0.0
         while True:
-            asked = self._wait(rest)
+            asked = self._wait(cooldown)
             began = time.monotonic()
             try:
-                self._look()
+                self._reconcile()
             except Exception:  # noqa: BLE001 - errors from Neutron or the kernel may be transient, so retry
                 traceback.print_exc()
-                self._again(RETRY_S)
+                self._schedule_retry(RETRY_S)
             else:
                 with self._state:
-                    self._answered = asked
+                    self._last_completed = asked
                     self._state.notify_all()
-            rest = min(REST_S, REST * (time.monotonic() - began))
+            cooldown = min(MAX_COOLDOWN_S, COOLDOWN_FACTOR * (time.monotonic() - began))
 
-    def _wait(self, rest: float) -> int:
+    def _wait(self, cooldown: float) -> int:
         """Wait until the next reconciliation is due and return the number of the latest sync request."""
         with self._state:
-            self._state.wait_for(self._is_asked, rest)
-            self._state.wait_for(lambda: self._nudged or self._is_asked(), LOOK_AGAIN_S)
-            self._state.wait_for(self._is_asked, GATHER_S)
-            self._nudged = False
-            return self._asked
+            self._state.wait_for(self._has_sync_request, cooldown)
+            self._state.wait_for(lambda: self._has_changes or self._has_sync_request(), RESYNC_INTERVAL_S)
+            self._state.wait_for(self._has_sync_request, DEBOUNCE_S)
+            self._has_changes = False
+            return self._last_requested
 
-    def _is_asked(self) -> bool:
-        return self._asked > self._answered
+    def _has_sync_request(self) -> bool:
+        return self._last_requested > self._last_completed
 
-    def _again(self, seconds: float) -> None:
+    def _schedule_retry(self, seconds: float) -> None:
         time.sleep(seconds)
         with self._state:
-            self._nudged = True
+            self._has_changes = True
 
-    def _look(self) -> None:
+    def _reconcile(self) -> None:
         began = time.monotonic()
         with self._state:
-            told, self._told = self._told, set()
-        self._reader.learn(told)
-        picture = within(self._spec.control, lambda: self._reader.read(self._programmer.taps()))
-        plan = plan_site(picture, self._spec.mark)
-        self._programmer.program(plan, render(picture))
+            ids, self._notified_ids = self._notified_ids, set()
+        self._reader.cache_ids(ids)
+        snapshot = call_in_namespace(self._spec.control, lambda: self._reader.read(self._programmer.list_taps()))
+        plan = plan_site_network(snapshot, self._spec.mark)
+        self._programmer.apply(plan, render_security_groups(snapshot))
         with self._state:
-            self._picture = picture
+            self._snapshot = snapshot
         self._announce(plan.announced)
-        print(f"applied {len(picture.ports)} port(s) in {time.monotonic() - began:.2f} s", file=sys.stderr, flush=True)
+        print(f"applied {len(snapshot.ports)} port(s) in {time.monotonic() - began:.2f} s", file=sys.stderr, flush=True)
 
     def _announce(self, prefixes: tuple[str, ...]) -> None:
         if prefixes != self._announced:
             wiring = read_wiring(Path(self._spec.run))
-            write_private(wiring.announced(self._spec.site), json.dumps(prefixes))
+            write_private(wiring.announced_path(self._spec.site), json.dumps(prefixes))
             reroute(wiring)
             self._announced = prefixes
 
 
-def _hear_nudges(agent: Agent, path: Path) -> None:
-    with _bound(path, socket.SOCK_DGRAM) as nudges:
+def _receive_notifications(agent: NetworkAgent, path: Path) -> None:
+    with _bind_socket(path, socket.SOCK_DGRAM) as notifications:
         while True:
-            agent.nudge(nudges.recv(65536).decode(errors="replace"))
+            agent.notify_change(notifications.recv(65536).decode(errors="replace"))
 
 
-def _bound(path: Path, kind: socket.SocketKind) -> socket.socket:
+def _bind_socket(path: Path, kind: socket.SocketKind) -> socket.socket:
     path.unlink(missing_ok=True)
     made = socket.socket(socket.AF_UNIX, kind)
     made.bind(str(path))
     return made
 
 
-def _answer(agent: Agent, line: socket.socket) -> None:
+def _handle_request(agent: NetworkAgent, connection: socket.socket) -> None:
     """Reply to one request: `ok` once a `sync` is applied, `late` if it times out, `what?` to anything else."""
-    with line:
-        line.settimeout(ASKED_S)
+    with connection:
+        connection.settimeout(SYNC_TIMEOUT_S)
         try:
-            word = line.recv(64).decode(errors="replace").strip()
-            said = ("ok" if agent.sync() else "late") if word == "sync" else "what?"
-            line.sendall(f"{said}\n".encode())
+            word = connection.recv(64).decode(errors="replace").strip()
+            reply = ("ok" if agent.sync() else "late") if word == "sync" else "what?"
+            connection.sendall(f"{reply}\n".encode())
         except OSError:
             return  # the client disconnected
 
 
 def main() -> None:
     """Serve one site until killed."""
-    spec = Spec(**json.loads(Path(sys.argv[1]).read_text()))
-    detach()
-    hold(spec.folder / "net.lock")
-    agent = Agent(spec)
-    questions = _bound(spec.folder / "net.sock", socket.SOCK_STREAM)
-    questions.listen(64)
-    threading.Thread(target=_hear_nudges, args=(agent, spec.folder / "net.nudge"), daemon=True).start()
-    threading.Thread(target=agent.work, daemon=True).start()
-    tell_ready()
+    spec = NetworkAgentSpec(**json.loads(Path(sys.argv[1]).read_text()))
+    daemonize()
+    hold_lock(spec.folder / "net.lock")
+    agent = NetworkAgent(spec)
+    listener = _bind_socket(spec.folder / "net.sock", socket.SOCK_STREAM)
+    listener.listen(64)
+    threading.Thread(target=_receive_notifications, args=(agent, spec.folder / "net.nudge"), daemon=True).start()
+    threading.Thread(target=agent.run_forever, daemon=True).start()
+    signal_ready()
     while True:
-        line, _ = questions.accept()
-        threading.Thread(target=_answer, args=(agent, line), daemon=True).start()
+        connection, _ = listener.accept()
+        threading.Thread(target=_handle_request, args=(agent, connection), daemon=True).start()
 
 
 if __name__ == "__main__":

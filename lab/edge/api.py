@@ -13,10 +13,10 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from lab.services import PORTS
 
-ANSWER_S = 15.0
+RESPONSE_TIMEOUT_S = 15.0
 
 
-class Api:
+class NeutronClient:
     """A Neutron client that uses the calling thread's network namespace, so it also works inside a site that is cut."""
 
     def __init__(self, address: str, passwords: Path) -> None:
@@ -24,48 +24,50 @@ class Api:
         self._passwords = passwords
         self._token = ""
 
-    def ask(self, resource: str, filters: Mapping[str, Sequence[str]], fields: Sequence[str]) -> list[dict[str, Any]]:
+    def list_objects(
+        self, resource: str, filters: Mapping[str, Sequence[str]], fields: Sequence[str]
+    ) -> list[dict[str, Any]]:
         """Return the objects of a Neutron collection. Raises OutsideFailed for an error response."""
         query = urlencode([*((key, value) for key, row in filters.items() for value in row), *_fields(fields)])
         path = f"/v2.0/{resource}?{query}"
         status, body, _ = self._call("neutron", "GET", path, {"X-Auth-Token": self._token or self._login()})
         if status == http.client.UNAUTHORIZED:
             status, body, _ = self._call("neutron", "GET", path, {"X-Auth-Token": self._login()})
-        rows: list[dict[str, Any]] = _checked("neutron", status, body)[resource.replace("-", "_")]
+        rows: list[dict[str, Any]] = _parse_response("neutron", status, body)[resource.replace("-", "_")]
         return rows
 
     def _login(self) -> str:
         domain = {"id": "default"}
         user = {"name": "admin", "domain": domain, "password": json.loads(self._passwords.read_text())["admin"]}
         scope = {"project": {"name": "admin", "domain": domain}}
-        told = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}, "scope": scope}}
+        credentials = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}, "scope": scope}}
         headers = {"Content-Type": "application/json"}
-        status, body, heads = self._call("keystone", "POST", "/v3/auth/tokens", headers, json.dumps(told))
-        _checked("keystone", status, body)
+        status, body, heads = self._call("keystone", "POST", "/v3/auth/tokens", headers, json.dumps(credentials))
+        _parse_response("keystone", status, body)
         self._token = heads["X-Subject-Token"] or ""
         return self._token
 
     def _call(
         self, service: str, method: str, path: str, headers: Mapping[str, str], body: str | None = None
     ) -> tuple[int, bytes, http.client.HTTPMessage]:
-        line = http.client.HTTPConnection(self._address, PORTS[service], timeout=ANSWER_S)
+        connection = http.client.HTTPConnection(self._address, PORTS[service], timeout=RESPONSE_TIMEOUT_S)
         try:
-            line.request(method, path, body, dict(headers))
-            answer = line.getresponse()
-            return answer.status, answer.read(), answer.headers
+            connection.request(method, path, body, dict(headers))
+            response = connection.getresponse()
+            return response.status, response.read(), response.headers
         finally:
-            line.close()
+            connection.close()
 
 
 def _fields(fields: Sequence[str]) -> list[tuple[str, str]]:
     return [("fields", field) for field in fields]
 
 
-def _checked(service: str, status: int, body: bytes) -> dict[str, Any]:
+def _parse_response(service: str, status: int, body: bytes) -> dict[str, Any]:
     if status >= http.client.BAD_REQUEST:
-        said = body.decode(errors="replace")[:300]
+        detail = body.decode(errors="replace")[:300]
         raise OutsideFailed(
-            Text(f"HTTP {status}: {said}", f"HTTP {status}：{said}"), code="lab-edge-query-failed", where=service
+            Text(f"HTTP {status}: {detail}", f"HTTP {status}：{detail}"), code="lab-edge-query-failed", where=service
         )
     document: dict[str, Any] = json.loads(body)
     return document

@@ -5,16 +5,16 @@ from __future__ import annotations
 import json
 from ipaddress import IPv4Interface
 
-from lab.addresses import SiteLink
-from lab.commands import run
-from lab.namespaces import ensure, inside
+from lab.addresses import LinkAddresses
+from lab.commands import run_command
+from lab.namespaces import ensure_namespace, run_in_namespace
 from lab.site import LabSite
 
 OPERATOR, SEAT, CONTROL = "op", "seat", "api"
 """Interface names at the edge. WAN links are named w-* and bridges br-*."""
 UPLINK = "edge0"
 """The name of the interface that faces the edge, in the control plane and in-site operator namespaces."""
-SETTINGS = (
+EDGE_SYSCTLS = (
     "net.ipv4.ip_forward=1",
     "net.ipv4.conf.all.rp_filter=0",
     "net.ipv4.conf.default.rp_filter=0",
@@ -29,29 +29,29 @@ SETTINGS = (
 )
 
 
-def raise_border(site: LabSite) -> None:
+def ensure_site_edge(site: LabSite) -> None:
     """Create the site's edge and in-site operator namespaces and their links, where missing. Idempotent."""
-    ensure(site.edge)
-    ensure(site.seat)
-    inside(site.edge, "sysctl", "-qw", *SETTINGS)
-    present = {row["ifname"] for row in json.loads(run("ip", "-n", site.edge, "-j", "link") or "[]")}
-    control = SiteLink(site.edge_line.inside, site.edge_line.outside)
+    ensure_namespace(site.edge)
+    ensure_namespace(site.seat)
+    run_in_namespace(site.edge, "sysctl", "-qw", *EDGE_SYSCTLS)
+    present = {row["ifname"] for row in json.loads(run_command("ip", "-n", site.edge, "-j", "link") or "[]")}
+    control = LinkAddresses(site.edge_addresses.inside, site.edge_addresses.outside)
     ends = (
-        (OPERATOR, site.operator_link, "", site.operator_line),
-        (SEAT, UPLINK, site.seat, site.seat_line),
+        (OPERATOR, site.operator_interface, "", site.operator_addresses),
+        (SEAT, UPLINK, site.seat, site.seat_addresses),
         (CONTROL, UPLINK, site.namespace, control),
     )
     near_lines = []
     for near, far, namespace, line in ends:
         at = ("-n", namespace) if namespace else ()
         if near not in present:
-            run("ip", *at, "link", "add", far, "type", "veth", "peer", "name", near, "netns", site.edge)
+            run_command("ip", *at, "link", "add", far, "type", "veth", "peer", "name", near, "netns", site.edge)
         default = f"route replace default via {line.inside.ip}\n" if namespace else ""
-        run("ip", *at, "-batch", "-", stdin=_up(site, far, line.outside) + default)
-        near_lines.append(_up(site, near, line.inside))
+        run_command("ip", *at, "-batch", "-", stdin=_render_link_up(site, far, line.outside) + default)
+        near_lines.append(_render_link_up(site, near, line.inside))
     to_api = f"route replace {site.address} via {control.outside.ip}\n"
-    run("ip", "-n", site.edge, "-batch", "-", stdin="".join(near_lines) + to_api)
+    run_command("ip", "-n", site.edge, "-batch", "-", stdin="".join(near_lines) + to_api)
 
 
-def _up(site: LabSite, device: str, address: IPv4Interface) -> str:
+def _render_link_up(site: LabSite, device: str, address: IPv4Interface) -> str:
     return f"address replace {address} dev {device}\nlink set {device} alias {site.edge} up\n"

@@ -13,18 +13,18 @@ from pathlib import Path
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from lab.commands import QUICK_S, run
-from lab.hosts import cards, disks, finish, groups
-from lab.hosts.seed import seed
-from lab.hosts.spec import Card, Spec, Volume, read_spec
-from lab.namespaces import NETNS, ensure, exists
+from lab.commands import COMMAND_TIMEOUT_S, run_command
+from lab.hosts import cgroups, disks, image_setup, nics
+from lab.hosts.seed import seed_host
+from lab.hosts.spec import AttachedVolume, MachineSpec, NicSpec, read_spec
+from lab.namespaces import NETNS, ensure_namespace, namespace_exists
 
-START_S = 10.0
-CONSOLE_KEPT = 256 * 1024
-CLEAN_END = signal.SIGRTMIN + 4  # systemd's signal for a clean power-off
+BOOT_TIMEOUT_S = 10.0
+CONSOLE_MAX_BYTES = 256 * 1024
+POWER_OFF_SIGNAL = signal.SIGRTMIN + 4  # systemd's signal for a clean power-off
 # Joins the cgroups and runs the systemd-nspawn argv stored in a file, again after each reboot (exit code 133).
 # Finally it sets the NICs down, because a host that has powered itself off must stop answering.
-KEEPER = """
+SUPERVISOR_SCRIPT = """
 namespace=$1; words=$2; base=$3; shift 3
 for group; do echo $$ > "$group/cgroup.procs"; done
 mkdir -p "$base/keeper" && echo $$ > "$base/keeper/cgroup.procs"
@@ -33,12 +33,12 @@ while mapfile -d "" line < "$words"; (run); [ $? -eq 133 ]; do :; done
 ip -n "$namespace" -brief link show type veth |
     while IFS=@ read -r card _; do ip -n "$namespace" link set "$card" down; done
 """
-PROPAGATE = Path("/run/systemd/nspawn/propagate")
+NSPAWN_PROPAGATE_DIR = Path("/run/systemd/nspawn/propagate")
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 @dataclass(frozen=True)
-class Machine:
+class LabMachine:
     """A lab host, identified by its site's namespace and by its directory, which is named after the server's UUID."""
 
     site: str
@@ -65,7 +65,7 @@ class Machine:
         return self.folder / "root"
 
     @property
-    def own(self) -> Path:
+    def root_disk(self) -> Path:
         """The mount point of the host's root disk, which holds all changes to the base image."""
         return self.folder / "own"
 
@@ -79,10 +79,10 @@ class Machine:
         return (self.folder / "spec.json").exists()
 
     @property
-    def spec(self) -> Spec:
+    def spec(self) -> MachineSpec:
         return read_spec(self.folder / "spec.json")
 
-    def save(self, spec: Spec) -> None:
+    def save(self, spec: MachineSpec) -> None:
         """Save the spec atomically."""
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         draft = self.folder / "spec.new"
@@ -91,11 +91,11 @@ class Machine:
         draft.replace(self.folder / "spec.json")
 
     def running(self) -> bool:
-        return groups.populated(self.group)
+        return cgroups.is_populated(self.group)
 
-    def init(self) -> int | None:
+    def init_pid(self) -> int | None:
         """Return the PID of the host's init process, or None if it is not running."""
-        for pid in groups.processes(self.group):
+        for pid in cgroups.list_pids(self.group):
             with contextlib.suppress(OSError):
                 status = Path(f"/proc/{pid}/status").read_text()
                 ids = next(line.split()[1:] for line in status.splitlines() if line.startswith("NSpid:"))
@@ -109,62 +109,62 @@ class Machine:
             return
         spec = self.spec
         self._mount(Path(spec.base), spec.disk_gb)
-        ensure(self.namespace)
-        self._have_edge()
-        cards.plug(self.namespace, self.edge, spec.cards)
-        groups.remove(self.group, itself=False)  # child cgroups left by a killed host would block the boot
-        groups.make(self.group, spec.memory_mb)
-        self._write_words(spec)
+        ensure_namespace(self.namespace)
+        self._ensure_edge_namespace()
+        nics.plug_nics(self.namespace, self.edge, spec.cards)
+        cgroups.remove(self.group, itself=False)  # child cgroups left by a killed host would block the boot
+        cgroups.create(self.group, spec.memory_mb)
+        self._write_nspawn_argv(spec)
         self._start()
 
-    def _have_edge(self) -> None:
+    def _ensure_edge_namespace(self) -> None:
         try:
-            ensure(self.edge)
+            ensure_namespace(self.edge)
         except OutsideFailed:
-            if not exists(self.edge):  # otherwise another host of the site created it concurrently
+            if not namespace_exists(self.edge):  # otherwise another host of the site created it concurrently
                 raise
 
     def _mount(self, base: Path, disk_gb: int) -> None:
-        disks.mount_own(self.folder / "disk.img", self.own, disk_gb)
-        for folder in (self.own / "upper", self.own / "work", self.root):
+        disks.mount_root_disk(self.folder / "disk.img", self.root_disk, disk_gb)
+        for folder in (self.root_disk / "upper", self.root_disk / "work", self.root):
             folder.mkdir(exist_ok=True)
         if not self.root.is_mount():
             # A volatile overlay leaves this marker, which blocks a remount. No data is lost unless the machine reboots.
-            run("rm", "-rf", self.own / "work" / "work" / "incompat")
-            layers = f"lowerdir={base}/root,upperdir={self.own}/upper,workdir={self.own}/work,volatile"
-            run("mount", "-t", "overlay", self.namespace, "-o", layers, self.root)
+            run_command("rm", "-rf", self.root_disk / "work" / "work" / "incompat")
+            layers = f"lowerdir={base}/root,upperdir={self.root_disk}/upper,workdir={self.root_disk}/work,volatile"
+            run_command("mount", "-t", "overlay", self.namespace, "-o", layers, self.root)
         seeded = self.folder / "seeded"
         if not seeded.exists():
-            seed(self.root, self.spec, (base / "user").read_text())
+            seed_host(self.root, self.spec, (base / "user").read_text())
             seeded.touch()
 
-    def _write_words(self, spec: Spec) -> None:
-        disks.name_all(self.folder / "disk", spec.volumes)
+    def _write_nspawn_argv(self, spec: MachineSpec) -> None:
+        disks.write_by_id_links(self.folder / "disk", spec.volumes)
         draft = self.folder / "words.new"
-        draft.write_bytes(b"\0".join(word.encode() for word in self._words(spec)))
+        draft.write_bytes(b"\0".join(word.encode() for word in self._nspawn_argv(spec)))
         draft.replace(self.folder / "words")
 
-    def _words(self, spec: Spec) -> list[str]:
-        binds = [f"--bind={disks.loop(volume.file)}:{volume.device}" for volume in spec.volumes]
+    def _nspawn_argv(self, spec: MachineSpec) -> list[str]:
+        binds = [f"--bind={disks.ensure_loop_device(volume.file)}:{volume.device}" for volume in spec.volumes]
         return [
             *("systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit", "--console=pipe"),
             *(f"--directory={self.root}", f"--machine={self.uuid}", f"--hostname={spec.name}"),
             *(f"--network-namespace-path=/run/netns/{self.namespace}", "--resolv-conf=off", "--timezone=off"),
             *("--link-journal=no", "--kill-signal=SIGRTMIN+4", "--capability=CAP_NET_ADMIN"),
-            *(f"--bind={self.console}:{finish.CONSOLE}", f"--bind={self.folder}/disk:/dev/disk", *binds),
+            *(f"--bind={self.console}:{image_setup.CONSOLE_LOG}", f"--bind={self.folder}/disk:/dev/disk", *binds),
         ]
 
     def _start(self) -> None:
         self._trim_console()
-        entered = [str(folder) for folder in groups.folders(self.group)]
+        entered = [str(folder) for folder in cgroups.directories(self.group)]
         arguments = (self.namespace, str(self.folder / "words"), entered[0], *entered)
         with self.console.open("ab") as output:
             subprocess.run(
-                ["setsid", "--fork", "bash", "-c", KEEPER, "keeper", *arguments],
+                ["setsid", "--fork", "bash", "-c", SUPERVISOR_SCRIPT, "keeper", *arguments],
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
-                timeout=QUICK_S,
+                timeout=COMMAND_TIMEOUT_S,
                 check=True,
                 cwd="/",
                 env={
@@ -176,14 +176,14 @@ class Machine:
         self._await_init()
 
     def _await_init(self) -> None:
-        end = time.monotonic() + START_S
+        end = time.monotonic() + BOOT_TIMEOUT_S
         began = False
-        while self.init() is None:
+        while self.init_pid() is None:
             began = began or self.running()
             if time.monotonic() > end or (began and not self.running()):
-                said = self.console.read_text(errors="replace")[-400:].strip()
+                console_tail = self.console.read_text(errors="replace")[-400:].strip()
                 raise OutsideFailed(
-                    Text(f"the host failed to start: {said}", f"主机启动失败：{said}"),
+                    Text(f"the host failed to start: {console_tail}", f"主机启动失败：{console_tail}"),
                     code="lab-host-boot-failed",
                     where=self.uuid,
                     fix=Text("run `govcloud lab check`", "请执行 govcloud lab check"),
@@ -191,19 +191,19 @@ class Machine:
             time.sleep(0.01)
 
     def _trim_console(self) -> None:
-        if self.console.exists() and self.console.stat().st_size > CONSOLE_KEPT:
-            kept = self.console.read_bytes()[-CONSOLE_KEPT:]
+        if self.console.exists() and self.console.stat().st_size > CONSOLE_MAX_BYTES:
+            kept = self.console.read_bytes()[-CONSOLE_MAX_BYTES:]
             self.console.write_bytes(kept)
 
     def stop(self, grace: float = 0.0) -> None:
         """Stop the host: allow `grace` seconds for a clean shutdown, then kill it."""
-        init = self.init()
+        init = self.init_pid()
         if grace and init:
             with contextlib.suppress(ProcessLookupError):
-                os.kill(init, CLEAN_END)
-            groups.emptied(self.group, grace)
-        cards.take_down(self.namespace)  # before the kill: a host that loses power does not close its connections
-        if not groups.kill(self.group):
+                os.kill(init, POWER_OFF_SIGNAL)
+            cgroups.wait_until_empty(self.group, grace)
+        nics.set_nics_down(self.namespace)  # before the kill: a host that loses power does not close its connections
+        if not cgroups.kill(self.group):
             raise OutsideFailed(
                 Text("some processes of the host could not be killed", "该主机的部分进程无法终止"),
                 code="lab-host-kill-failed",
@@ -214,52 +214,52 @@ class Machine:
         """Stop the host and delete its namespace, mounts, loop devices, cgroup and files."""
         self.stop()
         volumes = self.spec.volumes if self.known else ()
-        cards.drop_namespace(self.namespace)
-        for point in (self.root, self.own):
+        nics.delete_namespace(self.namespace)
+        for point in (self.root, self.root_disk):
             if point.is_mount():
-                run("umount", "--lazy", point)
+                run_command("umount", "--lazy", point)
         for volume in volumes:
-            disks.release(volume.file)
-        groups.remove(self.group)
-        self.forget()
-        run("rm", "-rf", "--one-file-system", self.folder, seconds=120)
+            disks.detach_loop_device(volume.file)
+        cgroups.remove(self.group)
+        self.remove_nspawn_state()
+        run_command("rm", "-rf", "--one-file-system", self.folder, seconds=120)
 
-    def forget(self) -> None:
+    def remove_nspawn_state(self) -> None:
         """Remove the state that systemd-nspawn keeps for the host outside its directory."""
-        shutil.rmtree(PROPAGATE / self.uuid, ignore_errors=True)
+        shutil.rmtree(NSPAWN_PROPAGATE_DIR / self.uuid, ignore_errors=True)
 
-    def attach_volume(self, volume: Volume) -> None:
+    def attach_volume(self, volume: AttachedVolume) -> None:
         """Attach a volume, both to the running host and for later boots."""
         spec = self.spec
         others = [other for other in spec.volumes if other.device != volume.device]
-        self._change(replace(spec, volumes=(*others, volume)))
-        if init := self.init():
-            disks.show(init, volume)
+        self._update_spec(replace(spec, volumes=(*others, volume)))
+        if init := self.init_pid():
+            disks.add_device_node(init, volume)
 
     def detach_volume(self, device: str) -> None:
         """Detach the volume at this device path."""
         spec = self.spec
-        init = self.init()
+        init = self.init_pid()
         for volume in [volume for volume in spec.volumes if volume.device == device]:
             if init:
-                disks.hide(init, volume)
-            self._change(replace(spec, volumes=tuple(other for other in spec.volumes if other != volume)))
-            disks.release(volume.file)
+                disks.remove_device_node(init, volume)
+            self._update_spec(replace(spec, volumes=tuple(other for other in spec.volumes if other != volume)))
+            disks.detach_loop_device(volume.file)
 
-    def attach_card(self, card: Card) -> None:
+    def attach_card(self, nic: NicSpec) -> None:
         """Attach a NIC, both to the running host and for later boots."""
         spec = self.spec
-        self._change(replace(spec, cards=(*spec.cards, card)))
+        self._update_spec(replace(spec, cards=(*spec.cards, nic)))
         if self.running():
-            cards.plug(self.namespace, self.edge, [card])
+            nics.plug_nics(self.namespace, self.edge, [nic])
 
     def detach_card(self, port: str) -> None:
         """Detach the NIC of this Neutron port."""
         spec = self.spec
-        for card in [card for card in spec.cards if card.port == port]:
+        for nic in [nic for nic in spec.cards if nic.port == port]:
             if (NETNS / self.namespace).exists():
-                cards.unplug(self.namespace, card)
-            self._change(replace(spec, cards=tuple(other for other in spec.cards if other != card)))
+                nics.unplug_nic(self.namespace, nic)
+            self._update_spec(replace(spec, cards=tuple(other for other in spec.cards if other != nic)))
 
     def resize(self, memory_mb: int) -> None:
         """Set the host's memory limit from its next boot on."""
@@ -269,24 +269,24 @@ class Machine:
 
     def next_card(self) -> int:
         """Return the index N of the next NIC, ethN."""
-        return 1 + max((int(card.device.removeprefix("eth")) for card in self.spec.cards), default=-1)
+        return 1 + max((int(nic.device.removeprefix("eth")) for nic in self.spec.cards), default=-1)
 
     def printed(self) -> bytes:
         """Return the host's console output."""
         return self.console.read_bytes() if self.console.exists() else b""
 
-    def _change(self, spec: Spec) -> None:
+    def _update_spec(self, spec: MachineSpec) -> None:
         self.save(spec)
         if self.running():
-            self._write_words(spec)
+            self._write_nspawn_argv(spec)
 
     def journal(self, lines: int = 300) -> str:
         """Return the host's systemd journal for this boot, or an empty string if it is off or cannot be read."""
-        init = self.init()
+        init = self.init_pid()
         if init is None:
             return ""
         show = ("journalctl", "--boot", "--no-pager", f"--lines={lines}", "--output=short-monotonic")
         try:
-            return run("nsenter", f"--target={init}", "--mount", "--pid", "--root", "--", *show, seconds=10)
+            return run_command("nsenter", f"--target={init}", "--mount", "--pid", "--root", "--", *show, seconds=10)
         except OutsideFailed:
             return ""

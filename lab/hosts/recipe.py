@@ -15,36 +15,36 @@ from topology.model import Cloud
 
 SUFFIXES = (".yaml", ".yml")
 
-Word = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{0,31}$")]
+Identifier = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{0,31}$")]
 Package = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9+.-]{1,63}$")]
 
 
-class Recipe(Strict):
+class BaseImageRecipe(Strict):
     """A base image recipe: the Debian release, its packages, and the user who receives the server's SSH key."""
 
-    suite: Word
+    suite: Identifier
     architecture: Literal["amd64", "arm64"]
-    components: Annotated[tuple[Word, ...], Field(min_length=1)] = ("main",)
+    components: Annotated[tuple[Identifier, ...], Field(min_length=1)] = ("main",)
     variant: Literal["minbase", "essential", "apt", "important"] = "minbase"
-    user: Word = "debian"
+    user: Identifier = "debian"
     packages: Annotated[tuple[Package, ...], Field(max_length=500)] = ()
 
 
-def recipes_of(cloud: Cloud, topology: Path) -> list[Path]:
+def find_recipes(cloud: Cloud, topology: Path) -> list[Path]:
     """Return the cloud's image files that are recipes; other image files are meant for real clouds."""
     folder = topology if topology.is_dir() else topology.parent
     files = [image.path_in(folder) for image in cloud.images.values()]
     return [file for file in files if file and file.suffix in SUFFIXES and file.exists()]
 
 
-def parse(text: str) -> Recipe:
+def parse_recipe(text: str) -> BaseImageRecipe:
     """Parse a recipe; raise InputInvalid if the text is something else, such as a disk image."""
     try:
-        return Recipe.model_validate(yaml.safe_load(text))
+        return BaseImageRecipe.model_validate(yaml.safe_load(text))
     except (yaml.YAMLError, ValidationError) as error:
-        said = str(error).splitlines()[0]
+        reason = str(error).splitlines()[0]
         raise InputInvalid(
-            Text(f"the image is not a valid base image recipe: {said}", f"该镜像不是有效的基础镜像配方：{said}"),
+            Text(f"the image is not a valid base image recipe: {reason}", f"该镜像不是有效的基础镜像配方：{reason}"),
             code="lab-recipe-invalid",
             where="image",
             fix=Text("see topology/images/debian-12.yaml for an example", "样例见 topology/images/debian-12.yaml"),

@@ -7,44 +7,46 @@ import json
 import shutil
 from pathlib import Path
 
-from lab.hosts.spec import Spec
+from lab.hosts.spec import MachineSpec
 
-USER_DATA = Path("var/lib/cloud/seed/nocloud")
-DISABLED = Path("etc/cloud/cloud-init.disabled")
+NOCLOUD_SEED_DIR = Path("var/lib/cloud/seed/nocloud")
+CLOUD_INIT_DISABLED = Path("etc/cloud/cloud-init.disabled")
 
 
-def seed(root: Path, spec: Spec, user: str) -> None:
+def seed_host(root: Path, spec: MachineSpec, user: str) -> None:
     """Write the data that the metadata service would provide into the host's fresh root filesystem."""
     nameservers = dict.fromkeys(server for card in spec.cards for server in card.nameservers)
-    _put(root / "etc/hostname", f"{spec.name}\n")
-    _put(root / "etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {spec.name}\n")
-    _put(root / "etc/machine-id", spec.uuid.replace("-", "") + "\n")
-    _put(root / "etc/resolv.conf", "".join(f"nameserver {server}\n" for server in nameservers))
+    _write_file(root / "etc/hostname", f"{spec.name}\n")
+    _write_file(root / "etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {spec.name}\n")
+    _write_file(root / "etc/machine-id", spec.uuid.replace("-", "") + "\n")
+    _write_file(root / "etc/resolv.conf", "".join(f"nameserver {server}\n" for server in nameservers))
     if spec.key:
-        _authorise(root, spec.key, user)
+        _authorise_key(root, spec.key, user)
     if spec.user_data is None:
-        _put(root / DISABLED, "")  # without user data, disabling cloud-init saves four Python startups
+        _write_file(
+            root / CLOUD_INIT_DISABLED, ""
+        )  # without user data, disabling cloud-init saves four Python startups
     else:
-        _put(root / USER_DATA / "user-data", base64.b64decode(spec.user_data), 0o600)
-        _put(root / USER_DATA / "meta-data", json.dumps(_metadata(spec)))
+        _write_file(root / NOCLOUD_SEED_DIR / "user-data", base64.b64decode(spec.user_data), 0o600)
+        _write_file(root / NOCLOUD_SEED_DIR / "meta-data", json.dumps(_metadata(spec)))
 
 
-def _metadata(spec: Spec) -> dict[str, object]:
+def _metadata(spec: MachineSpec) -> dict[str, object]:
     keys = [spec.key] if spec.key else []
     return {**spec.metadata, "instance-id": spec.uuid, "local-hostname": spec.name, "public-keys": keys}
 
 
-def _authorise(root: Path, key: str, user: str) -> None:
+def _authorise_key(root: Path, key: str, user: str) -> None:
     home = root / "home" / user
     owner = home.stat()
     folder = home / ".ssh"
     folder.mkdir(mode=0o700, exist_ok=True)
-    _put(folder / "authorized_keys", key.strip() + "\n", 0o600)
+    _write_file(folder / "authorized_keys", key.strip() + "\n", 0o600)
     for path in (folder, folder / "authorized_keys"):
         shutil.chown(path, owner.st_uid, owner.st_gid)
 
 
-def _put(path: Path, content: str | bytes, mode: int = 0o644) -> None:
+def _write_file(path: Path, content: str | bytes, mode: int = 0o644) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.unlink(missing_ok=True)  # the base image may have a symlink here
     path.write_bytes(content.encode() if isinstance(content, str) else content)

@@ -14,7 +14,7 @@ DEFAULT_DISK_GB = 10
 
 
 @dataclass(frozen=True)
-class Card:
+class NicSpec:
     """The NIC for one Neutron port; `addresses` are in CIDR notation, `routes` are `ip route replace` arguments."""
 
     port: str
@@ -37,7 +37,7 @@ class Card:
 
 
 @dataclass(frozen=True)
-class Volume:
+class AttachedVolume:
     """A Cinder volume: its backing file and its device path in the host, such as /dev/vdb."""
 
     id: str
@@ -55,7 +55,7 @@ class Volume:
 
 
 @dataclass(frozen=True)
-class Spec:
+class MachineSpec:
     """Everything needed to boot a lab host; `user_data` is base64-encoded, as Nova stores it."""
 
     uuid: str
@@ -65,8 +65,8 @@ class Spec:
     key: str | None
     user_data: str | None
     metadata: Mapping[str, str]
-    cards: tuple[Card, ...]
-    volumes: tuple[Volume, ...] = ()
+    cards: tuple[NicSpec, ...]
+    volumes: tuple[AttachedVolume, ...] = ()
     disk_gb: int = DEFAULT_DISK_GB
 
     @property
@@ -79,20 +79,20 @@ class Spec:
         return json.dumps(asdict(self), indent=1)
 
 
-def read_spec(path: Path) -> Spec:
+def read_spec(path: Path) -> MachineSpec:
     """Load a spec from its JSON file; raise FileNotFoundError if the file is missing."""
     fields: dict[str, Any] = json.loads(path.read_text())
-    cards = tuple(_card(row) for row in fields.pop("cards"))
-    volumes = tuple(Volume(**row) for row in fields.pop("volumes"))
-    return Spec(**fields, cards=cards, volumes=volumes)
+    cards = tuple(_nic_from_json(row) for row in fields.pop("cards"))
+    volumes = tuple(AttachedVolume(**row) for row in fields.pop("volumes"))
+    return MachineSpec(**fields, cards=cards, volumes=volumes)
 
 
-def _card(row: dict[str, Any]) -> Card:
+def _nic_from_json(row: dict[str, Any]) -> NicSpec:
     lists: dict[str, Any] = {key: tuple(row[key]) for key in ("addresses", "routes", "nameservers")}
-    return Card(**{**row, **lists})
+    return NicSpec(**{**row, **lists})
 
 
-def read_card(index: int, vif: Mapping[str, Any]) -> Card:
+def read_nic(index: int, vif: Mapping[str, Any]) -> NicSpec:
     """Return the NIC for one entry of Nova's network_info; the first NIC gets the default route."""
     network = vif["network"]
     addresses: list[str] = []
@@ -105,7 +105,7 @@ def read_card(index: int, vif: Mapping[str, Any]) -> Card:
         routes += [f"default via {gateway}"] if gateway and index == 0 else []
         routes += [f"{route['cidr']} via {route['gateway']['address']}" for route in subnet.get("routes") or ()]
         nameservers += [server["address"] for server in subnet.get("dns") or ()]
-    return Card(
+    return NicSpec(
         port=vif["id"],
         network=network["id"],
         device=f"eth{index}",
@@ -117,14 +117,14 @@ def read_card(index: int, vif: Mapping[str, Any]) -> Card:
     )
 
 
-def read_volumes(mappings: Mapping[str, Any] | None) -> tuple[Volume, ...]:
+def read_volumes(mappings: Mapping[str, Any] | None) -> tuple[AttachedVolume, ...]:
     """Return the volumes in Nova's block device information."""
     rows = (mappings or {}).get("block_device_mapping") or ()
     connected = [row for row in rows if row.get("mount_device") and row.get("connection_info")]
     return tuple(read_volume(row["connection_info"], row["mount_device"]) for row in connected)
 
 
-def read_volume(connection: Mapping[str, Any], device: str) -> Volume:
+def read_volume(connection: Mapping[str, Any], device: str) -> AttachedVolume:
     """Return the volume described by Cinder's connection_info."""
     file = connection["data"]["device_path"]
-    return Volume(id=connection.get("serial") or Path(file).name, device=device, file=file)
+    return AttachedVolume(id=connection.get("serial") or Path(file).name, device=device, file=file)

@@ -9,22 +9,22 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from lab.hosts.roster import HOSTS
+from lab.hosts.lookup import HOSTS_DIR
 from lab.services import SERVICES
-from lab.site import LabSite, share
+from lab.site import LabSite, split_capacity
 
-Boot = Literal["services", "all"]
+BootMode = Literal["services", "all"]
 """Which Nova servers really boot as containers: only those that run a govcloud service, or all."""
 Sections = Mapping[str, Mapping[str, object]]
 
 POOL = {"max_pool_size": 10, "max_overflow": 20}
 NO_NOTIFICATIONS = {"driver": "noop"}
-URLS = {service.name: service for service in SERVICES}
-NEVER = -1  # the interval that disables a periodic task
-LATEST_MTU = 1500
+SERVICES_BY_NAME = {service.name: service for service in SERVICES}
+DISABLED_INTERVAL = -1  # the interval that disables a periodic task
+PHYSICAL_MTU = 1500
 
 
-def ini(sections: Sections) -> str:
+def render_ini(sections: Sections) -> str:
     """Return the text of an oslo.config file."""
     blocks = (
         "\n".join([f"[{name}]", *(f"{key} = {value}" for key, value in options.items())])
@@ -34,27 +34,27 @@ def ini(sections: Sections) -> str:
 
 
 @dataclass(frozen=True)
-class Hosting:
+class BootSettings:
     """Settings for booting servers: the boot mode, the base image cache, and the Python that builds base images."""
 
-    boot: Boot
+    boot: BootMode
     cache: Path
     python: Path = Path(sys.executable)
 
 
-def render(site: LabSite, venv: Path, password: str, hosting: Hosting) -> dict[str, str]:
+def render_site_config(site: LabSite, venv: Path, password: str, hosting: BootSettings) -> dict[str, str]:
     """Return {file name: content}; each service reads only the file named after it."""
     return {
-        "keystone.conf": ini(_keystone(site)),
-        "placement.conf": ini(_placement(site, password)),
-        "glance-api.conf": ini(_glance(site, venv, password)),
-        "neutron.conf": ini(_neutron(site, venv, password)),
-        "nova.conf": ini(_nova(site, password, hosting)),
-        "cinder.conf": ini(_cinder(site, venv, password)),
+        "keystone.conf": render_ini(_keystone(site)),
+        "placement.conf": render_ini(_placement(site, password)),
+        "glance-api.conf": render_ini(_glance(site, venv, password)),
+        "neutron.conf": render_ini(_neutron(site, venv, password)),
+        "nova.conf": render_ini(_nova(site, password, hosting)),
+        "cinder.conf": render_ini(_cinder(site, venv, password)),
     }
 
 
-def database(site: LabSite, name: str) -> dict[str, object]:
+def database_options(site: LabSite, name: str) -> dict[str, object]:
     """Return the options of a [database] section; no password is needed, as only root can reach the socket."""
     return {"connection": f"mysql+mysqldb://root@localhost/{name}?unix_socket={site.socket}&charset=utf8mb4", **POOL}
 
@@ -72,7 +72,7 @@ def _credentials(site: LabSite, user: str, password: str) -> dict[str, object]:
     }
 
 
-def _token_check(site: LabSite, user: str, password: str) -> dict[str, object]:
+def _authtoken_options(site: LabSite, user: str, password: str) -> dict[str, object]:
     options = _credentials(site, user, password)
     del options["region_name"]
     return {
@@ -86,7 +86,7 @@ def _token_check(site: LabSite, user: str, password: str) -> dict[str, object]:
     }
 
 
-def _lock(site: LabSite, service: str) -> dict[str, object]:
+def _lock_options(site: LabSite, service: str) -> dict[str, object]:
     return {"lock_path": f"{site.state}/{service}-lock"}
 
 
@@ -94,7 +94,7 @@ def _keystone(site: LabSite) -> Sections:
     fernet = {"key_repository": f"{site.state}/fernet"}
     return {
         "DEFAULT": {"use_stderr": "true", "transport_url": "fake://"},
-        "database": database(site, "keystone"),
+        "database": database_options(site, "keystone"),
         "token": {"provider": "fernet", "expiration": 86400},
         "fernet_tokens": fernet,
         "fernet_receipts": fernet,
@@ -109,8 +109,8 @@ def _placement(site: LabSite, password: str) -> Sections:
     return {
         "DEFAULT": {"use_stderr": "true"},
         "api": {"auth_strategy": "keystone"},
-        "placement_database": database(site, "placement"),
-        "keystone_authtoken": _token_check(site, "placement", password),
+        "placement_database": database_options(site, "placement"),
+        "keystone_authtoken": _authtoken_options(site, "placement", password),
     }
 
 
@@ -124,14 +124,14 @@ def _glance(site: LabSite, venv: Path, password: str) -> Sections:
             "enabled_import_methods": "[glance-direct]",
             "node_staging_uri": f"file://{site.state}/staging",
         },
-        "database": database(site, "glance"),
-        "keystone_authtoken": _token_check(site, "glance", password),
+        "database": database_options(site, "glance"),
+        "keystone_authtoken": _authtoken_options(site, "glance", password),
         "paste_deploy": {"flavor": "keystone", "config_file": f"{venv}/etc/glance/glance-api-paste.ini"},
         "glance_store": {"default_backend": "file"},
         "file": {"filesystem_store_datadir": f"{site.state}/images"},
         "os_glance_staging_store": staging,
         "os_glance_tasks_store": {"filesystem_store_datadir": f"{site.state}/tasks"},
-        "oslo_concurrency": _lock(site, "glance"),
+        "oslo_concurrency": _lock_options(site, "glance"),
         "oslo_messaging_notifications": NO_NOTIFICATIONS,
     }
 
@@ -145,7 +145,7 @@ def _neutron(site: LabSite, venv: Path, password: str) -> Sections:
             "host": f"{site.name}-ctl",
             "core_plugin": "ml2",
             "service_plugins": "router,network_ip_availability",
-            "global_physnet_mtu": LATEST_MTU,
+            "global_physnet_mtu": PHYSICAL_MTU,
             "api_paste_config": f"{venv}/etc/neutron/api-paste.ini",
             "notify_nova_on_port_status_changes": "false",
             "notify_nova_on_port_data_changes": "true",
@@ -153,11 +153,11 @@ def _neutron(site: LabSite, venv: Path, password: str) -> Sections:
             "router_auto_schedule": "false",
             "dhcp_agent_notification": "false",
         },
-        "database": database(site, "neutron"),
-        "keystone_authtoken": _token_check(site, "neutron", password),
+        "database": database_options(site, "neutron"),
+        "keystone_authtoken": _authtoken_options(site, "neutron", password),
         "nova": _credentials(site, "nova", password),
         "placement": _credentials(site, "placement", password),
-        "oslo_concurrency": _lock(site, "neutron"),
+        "oslo_concurrency": _lock_options(site, "neutron"),
         "oslo_messaging_notifications": NO_NOTIFICATIONS,
         "ml2": {
             "type_drivers": "flat,vlan,vxlan",
@@ -172,21 +172,21 @@ def _neutron(site: LabSite, venv: Path, password: str) -> Sections:
     }
 
 
-def _hosts(site: LabSite, hosting: Hosting) -> dict[str, object]:
+def _compute_options(site: LabSite, hosting: BootSettings) -> dict[str, object]:
     """Return Nova's [govlab] options: the compute hosts' capacity and the settings for booting servers."""
     return {
-        "hosts": json.dumps(share(site.capacity, site.name)),
+        "hosts": json.dumps(split_capacity(site.capacity, site.name)),
         "boot": hosting.boot,
         "namespace": site.namespace,
-        "folder": site.folder / HOSTS,
+        "folder": site.folder / HOSTS_DIR,
         "network": site.run / "net.sock",
         "cache": hosting.cache,
         "python": hosting.python,
     }
 
 
-def _nova(site: LabSite, password: str, hosting: Hosting) -> Sections:
-    hosts = share(site.capacity, site.name)
+def _nova(site: LabSite, password: str, hosting: BootSettings) -> Sections:
+    hosts = split_capacity(site.capacity, site.name)
     nova = _credentials(site, "nova", password)
     return {
         "DEFAULT": {
@@ -208,17 +208,17 @@ def _nova(site: LabSite, password: str, hosting: Hosting) -> Sections:
             "vif_plugging_timeout": 0,
             "report_interval": 30,
             "service_down_time": 150,
-            "update_resources_interval": NEVER,
-            "sync_power_state_interval": NEVER,
-            "shelved_poll_interval": NEVER,
+            "update_resources_interval": DISABLED_INTERVAL,
+            "sync_power_state_interval": DISABLED_INTERVAL,
+            "shelved_poll_interval": DISABLED_INTERVAL,
             "heal_instance_info_cache_interval": 600,  # rarely needed: Neutron notifies Nova of changes
             "running_deleted_instance_poll_interval": 0,
         },
-        "govlab": _hosts(site, hosting),
+        "govlab": _compute_options(site, hosting),
         "api": {"auth_strategy": "keystone"},
-        "api_database": database(site, "nova_api"),
-        "database": database(site, "nova"),
-        "keystone_authtoken": _token_check(site, "nova", password),
+        "api_database": database_options(site, "nova_api"),
+        "database": database_options(site, "nova"),
+        "keystone_authtoken": _authtoken_options(site, "nova", password),
         "service_user": {**nova, "send_service_user_token": "true"},
         "placement": _credentials(site, "placement", password),
         "neutron": _credentials(site, "neutron", password),
@@ -229,9 +229,9 @@ def _nova(site: LabSite, password: str, hosting: Hosting) -> Sections:
             "catalog_info": "block-storage::publicURL",
         },
         "keystone": nova,
-        "image_cache": {"manager_interval": NEVER},
+        "image_cache": {"manager_interval": DISABLED_INTERVAL},
         "vnc": {"enabled": "false"},
-        "oslo_concurrency": _lock(site, "nova"),
+        "oslo_concurrency": _lock_options(site, "nova"),
         "oslo_messaging_notifications": NO_NOTIFICATIONS,
     }
 
@@ -249,9 +249,9 @@ def _cinder(site: LabSite, venv: Path, password: str) -> Sections:
             "enabled_backends": "govlab",
             "default_volume_type": "__DEFAULT__",
             "osapi_volume_listen": site.address,
-            "osapi_volume_listen_port": URLS["cinder"].port,
+            "osapi_volume_listen_port": SERVICES_BY_NAME["cinder"].port,
             "osapi_volume_workers": 1,
-            "glance_api_servers": site.url(URLS["glance"]),
+            "glance_api_servers": site.url(SERVICES_BY_NAME["glance"]),
             "report_interval": 30,
             "service_down_time": 150,
         },
@@ -261,11 +261,11 @@ def _cinder(site: LabSite, venv: Path, password: str) -> Sections:
             "govlab_folder": f"{site.state}/volumes",
             "govlab_capacity_gb": site.capacity.disk_tb * 1024,
         },
-        "database": database(site, "cinder"),
-        "keystone_authtoken": _token_check(site, "cinder", password),
+        "database": database_options(site, "cinder"),
+        "keystone_authtoken": _authtoken_options(site, "cinder", password),
         "service_user": {**_credentials(site, "cinder", password), "send_service_user_token": "true"},
         "nova": _credentials(site, "nova", password),
-        "oslo_concurrency": _lock(site, "cinder"),
+        "oslo_concurrency": _lock_options(site, "cinder"),
         "coordination": {"backend_url": f"file://{site.state}/coordination"},
         "oslo_messaging_notifications": NO_NOTIFICATIONS,
     }

@@ -8,14 +8,14 @@ from pathlib import Path
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from lab.commands import QUICK_S, run
-from lab.processes import holder
+from lab.commands import COMMAND_TIMEOUT_S, run_command
+from lab.processes import lock_holder
 from lab.site import LabSite
 
-START_S = 60.0
+START_TIMEOUT_S = 60.0
 # A lab does not survive a reboot of its machine, so fsync is off. Commits must still survive a simulated power loss:
 # with flush-log-at-trx-commit=0 the last second would be lost, and a server that was just stopped would return ACTIVE.
-OPTIONS = (
+MARIADB_OPTIONS = (
     "--no-defaults",
     "--skip-networking",
     "--user=root",
@@ -41,17 +41,17 @@ def data_lock(data: Path) -> Path:
     return data / "ibdata1"
 
 
-def _scratch(data: Path) -> str:
+def _tmpdir_option(data: Path) -> str:
     """Return a --tmpdir option with a private directory; at startup MariaDB deletes other servers' files in /tmp."""
     folder = data.with_name(f"{data.name}.tmp")
     folder.mkdir(parents=True, exist_ok=True)
     return f"--tmpdir={folder}"
 
 
-def initialise(data: Path) -> None:
+def initialise_data_dir(data: Path) -> None:
     """Initialise an empty MariaDB data directory."""
-    run(
-        *("/usr/bin/eatmydata", "mariadb-install-db", "--no-defaults", f"--datadir={data}", _scratch(data)),
+    run_command(
+        *("/usr/bin/eatmydata", "mariadb-install-db", "--no-defaults", f"--datadir={data}", _tmpdir_option(data)),
         *(
             "--auth-root-authentication-method=normal",
             "--skip-test-db",
@@ -63,53 +63,53 @@ def initialise(data: Path) -> None:
     )
 
 
-def start(data: Path, socket: Path, log: Path, namespace: str | None = None) -> None:
+def start_mariadb(data: Path, socket: Path, log: Path, namespace: str | None = None) -> None:
     """Start MariaDB as a detached process, unless it is already running."""
-    if holder(data_lock(data)):
+    if lock_holder(data_lock(data)):
         return
     enter = ["/usr/bin/nsenter", f"--net=/run/netns/{namespace}", "--"] if namespace else []
-    files = [f"--datadir={data}", _scratch(data), f"--socket={socket}", f"--pid-file={socket}.pid"]
+    files = [f"--datadir={data}", _tmpdir_option(data), f"--socket={socket}", f"--pid-file={socket}.pid"]
     with log.open("ab") as output:
         subprocess.run(
-            ["setsid", "--fork", *enter, "/usr/bin/eatmydata", "/usr/sbin/mariadbd", *OPTIONS, *files],
+            ["setsid", "--fork", *enter, "/usr/bin/eatmydata", "/usr/sbin/mariadbd", *MARIADB_OPTIONS, *files],
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
-            timeout=QUICK_S,
+            timeout=COMMAND_TIMEOUT_S,
             check=True,
         )
 
 
-def wait(data: Path, socket: Path, log: Path) -> None:
+def wait_for_mariadb(data: Path, socket: Path, log: Path) -> None:
     """Wait until MariaDB accepts queries; on timeout raise OutsideFailed, which names the log file."""
-    end = time.monotonic() + START_S
+    end = time.monotonic() + START_TIMEOUT_S
     while time.monotonic() < end:
         if socket.exists():
             try:
-                query(socket, "select 1")
+                run_sql(socket, "select 1")
             except OutsideFailed:
                 pass
             else:
                 return
         time.sleep(0.05)
     raise OutsideFailed(
-        Text(f"MariaDB did not start within {START_S:.0f} s", f"MariaDB 在 {START_S:.0f} 秒内没有启动"),
+        Text(f"MariaDB did not start within {START_TIMEOUT_S:.0f} s", f"MariaDB 在 {START_TIMEOUT_S:.0f} 秒内没有启动"),
         code="lab-database-start-timeout",
         where=str(data),
         fix=Text(f"see {log}", f"请查看 {log}"),
     )
 
 
-def query(socket: Path, statements: str) -> str:
+def run_sql(socket: Path, statements: str) -> str:
     """Run SQL and return tab-separated rows; the SQL goes through stdin so that it never shows in a command line."""
-    return run("mariadb", "--no-defaults", "-u", "root", "-S", socket, "-N", "-B", stdin=statements)
+    return run_command("mariadb", "--no-defaults", "-u", "root", "-S", socket, "-N", "-B", stdin=statements)
 
 
-def clone(template: Path, site: LabSite) -> None:
+def clone_template(template: Path, site: LabSite) -> None:
     """Copy the template's databases to the site unless it has its own; an incomplete earlier copy is discarded."""
     if site.data.exists():
         return
     draft = site.data.with_suffix(".new")
-    run("rm", "-rf", draft)
-    run("cp", "-a", "--reflink=auto", template / "db", draft, seconds=120)
+    run_command("rm", "-rf", draft)
+    run_command("cp", "-a", "--reflink=auto", template / "db", draft, seconds=120)
     draft.rename(site.data)

@@ -14,59 +14,59 @@ from typing import NamedTuple
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from lab.clock import FAKETIME
-from lab.commands import run
+from lab.commands import run_command
 from lab.indexes import uv_settings
-from lab.locks import locked
+from lab.locks import file_lock
 
 HERE = Path(__file__).parent
 REQUIREMENTS = HERE / "requirements.txt"
 PYTHON = Path("/usr/bin/python3")  # Debian's, for which Debian's MySQLdb is built: half the CPU of pymysql
 MYSQLDB = Path("/usr/lib/python3/dist-packages/MySQLdb")
-POLICY = Path("/usr/sbin/policy-rc.d")
-HASHED = " \\"
+POLICY_RC = Path("/usr/sbin/policy-rc.d")
+LINE_CONTINUATION = " \\"
 """The line continuation after a pinned version whose hashes follow on the next lines."""
-APT_S, PIP_S = 600.0, 900.0
+APT_TIMEOUT_S, PIP_TIMEOUT_S = 600.0, 900.0
 
 
-class Need(NamedTuple):
+class RequiredPackage(NamedTuple):
     """A required Debian package, and a file whose presence shows that it is installed."""
 
     path: Path
     package: str
 
 
-NEEDS = (
-    Need(Path("/usr/sbin/mariadbd"), "mariadb-server"),
-    Need(Path("/usr/bin/mariadb"), "mariadb-client"),
-    Need(Path("/usr/bin/eatmydata"), "eatmydata"),
-    Need(MYSQLDB, "python3-mysqldb"),
-    Need(Path("/usr/sbin/nft"), "nftables"),
-    Need(Path("/bin/ip"), "iproute2"),
-    Need(Path("/usr/bin/nsenter"), "util-linux"),
-    Need(Path("/usr/bin/systemd-nspawn"), "systemd-container"),
-    Need(Path("/usr/sbin/mkfs.ext4"), "e2fsprogs"),
-    Need(Path("/usr/bin/mmdebstrap"), "mmdebstrap"),
-    Need(FAKETIME, "libfaketime"),
+REQUIRED_PACKAGES = (
+    RequiredPackage(Path("/usr/sbin/mariadbd"), "mariadb-server"),
+    RequiredPackage(Path("/usr/bin/mariadb"), "mariadb-client"),
+    RequiredPackage(Path("/usr/bin/eatmydata"), "eatmydata"),
+    RequiredPackage(MYSQLDB, "python3-mysqldb"),
+    RequiredPackage(Path("/usr/sbin/nft"), "nftables"),
+    RequiredPackage(Path("/bin/ip"), "iproute2"),
+    RequiredPackage(Path("/usr/bin/nsenter"), "util-linux"),
+    RequiredPackage(Path("/usr/bin/systemd-nspawn"), "systemd-container"),
+    RequiredPackage(Path("/usr/sbin/mkfs.ext4"), "e2fsprogs"),
+    RequiredPackage(Path("/usr/bin/mmdebstrap"), "mmdebstrap"),
+    RequiredPackage(FAKETIME, "libfaketime"),
 )
 
 
 def missing_packages() -> list[str]:
     """Return the Debian packages that are still to be installed."""
-    return [need.package for need in NEEDS if not need.path.exists()]
+    return [need.package for need in REQUIRED_PACKAGES if not need.path.exists()]
 
 
 @contextlib.contextmanager
 def _no_daemons() -> Iterator[None]:
     """Prevent packages from starting their daemons during installation, using Debian's policy-rc.d."""
-    if POLICY.exists():
+    if POLICY_RC.exists():
         yield
         return
-    POLICY.write_text("#!/bin/sh\nexit 101\n")
-    POLICY.chmod(0o755)
+    POLICY_RC.write_text("#!/bin/sh\nexit 101\n")
+    POLICY_RC.chmod(0o755)
     try:
         yield
     finally:
-        POLICY.unlink(missing_ok=True)
+        POLICY_RC.unlink(missing_ok=True)
 
 
 def install_packages() -> list[str]:
@@ -75,11 +75,11 @@ def install_packages() -> list[str]:
     if missing:
         quiet = {"DEBIAN_FRONTEND": "noninteractive"}
         with _no_daemons():
-            run("apt-get", "update", "-qq", seconds=APT_S, environ=quiet)
-            run(
+            run_command("apt-get", "update", "-qq", seconds=APT_TIMEOUT_S, environ=quiet)
+            run_command(
                 *("apt-get", "install", "-y", "-qq", "--no-install-recommends", "-o", "DPkg::Lock::Timeout=300"),
                 *missing,
-                seconds=APT_S,
+                seconds=APT_TIMEOUT_S,
                 environ=quiet,
             )
     return missing
@@ -88,7 +88,7 @@ def install_packages() -> list[str]:
 def venv_path(cache: Path) -> Path:
     """Return the path of the OpenStack virtualenv, which is derived from the pinned versions."""
     lines = REQUIREMENTS.read_text(encoding="utf-8").splitlines()
-    pins = "".join(f"{line.removesuffix(HASHED)}\n" for line in lines if not line.startswith(" "))
+    pins = "".join(f"{line.removesuffix(LINE_CONTINUATION)}\n" for line in lines if not line.startswith(" "))
     return cache / f"openstack-{hashlib.sha256(pins.encode()).hexdigest()[:12]}"
 
 
@@ -99,7 +99,7 @@ def install_openstack(cache: Path) -> Path:
     if done.exists():
         return venv
     cache.mkdir(parents=True, exist_ok=True)
-    with locked(cache / f"{venv.name}.lock", seconds=PIP_S):
+    with file_lock(cache / f"{venv.name}.lock", seconds=PIP_TIMEOUT_S):
         if not done.exists():
             _make_venv(venv)
             done.touch()
@@ -108,16 +108,18 @@ def install_openstack(cache: Path) -> Path:
 
 def _make_venv(venv: Path) -> None:
     uv, index = find_uv(), uv_settings(os.environ)
-    run(uv, "venv", "-q", "--clear", "--python", PYTHON, venv)
-    run(
+    run_command(uv, "venv", "-q", "--clear", "--python", PYTHON, venv)
+    run_command(
         *(uv, "pip", "install", "-q", "--no-deps", "--require-hashes", "--python", venv / "bin/python"),
         *("-r", REQUIREMENTS),
-        seconds=PIP_S,
+        seconds=PIP_TIMEOUT_S,
         environ=index,
     )
     packages = next((venv / "lib").glob("python3*/site-packages"))
     # OpenStack's tests are 40 % of the code to compile, and the lab never imports them.
-    run(venv / "bin/python", "-m", "compileall", "-qq", "-j", "0", "-x", "/tests/", packages, seconds=PIP_S)
+    run_command(
+        venv / "bin/python", "-m", "compileall", "-qq", "-j", "0", "-x", "/tests/", packages, seconds=PIP_TIMEOUT_S
+    )
     (packages / "MySQLdb").symlink_to(MYSQLDB)
 
 

@@ -11,27 +11,27 @@ from pathlib import Path
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from lab import namespaces
-from lab.commands import inherited
-from lab.openstack.probe import ask, ask_all
-from lab.openstack.template import INSIDE, inside_environment
-from lab.processes import holder, kill
-from lab.services import SERVICES, Service
+from lab.commands import inherited_environment
+from lab.openstack.probe import measure_response_time, send_warm_up_requests
+from lab.openstack.template import GOVLAB_PARENT_DIR, openstack_environment
+from lab.processes import kill_processes, lock_holder
+from lab.services import SERVICES, OpenStackService
 from lab.site import LabSite
 
-READY_S = 180.0
-ZYGOTE = INSIDE / "govlab/zygote.py"
+READY_TIMEOUT_S = 180.0
+ZYGOTE = GOVLAB_PARENT_DIR / "govlab/zygote.py"
 
 
-def missing(sites: Sequence[LabSite]) -> dict[Service, list[LabSite]]:
+def find_stopped_services(sites: Sequence[LabSite]) -> dict[OpenStackService, list[LabSite]]:
     """Return, for each service, the sites where it is not running."""
-    absent = {service: [site for site in sites if holder(site.lock(service)) is None] for service in SERVICES}
+    absent = {service: [site for site in sites if lock_holder(site.lock(service)) is None] for service in SERVICES}
     return {service: where for service, where in absent.items() if where}
 
 
-def start(absent: dict[Service, list[LabSite]], venv: Path, log: Path) -> None:
+def start_services(absent: dict[OpenStackService, list[LabSite]], venv: Path, log: Path) -> None:
     """Start one zygote per service: a process that imports the service once, forks it into each site, and exits."""
-    zygotes = {service: _zygote(service, sites, venv, log) for service, sites in absent.items()}
-    end = time.monotonic() + READY_S
+    zygotes = {service: _start_zygote(service, sites, venv, log) for service, sites in absent.items()}
+    end = time.monotonic() + READY_TIMEOUT_S
     for service, zygote in zygotes.items():
         while zygote.poll() is None and time.monotonic() < end:
             time.sleep(0.05)
@@ -44,8 +44,8 @@ def start(absent: dict[Service, list[LabSite]], venv: Path, log: Path) -> None:
             )
 
 
-def _zygote(service: Service, sites: Sequence[LabSite], venv: Path, log: Path) -> subprocess.Popen[str]:
-    seats = [
+def _start_zygote(service: OpenStackService, sites: Sequence[LabSite], venv: Path, log: Path) -> subprocess.Popen[str]:
+    instances = [
         {
             "namespace": site.namespace,
             "title": f"govlab {service.name} {site.folder}/",
@@ -57,28 +57,28 @@ def _zygote(service: Service, sites: Sequence[LabSite], venv: Path, log: Path) -
         }
         for site in sites
     ]
-    home = sites[0].folder.parent
+    sites_dir = sites[0].folder.parent
     with log.open("a") as output:
         zygote = subprocess.Popen(
-            [venv / "bin/python", ZYGOTE, service.name, f"{home}/"],
+            [venv / "bin/python", ZYGOTE, service.name, f"{sites_dir}/"],
             stdin=subprocess.PIPE,
             stdout=output,
             stderr=output,
             start_new_session=True,
             text=True,
-            env={**inherited(), **inside_environment(venv)},
+            env={**inherited_environment(), **openstack_environment(venv)},
         )
     assert zygote.stdin
     with zygote.stdin as pipe:
-        json.dump(seats, pipe)
+        json.dump(instances, pipe)
     return zygote
 
 
-def wait(site: LabSite, service: Service) -> None:
+def wait_for_service(site: LabSite, service: OpenStackService) -> None:
     """Wait until the service responds inside its site; raise OutsideFailed if it exits or the wait times out."""
-    end = time.monotonic() + READY_S
-    while namespaces.within(site.namespace, lambda: ask(site, service)) is None:
-        if holder(site.lock(service)) is None or time.monotonic() > end:
+    end = time.monotonic() + READY_TIMEOUT_S
+    while namespaces.call_in_namespace(site.namespace, lambda: measure_response_time(site, service)) is None:
+        if lock_holder(site.lock(service)) is None or time.monotonic() > end:
             log = site.log / f"{service.name}.log"
             raise OutsideFailed(
                 Text(f"{service.name} does not respond", f"{service.name} 无响应"),
@@ -89,18 +89,18 @@ def wait(site: LabSite, service: Service) -> None:
         time.sleep(0.1)
 
 
-def warm(site: LabSite, password: str) -> None:
+def warm_up_services(site: LabSite, password: str) -> None:
     """Send one request to each service in turn, because a new Neutron answers concurrent first requests with 403."""
-    namespaces.within(site.namespace, lambda: ask_all(site, password), seconds=READY_S)
+    namespaces.call_in_namespace(site.namespace, lambda: send_warm_up_requests(site, password), seconds=READY_TIMEOUT_S)
 
 
-def await_site(site: LabSite, password: str) -> None:
+def wait_for_site(site: LabSite, password: str) -> None:
     """Wait until every service of the site has answered an authenticated request."""
     for service in SERVICES:
-        wait(site, service)
-    warm(site, password)
+        wait_for_service(site, service)
+    warm_up_services(site, password)
 
 
-def stop(site: LabSite, services: Collection[Service]) -> None:
+def stop_services(site: LabSite, services: Collection[OpenStackService]) -> None:
     """Kill the processes of these services at one site."""
-    kill({pid for service in services if (pid := holder(site.lock(service)))})
+    kill_processes({pid for service in services if (pid := lock_holder(site.lock(service)))})

@@ -8,32 +8,32 @@ import sys
 from govcloud.errors import GovcloudError
 from lab.namespaces import NETNS
 from lab.stock import guest, site
-from lab.stock.machine import entering
-from lab.stock.place import ENTRY, OPERATOR_NETNS, find_place
+from lab.stock.layout import CLOUD_NAME, OPERATOR_NETNS, find_stock_paths
+from lab.stock.machine import build_nsenter_prefix
 
 
-def main(action: str = "", *words: str) -> int:
+def main(action: str = "", *argv: str) -> int:
     """Run an action. `run` executes a command as the site's operator, and `shell` as root in the site's container."""
-    place = find_place()
+    paths = find_stock_paths()
     if action == "up":
-        site.up(place, lambda line: print(line, file=sys.stderr))
+        site.start_site(paths, lambda line: print(line, file=sys.stderr))
     elif action == "down":
-        site.down(place)
+        site.stop_site(paths)
     elif action == "image":
-        print(guest.image(place))
-    elif action == "run" and words:
-        os.environ |= {"OS_CLIENT_CONFIG_FILE": str(place.clouds_yaml), "OS_CLOUD": ENTRY}
-        _become("nsenter", f"--net={NETNS / OPERATOR_NETNS}", "--", *words)
+        print(guest.ensure_guest_image(paths))
+    elif action == "run" and argv:
+        os.environ |= {"OS_CLIENT_CONFIG_FILE": str(paths.clouds_yaml), "OS_CLOUD": CLOUD_NAME}
+        _exec("nsenter", f"--net={NETNS / OPERATOR_NETNS}", "--", *argv)
     elif action == "shell":
-        _become(*entering(), *(words or ("bash",)))
+        _exec(*build_nsenter_prefix(), *(argv or ("bash",)))
     else:
         print(__doc__, file=sys.stderr)
         return 2
     return 0
 
 
-def _become(*words: str) -> None:
-    os.execvp(words[0], words)  # noqa: S606 - the user's own command, and no shell is involved
+def _exec(*argv: str) -> None:
+    os.execvp(argv[0], argv)  # noqa: S606 - the user's own command, and no shell is involved
 
 
 if __name__ == "__main__":

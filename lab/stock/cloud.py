@@ -16,11 +16,20 @@ from openstack.exceptions import SDKException
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from lab.namespaces import seated
+from lab.namespaces import in_namespace
 from lab.passwords import write_private
-from lab.stock.place import API, ENTRY, EXTERNAL, GATEWAY, OPERATOR_NETNS, PHYSICAL, POOL, REGION
+from lab.stock.layout import (
+    API_ADDRESS,
+    CLOUD_NAME,
+    EXTERNAL_CIDR,
+    GATEWAY,
+    OPERATOR_NETNS,
+    PHYSICAL_NETWORK,
+    POOL,
+    REGION,
+)
 
-PATIENCE_S = 600.0
+READY_TIMEOUT_S = 600.0
 # For each service: its account name, its catalog type, and the port and path of its API.
 SERVICES = (
     ("glance", "image", "9292"),
@@ -34,7 +43,7 @@ SERVICES = (
 def write_clouds(path: Path, password: str) -> None:
     """Write the clouds.yaml of the site's administrator."""
     auth = {
-        "auth_url": f"http://{API}:5000/v3",
+        "auth_url": f"http://{API_ADDRESS}:5000/v3",
         "username": "admin",
         "password": password,
         "project_name": "admin",
@@ -42,18 +51,18 @@ def write_clouds(path: Path, password: str) -> None:
         "project_domain_name": "Default",
     }
     entry = {"region_name": REGION, "identity_api_version": "3", "auth": auth}
-    write_private(path, yaml.safe_dump({"clouds": {ENTRY: entry}}, sort_keys=False))
+    write_private(path, yaml.safe_dump({"clouds": {CLOUD_NAME: entry}}, sort_keys=False))
 
 
 @contextmanager
-def connected(clouds_yaml: Path) -> Iterator[Any]:
+def connect_as_admin(clouds_yaml: Path) -> Iterator[Any]:
     """Yield an administrator connection from the operator's network namespace."""
-    region = openstack.config.OpenStackConfig(config_files=[str(clouds_yaml)]).get_one(cloud=ENTRY)
-    with seated(OPERATOR_NETNS), openstack.connection.Connection(config=region) as cloud:
+    region = openstack.config.OpenStackConfig(config_files=[str(clouds_yaml)]).get_one(cloud=CLOUD_NAME)
+    with in_namespace(OPERATOR_NETNS), openstack.connection.Connection(config=region) as cloud:
         yield cloud
 
 
-def register(cloud: Any, password: str) -> None:
+def register_services(cloud: Any, password: str) -> None:
     """Create the service accounts and register their endpoints in the catalog."""
     keystone = cloud.identity
     project = keystone.create_project(name="service", domain_id="default")
@@ -63,16 +72,16 @@ def register(cloud: Any, password: str) -> None:
         keystone.assign_project_role_to_user(project, user, admin)
         service = keystone.create_service(name=name, type=kind)
         for interface in ("public", "internal", "admin"):
-            url = f"http://{API}:{path}"
+            url = f"http://{API_ADDRESS}:{path}"
             keystone.create_endpoint(service_id=service.id, interface=interface, region_id=REGION, url=url)
 
 
-def provide(cloud: Any) -> None:
+def create_provider_network(cloud: Any) -> None:
     """Create the flat, shared provider network, with the data center's router as its gateway."""
-    physical = {"provider_physical_network": PHYSICAL, "provider_network_type": "flat"}
+    physical = {"provider_physical_network": PHYSICAL_NETWORK, "provider_network_type": "flat"}
     public = cloud.network.create_network(name="public", is_router_external=True, is_shared=True, **physical)
     pool = [{"start": POOL[0], "end": POOL[1]}]
-    addresses = {"ip_version": 4, "cidr": EXTERNAL, "gateway_ip": GATEWAY, "allocation_pools": pool}
+    addresses = {"ip_version": 4, "cidr": EXTERNAL_CIDR, "gateway_ip": GATEWAY, "allocation_pools": pool}
     cloud.network.create_subnet(name="public", network_id=public.id, is_dhcp_enabled=False, **addresses)
 
 
@@ -82,10 +91,10 @@ def await_ready(clouds_yaml: Path) -> None:
     On timeout, raises OutsideFailed with the names of those that have not.
     """
     since = datetime.fromtimestamp(clouds_yaml.stat().st_mtime, UTC).replace(tzinfo=None).isoformat()
-    end = time.monotonic() + PATIENCE_S
-    while silent := _silent(clouds_yaml, since):
+    end = time.monotonic() + READY_TIMEOUT_S
+    while unready := _list_unready_services(clouds_yaml, since):
         if time.monotonic() > end:
-            names = ", ".join(silent)
+            names = ", ".join(unready)
             raise OutsideFailed(
                 Text(
                     f"the site is running, but these services sent no heartbeat: {names}",
@@ -97,12 +106,12 @@ def await_ready(clouds_yaml: Path) -> None:
         time.sleep(2)
 
 
-def _silent(clouds_yaml: Path, since: str) -> list[str]:
+def _list_unready_services(clouds_yaml: Path, since: str) -> list[str]:
     """Return the services without a heartbeat since that time, or the error if the API call fails."""
     try:
-        with connected(clouds_yaml) as cloud:
-            told = [(service.binary, service.updated_at or "") for service in cloud.compute.services()]
-            told += [(agent.binary, agent.last_heartbeat_at or "") for agent in cloud.network.agents()]
+        with connect_as_admin(clouds_yaml) as cloud:
+            heartbeats = [(service.binary, service.updated_at or "") for service in cloud.compute.services()]
+            heartbeats += [(agent.binary, agent.last_heartbeat_at or "") for agent in cloud.network.agents()]
     except SDKException as error:
         return [str(error)]
-    return [name for name, when in told if when.replace(" ", "T") < since]
+    return [name for name, when in heartbeats if when.replace(" ", "T") < since]

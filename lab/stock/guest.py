@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from lab.commands import run
-from lab.hosts.base import WITH_US, unpack
-from lab.hosts.finish import SILENT_GENERATORS
-from lab.stock.layers import LONGEST_S, install_tools, installed, kept, key, recipe
-from lab.stock.place import StockPlace
+from lab.commands import run_command
+from lab.hosts.base import ISOLATED_BUILD_PREFIX, bootstrap_rootfs
+from lab.hosts.image_setup import MASKED_GENERATORS
+from lab.stock.layers import BUILD_TIMEOUT_S as LONGEST_S
+from lab.stock.layers import cache_key, ensure_cached, ensure_installed_layer, install_tools, load_recipe
+from lab.stock.layout import StockPaths
 
-BUILD_S = 900.0
+BUILD_TIMEOUT_S = 900.0
 UUID = "5d0c1f64-3b1e-4a52-9a4e-0c8a6a3f7b10"
 """The root filesystem's UUID. The initramfs cannot find a filesystem by label."""
 # The usual modules in three stages instead of four: each stage starts Python, which takes 30 s in an emulated guest.
@@ -41,7 +42,7 @@ initrd /initrd.img
 boot
 """,
 }
-UNUSED = (
+MASKED_UNITS = (
     "cloud-config.service",
     "dev-hugepages.mount",
     "dev-mqueue.mount",
@@ -56,14 +57,14 @@ UNUSED = (
     "systemd-pstore.service",
 )
 # Runs in the site's root filesystem, which has the tools. The image's build directory is mounted at /mnt.
-DISK = f"""
+BUILD_DISK_SCRIPT = f"""
 set -e
 cd /mnt
 chroot root update-ca-certificates --fresh >/dev/null
 chroot root systemctl -q enable systemd-networkd ssh serial-getty@ttyS0
-chroot root systemctl -q mask {" ".join(UNUSED)}
+chroot root systemctl -q mask {" ".join(MASKED_UNITS)}
 mkdir -p root/etc/systemd/system-generators
-for name in {" ".join(SILENT_GENERATORS)}; do ln -s /dev/null "root/etc/systemd/system-generators/$name"; done
+for name in {" ".join(MASKED_GENERATORS)}; do ln -s /dev/null "root/etc/systemd/system-generators/$name"; done
 kernel=$(ls root/lib/modules)
 chroot root mktirfs -m no --include-modules=virtio_pci,virtio_blk,ext4 -o "/boot/initrd.img-$kernel" "$kernel"
 ln -sf "boot/initrd.img-$kernel" root/initrd.img
@@ -80,26 +81,39 @@ rm -r root disk.raw
 """
 
 
-def image(place: StockPlace) -> Path:
+def ensure_guest_image(paths: StockPaths) -> Path:
     """Return the path of the guest's qcow2 image, building it if it is not cached."""
-    wanted = recipe("guest.yaml")
-    system = key(wanted.model_dump_json())
+    wanted = load_recipe("guest.yaml")
+    system = cache_key(wanted.model_dump_json())
 
     def install(draft: Path) -> None:
-        install_tools(place)
-        unpack(wanted, draft / "root", LONGEST_S)
+        install_tools(paths)
+        bootstrap_rootfs(wanted, draft / "root", LONGEST_S)
 
     def build(draft: Path) -> None:
-        packages = kept(place.cache / f"guest-system-{system}", install)
-        run("cp", "--archive", packages / "root", draft, seconds=BUILD_S)
+        packages = ensure_cached(paths.cache / f"guest-system-{system}", install)
+        run_command("cp", "--archive", packages / "root", draft, seconds=BUILD_TIMEOUT_S)
         for name, text in FILES.items():
             path = draft / "root" / name
             path.parent.mkdir(exist_ok=True)
             path.write_text(text)
         for left in (*(draft / "root").glob("etc/ssh/ssh_host_*"), *(draft / "root").glob("etc/apt/sources.list.d/*")):
             left.unlink()
-        tools = installed(place) / "root"
+        tools = ensure_installed_layer(paths) / "root"
         enter = 'mount --bind "$1" "$2/mnt" && exec chroot "$2" bash -c "$3"'
-        run(*WITH_US, "bash", "-c", enter, "disk", draft, tools, DISK, seconds=BUILD_S)
+        run_command(
+            *ISOLATED_BUILD_PREFIX,
+            "bash",
+            "-c",
+            enter,
+            "disk",
+            draft,
+            tools,
+            BUILD_DISK_SCRIPT,
+            seconds=BUILD_TIMEOUT_S,
+        )
 
-    return kept(place.cache / f"guest-{key(system, *FILES.values(), DISK)}", build) / "disk.qcow2"
+    return (
+        ensure_cached(paths.cache / f"guest-{cache_key(system, *FILES.values(), BUILD_DISK_SCRIPT)}", build)
+        / "disk.qcow2"
+    )

@@ -4,32 +4,32 @@ from __future__ import annotations
 
 from ipaddress import ip_network
 
-from lab.commands import run
-from lab.namespaces import ensure, exists
-from lab.stock.place import API, EXTERNAL, GATEWAY, OPERATOR, OPERATOR_NETNS, SITE_NETNS
+from lab.commands import run_command
+from lab.namespaces import ensure_namespace, namespace_exists
+from lab.stock.layout import API_ADDRESS, EXTERNAL_CIDR, GATEWAY, OPERATOR_ADDRESS, OPERATOR_NETNS, SITE_NETNS
 
 
-def lay() -> None:
+def create_network() -> None:
     """Create both namespaces and their links, where missing."""
-    ensure(SITE_NETNS)
-    ensure(OPERATOR_NETNS)
-    _link("api", "api0", f"{OPERATOR}/30")
-    _link("ext", "ext0", f"{GATEWAY}/{ip_network(EXTERNAL).prefixlen}")
-    run("ip", "-n", SITE_NETNS, "address", "replace", f"{API}/30", "dev", "api0")
+    ensure_namespace(SITE_NETNS)
+    ensure_namespace(OPERATOR_NETNS)
+    _create_veth("api", "api0", f"{OPERATOR_ADDRESS}/30")
+    _create_veth("ext", "ext0", f"{GATEWAY}/{ip_network(EXTERNAL_CIDR).prefixlen}")
+    run_command("ip", "-n", SITE_NETNS, "address", "replace", f"{API_ADDRESS}/30", "dev", "api0")
 
 
-def _link(operators: str, sites: str, address: str) -> None:
+def _create_veth(operator_device: str, site_device: str, address: str) -> None:
     """Connect the namespaces with a veth pair. The site's end of the provider network has no address."""
-    if operators not in run("ip", "-n", OPERATOR_NETNS, "-brief", "link"):
-        peer = ("peer", "name", sites, "netns", SITE_NETNS)
-        run("ip", "-n", OPERATOR_NETNS, "link", "add", operators, "type", "veth", *peer)
-    run("ip", "-n", OPERATOR_NETNS, "address", "replace", address, "dev", operators)
-    run("ip", "-n", OPERATOR_NETNS, "link", "set", operators, "up")
-    run("ip", "-n", SITE_NETNS, "link", "set", sites, "up")
+    if operator_device not in run_command("ip", "-n", OPERATOR_NETNS, "-brief", "link"):
+        peer = ("peer", "name", site_device, "netns", SITE_NETNS)
+        run_command("ip", "-n", OPERATOR_NETNS, "link", "add", operator_device, "type", "veth", *peer)
+    run_command("ip", "-n", OPERATOR_NETNS, "address", "replace", address, "dev", operator_device)
+    run_command("ip", "-n", OPERATOR_NETNS, "link", "set", operator_device, "up")
+    run_command("ip", "-n", SITE_NETNS, "link", "set", site_device, "up")
 
 
-def drop() -> None:
+def remove_network() -> None:
     """Remove the namespaces, and the links with them."""
     for name in (SITE_NETNS, OPERATOR_NETNS):
-        if exists(name):
-            run("ip", "netns", "delete", name)
+        if namespace_exists(name):
+            run_command("ip", "netns", "delete", name)

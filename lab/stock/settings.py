@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from lab.openstack.config import Sections, ini
-from lab.stock.place import API, PHYSICAL, REGION
+from lab.openstack.config import Sections, render_ini
+from lab.stock.layout import API_ADDRESS, PHYSICAL_NETWORK, REGION
 
-KEYSTONE = f"http://{API}:5000/v3"
-FEW = {"workers": 1}
-BUS = "rabbit://guest:guest@localhost:5672/"  # RabbitMQ's default account, accepted only from localhost
-HELPERS = ("", "_namespace", "_link", "_conntrack", "_dhcp_release")
+KEYSTONE = f"http://{API_ADDRESS}:5000/v3"
+SINGLE_WORKER = {"workers": 1}
+TRANSPORT_URL = "rabbit://guest:guest@localhost:5672/"  # RabbitMQ's default account, accepted only from localhost
+PRIVSEP_SUFFIXES = ("", "_namespace", "_link", "_conntrack", "_dhcp_release")
 # A service given config files on the command line ignores its conf.d directory unless that is appended.
-READ_OURS = """ours=--config-dir=/etc/$PROJECT_NAME/$PROJECT_NAME.conf.d
+CONFIG_DIR_SNIPPET = """ours=--config-dir=/etc/$PROJECT_NAME/$PROJECT_NAME.conf.d
 if [ -n "${PYARGV:-}" ]; then
     PYARGV="$PYARGV $ours"
 elif [ -z "${NO_OPENSTACK_CONFIG_FILE_DAEMON_ARG:-}" ]; then
@@ -23,30 +23,34 @@ fi
 LIBVIRT = 'cgroup_controllers = []\nnamespaces = []\nremember_owner = 0\nsecurity_driver = "none"\n'
 
 
-def files(password: str) -> dict[str, str]:
+def render_config_files(password: str) -> dict[str, str]:
     """Return the content of each configuration file, keyed by path."""
     projects: dict[str, Sections] = {
         "keystone": {"database": _database("keystone", password)},
         "glance": {
             "database": _database("glance", password),
-            "keystone_authtoken": _token_check("glance", password),
+            "keystone_authtoken": _authtoken_section("glance", password),
             "paste_deploy": {"flavor": "keystone"},
         },
         "placement": {
             "placement_database": _database("placement", password),
-            "keystone_authtoken": _token_check("placement", password),
+            "keystone_authtoken": _authtoken_section("placement", password),
         },
         "nova": _nova(password),
         "neutron": _neutron(password),
         "cinder": {
-            "DEFAULT": {"my_ip": API, "transport_url": BUS},
+            "DEFAULT": {"my_ip": API_ADDRESS, "transport_url": TRANSPORT_URL},
             "database": _database("cinder", password),
-            "keystone_authtoken": _token_check("cinder", password),
+            "keystone_authtoken": _authtoken_section("cinder", password),
         },
     }
-    texts = {f"etc/{name}/{name}.conf.d/stock.conf": ini(sections) for name, sections in projects.items()}
+    texts = {f"etc/{name}/{name}.conf.d/stock.conf": render_ini(sections) for name, sections in projects.items()}
     ebtables = Path(__file__).with_name("ebtables.sh").read_text(encoding="utf-8")
-    own = {"etc/default/openstack": READ_OURS, "etc/libvirt/qemu.conf": LIBVIRT, "usr/local/sbin/ebtables": ebtables}
+    own = {
+        "etc/default/openstack": CONFIG_DIR_SNIPPET,
+        "etc/libvirt/qemu.conf": LIBVIRT,
+        "usr/local/sbin/ebtables": ebtables,
+    }
     return {**texts, **own}
 
 
@@ -68,7 +72,7 @@ def _credentials(user: str, password: str) -> dict[str, object]:
     }
 
 
-def _token_check(user: str, password: str) -> dict[str, object]:
+def _authtoken_section(user: str, password: str) -> dict[str, object]:
     return {
         **_credentials(user, password),
         "www_authenticate_uri": KEYSTONE,
@@ -78,10 +82,10 @@ def _token_check(user: str, password: str) -> dict[str, object]:
 
 def _nova(password: str) -> Sections:
     return {
-        "DEFAULT": {"my_ip": API, "transport_url": BUS},
+        "DEFAULT": {"my_ip": API_ADDRESS, "transport_url": TRANSPORT_URL},
         "api_database": _database("nova_api", password),
         "database": _database("nova", password),
-        "keystone_authtoken": _token_check("nova", password),
+        "keystone_authtoken": _authtoken_section("nova", password),
         "service_user": {**_credentials("nova", password), "send_service_user_token": "true"},
         "placement": _credentials("placement", password),
         "neutron": {**_credentials("neutron", password), "metadata_proxy_shared_secret": password},
@@ -89,17 +93,17 @@ def _nova(password: str) -> Sections:
         # The site need not survive a host reboot, so guests skip disk flushes.
         "libvirt": {"virt_type": "qemu", "cpu_mode": "none", "disk_cachemodes": "file=unsafe"},
         "vnc": {"enabled": "false"},
-        "conductor": FEW,
-        "scheduler": FEW,
+        "conductor": SINGLE_WORKER,
+        "scheduler": SINGLE_WORKER,
     }
 
 
 def _neutron(password: str) -> Sections:
     return {
         "DEFAULT": {
-            "transport_url": BUS,
+            "transport_url": TRANSPORT_URL,
             "interface_driver": "linuxbridge",
-            "nova_metadata_host": API,
+            "nova_metadata_host": API_ADDRESS,
             "metadata_proxy_shared_secret": password,
             "metadata_workers": 1,
             "rpc_workers": 1,
@@ -107,13 +111,13 @@ def _neutron(password: str) -> Sections:
         },
         "experimental": {"linuxbridge": "true"},
         "database": _database("neutron", password),
-        "keystone_authtoken": _token_check("neutron", password),
+        "keystone_authtoken": _authtoken_section("neutron", password),
         "nova": _credentials("nova", password),
         "ml2": {"type_drivers": "flat,vlan,vxlan", "mechanism_drivers": "linuxbridge,l2population"},
-        "ml2_type_flat": {"flat_networks": PHYSICAL},
-        "linux_bridge": {"physical_interface_mappings": f"{PHYSICAL}:ext0"},
-        "vxlan": {"local_ip": API, "l2_population": "true"},
+        "ml2_type_flat": {"flat_networks": PHYSICAL_NETWORK},
+        "linux_bridge": {"physical_interface_mappings": f"{PHYSICAL_NETWORK}:ext0"},
+        "vxlan": {"local_ip": API_ADDRESS, "l2_population": "true"},
         "securitygroup": {"firewall_driver": "iptables"},
         # With several threads the agents' privsep helpers can hang, which leaves every network without DHCP.
-        **{f"privsep{part}": {"thread_pool_size": 1} for part in HELPERS},
+        **{f"privsep{part}": {"thread_pool_size": 1} for part in PRIVSEP_SUFFIXES},
     }

@@ -5,47 +5,47 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
-from lab.commands import run
-from lab.locks import locked
+from lab.commands import run_command
+from lab.locks import file_lock
 from lab.passwords import write_private
 from lab.stock import layers, machine, network
 from lab.stock.cloud import await_ready
-from lab.stock.place import StockPlace
+from lab.stock.layout import StockPaths
 
-LONGEST_S = 3600.0
-Listen = Callable[[str], None]
+LOCK_TIMEOUT_S = 3600.0
+ProgressCallback = Callable[[str], None]
 
 
-def up(place: StockPlace, listen: Listen) -> None:
+def start_site(paths: StockPaths, listen: ProgressCallback) -> None:
     """Start an empty site unless one is running, and wait until it is ready. Builds missing layers."""
     began = time.monotonic()
 
     def tell(what: str) -> None:
         listen(f"{time.monotonic() - began:5.0f} s  {what}")
 
-    with locked(place.run / "up.lock", seconds=LONGEST_S):
-        if not (place.clouds_yaml.exists() and machine.init()):
-            layers.install_tools(place)
-            _clear(place)
-            network.lay()
-            above, below = layers.configured(place)
+    with file_lock(paths.run / "up.lock", seconds=LOCK_TIMEOUT_S):
+        if not (paths.clouds_yaml.exists() and machine.find_init_pid()):
+            layers.install_tools(paths)
+            _remove_site(paths)
+            network.create_network()
+            above, below = layers.ensure_configured_layers(paths)
             tell("Debian is installed and configured")
-            place.root.mkdir(parents=True)
-            write_private(place.clouds_yaml, (above / "clouds.yaml").read_text())
-            machine.boot([above / "upper", below], place.root)
+            paths.root.mkdir(parents=True)
+            write_private(paths.clouds_yaml, (above / "clouds.yaml").read_text())
+            machine.boot([above / "upper", below], paths.root)
             tell("the container has booted")
-        await_ready(place.clouds_yaml)
+        await_ready(paths.clouds_yaml)
         tell("all services are ready")
 
 
-def down(place: StockPlace) -> None:
+def stop_site(paths: StockPaths) -> None:
     """Stop the site and delete its data. Cached layers are kept."""
-    with locked(place.run / "up.lock", seconds=LONGEST_S):
-        _clear(place)
-        run("rm", "-rf", place.run)
+    with file_lock(paths.run / "up.lock", seconds=LOCK_TIMEOUT_S):
+        _remove_site(paths)
+        run_command("rm", "-rf", paths.run)
 
 
-def _clear(place: StockPlace) -> None:
+def _remove_site(paths: StockPaths) -> None:
     machine.halt(0)
-    network.drop()
-    run("rm", "-rf", "--one-file-system", place.root, seconds=120)
+    network.remove_network()
+    run_command("rm", "-rf", "--one-file-system", paths.root, seconds=120)

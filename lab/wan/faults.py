@@ -7,21 +7,21 @@ from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass
 from typing import Literal
 
-from lab.wan.wiring import Line
+from lab.wan.wiring import WanLink
 
-Act = Literal["cut", "slow"]
-Kind = Literal["link", "site", "host", "carrier"]
+FaultAction = Literal["cut", "slow"]
+FaultTargetKind = Literal["link", "site", "host", "carrier"]
 
 
 @dataclass(frozen=True)
-class Fault:
+class NetworkFault:
     """An injected cut or slowdown. `taps` are the interfaces of a target host.
 
     One-way latency and loss (0 to 1) are added to the link; bandwidth is an upper limit.
     """
 
-    act: Act
-    kind: Kind
+    act: FaultAction
+    kind: FaultTargetKind
     name: str
     site: str = ""
     taps: tuple[str, ...] = ()
@@ -33,14 +33,14 @@ class Fault:
     def target(self) -> tuple[str, str, str]:
         return (self.kind, self.name, self.site)
 
-    def touches(self, line: Line) -> bool:
+    def affects(self, link: WanLink) -> bool:
         """Return whether the fault affects the link."""
-        suffering = {"link": (line.name,), "carrier": (line.carrier,), "site": line.ends, "host": ()}
-        return self.name in suffering[self.kind]
+        affected = {"link": (link.name,), "carrier": (link.carrier,), "site": link.ends, "host": ()}
+        return self.name in affected[self.kind]
 
 
 @dataclass(frozen=True)
-class LineState:
+class LinkState:
     """The current behavior of a link: whether it is cut, and its latency, loss and bandwidth."""
 
     cut: bool
@@ -49,34 +49,34 @@ class LineState:
     bandwidth_mbps: float
 
 
-def injected(faults: Sequence[Fault], new: Iterable[Fault]) -> tuple[Fault, ...]:
+def add_faults(faults: Sequence[NetworkFault], new: Iterable[NetworkFault]) -> tuple[NetworkFault, ...]:
     """Return `faults` plus `new`. A new fault replaces an existing one with the same action and target."""
     kept = {(fault.act, fault.target): fault for fault in faults}
     return tuple({**kept, **{(fault.act, fault.target): fault for fault in new}}.values())
 
 
-def healed(faults: Sequence[Fault], targets: Iterable[tuple[str, str, str]]) -> tuple[Fault, ...]:
+def remove_faults(faults: Sequence[NetworkFault], targets: Iterable[tuple[str, str, str]]) -> tuple[NetworkFault, ...]:
     """Return the faults without those on the given targets."""
     gone = set(targets)
     return tuple(fault for fault in faults if fault.target not in gone)
 
 
-def state_of(line: Line, faults: Iterable[Fault]) -> LineState:
+def compute_link_state(link: WanLink, faults: Iterable[NetworkFault]) -> LinkState:
     """Return a link's state under the faults: any cut applies, latencies add up, the worst loss and bandwidth win."""
-    touching = [fault for fault in faults if fault.touches(line)]
-    ceilings = [fault.bandwidth_mbps for fault in touching if fault.bandwidth_mbps is not None]
-    return LineState(
-        cut=any(fault.act == "cut" for fault in touching),
-        latency_ms=line.latency_ms + sum(fault.latency_ms for fault in touching),
-        loss=max((fault.loss for fault in touching), default=0.0),
-        bandwidth_mbps=min([line.bandwidth_mbps, *ceilings]),
+    active = [fault for fault in faults if fault.affects(link)]
+    ceilings = [fault.bandwidth_mbps for fault in active if fault.bandwidth_mbps is not None]
+    return LinkState(
+        cut=any(fault.act == "cut" for fault in active),
+        latency_ms=link.latency_ms + sum(fault.latency_ms for fault in active),
+        loss=max((fault.loss for fault in active), default=0.0),
+        bandwidth_mbps=min([link.bandwidth_mbps, *ceilings]),
     )
 
 
-def dump(faults: Iterable[Fault]) -> str:
+def dump_faults(faults: Iterable[NetworkFault]) -> str:
     return json.dumps([asdict(fault) for fault in faults], indent=1)
 
 
-def parse(text: str) -> tuple[Fault, ...]:
+def parse_faults(text: str) -> tuple[NetworkFault, ...]:
     """Parse the output of `dump_faults`."""
-    return tuple(Fault(**{**row, "taps": tuple(row["taps"])}) for row in json.loads(text))
+    return tuple(NetworkFault(**{**row, "taps": tuple(row["taps"])}) for row in json.loads(text))

@@ -8,15 +8,15 @@ from collections.abc import Collection, Iterable
 from typing import Any, NamedTuple
 
 from govcloud.errors import OutsideFailed
-from lab.commands import run
+from lab.commands import run_command
 
-WAN, SITE = 77, 78
+WAN_PROTO, SITE_PROTO = 77, 78
 """Route protocol numbers that tag the lab's routes: WAN and operator routes, and those of a site's network agent."""
-MAIN, TRANSIT = 254, 177
-TRANSIT_RULE = 1000
+MAIN_TABLE, TRANSIT_TABLE = 254, 177
+TRANSIT_RULE_PRIORITY = 1000
 
 
-class Entry(NamedTuple):
+class KernelRoute(NamedTuple):
     """One kernel route. Without a device or a gateway it is a blackhole route."""
 
     table: int
@@ -25,7 +25,7 @@ class Entry(NamedTuple):
     gateway: str = ""
     source: str = ""
 
-    def words(self) -> str:
+    def to_ip_args(self) -> str:
         """Return the route as arguments for `ip route`."""
         if not (self.device or self.gateway):
             return f"blackhole {self.prefix} table {self.table}"
@@ -33,36 +33,38 @@ class Entry(NamedTuple):
         return " ".join([self.prefix, *(f"{key} {value}" for key, value in parts.items() if value)])
 
 
-def entries(namespace: str, mark: int) -> set[Entry]:
+def read_routes(namespace: str, proto: int) -> set[KernelRoute]:
     """Return the routes with this protocol number. An empty `namespace` means the current one."""
-    text = run("ip", *_at(namespace), "-j", "-4", "route", "show", "table", "all", "proto", str(mark))
-    return {_entry(row) for row in json.loads(text or "[]")}
+    text = run_command(
+        "ip", *_namespace_args(namespace), "-j", "-4", "route", "show", "table", "all", "proto", str(proto)
+    )
+    return {_parse_route(row) for row in json.loads(text or "[]")}
 
 
-def _entry(row: dict[str, Any]) -> Entry:
-    table = int(row.get("table", MAIN))
+def _parse_route(row: dict[str, Any]) -> KernelRoute:
+    table = int(row.get("table", MAIN_TABLE))
     prefix = row["dst"] if "/" in row["dst"] or row["dst"] == "default" else f"{row['dst']}/32"
     if row.get("type") == "blackhole":
-        return Entry(table, prefix)
-    return Entry(table, prefix, row.get("dev", ""), row.get("gateway", ""), row.get("prefsrc", ""))
+        return KernelRoute(table, prefix)
+    return KernelRoute(table, prefix, row.get("dev", ""), row.get("gateway", ""), row.get("prefsrc", ""))
 
 
-def program(namespace: str, mark: int, wanted: Collection[Entry], present: Iterable[Entry]) -> bool:
+def sync_routes(namespace: str, proto: int, wanted: Collection[KernelRoute], present: Iterable[KernelRoute]) -> bool:
     """Make the routes with this protocol number match `wanted`; return whether anything changed."""
     have, want = set(present), set(wanted)
     kept = {(entry.table, entry.prefix) for entry in want}
-    lines = [f"route replace {entry.words()} proto {mark}" for entry in sorted(want - have)]
+    lines = [f"route replace {entry.to_ip_args()} proto {proto}" for entry in sorted(want - have)]
     lines += [
-        f"route del {entry.words()} proto {mark}"
+        f"route del {entry.to_ip_args()} proto {proto}"
         for entry in sorted(have - want)
         if (entry.table, entry.prefix) not in kept
     ]
     if lines:
         # A route that fails, for example over a link that has just died, must not block the others.
         with contextlib.suppress(OutsideFailed):
-            run("ip", *_at(namespace), "-force", "-batch", "-", stdin="\n".join(lines) + "\n")
+            run_command("ip", *_namespace_args(namespace), "-force", "-batch", "-", stdin="\n".join(lines) + "\n")
     return bool(lines)
 
 
-def _at(namespace: str) -> tuple[str, ...]:
+def _namespace_args(namespace: str) -> tuple[str, ...]:
     return ("-n", namespace) if namespace else ()

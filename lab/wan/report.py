@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from lab.wan.control import order
-from lab.wan.faults import LineState, state_of
-from lab.wan.settle import read_wiring
-from lab.wan.wiring import Line, Wiring
+from lab.wan.control import send_link_command
+from lab.wan.faults import LinkState, compute_link_state
+from lab.wan.reconcile import read_wiring
+from lab.wan.wiring import WanLink, Wiring
 
 
 @dataclass(frozen=True)
-class LineStatus:
+class WanLinkStatus:
     """The status of one link. Current one-way latency, loss and bandwidth are None while its process is down."""
 
     name: str
@@ -30,26 +30,26 @@ class LineStatus:
     dropped: int
 
 
-def look(run: Path) -> tuple[LineStatus, ...]:
+def read_link_statuses(run: Path) -> tuple[WanLinkStatus, ...]:
     """Return the status of each link of the lab with this runtime directory, or () if it was never started."""
     try:
         wiring = read_wiring(run)
     except FileNotFoundError:
         return ()
-    with ThreadPoolExecutor(max(1, len(wiring.lines))) as pool:
-        return tuple(pool.map(lambda line: _status(wiring, line), wiring.lines.values()))
+    with ThreadPoolExecutor(max(1, len(wiring.links))) as pool:
+        return tuple(pool.map(lambda link: _query_link(wiring, link), wiring.links.values()))
 
 
-def _status(wiring: Wiring, line: Line) -> LineStatus:
-    report = order(wiring.socket(line.name))
+def _query_link(wiring: Wiring, link: WanLink) -> WanLinkStatus:
+    report = send_link_command(wiring.socket_path(link.name))
     now = report.state if report else None
-    return LineStatus(
-        name=line.name,
-        ends=line.ends,
-        carrier=line.carrier,
-        transit=line.transit,
-        state=_state(line, now),
-        declared_ms=line.latency_ms,
+    return WanLinkStatus(
+        name=link.name,
+        ends=link.ends,
+        carrier=link.carrier,
+        transit=link.transit,
+        state=_classify_state(link, now),
+        declared_ms=link.latency_ms,
         latency_ms=now.latency_ms if now else None,
         loss=now.loss if now else None,
         bandwidth_mbps=now.bandwidth_mbps if now else None,
@@ -58,9 +58,9 @@ def _status(wiring: Wiring, line: Line) -> LineStatus:
     )
 
 
-def _state(line: Line, now: LineState | None) -> Literal["up", "slow", "cut", "down"]:
+def _classify_state(link: WanLink, now: LinkState | None) -> Literal["up", "slow", "cut", "down"]:
     if now is None:
         return "down"
     if now.cut:
         return "cut"
-    return "up" if now == state_of(line, ()) else "slow"
+    return "up" if now == compute_link_state(link, ()) else "slow"

@@ -8,20 +8,20 @@ from typing import Literal, NamedTuple
 Table = Literal["own", "transit"]
 
 
-class Way(NamedTuple):
+class ActiveLink(NamedTuple):
     """A link that is up, with its current latency."""
 
-    line: str
+    name: str
     ends: tuple[str, str]
     latency_ms: float
     transit: bool
 
-    def beyond(self, site: str) -> str:
+    def other_end(self, site: str) -> str:
         """Return the site at the other end."""
         return self.ends[1] if self.ends[0] == site else self.ends[0]
 
 
-class Route(NamedTuple):
+class WanRoute(NamedTuple):
     """A route at one site: `own` routes are for packets that originate there, `transit` routes for forwarded ones.
 
     A route without a link drops packets silently, like a cut cable.
@@ -29,15 +29,17 @@ class Route(NamedTuple):
 
     table: Table
     prefix: str
-    line: str | None
+    link: str | None
 
 
-class Cost(NamedTuple):
+class PathCost(NamedTuple):
     latency_ms: float
     hops: int
 
 
-def route(ways: Sequence[Way], announced: Mapping[str, Collection[str]]) -> dict[str, tuple[Route, ...]]:
+def compute_routes(
+    links: Sequence[ActiveLink], announced: Mapping[str, Collection[str]]
+) -> dict[str, tuple[WanRoute, ...]]:
     """Return each site's routes to the prefixes that the other sites announce.
 
     A site's own packets take the fastest path: either one link of any kind, or several transit links. Forwarded packets
@@ -45,54 +47,56 @@ def route(ways: Sequence[Way], announced: Mapping[str, Collection[str]]) -> dict
     destination and there are no routing loops. A prefix announced by two sites is routed to the first, and a site never
     forwards a prefix that it announces itself.
     """
-    costs = {site: _transit_costs(ways, site) for site in announced}
+    costs = {site: _transit_costs(links, site) for site in announced}
     owners: dict[str, str] = {}
     for site, prefixes in announced.items():
         for prefix in prefixes:
             owners.setdefault(prefix, site)
-    return {site: tuple(_routes_of(site, ways, costs, owners, announced[site])) for site in announced}
+    return {site: tuple(_compute_site_routes(site, links, costs, owners, announced[site])) for site in announced}
 
 
-def _routes_of(
+def _compute_site_routes(
     site: str,
-    ways: Sequence[Way],
-    costs: Mapping[str, Mapping[str, Cost]],
+    links: Sequence[ActiveLink],
+    costs: Mapping[str, Mapping[str, PathCost]],
     owners: Mapping[str, str],
     mine: Collection[str],
-) -> Iterator[Route]:
-    at = [way for way in ways if site in way.ends]
+) -> Iterator[WanRoute]:
+    at = [link for link in links if site in link.ends]
     for prefix, owner in owners.items():
         if owner != site and prefix not in mine:
-            yield Route("own", prefix, _best(site, owner, at, costs[owner], direct=True))
-            yield Route("transit", prefix, _best(site, owner, at, costs[owner], direct=False))
+            yield WanRoute("own", prefix, _choose_first_link(site, owner, at, costs[owner], direct=True))
+            yield WanRoute("transit", prefix, _choose_first_link(site, owner, at, costs[owner], direct=False))
 
 
-def _best(site: str, end: str, at: Sequence[Way], costs: Mapping[str, Cost], *, direct: bool) -> str | None:
+def _choose_first_link(
+    site: str, end: str, at: Sequence[ActiveLink], costs: Mapping[str, PathCost], *, direct: bool
+) -> str | None:
     """Return the first link on the cheapest path from `site` to `end`, or None if there is no path."""
     found = []
-    for way in at:
-        beyond = way.beyond(site)
-        if way.transit and beyond in costs:
-            found.append((_longer(costs[beyond], way), way.line))
-        elif direct and beyond == end:
-            found.append((Cost(way.latency_ms, 1), way.line))
+    for link in at:
+        neighbor = link.other_end(site)
+        if link.transit and neighbor in costs:
+            found.append((_add_hop(costs[neighbor], link), link.name))
+        elif direct and neighbor == end:
+            found.append((PathCost(link.latency_ms, 1), link.name))
     return min(found)[1] if found else None
 
 
-def _transit_costs(ways: Sequence[Way], end: str) -> dict[str, Cost]:
+def _transit_costs(links: Sequence[ActiveLink], end: str) -> dict[str, PathCost]:
     """Return the cost of reaching `end` over transit links from each site that can reach it."""
-    costs, open_sites = {end: Cost(0.0, 0)}, {end}
+    costs, open_sites = {end: PathCost(0.0, 0)}, {end}
     while open_sites:
         reached = {}
         for site in open_sites:
-            for way in ways:
-                if way.transit and site in way.ends:
-                    beyond, cost = way.beyond(site), _longer(costs[site], way)
-                    if beyond not in costs or cost < costs[beyond]:
-                        costs[beyond] = reached[beyond] = cost
+            for link in links:
+                if link.transit and site in link.ends:
+                    neighbor, cost = link.other_end(site), _add_hop(costs[site], link)
+                    if neighbor not in costs or cost < costs[neighbor]:
+                        costs[neighbor] = reached[neighbor] = cost
         open_sites = set(reached)
     return costs
 
 
-def _longer(cost: Cost, way: Way) -> Cost:
-    return Cost(cost.latency_ms + way.latency_ms, cost.hops + 1)
+def _add_hop(cost: PathCost, link: ActiveLink) -> PathCost:
+    return PathCost(cost.latency_ms + link.latency_ms, cost.hops + 1)

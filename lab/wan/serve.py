@@ -13,103 +13,103 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from lab.daemons import detach, hold, tell_ready
-from lab.wan.faults import LineState
-from lab.wan.lane import Lane
-from lab.wan.tun import LARGEST, open_tun, set_super_packets
+from lab.daemons import daemonize, hold_lock, signal_ready
+from lab.wan.faults import LinkState
+from lab.wan.packet_queue import PacketQueue
+from lab.wan.tun import MAX_PACKET_BYTES, open_tun, set_segmentation_offload
 
-BURST = 64
+READ_BATCH = 64
 """Maximum number of packets to read before forwarding those that are due."""
 
 
 @dataclass(frozen=True)
-class Spec:
+class LinkProcessSpec:
     """Startup configuration of a link's process."""
 
     edges: tuple[str, str]
     device: str
     socket: str
     lock: str
-    state: LineState
+    state: LinkState
 
 
-def read_spec(text: str) -> Spec:
+def read_spec(text: str) -> LinkProcessSpec:
     row = json.loads(text)
-    return Spec(**{**row, "edges": tuple(row["edges"]), "state": LineState(**row["state"])})
+    return LinkProcessSpec(**{**row, "edges": tuple(row["edges"]), "state": LinkState(**row["state"])})
 
 
-class Carrying:
+class LinkForwarder:
     """Forwards packets between two TUN devices, with one queue per direction, and handles control commands."""
 
-    def __init__(self, tuns: tuple[int, int], orders: socket.socket, state: LineState) -> None:
-        self._lanes = {tuns[0]: (tuns[1], Lane()), tuns[1]: (tuns[0], Lane())}
-        self._orders = orders
+    def __init__(self, tuns: tuple[int, int], control_socket: socket.socket, state: LinkState) -> None:
+        self._queues = {tuns[0]: (tuns[1], PacketQueue()), tuns[1]: (tuns[0], PacketQueue())}
+        self._control_socket = control_socket
         self._state = state
-        self._obey(asdict(state))
+        self._apply_state(asdict(state))
 
-    def turn(self) -> None:
+    def run_once(self) -> None:
         """Run one event loop iteration: send due packets, then wait for and handle new packets and commands."""
         now = time.monotonic()
-        for out, lane in self._lanes.values():
-            while (packet := lane.take(now)) is not None:
+        for out, queue in self._queues.values():
+            while (packet := queue.pop_due(now)) is not None:
                 try:
                     os.write(out, packet)
                 except OSError:  # like any router, drop the packet if the interface is down or full
-                    lane.counts.dropped += 1
+                    queue.counts.dropped += 1
         # select has microsecond timeouts, whereas epoll rounds up to a millisecond
-        ready, _, _ = select.select([*self._lanes, self._orders.fileno()], [], [], self._wait())
+        ready, _, _ = select.select([*self._queues, self._control_socket.fileno()], [], [], self._next_timeout())
         for file in ready:
-            if file in self._lanes:
+            if file in self._queues:
                 self._receive(file)
             else:
-                self._answer()
+                self._handle_command()
 
-    def _wait(self) -> float | None:
-        times = [lane.next_at for _, lane in self._lanes.values() if lane.next_at is not None]
+    def _next_timeout(self) -> float | None:
+        times = [queue.next_due_at for _, queue in self._queues.values() if queue.next_due_at is not None]
         return max(0.0, min(times) - time.monotonic()) if times else None
 
     def _receive(self, tun: int) -> None:
-        _, lane = self._lanes[tun]
-        for _ in range(BURST):
+        _, queue = self._queues[tun]
+        for _ in range(READ_BATCH):
             try:
-                packet = os.read(tun, LARGEST)
+                packet = os.read(tun, MAX_PACKET_BYTES)
             except BlockingIOError:
                 return
-            lane.offer(packet, time.monotonic(), self._state)
+            queue.enqueue(packet, time.monotonic(), self._state)
 
-    def _answer(self) -> None:
+    def _handle_command(self) -> None:
         """Apply a control command and reply with the state. A malformed command gets no reply."""
-        text, sender = self._orders.recvfrom(4096)
+        text, sender = self._control_socket.recvfrom(4096)
         try:
-            self._obey(json.loads(text))
+            self._apply_state(json.loads(text))
         except (ValueError, TypeError) as error:
             print(f"invalid command {text!r}: {error}", file=sys.stderr, flush=True)
             return
-        counts = [asdict(lane.counts) for _, lane in self._lanes.values()]
+        counts = [asdict(queue.counts) for _, queue in self._queues.values()]
         with contextlib.suppress(OSError):  # the sender may have exited
-            self._orders.sendto(json.dumps({**asdict(self._state), "counts": counts}).encode(), sender)
+            self._control_socket.sendto(json.dumps({**asdict(self._state), "counts": counts}).encode(), sender)
 
-    def _obey(self, changes: dict[str, Any]) -> None:
+    def _apply_state(self, changes: dict[str, Any]) -> None:
         self._state = replace(self._state, **changes)
-        for tun, (_, lane) in self._lanes.items():
-            set_super_packets(tun, wanted=not self._state.loss)
+        for tun, (_, queue) in self._queues.items():
+            set_segmentation_offload(tun, enabled=not self._state.loss)
             if self._state.cut:
-                lane.clear()
+                queue.clear()
 
 
 def main() -> None:
     """Forward packets until the process is killed."""
     spec = read_spec(Path(sys.argv[1]).read_text())
-    detach()
-    hold(Path(spec.lock))
+    daemonize()
+    hold_lock(Path(spec.lock))
     first, second = (open_tun(edge, spec.device) for edge in spec.edges)
     Path(spec.socket).unlink(missing_ok=True)
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as orders:
-        orders.bind(spec.socket)
-        carrying = Carrying((first, second), orders, spec.state)
-        tell_ready()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as control_socket:
+        control_socket.bind(spec.socket)
+        forwarder = LinkForwarder((first, second), control_socket, spec.state)
+        signal_ready()
         while True:
-            carrying.turn()
+            forwarder.run_once()
 
 
 if __name__ == "__main__":

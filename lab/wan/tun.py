@@ -6,12 +6,12 @@ import fcntl
 import os
 import struct
 
-from lab.namespaces import within
+from lab.namespaces import call_in_namespace
 
 TUNSETIFF, TUNSETOFFLOAD = 0x400454CA, 0x400454D0
 IFF_TUN, IFF_NO_PI, IFF_VNET_HDR = 0x0001, 0x1000, 0x4000
 CHECKSUMS, SEGMENTS = 0x01, 0x02 | 0x04 | 0x08
-LARGEST = 70_000
+MAX_PACKET_BYTES = 70_000
 
 
 def open_tun(namespace: str, device: str) -> int:
@@ -23,9 +23,9 @@ def open_tun(namespace: str, device: str) -> int:
         fcntl.ioctl(tun, TUNSETIFF, struct.pack("16sH22x", device.encode(), flags))
         return tun
 
-    return within(namespace, make, seconds=10.0)
+    return call_in_namespace(namespace, make, seconds=10.0)
 
 
-def set_super_packets(tun: int, *, wanted: bool) -> None:
+def set_segmentation_offload(tun: int, *, enabled: bool) -> None:
     """Enable or disable packets of up to 64 KiB. Disable them so that emulated loss affects individual packets."""
-    fcntl.ioctl(tun, TUNSETOFFLOAD, CHECKSUMS | SEGMENTS if wanted else CHECKSUMS)
+    fcntl.ioctl(tun, TUNSETOFFLOAD, CHECKSUMS | SEGMENTS if enabled else CHECKSUMS)

@@ -11,7 +11,7 @@ from typing import Self
 
 
 @dataclass(frozen=True)
-class Node:
+class WanSite:
     """A site's network endpoints. `gateway` and `source` are the edge's and the operator's ends of the operator link.
 
     `seat` is the subnet of the in-site operator namespace, and `api` is the control plane's address.
@@ -27,13 +27,13 @@ class Node:
     api: str
 
     @property
-    def fixed(self) -> tuple[str, ...]:
+    def static_prefixes(self) -> tuple[str, ...]:
         """The prefixes that this site always announces to the others."""
         return (self.seat, f"{self.api}/32")
 
 
 @dataclass(frozen=True)
-class Line:
+class WanLink:
     """A WAN link between two sites. Latency is one-way."""
 
     name: str
@@ -54,36 +54,36 @@ class Wiring:
     """The sites and links of a lab. `run` is its runtime directory, and `zones` are the cloud's address ranges."""
 
     run: Path
-    nodes: Mapping[str, Node]
-    lines: Mapping[str, Line]
+    nodes: Mapping[str, WanSite]
+    links: Mapping[str, WanLink]
     zones: tuple[str, ...] = ()
 
-    def announced(self, node: str) -> Path:
+    def announced_path(self, node: str) -> Path:
         """Return the file in which a site's network agent lists the prefixes of its hosts."""
         return self.run / node / "announced.json"
 
-    def socket(self, line: str) -> Path:
+    def socket_path(self, line: str) -> Path:
         """Return the control socket of a link's process. The name is short because socket paths are limited."""
-        return self.run / "links" / f"{self.lines[line].device}.sock"
+        return self.run / "links" / f"{self.links[line].device}.sock"
 
-    def spec(self, line: str) -> Path:
+    def spec_path(self, line: str) -> Path:
         """Return the startup configuration file of a link's process."""
         return self.run / "links" / f"{line}.json"
 
-    def lock(self, line: str) -> Path:
+    def lock_path(self, line: str) -> Path:
         """Return the file that a link's process keeps locked while it runs."""
         return self.run / "links" / f"{line}.lock"
 
-    def text(self) -> str:
-        nodes, lines = (list(map(asdict, part.values())) for part in (self.nodes, self.lines))
+    def to_json(self) -> str:
+        nodes, lines = (list(map(asdict, part.values())) for part in (self.nodes, self.links))
         return json.dumps({"run": str(self.run), "nodes": nodes, "lines": lines, "zones": self.zones}, indent=1)
 
     @classmethod
     def parse(cls, text: str) -> Self:
         """Parse the output of `to_json`."""
         read = json.loads(text)
-        nodes = {row["name"]: Node(**row) for row in read["nodes"]}
-        lines = {row["name"]: Line(**{**row, "ends": tuple(row["ends"])}) for row in read["lines"]}
+        nodes = {row["name"]: WanSite(**row) for row in read["nodes"]}
+        lines = {row["name"]: WanLink(**{**row, "ends": tuple(row["ends"])}) for row in read["lines"]}
         return cls(Path(read["run"]), nodes, lines, tuple(read.get("zones", ())))
 
 

@@ -8,39 +8,41 @@ from contextlib import suppress
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.etcd import EtcdReading, call, read_etcd, read_quota
-from health.probes.web import Web
-from operations.maintenance.running import Running
-from stacks.budget import REACH_SECONDS
+from health.probes.etcd import EtcdReading, call_etcd, read_etcd, read_quota
+from health.probes.http_client import ProbeClient
+from operations.maintenance.deployed_cloud import DeployedCloud
+from stacks.budget import SITE_CONNECT_TIMEOUT_S
 
-DEFRAGMENT_S = 120.0
+DEFRAGMENT_TIMEOUT_S = 120.0
 
 
-def reclaim_all(cloud: Running) -> None:
+def reclaim_all_etcd_space(cloud: DeployedCloud) -> None:
     """Reclaim space in each etcd cluster with a NOSPACE alarm. Failures are only logged; the smoke tests catch them."""
-    told = cloud.read(read_etcd).of(read_etcd)
-    for name, places in cloud.fleet.stores().items():
-        members = {place.address: said for place in places if isinstance(said := told[place.host], EtcdReading)}
-        if any("NOSPACE" in alarm for said in members.values() for alarm in said.alarms):
+    readings = cloud.read(read_etcd).of(read_etcd)
+    for name, hosts in cloud.fleet.etcd_clusters().items():
+        members = {
+            place.address: reading for place in hosts if isinstance(reading := readings[place.host], EtcdReading)
+        }
+        if any("NOSPACE" in alarm for reading in members.values() for alarm in reading.alarms):
             cloud.note(Text(f"{name} is out of space: compacting it", f"{name} 空间已满：正在压缩"))
             try:
-                reclaim(Web(cloud.keys, DEFRAGMENT_S, REACH_SECONDS), list(members))
+                reclaim_etcd_space(ProbeClient(cloud.keys, DEFRAGMENT_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S), list(members))
             except OutsideFailed as error:
                 cloud.note(Text(f"{name}: {error.what.en}", f"{name}：{error.what.zh}"))
 
 
-def reclaim(web: Web, members: Sequence[str]) -> None:
+def reclaim_etcd_space(web: ProbeClient, members: Sequence[str]) -> None:
     """Reclaim space in one cluster. Raises OutsideFailed if a member is unreachable or live keys exceed the quota."""
     with suppress(NoAnswer):  # etcd rejects the request if this revision is already compacted
-        call(web, members[0], "kv/compaction", {"revision": read_etcd(web, members[0]).revision, "physical": True})
+        call_etcd(web, members[0], "kv/compaction", {"revision": read_etcd(web, members[0]).revision, "physical": True})
     for member in members:
-        call(web, member, "maintenance/defragment", {})
+        call_etcd(web, member, "maintenance/defragment", {})
         if (quota := read_quota(web, member)) and read_etcd(web, member).size_bytes >= quota:
             what = Text(
                 "etcd is still full after defragmentation; delete keys with etcdctl",
                 "碎片整理后 etcd 空间仍然不足：请用 etcdctl 删除键",
             )
             raise OutsideFailed(what, code="etcd-still-full")
-    for alarm in call(web, members[0], "maintenance/alarm", {"action": "GET"}).get("alarms", ()):
+    for alarm in call_etcd(web, members[0], "maintenance/alarm", {"action": "GET"}).get("alarms", ()):
         if alarm.get("alarm") == "NOSPACE":
-            call(web, members[0], "maintenance/alarm", {**alarm, "action": "DEACTIVATE"})
+            call_etcd(web, members[0], "maintenance/alarm", {**alarm, "action": "DEACTIVATE"})

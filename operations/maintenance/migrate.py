@@ -17,36 +17,42 @@ from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, WrongUsage
 from govcloud.text import Text
-from inventories.clusters import sql
-from inventories.uses import used
-from operations.restore.service import WORK_SECONDS, Note, Service, choose, open_service
-from operations.restore.transfer import running, transfer
-from stacks.rollout.stop import asking
-from stacks.rollout.working import alone
+from inventories.clusters import sql_identifier
+from inventories.dependencies import require_dependency
+from operations.restore.service import (
+    LONG_TASK_TIMEOUT_S,
+    NoteCallback,
+    RestoreService,
+    build_choice_error,
+    open_service,
+)
+from operations.restore.transfer import start_process, transfer_dump
+from stacks.rollout.locking import lock_cloud
+from stacks.rollout.stop import interruptible_prompt
 from topology.load import load_cloud
 
-ROOM_FACTOR = 3
+FREE_SPACE_FACTOR = 3
 """Free space needed, as a multiple of the data size: for the data, its WAL, and the WAL archive queue."""
 
 
 @dataclass(frozen=True)
-class Database:
+class MigrationDatabase:
     """One database on the primary of a service."""
 
-    service: Service
+    service: RestoreService
     host: str
     name: str
 
-    def do(self, verb: str) -> Any:
-        return self.service.call(self.host, "migrate", verb, self.name, seconds=300.0)
+    def run_action(self, verb: str) -> Any:
+        return self.service.run_tool(self.host, "migrate", verb, self.name, seconds=300.0)
 
-    def checksums(self) -> dict[str, str]:
-        found = self.service.call(self.host, "tables", "survey", "", self.name, "", seconds=WORK_SECONDS)
+    def compute_checksums(self) -> dict[str, str]:
+        found = self.service.run_tool(self.host, "tables", "survey", "", self.name, "", seconds=LONG_TASK_TIMEOUT_S)
         return {name: table["checksum"] for name, table in found[self.name].items()}
 
 
 @dataclass(frozen=True)
-class Copied:
+class MigrationResult:
     """The result of a verified copy. `rows` has the row count per table; `kept` names any replaced database."""
 
     rows: dict[str, int]
@@ -55,75 +61,79 @@ class Copied:
 
 
 @contextmanager
-def open_databases(path: Path, app: str, to: str, note: Note) -> Iterator[tuple[Database, Database]]:
+def open_databases(
+    path: Path, app: str, to: str, note: NoteCallback
+) -> Iterator[tuple[MigrationDatabase, MigrationDatabase]]:
     """Yield the application's current database and the target database, holding the cloud's lock."""
     cloud = load_cloud(path)
-    _one_of(app, list(cloud.of_kind("app")), "APP")
-    present = used(cloud, app, "postgresql")
+    _require_choice(app, list(cloud.of_kind("app")), "APP")
+    present = require_dependency(cloud, app, "postgresql")
     if not (others := [name for name in cloud.of_kind("postgresql") if name != present]):
         fix = Text("declare and deploy one first; see docs/maintenance.md", "请先声明并部署：docs/maintenance.md")
         what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)
-    _one_of(to, others, "--to")
+    _require_choice(to, others, "--to")
     with open_service(path, present, "", note) as old, open_service(path, to, "", note) as new:
-        pair = _on_primary(old, sql(app)), _on_primary(new, sql(app))
+        pair = _locate_on_primary(old, sql_identifier(app)), _locate_on_primary(new, sql_identifier(app))
         # Ctrl-C aborts the copy immediately, so that the closed database is reopened without delay.
-        with alone(old.home, "govcloud migrate", note), asking():
+        with lock_cloud(old.home, "govcloud migrate", note), interruptible_prompt():
             yield pair
 
 
-def rehearse(old: Database, new: Database) -> Copied:
+def copy_snapshot(old: MigrationDatabase, new: MigrationDatabase) -> MigrationResult:
     """Copy a snapshot while the application keeps running. The target stays closed to the application."""
-    _refuse_in_use(old, new)
+    _require_target_closed(old, new)
     began = time.monotonic()
-    new.do("drop_rehearsal")
-    with running(old.service.stream(old.host, "migrate", "hold", old.name)) as holder:
+    new.run_action("drop_rehearsal")
+    with start_process(old.service.build_tool_command(old.host, "migrate", "hold", old.name)) as holder:
         assert holder.stdout
         if not (line := next((line for line in holder.stdout if line.startswith(b"{")), None)):
             why = holder.communicate()[1].decode(errors="replace").strip()
             what = Text(f"cannot take a snapshot of the source database: {why}", f"无法获取源数据库的快照：{why}")
             raise OutsideFailed(what, code="migration-snapshot-failed", where=old.host)
-        held = json.loads(line)
-        order = held | {
+        snapshot = json.loads(line)
+        request = snapshot | {
             "action": "replace-database",
             "database": new.name,
-            "overwrites": new.do("state") != "absent",
+            "overwrites": new.run_action("state") != "absent",
             "stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}",
-            "room": ROOM_FACTOR * sum(table["bytes"] for table in held["tables"].values()),
+            "room": FREE_SPACE_FACTOR * sum(table["bytes"] for table in snapshot["tables"].values()),
         }
-        dump = old.service.stream(old.host, "migrate", "dump", old.name, held["snapshot"])
+        dump = old.service.build_tool_command(old.host, "migrate", "dump", old.name, snapshot["snapshot"])
         try:
-            kept = transfer(dump, new.service.stream(new.host, "load", "load"), order, old.service.note)
+            kept = transfer_dump(
+                dump, new.service.build_tool_command(new.host, "load", "load"), request, old.service.note
+            )
         except GovcloudError as error:
             error.fix = Text("fix the cause and run the command again", "请排除原因后重试")
             raise
-    rows = {name: table["rows"] for name, table in held["tables"].items()}
-    return Copied(rows, round(time.monotonic() - began, 1), kept)
+    rows = {name: table["rows"] for name, table in snapshot["tables"].items()}
+    return MigrationResult(rows, round(time.monotonic() - began, 1), kept)
 
 
-def cut_over(old: Database, new: Database) -> Copied:
+def cut_over(old: MigrationDatabase, new: MigrationDatabase) -> MigrationResult:
     """Close the old database, copy it and open the new one. If the copy fails, reopen the old one."""
-    _refuse_in_use(old, new)
+    _require_target_closed(old, new)
     try:
-        old.do("close")
-        copied = rehearse(old, new)
-        _refuse_changed(old, new)
+        old.run_action("close")
+        copied = copy_snapshot(old, new)
+        _require_source_unchanged(old, new)
     except BaseException:
-        _on_primary(old.service, old.name).do("reopen")
+        _locate_on_primary(old.service, old.name).run_action("reopen")
         raise
-    new.do("reopen")
+    new.run_action("reopen")
     return copied
 
 
-def cancel(old: Database, new: Database) -> None:
+def cancel_migration(old: MigrationDatabase, new: MigrationDatabase) -> None:
     """Cancel a migration by reopening the old database. Raises GateRefused if the two databases' data differ."""
-    if old.do("state") == "open":
+    if old.run_action("state") == "open":
         return
-    if (state := new.do("state")) in {"open", "closed"}:
-        new.do("close")
-        if old.checksums() != new.checksums():
+    if (state := new.run_action("state")) in {"open", "closed"}:
+        new.run_action("close")
+        if old.compute_checksums() != new.compute_checksums():
             if state == "open":
-                new.do("reopen")
+                new.run_action("reopen")
             raise GateRefused(
                 Text(
                     "cannot cancel: the new database's data differs from the old one's",
@@ -133,20 +143,20 @@ def cancel(old: Database, new: Database) -> None:
                 where=new.service.name,
                 fix=Text("finish the migration, then migrate back", "请先完成迁移，再反向迁移"),
             )
-    old.do("reopen")
+    old.run_action("reopen")
 
 
-def _refuse_changed(old: Database, new: Database) -> None:
+def _require_source_unchanged(old: MigrationDatabase, new: MigrationDatabase) -> None:
     """Raise GateRefused if the source changed during the copy: a superuser wrote, or a failover undid the closing."""
-    if old.service.primary() != old.host or old.checksums() != new.checksums():
+    if old.service.find_primary() != old.host or old.compute_checksums() != new.compute_checksums():
         what = Text(
             "the source database changed during the copy; run the command again", "复制期间源数据库发生了变化；请重试"
         )
         raise GateRefused(what, code="migration-source-changed", where=old.service.name)
 
 
-def _refuse_in_use(old: Database, new: Database) -> None:
-    if new.do("state") == "open":
+def _require_target_closed(old: MigrationDatabase, new: MigrationDatabase) -> None:
+    if new.run_action("state") == "open":
         raise GateRefused(
             Text(
                 f"the target database {new.name} is open for use and will not be overwritten",
@@ -161,15 +171,15 @@ def _refuse_in_use(old: Database, new: Database) -> None:
         )
 
 
-def _on_primary(service: Service, name: str) -> Database:
-    if (host := service.primary()) is None:
+def _locate_on_primary(service: RestoreService, name: str) -> MigrationDatabase:
+    if (host := service.find_primary()) is None:
         fix = Text("deploy the service and check `govcloud status`", "请先部署，并查看 `govcloud status`")
         raise OutsideFailed(
             Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
         )
-    return Database(service, host, name)
+    return MigrationDatabase(service, host, name)
 
 
-def _one_of(name: str, names: list[str], option: str) -> None:
+def _require_choice(name: str, names: list[str], option: str) -> None:
     if name not in names:
-        raise choose(option, names)
+        raise build_choice_error(option, names)

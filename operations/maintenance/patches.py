@@ -10,43 +10,53 @@ from functools import partial
 from threading import Event as Flag
 from typing import Any
 
-from dr_drills.drills.cloud import hosts_of
-from dr_drills.failover.actions.tools import Hosts
+from dr_drills.drills.cloud import build_ssh_hosts
+from dr_drills.failover.actions.tools import CommandRunner
 from govcloud.errors import GovcloudError, OutsideFailed
-from govcloud.parallel import NoAnswer, ask
+from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
 from health.probes.exporter import read_host
-from health.status.upkeep import upkeep_of
-from operations.maintenance.rollout import Rollout, refuse_stopped, roll
-from operations.maintenance.running import Running
-from operations.maintenance.turns import BACK_S, PAUSE_S, Turns, ailing
-from playbooks.controller.find_bundle import note_installed
-from stacks.rollout.working import alone
+from health.status.upkeep import build_upkeep_view
+from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.restart_order import (
+    POLL_INTERVAL_S,
+    RESTART_TIMEOUT_S,
+    RestartCoordinator,
+    find_only_unhealthy_server,
+)
+from operations.maintenance.rollout import HostRollout, raise_if_stopped, roll_out_change
+from playbooks.controller.find_bundle import record_installed_packages
+from stacks.rollout.locking import lock_cloud
 
-TOOL = "/usr/local/sbin/govcloud-patch"
-PATCH_S, ASK_S = 3600.0, 20.0
-RESTARTED_S = 120.0
+PATCH_TOOL = "/usr/local/sbin/govcloud-patch"
+PATCH_TIMEOUT_S, COMMAND_TIMEOUT_S = 3600.0, 20.0
+RESYNC_TIMEOUT_S = 120.0
 """How long services may stay out of sync without making progress, once their host is up."""
-BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
+READ_BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
 
 
-def patch(cloud: Running, chosen: Collection[str], confirm: Callable[[Text], None]) -> Rollout | None:
+def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable[[Text], None]) -> HostRollout | None:
     """Patch the chosen hosts that are outdated; return None if none is. Raises GateRefused if not confirmed."""
-    view, home = upkeep_of(cloud.fleet, cloud.read(read_host)), cloud.opened.home
-    note_installed(home, ((one.release, *row) for one in view.systems.values() for row in one.packages.items()))
-    if silent := ", ".join(host for host in chosen if host not in view.systems):
+    view, home = build_upkeep_view(cloud.fleet, cloud.read(read_host)), cloud.opened.home
+    record_installed_packages(
+        home, ((one.release, *row) for one in view.systems.values() for row in one.packages.items())
+    )
+    if unreachable := ", ".join(host for host in chosen if host not in view.systems):
         cloud.note(
             Text(
-                f"not checked for patches because their metrics are unreachable: {silent}",
-                f"无法读取指标，未检查更新：{silent}",
+                f"not checked for patches because their metrics are unreachable: {unreachable}",
+                f"无法读取指标，未检查更新：{unreachable}",
             )
         )
         # Hosts with an interrupted patch go first, because other services may be waiting for them.
-    hosts = sorted((h for h in view.to_patch if h in chosen), key=lambda h: not view.systems[h].patch_unfinished)
+    hosts = sorted((h for h in view.hosts_to_patch if h in chosen), key=lambda h: not view.systems[h].patch_unfinished)
     if not hosts:
         return None
-    with closing(hosts_of(cloud.opened)) as ssh:
-        pending = ask({host: partial(ssh.run, host, (TOOL, "pending"), ASK_S) for host in hosts}, ASK_S)
+    with closing(build_ssh_hosts(cloud.opened)) as ssh:
+        pending = call_parallel(
+            {host: partial(ssh.run, host, (PATCH_TOOL, "pending"), COMMAND_TIMEOUT_S) for host in hosts},
+            COMMAND_TIMEOUT_S,
+        )
         if held := ", ".join(host for host in hosts if pending[host] == ""):
             cloud.note(
                 Text(f"apt is holding back package upgrades on {held}", f"apt 暂缓了以下主机的软件包升级：{held}")
@@ -54,55 +64,58 @@ def patch(cloud: Running, chosen: Collection[str], confirm: Callable[[Text], Non
         if not (hosts := [host for host in hosts if pending[host] != ""]):
             return None
         confirm(Text(f"patch {len(hosts)} host(s), one at a time", f"逐台更新 {len(hosts)} 台主机"))
-        with alone(home, "govcloud deploy", cloud.note) as (stop, _):
-            turns = Turns(cloud, back_s=RESTARTED_S)
-            return roll(turns, hosts, partial(patch_host, turns, ssh, stop), stop)
+        with lock_cloud(home, "govcloud deploy", cloud.note) as (stop, _):
+            coordinator = RestartCoordinator(cloud, restart_timeout_s=RESYNC_TIMEOUT_S)
+            return roll_out_change(coordinator, hosts, partial(patch_host, coordinator, ssh, stop), stop)
 
 
-def patch_host(turns: Turns, ssh: Hosts, stop: Flag, host: str) -> dict[str, Any]:
-    service = turns.cloud.opened.register.by_name[host].service
+def patch_host(coordinator: RestartCoordinator, ssh: CommandRunner, stop: Flag, host: str) -> dict[str, Any]:
+    service = coordinator.cloud.opened.register.by_name[host].service
     try:
-        told: dict[str, Any] = json.loads(ssh.run(host, (TOOL, "apply"), PATCH_S) or "{}")
+        result: dict[str, Any] = json.loads(ssh.run(host, (PATCH_TOOL, "apply"), PATCH_TIMEOUT_S) or "{}")
     except NoAnswer:
         raise
     except OutsideFailed as error:
-        raise _undone(ssh, host, error) from error
-    if told.get("reboot"):
+        raise _roll_back_patch(ssh, host, error) from error
+    if result.get("reboot"):
         _reboot(ssh, host, stop)
     try:
-        turns(service, (), stop)
+        coordinator(service, (), stop)
     except OutsideFailed as error:
         # Roll back only if this host alone is unhealthy: otherwise a site may be down, and this host the last one up.
-        if ailing([host], turns.look(service)):
-            raise _undone(ssh, host, error) from error
+        if find_only_unhealthy_server([host], coordinator.observe_service(service)):
+            raise _roll_back_patch(ssh, host, error) from error
         raise
-    refuse_stopped(stop)
-    ssh.run(host, (TOOL, "done"), ASK_S)
-    return told
+    raise_if_stopped(stop)
+    ssh.run(host, (PATCH_TOOL, "done"), COMMAND_TIMEOUT_S)
+    return result
 
 
-def _reboot(ssh: Hosts, host: str, stop: Flag) -> None:
-    before, until = ssh.run(host, BOOT_ID, ASK_S), time.monotonic() + BACK_S
+def _reboot(ssh: CommandRunner, host: str, stop: Flag) -> None:
+    before, until = ssh.run(host, READ_BOOT_ID, COMMAND_TIMEOUT_S), time.monotonic() + RESTART_TIMEOUT_S
     with suppress(OutsideFailed):  # the reboot drops the SSH connection
-        ssh.run(host, ("systemctl", "reboot"), ASK_S)
-    while not stop.wait(PAUSE_S) and time.monotonic() < until:
+        ssh.run(host, ("systemctl", "reboot"), COMMAND_TIMEOUT_S)
+    while not stop.wait(POLL_INTERVAL_S) and time.monotonic() < until:
         with suppress(OutsideFailed):
-            if ssh.run(host, BOOT_ID, ASK_S) != before:
+            if ssh.run(host, READ_BOOT_ID, COMMAND_TIMEOUT_S) != before:
                 return
-    refuse_stopped(stop)
+    raise_if_stopped(stop)
     raise OutsideFailed(
-        Text(f"the host did not come back within {BACK_S:.0f} s of rebooting", f"重启 {BACK_S:.0f} 秒后仍未恢复"),
+        Text(
+            f"the host did not come back within {RESTART_TIMEOUT_S:.0f} s of rebooting",
+            f"重启 {RESTART_TIMEOUT_S:.0f} 秒后仍未恢复",
+        ),
         code="host-reboot-timeout",
         where=host,
     )
 
 
-def _undone(ssh: Hosts, host: str, why: GovcloudError) -> OutsideFailed:
+def _roll_back_patch(ssh: CommandRunner, host: str, why: GovcloudError) -> OutsideFailed:
     try:
-        left = ssh.run(host, (TOOL, "undo"), PATCH_S).strip()
+        remaining = ssh.run(host, (PATCH_TOOL, "undo"), PATCH_TIMEOUT_S).strip()
         end = (
-            Text(f"was rolled back except for {left}", f"已回退，以下除外：{left}")
-            if left
+            Text(f"was rolled back except for {remaining}", f"已回退，以下除外：{remaining}")
+            if remaining
             else Text("was rolled back", "已回退")
         )
     except OutsideFailed as error:

@@ -10,13 +10,13 @@ from typing import Any
 
 from govcloud.errors import GovcloudError, Interrupted
 from govcloud.text import Text
-from operations.maintenance.turns import Turns
+from operations.maintenance.restart_order import RestartCoordinator
 from stacks.rollout.report import error_document
-from stacks.rollout.rolling import AGAIN
+from stacks.rollout.rolling import RESUME_HINT
 
 
 @dataclass
-class Rollout:
+class HostRollout:
     """The progress of a rolling change: `done` has the result per host, `waiting` the hosts not yet changed."""
 
     waiting: list[str]
@@ -31,28 +31,30 @@ class Rollout:
         return {"done": self.done, "waiting": self.waiting, "errors": list(map(error_document, self.messages))}
 
 
-def roll(turns: Turns, hosts: Sequence[str], change: Callable[[str], dict[str, Any]], stop: Flag) -> Rollout:
+def roll_out_change(
+    coordinator: RestartCoordinator, hosts: Sequence[str], change: Callable[[str], dict[str, Any]], stop: Flag
+) -> HostRollout:
     """Call `change` for each host in a safe order. Ctrl-C takes effect between hosts.
 
     `change` must return only once its host is back in sync, or raise GovcloudError.
     """
-    made, by_name = Rollout(list(hosts)), turns.cloud.opened.register.by_name
+    rollout, by_name = HostRollout(list(hosts)), coordinator.cloud.opened.register.by_name
     try:
-        while made.waiting:
-            service = by_name[made.waiting[0]].service
-            host = turns(service, [one for one in made.waiting if by_name[one].service == service], stop)
-            refuse_stopped(stop)
-            began, count = time.monotonic(), f"{len(made.done) + 1}/{len(hosts)}"
-            turns.cloud.note(Text(f"host {count}: {host}", f"主机 {count}：{host}"))
-            made.done[host] = change(host) | {"seconds": round(time.monotonic() - began, 1)}
-            made.waiting.remove(host)
+        while rollout.waiting:
+            service = by_name[rollout.waiting[0]].service
+            host = coordinator(service, [one for one in rollout.waiting if by_name[one].service == service], stop)
+            raise_if_stopped(stop)
+            began, count = time.monotonic(), f"{len(rollout.done) + 1}/{len(hosts)}"
+            coordinator.cloud.note(Text(f"host {count}: {host}", f"主机 {count}：{host}"))
+            rollout.done[host] = change(host) | {"seconds": round(time.monotonic() - began, 1)}
+            rollout.waiting.remove(host)
     except GovcloudError as error:
-        error.fix = error.fix if error.fix.en else AGAIN
-        made.messages = (error,)
-    return made
+        error.fix = error.fix if error.fix.en else RESUME_HINT
+        rollout.messages = (error,)
+    return rollout
 
 
-def refuse_stopped(stop: Flag) -> None:
+def raise_if_stopped(stop: Flag) -> None:
     if stop.is_set():
         fix = Text("run the command again to continue", "重新执行即可继续")
         raise Interrupted(Text("interrupted", "已中断"), code="interrupted", fix=fix)

@@ -12,18 +12,18 @@ from typing import Any
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 
-Tables = Mapping[str, Mapping[str, Any]]
+TableStats = Mapping[str, Mapping[str, Any]]
 """Each table's row count, checksum, columns and size, by qualified table name."""
-Survey = Mapping[str, Tables]
+DatabaseStats = Mapping[str, TableStats]
 """Table statistics by database name."""
-MAINTENANCE = "postgres"
+MAINTENANCE_DATABASE = "postgres"
 """Patroni is connected to this database, so it is never replaced as a whole."""
-REHEARSAL_ROOM = 256 << 20
+REHEARSAL_MAX_BYTES = 256 << 20
 """A rehearsal loads a database in full only if its data and WAL need at most this many bytes."""
 
 
 @dataclass(frozen=True)
-class Backup:
+class BaseBackup:
     """A base backup that ended at Unix time `ended`, at `lsn` on `timeline`."""
 
     stanza: str
@@ -35,7 +35,7 @@ class Backup:
 
 
 @dataclass(frozen=True)
-class Head:
+class WalHead:
     """The end of a WAL history: the last complete segment, and the LSN at which each earlier timeline was left."""
 
     segment: str
@@ -45,13 +45,13 @@ class Head:
     def timeline(self) -> int:
         return int(self.segment[:8], 16)
 
-    def descends_from(self, backup: Backup) -> bool:
+    def descends_from(self, backup: BaseBackup) -> bool:
         fork = self.forks.get(str(backup.timeline), "0/0")
-        return backup.timeline == self.timeline or _position(backup.lsn) <= _position(fork)
+        return backup.timeline == self.timeline or _parse_lsn(backup.lsn) <= _parse_lsn(fork)
 
 
 @dataclass(frozen=True)
-class Comparison:
+class TableComparison:
     """How a restored table compares with the live one.
 
     `state` is same, differs, missing (from the live database), new (created since) or unknown (no primary reachable).
@@ -65,23 +65,23 @@ class Comparison:
 
 
 @dataclass(frozen=True)
-class Change:
+class RestoreChange:
     """One change to the live data, made in one transaction. `room` is the disk space in bytes for data and WAL."""
 
     action: str
     database: str
-    tables: Tables
+    tables: TableStats
     overwrites: bool
     room: int
 
 
-def backup_before(backups: Iterable[Backup], at: datetime, head: Head | None) -> Backup | None:
+def find_backup_before(backups: Iterable[BaseBackup], at: datetime, head: WalHead | None) -> BaseBackup | None:
     """Return the newest backup that ended before `at`, skipping any on an abandoned timeline branch."""
-    fit = (one for one in backups if one.ended + 1 <= at.timestamp() and (head is None or head.descends_from(one)))
-    return max(fit, key=lambda one: one.ended, default=None)
+    usable = (one for one in backups if one.ended + 1 <= at.timestamp() and (head is None or head.descends_from(one)))
+    return max(usable, key=lambda one: one.ended, default=None)
 
 
-def selected(restored: Survey, database: str, table: str) -> Survey:
+def select_requested(restored: DatabaseStats, database: str, table: str) -> DatabaseStats:
     """Return the requested databases and tables. Raises InputInvalid if none existed or the table is ambiguous."""
     found = {name: tables for name, tables in restored.items() if tables or not table}
     if not found:
@@ -104,49 +104,61 @@ def selected(restored: Survey, database: str, table: str) -> Survey:
     return found
 
 
-def compared(restored: Survey, live: Survey | None) -> list[Comparison]:
+def compare_tables(restored: DatabaseStats, live: DatabaseStats | None) -> list[TableComparison]:
     found = []
-    for database, then in restored.items():
-        now = (live or {}).get(database, {})
-        for name in sorted({*then, *now}):
-            old, new = then.get(name, {}), now.get(name, {})
-            state = "unknown" if live is None else _state(old, new)
-            found.append(Comparison(database, name, state, old.get("rows"), new.get("rows")))
+    for database, restored_tables in restored.items():
+        live_tables = (live or {}).get(database, {})
+        for name in sorted({*restored_tables, *live_tables}):
+            old, new = restored_tables.get(name, {}), live_tables.get(name, {})
+            state = "unknown" if live is None else _compare_table(old, new)
+            found.append(TableComparison(database, name, state, old.get("rows"), new.get("rows")))
     return found
 
 
-def changes(restored: Survey, live: Survey, table: str) -> list[Change]:
+def plan_changes(restored: DatabaseStats, live: DatabaseStats, table: str) -> list[RestoreChange]:
     """Return the changes that make the live data match the restored data. Raises GateRefused if a schema differs."""
     found = []
-    for database, then in restored.items():
-        now = live.get(database)
-        if now is not None and all(one.state == "same" for one in compared({database: then}, live)):
+    for database, restored_tables in restored.items():
+        live_tables = live.get(database)
+        if live_tables is not None and all(
+            one.state == "same" for one in compare_tables({database: restored_tables}, live)
+        ):
             continue
         if table:
-            found.append(_of_table(database, table, then, now))
-        elif database != MAINTENANCE:
-            action = "create-database" if now is None else "replace-database"
-            found.append(Change(action, database, then, now is not None, _room(then)))
+            found.append(_plan_table_change(database, table, restored_tables, live_tables))
+        elif database != MAINTENANCE_DATABASE:
+            action = "create-database" if live_tables is None else "replace-database"
+            found.append(
+                RestoreChange(
+                    action, database, restored_tables, live_tables is not None, _estimate_space(restored_tables)
+                )
+            )
     return found
 
 
-def plan_rehearsal_load(database: str, tables: Tables) -> Change:
+def plan_rehearsal_load(database: str, tables: TableStats) -> RestoreChange:
     """Return the trial load of a rehearsal: all rows of a small database, or the schema and a sample of a large one."""
-    if _room(tables) <= REHEARSAL_ROOM:
-        return Change("rehearse-database", database, tables, overwrites=False, room=_room(tables))
-    return Change("rehearse-sample", database, {}, overwrites=False, room=REHEARSAL_ROOM)
+    if _estimate_space(tables) <= REHEARSAL_MAX_BYTES:
+        return RestoreChange("rehearse-database", database, tables, overwrites=False, room=_estimate_space(tables))
+    return RestoreChange("rehearse-sample", database, {}, overwrites=False, room=REHEARSAL_MAX_BYTES)
 
 
-def digest(service: str, at: datetime, wanted: Sequence[Change]) -> str:
+def compute_plan_digest(service: str, at: datetime, wanted: Sequence[RestoreChange]) -> str:
     """Return the plan digest that an approver signs. It omits live rows, which keep changing and are all preserved."""
-    rows = [(one.action, one.database, {name: own["checksum"] for name, own in one.tables.items()}) for one in wanted]
+    rows = [
+        (one.action, one.database, {name: stats["checksum"] for name, stats in one.tables.items()}) for one in wanted
+    ]
     return sha256(json.dumps(["restore", service, at.isoformat(), rows], sort_keys=True).encode()).hexdigest()
 
 
-def _of_table(database: str, table: str, then: Tables, now: Tables | None) -> Change:
-    if now == {}:
-        return Change("create-table", database, then, overwrites=False, room=_room(then))
-    if now is None or _columns(then) != _columns(now):
+def _plan_table_change(
+    database: str, table: str, restored_tables: TableStats, live_tables: TableStats | None
+) -> RestoreChange:
+    if live_tables == {}:
+        return RestoreChange(
+            "create-table", database, restored_tables, overwrites=False, room=_estimate_space(restored_tables)
+        )
+    if live_tables is None or _get_columns(restored_tables) != _get_columns(live_tables):
         raise GateRefused(
             Text(
                 "the table's columns or partitions have changed since then, or its database no longer exists",
@@ -159,22 +171,28 @@ def _of_table(database: str, table: str, then: Tables, now: Tables | None) -> Ch
                 f"请恢复单个分区，或去掉 --table 恢复 --database {database}，或用 --keep 查询临时副本",
             ),
         )
-    return Change("replace-rows", database, then, any(own["rows"] for own in now.values()), _room(then) + _room(now))
+    return RestoreChange(
+        "replace-rows",
+        database,
+        restored_tables,
+        any(stats["rows"] for stats in live_tables.values()),
+        _estimate_space(restored_tables) + _estimate_space(live_tables),
+    )
 
 
-def _state(old: Mapping[str, Any], new: Mapping[str, Any]) -> str:
+def _compare_table(old: Mapping[str, Any], new: Mapping[str, Any]) -> str:
     if not old or not new:
         return "missing" if old else "new"
     return "same" if all(old[key] == new[key] for key in ("rows", "checksum", "columns")) else "differs"
 
 
-def _columns(tables: Tables) -> dict[str, Any]:
-    return {name: own["columns"] for name, own in tables.items()}
+def _get_columns(tables: TableStats) -> dict[str, Any]:
+    return {name: stats["columns"] for name, stats in tables.items()}
 
 
-def _room(tables: Tables) -> int:
-    return 2 * sum(int(own["bytes"]) + int(own.get("object_bytes") or 0) for own in tables.values())
+def _estimate_space(tables: TableStats) -> int:
+    return 2 * sum(int(stats["bytes"]) + int(stats.get("object_bytes") or 0) for stats in tables.values())
 
 
-def _position(lsn: str) -> list[int]:
+def _parse_lsn(lsn: str) -> list[int]:
     return [int(part, 16) for part in lsn.split("/")]

@@ -9,7 +9,7 @@ from threading import Event, Thread
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from operations.restore.service import Note
+from operations.restore.service import NoteCallback
 
 PROGRESS_SECONDS = 15
 
@@ -23,7 +23,7 @@ def describe_progress(host: str, activity: Text, progress: str, seconds: float) 
 
 
 @contextmanager
-def show_progress(note: Note, host: str, activity: Text, read_progress: Callable[[], str]) -> Iterator[None]:
+def show_progress(note: NoteCallback, host: str, activity: Text, read_progress: Callable[[], str]) -> Iterator[None]:
     """Print a progress line at intervals while the block runs."""
     ended, began = Event(), time.monotonic()
 

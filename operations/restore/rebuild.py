@@ -16,38 +16,37 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.runs import alone as only_drill
-from dr_drills.drills.runs import drills_folder
-from dr_drills.failover.actions.route import WRITE
-from dr_drills.failover.actions.servers import START, STOP, STOP_SECONDS
+from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock
+from dr_drills.failover.actions.route import WRITE_ROUTE_SCRIPTS
+from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT, STOP_SECONDS
 from govcloud.errors import GateRefused, OutsideFailed
-from govcloud.parallel import Unknown, ask
+from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
-from inventories.settings.backup import archives
-from operations.restore.plan import Backup, Head
+from inventories.settings.backup import list_wal_archives
+from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
-from operations.restore.report import Copy, Report, reported
-from operations.restore.run import second_person
-from operations.restore.scratch import chosen_backup, target_timeline
-from operations.restore.service import ASK_SECONDS, WORK_SECONDS, Service
-from stacks.rollout.working import alone
-from topology.planning.world import Side
+from operations.restore.report import RestoredCopy, RestoreReport, record_restore_run
+from operations.restore.run import require_second_person
+from operations.restore.scratch import choose_backup, choose_target_timeline
+from operations.restore.service import LONG_TASK_TIMEOUT_S, QUERY_TIMEOUT_S, RestoreService
+from stacks.rollout.locking import lock_cloud
+from topology.planning.cluster_state import ClusterSide
 
-TOOLS = "/usr/local/lib/govcloud"
+TOOLS_DIR = "/usr/local/lib/govcloud"
 START_SECONDS = 180
 STALL_SECONDS = 900
-RESERVE = 1 << 30
+SPARE_BYTES = 1 << 30
 RESTORING, COPYING = Text("restoring", "正在恢复"), Text("copying from the primary", "正在从主库复制")
 COMMAND = "govcloud restore --rebuild"
 
 
 @dataclass(frozen=True)
-class Source:
+class RebuildSource:
     """The backup and WAL to restore. `archived` is when the last segment arrived; `system` is the system identifier."""
 
     repository: str
-    backup: Backup
-    head: Head
+    backup: BaseBackup
+    head: WalHead
     system: str
     archived: datetime
     at: datetime | None
@@ -59,20 +58,20 @@ class Source:
         return sha256(json.dumps(named).encode()).hexdigest()
 
 
-def rebuild(
-    service: Service,
+def rebuild_cluster(
+    service: RestoreService,
     at: datetime | None,
     approval: Path | None,
-    show: Callable[[Report], None],
+    show: Callable[[RestoreReport], None],
     confirm: Callable[[], None],
-) -> Report:
+) -> RestoreReport:
     """Rebuild the cluster as of `at`, or up to the end of the WAL archive if `at` is None.
 
     `show` is called with the plan; `confirm` must raise to cancel it.
     """
-    with reported(service, "rebuild") as report:
-        source, hosts = _source(service, at), _look(service)
-        first, *others = _hosts(service)
+    with record_restore_run(service, "rebuild") as report:
+        source, hosts = _choose_source(service, at), _inspect_hosts(service)
+        first, *others = _list_hosts(service)
         empty = [host for host in others if not hosts[host]["has_data"]]
         if hosts[first]["running"] == source.system and hosts[first]["in_order"] and empty:
             _require_space(source, {host: hosts[host] for host in empty})
@@ -88,7 +87,9 @@ def rebuild(
         else:
             change: dict[str, Any] = {"action": "rebuild-cluster", "database": service.name, "table": None}
             change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
-            left_out = {host for host, _ in archives(service.inventory.register, service.name)} - service.stanzas.keys()
+            left_out = {
+                host for host, _ in list_wal_archives(service.inventory.register, service.name)
+            } - service.stanzas.keys()
             may_lose = _has_data(service, source, hosts) or bool(at or left_out)
             _require_space(source, {host: hosts[host] for host in others})
             change |= {"second_person": may_lose, "state": "not-done", "kept": []}
@@ -96,21 +97,26 @@ def rebuild(
             show(report)
             if may_lose:
                 # Allow reusing an approval after a failure. Once the cluster runs again, the plan digest changes.
-                report.approved(second_person(service, source.digest, approval, "", set()))
+                report.record_approval(require_second_person(service, source.digest, approval, "", set()))
             confirm()
             _restore_primary(service, source, report)
-        _everywhere(others, lambda host: service.hosts.run(host, ("sh", "-c", START), STOP_SECONDS))
-        _await_copies(service, others)
+        _call_on_all_hosts(others, lambda host: service.hosts.run(host, ("sh", "-c", START_SCRIPT), STOP_SECONDS))
+        _wait_for_replicas(service, others)
     return report
 
 
-def _restore_primary(service: Service, source: Source, report: Report) -> None:
+def _restore_primary(service: RestoreService, source: RebuildSource, report: RestoreReport) -> None:
     began, (change,) = time.monotonic(), report.changes
-    last = _unpack(service, _hosts(service)[0], source)
-    report.copies.append(Copy(source.repository, source.backup.label, last, round(time.monotonic() - began, 1), []))
-    with alone(service.home, COMMAND, service.note, needed=False), only_drill(drills_folder(service.home), COMMAND):
-        unsigned = _has_data(service, source, _look(service)) and not change["second_person"]
-        if unsigned or _source(service, source.at).digest != source.digest:
+    last = _restore_backup(service, _list_hosts(service)[0], source)
+    report.copies.append(
+        RestoredCopy(source.repository, source.backup.label, last, round(time.monotonic() - began, 1), [])
+    )
+    with (
+        lock_cloud(service.home, COMMAND, service.note, needed=False),
+        hold_local_drill_lock(get_drills_directory(service.home), COMMAND),
+    ):
+        unsigned = _has_data(service, source, _inspect_hosts(service)) and not change["second_person"]
+        if unsigned or _choose_source(service, source.at).digest != source.digest:
             what = Text(
                 "the cluster changed after the rebuild was planned; run the command again",
                 "制定重建计划后集群已有变化；请重试",
@@ -118,45 +124,45 @@ def _restore_primary(service: Service, source: Source, report: Report) -> None:
             raise GateRefused(what, code="rebuild-plan-stale")
         change["state"] = "unknown"
         report.save()
-        _replace(service, source, change["kept"])
+        _replace_cluster_data(service, source, change["kept"])
         change["state"] = "done"
         report.save()
 
 
-def _source(service: Service, at: datetime | None) -> Source:
+def _choose_source(service: RestoreService, at: datetime | None) -> RebuildSource:
     """Choose the repository with the newest WAL, and a backup in it. Raises OutsideFailed or InputInvalid."""
-    asked = {host: partial(service.call, host, "scratch", "newest", *own) for host, own in service.stanzas.items()}
+    calls = {host: partial(service.run_tool, host, "scratch", "newest", *own) for host, own in service.stanzas.items()}
     ends = {}
-    for host, said in ask(asked, ASK_SECONDS).items():
-        if isinstance(said, Unknown):
+    for host, result in call_parallel(calls, QUERY_TIMEOUT_S).items():
+        if isinstance(result, Unknown):
             fix = Text(
                 "bring this repository back, or choose another with --from", "请恢复该备份库，或用 --from 指定另一个"
             )
             what = Text(
-                f"cannot read this backup repository, which may have newer WAL: {said.reason.en}",
-                f"无法读取该备份库，其中可能有更新的 WAL：{said.reason.zh}",
+                f"cannot read this backup repository, which may have newer WAL: {result.reason.en}",
+                f"无法读取该备份库，其中可能有更新的 WAL：{result.reason.zh}",
             )
             raise OutsideFailed(what, code="rebuild-repository-unreachable", where=host, fix=fix)
-        if said:
-            ends[host] = said
+        if result:
+            ends[host] = result
     if not ends:
         what = Text("no repository has a backup of this database", "没有备份库存有该数据库的备份")
         raise OutsideFailed(what, code="rebuild-backup-missing", where=service.name)
-    backups = service.backups()
+    backups = service.list_backups()
     host = max(ends, key=lambda one: (bool(backups[one]), ends[one]["segment"]))
-    end, head = ends[host], Head(ends[host]["segment"], ends[host]["forks"])
-    backup = chosen_backup(host, backups[host], at or datetime.now(UTC), head)
-    return Source(host, backup, head, end["system"], datetime.fromtimestamp(end["archived"], UTC), at)
+    end, head = ends[host], WalHead(ends[host]["segment"], ends[host]["forks"])
+    backup = choose_backup(host, backups[host], at or datetime.now(UTC), head)
+    return RebuildSource(host, backup, head, end["system"], datetime.fromtimestamp(end["archived"], UTC), at)
 
 
-def _look(service: Service) -> dict[str, Any]:
+def _inspect_hosts(service: RestoreService) -> dict[str, Any]:
     """Return each host's data and PostgreSQL status. Raises GateRefused if any host is unreachable."""
-    return _everywhere(_hosts(service), lambda host: _call(service, host, "look"), GateRefused)
+    return _call_on_all_hosts(_list_hosts(service), lambda host: _run_restore_tool(service, host, "look"), GateRefused)
 
 
-def _has_data(service: Service, source: Source, told: Mapping[str, Any]) -> bool:
+def _has_data(service: RestoreService, source: RebuildSource, results: Mapping[str, Any]) -> bool:
     """Return whether any host has data. Raises GateRefused if a member of the backed-up cluster is still running."""
-    if running := [host for host, said in told.items() if said["running"] == source.system]:
+    if running := [host for host, result in results.items() if result["running"] == source.system]:
         raise GateRefused(
             Text(
                 "a member of the cluster is still running and may have newer data",
@@ -169,15 +175,15 @@ def _has_data(service: Service, source: Source, told: Mapping[str, Any]) -> bool
                 f"govcloud recover {service.path}，或 --at 时刻 --put-back；若其已损坏：systemctl stop patroni",
             ),
         )
-    return any(said["has_data"] for said in told.values())
+    return any(result["has_data"] for result in results.values())
 
 
-def _require_space(source: Source, replicas: Mapping[str, Any]) -> None:
+def _require_space(source: RebuildSource, replicas: Mapping[str, Any]) -> None:
     """Raise GateRefused unless each replica can hold a new copy beside the data that it keeps.
 
     The first host checks its own space, because it may hold a restored copy from an earlier attempt.
     """
-    need = source.backup.size * 6 // 5 + RESERVE
+    need = source.backup.size * 6 // 5 + SPARE_BYTES
     # Hosts that were last deployed by an earlier release do not report their free space.
     if short := {host: state["free"] >> 20 for host, state in replicas.items() if state.get("free", need) < need}:
         least = min(short.values())
@@ -195,48 +201,52 @@ def _require_space(source: Source, replicas: Mapping[str, Any]) -> None:
         )
 
 
-def _unpack(service: Service, host: str, source: Source) -> str:
+def _restore_backup(service: RestoreService, host: str, source: RebuildSource) -> str:
     """Restore the backup next to a host's existing data; return the time of the last replayed transaction."""
-    order = asdict(source.backup) | {
+    request = asdict(source.backup) | {
         "repository": source.repository,
         "stanzas": sorted(service.stanzas[source.repository], key=lambda name: name != source.backup.stanza),
         "segment": source.head.segment,
         "at": source.at.isoformat(" ") if source.at else "",
-        "target_timeline": target_timeline(source.backup, source.head),
+        "target_timeline": choose_target_timeline(source.backup, source.head),
     }
     service.note(describe_progress(host, RESTORING, "", 0))
-    with show_progress(service.note, host, RESTORING, lambda: _call(service, host, "progress")):
-        last = _call(service, host, "unpack", json.dumps(order), seconds=WORK_SECONDS)["last_transaction"]
+    with show_progress(service.note, host, RESTORING, lambda: _run_restore_tool(service, host, "progress")):
+        last = _run_restore_tool(service, host, "unpack", json.dumps(request), seconds=LONG_TASK_TIMEOUT_S)[
+            "last_transaction"
+        ]
     return (datetime.fromisoformat(last) if last else datetime.fromtimestamp(source.backup.ended, UTC)).isoformat()
 
 
-def _replace(service: Service, source: Source, kept: list[str]) -> None:
+def _replace_cluster_data(service: RestoreService, source: RebuildSource, kept: list[str]) -> None:
     """Stop every member, move its data aside, and start the restored data as the primary."""
-    hosts, variables = _hosts(service), service.inventory.inventory.variables
+    hosts, variables = _list_hosts(service), service.inventory.inventory.variables
     run, stamp = service.hosts.run, f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
     service.note(Text("stopping all cluster members; their data is kept", "正在停止所有节点；其数据将保留"))
-    _everywhere(hosts, lambda host: run(host, ("sh", "-c", STOP), STOP_SECONDS))
+    _call_on_all_hosts(hosts, lambda host: run(host, ("sh", "-c", STOP_SCRIPT), STOP_SECONDS))
     for host in hosts:
-        kept += (f"{host}:{folder}" for folder in _call(service, host, "set_aside", stamp))
+        kept += (f"{host}:{folder}" for folder in _run_restore_tool(service, host, "set_aside", stamp))
     for host in {variables[host]["patroni_scope"]: host for host in hosts}.values():
         system = "" if variables[host]["patroni_standby_of"] else source.system
-        _call(service, host, "reset_store", system, *(one["address"] for one in variables[host]["patroni_etcd"]))
-    _call(service, hosts[0], "install")
+        _run_restore_tool(
+            service, host, "reset_store", system, *(one["address"] for one in variables[host]["patroni_etcd"])
+        )
+    _run_restore_tool(service, hosts[0], "install")
     service.note(Text(f"{hosts[0]}: starting as primary", f"{hosts[0]}：正在启动为主库"))
     for proxy, own in variables.items():
         # A proxy has one route setting for all its databases, and the others may have their primary at the DR site.
         if {row["service"] for row in own.get("haproxy_clusters", ())} == {service.name}:
-            run(proxy, ("sh", "-c", WRITE[Side.CITY]), ASK_SECONDS)
-    run(hosts[0], ("sh", "-c", START), STOP_SECONDS)
-    run(hosts[0], (f"{TOOLS}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
+            run(proxy, ("sh", "-c", WRITE_ROUTE_SCRIPTS[ClusterSide.CITY]), QUERY_TIMEOUT_S)
+    run(hosts[0], ("sh", "-c", START_SCRIPT), STOP_SECONDS)
+    run(hosts[0], (f"{TOOLS_DIR}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
 
 
-def _await_copies(service: Service, hosts: list[str]) -> None:
+def _wait_for_replicas(service: RestoreService, hosts: list[str]) -> None:
     """Wait for the replicas as long as any of them makes progress, since one may be waiting for another."""
     began = advanced = time.monotonic()
     before: dict[str, str] = {}
     shown = -1.0
-    while hosts := [host for host in hosts if not _call(service, host, "look")["in_order"]]:
+    while hosts := [host for host in hosts if not _run_restore_tool(service, host, "look")["in_order"]]:
         progress, now = {host: _read_replica_progress(service, host) for host in hosts}, time.monotonic()
         if progress != before:
             before, advanced = progress, now
@@ -257,33 +267,33 @@ def _await_copies(service: Service, hosts: list[str]) -> None:
         time.sleep(2)
 
 
-def _read_replica_progress(service: Service, host: str) -> str:
+def _read_replica_progress(service: RestoreService, host: str) -> str:
     try:
-        return str(_call(service, host, "progress"))
+        return str(_run_restore_tool(service, host, "progress"))
     except OutsideFailed:
         return ""
 
 
-def _hosts(service: Service) -> list[str]:
+def _list_hosts(service: RestoreService) -> list[str]:
     """Return the service's hosts, those at the active sites first."""
-    names = (host.name for host in service.inventory.register.of(service.name))
+    names = (host.name for host in service.inventory.register.of_service(service.name))
     return sorted(names, key=lambda name: bool(service.inventory.inventory.variables[name]["patroni_standby_of"]))
 
 
-def _call(service: Service, host: str, *words: str, seconds: float = ASK_SECONDS) -> Any:
-    return service.tool(host, (f"{TOOLS}/patroni_restore.py", *words), seconds)
+def _run_restore_tool(service: RestoreService, host: str, *argv: str, seconds: float = QUERY_TIMEOUT_S) -> Any:
+    return service.run_json_command(host, (f"{TOOLS_DIR}/patroni_restore.py", *argv), seconds)
 
 
-def _everywhere(
+def _call_on_all_hosts(
     hosts: Iterable[str], do: Callable[[str], Any], failure: type[GateRefused | OutsideFailed] = OutsideFailed
 ) -> dict[str, Any]:
     """Call `do` for all hosts in parallel and return the results. Raises `failure` if any call fails."""
-    told = ask({host: partial(do, host) for host in hosts}, STOP_SECONDS + 1)
-    for host, said in told.items():
-        if isinstance(said, Unknown):
+    results = call_parallel({host: partial(do, host) for host in hosts}, STOP_SECONDS + 1)
+    for host, result in results.items():
+        if isinstance(result, Unknown):
             fix = Text(
                 "every database host is needed, or an old member could return: start or redeploy this host",
                 "需要该数据库的每台主机，否则旧副本可能恢复运行：请启动或重新部署该主机",
             )
-            raise failure(said.reason, code="rebuild-host-unavailable", where=host, fix=fix)
-    return told
+            raise failure(result.reason, code="rebuild-host-unavailable", where=host, fix=fix)
+    return results

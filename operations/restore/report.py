@@ -11,44 +11,44 @@ from datetime import UTC, datetime
 from threading import Event
 from typing import Any
 
-from dr_drills.drills.stores import elsewhere_of
-from dr_drills.evidence.approvals.approval import Agreement
-from dr_drills.evidence.approvals.people import operator_name
+from dr_drills.drills.remote_journals import load_journal_replicas
+from dr_drills.evidence.approvals.approval import VerifiedApproval
+from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import JOURNAL, Journal
-from dr_drills.evidence.journal.verify import sound_events
+from dr_drills.evidence.journal.verify import read_intact_prefix
 from dr_drills.evidence.report.files import DOCUMENT, PAGE, write_report
-from dr_drills.evidence.report.kept import RESTORES
-from dr_drills.evidence.report.restores import state_of
+from dr_drills.evidence.report.history import RESTORES_FOLDER
+from dr_drills.evidence.report.restores import get_restore_state
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown
-from govcloud.interrupts import interruptions
-from govcloud.locks import hold
+from govcloud.interrupts import allow_interrupts
+from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
-from operations.restore.plan import Comparison
-from operations.restore.service import Service
-from stacks.store.sharing import look, shared
+from operations.restore.plan import TableComparison
+from operations.restore.service import RestoreService
+from stacks.store.sharing import hold_shared_state, try_pull_state
 
 
 @dataclass
-class Copy:
+class RestoredCopy:
     """One restored copy and its table comparison. `loaded` is a rehearsal's trial load: "database" or "sample"."""
 
     repository: str
     backup: str
     at: str
     seconds: float
-    tables: list[Comparison]
+    tables: list[TableComparison]
     loaded: str | None = None
 
 
 @dataclass
-class Report:
+class RestoreReport:
     """The progress of a restore run. If the run is killed, its journal keeps the exit code for "outcome unknown"."""
 
     journal: Journal
     exit_code: int = OutcomeUnknown.exit_code
     seconds: float = 0.0
-    copies: list[Copy] = field(default_factory=list)
+    copies: list[RestoredCopy] = field(default_factory=list)
     scratch: str | None = None
     plan_sha256: str | None = None
     approval: dict[str, Any] | None = None
@@ -73,19 +73,19 @@ class Report:
     def save(self, kind: EventKind = EventKind.MEASURED) -> None:
         self.journal.append(kind, "", state=self._state())
 
-    def approved(self, agreement: Agreement) -> None:
+    def record_approval(self, agreement: VerifiedApproval) -> None:
         self.approval = agreement.document()
         self.journal.append(EventKind.APPROVAL, "second-person", **self.approval)
 
-    def fail(self, error: GovcloudError) -> None:
+    def record_error(self, error: GovcloudError) -> None:
         self.exit_code = error.exit_code
         self.errors.append({lang: error.say(lang) for lang in ("en", "zh")})
 
-    def used_approvals(self) -> set[str]:
+    def read_used_approvals(self) -> set[str]:
         """Return the approval statements already used by earlier runs that changed data, or may have."""
         folder = self.journal.folder.parent
         journals = folder.glob(f"{self.service}-restore-*/{JOURNAL}")
-        earlier = [state_of(sound_events(file.read_bytes())) for file in journals]
+        earlier = [get_restore_state(read_intact_prefix(file.read_bytes())) for file in journals]
         # Older versions wrote one JSON file per restore instead of a journal.
         earlier += (json.loads(file.read_bytes()) for file in (folder / self.service).glob("*-restore.json"))
         return {
@@ -100,38 +100,38 @@ class Report:
 
 
 @contextmanager
-def reported(service: Service, kind: str) -> Iterator[Report]:
+def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreReport]:
     """Start a run's journal and yield its report. An error in the block is recorded in the report, not raised.
 
     Only this service's restore lock is held, so that a long restore cannot block a failover.
     """
     home, began = service.home, time.monotonic()
-    look(home, service.note)
-    folder, run = home.folder / RESTORES, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
+    try_pull_state(home, service.note)
+    folder, run = home.folder / RESTORES_FOLDER, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     (folder / service.name).mkdir(mode=0o700, parents=True, exist_ok=True)
-    facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": operator_name()}
-    heads = elsewhere_of(service.path, service.inventory.register, service.note).heads_only()
+    facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": get_operator_name()}
+    heads = load_journal_replicas(service.path, service.inventory.register, service.note).heads_only()
     with (
-        hold(folder / service.name / "lock", "restore"),
-        Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, elsewhere=heads) as journal,
+        hold_cloud_lock(folder / service.name / "lock", "restore"),
+        Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, targets=heads) as journal,
     ):
-        report = Report(journal)
+        report = RestoreReport(journal)
         try:
             yield report
         except GovcloudError as error:
-            report.fail(error)
+            report.record_error(error)
         except KeyboardInterrupt:
             what = Text("interrupted; it is safe to run the command again", "已中断；可重新执行该命令")
-            report.fail(Interrupted(what, code="interrupted"))
+            report.record_error(Interrupted(what, code="interrupted"))
         report.exit_code = report.exit_code if report.errors else 0
         report.seconds = round(time.monotonic() - began, 1)
-        with interruptions(0):
+        with allow_interrupts(0):
             report.save(EventKind.RUN_ENDED)
-            write_report(journal.folder, journal.settle())
+            write_report(journal.folder, journal.flush())
     # Upload the report to the state backend. If another command holds the lock, a later command uploads it.
     with (
         suppress(GateRefused),
-        hold(home.lock, "restore"),
-        shared(home, "restore", service.note, Event(), needed=False),
+        hold_cloud_lock(home.lock, "restore"),
+        hold_shared_state(home, "restore", service.note, Event(), needed=False),
     ):
         pass

@@ -12,34 +12,44 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.evidence.approvals.approval import Agreement, Due, agreement, find_approval, refuse
-from dr_drills.evidence.approvals.people import operators, own_keys, refuse_nameless
-from dr_drills.evidence.approvals.pinning import approvers_of
-from dr_drills.evidence.report.publish import publish
+from dr_drills.evidence.approvals.approval import (
+    ApprovalRequirement,
+    VerifiedApproval,
+    find_approval,
+    require_valid_approval,
+    verify_approval,
+)
+from dr_drills.evidence.approvals.approvers_file import load_approvers
+from dr_drills.evidence.approvals.operator_identity import (
+    get_operator_names,
+    read_operator_fingerprints,
+    require_named_operator,
+)
+from dr_drills.evidence.report.publish import publish_metrics
 from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
 from operations.restore.plan import (
-    MAINTENANCE,
-    Change,
-    Head,
-    Survey,
-    changes,
-    compared,
-    digest,
+    MAINTENANCE_DATABASE,
+    DatabaseStats,
+    RestoreChange,
+    WalHead,
+    compare_tables,
+    compute_plan_digest,
+    plan_changes,
     plan_rehearsal_load,
-    selected,
+    select_requested,
 )
 from operations.restore.progress import show_progress
-from operations.restore.report import Copy, Report, reported
-from operations.restore.scratch import Scratch, scratch_copy
-from operations.restore.service import WORK_SECONDS, Service
-from operations.restore.transfer import transfer
+from operations.restore.report import RestoredCopy, RestoreReport, record_restore_run
+from operations.restore.scratch import ScratchCopy, open_scratch_copy
+from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
+from operations.restore.transfer import transfer_dump
 
 CHECKSUMMING = Text("computing checksums, read so far:", "正在计算校验和，已读取：")
 
 
 @dataclass(frozen=True)
-class Request:
+class RestoreRequest:
     """What to restore, and as of when. If `database` and `table` are empty, the whole cluster is restored."""
 
     at: datetime
@@ -50,65 +60,77 @@ class Request:
     approval: Path | None = None
 
 
-def restore(service: Service, request: Request, show: Callable[[Report], None], confirm: Callable[[], None]) -> Report:
+def run_restore(
+    service: RestoreService, request: RestoreRequest, show: Callable[[RestoreReport], None], confirm: Callable[[], None]
+) -> RestoreReport:
     """Restore into a scratch copy, compare it with the live data, and put it back if requested.
 
     `show` is called with the comparison and the planned changes; `confirm` must raise to cancel them.
     """
-    with reported(service, "restore") as report, ExitStack() as stack:
-        began, primary = time.monotonic(), service.primary()
+    with record_restore_run(service, "restore") as report, ExitStack() as stack:
+        began, primary = time.monotonic(), service.find_primary()
         if primary is None and request.put_back:
-            raise _no_primary(service)
-        scratch = _first_copy(service, request, _flush(service, primary) if primary else None, stack)
+            raise _build_no_primary_error(service)
+        scratch = _open_first_scratch_copy(service, request, _flush_wal(service, primary) if primary else None, stack)
         service.note(Text("comparing with the live data", "正在与现网数据比对"))
         wanted = request.database, request.table
-        restored = selected(_survey(service, scratch.host, scratch.socket, *wanted), *wanted)
-        live = _survey(service, primary, "", *wanted) if primary else None
-        report.copies.append(_copy(scratch, request.at, began, restored, live))
+        restored = select_requested(_collect_table_stats(service, scratch.host, scratch.socket, *wanted), *wanted)
+        live = _collect_table_stats(service, primary, "", *wanted) if primary else None
+        report.copies.append(_build_copy_result(scratch, request.at, began, restored, live))
         if request.keep:
             psql = ("env", "-C", "/", "runuser", "-u", "postgres", "--", "psql", "-h", scratch.socket)
-            ssh, *rest = service.ssh(scratch.host, *psql, min(restored, key=lambda name: name == MAINTENANCE))
+            ssh, *rest = service.build_ssh_command(
+                scratch.host, *psql, min(restored, key=lambda name: name == MAINTENANCE_DATABASE)
+            )
             report.scratch = shlex.join([ssh, "-t", *rest])
         try:
-            todo = _planned(service, request, restored, live, report)
+            todo = _plan_put_back(service, request, restored, live, report)
         finally:
             show(report)
         if request.put_back and todo:
             if any(change.overwrites for change in todo):
-                plan, again = str(report.plan_sha256), f"--at {request.at.isoformat()} "
-                report.approved(second_person(service, plan, request.approval, again, report.used_approvals()))
+                plan, retry_options = str(report.plan_sha256), f"--at {request.at.isoformat()} "
+                report.record_approval(
+                    require_second_person(service, plan, request.approval, retry_options, report.read_used_approvals())
+                )
             confirm()
             _put_back(service, scratch, todo, report)
     return report
 
 
-def rehearse(service: Service) -> Report:
+def rehearse_restore(service: RestoreService) -> RestoreReport:
     """Checksum each database now, restore it to that moment from every repository, and verify the checksums."""
-    with reported(service, "rehearsal") as report:
-        if (primary := service.primary()) is None:
-            raise _no_primary(service)
+    with record_restore_run(service, "rehearsal") as report:
+        if (primary := service.find_primary()) is None:
+            raise _build_no_primary_error(service)
         stanza = service.inventory.inventory.variables[primary]["backup_stanza"]
-        backups = {host: own for host, own in service.backups().items() if stanza in service.stanzas[host]}
-        for database in service.call(primary, "tables", "databases"):
+        backups = {
+            host: repository_backups
+            for host, repository_backups in service.list_backups().items()
+            if stanza in service.stanzas[host]
+        }
+        for database in service.run_tool(primary, "tables", "databases"):
             marked, tables = _compute_checksums(service, primary, "", "mark", database)
             if not tables:
                 continue
-            at, head = datetime.fromisoformat(marked), _flush(service, primary)
+            at, head = datetime.fromisoformat(marked), _flush_wal(service, primary)
             loaded = False
-            for host, own in backups.items():
+            for host, repository_backups in backups.items():
                 began = time.monotonic()
                 try:
-                    with scratch_copy(service, host, own, at, head) as scratch:
-                        restored = {database: {}, **_survey(service, host, scratch.socket, database, "")}
-                        report.copies.append(copy := _copy(scratch, at, began, restored, {database: tables}))
+                    with open_scratch_copy(service, host, repository_backups, at, head) as scratch:
+                        restored = {database: {}, **_collect_table_stats(service, host, scratch.socket, database, "")}
+                        report.copies.append(
+                            copy := _build_copy_result(scratch, at, began, restored, {database: tables})
+                        )
                         if not loaded:  # the dump is the same at every repository
                             loaded = True
                             copy.loaded = _rehearse_load(service, scratch, database, restored)
                 except (OutsideFailed, InputInvalid) as error:
-                    report.fail(error)
-        if wrong := [one.repository for one in report.copies if any(row.state != "same" for row in one.tables)]:
+                    report.record_error(error)
+        if mismatched := [one.repository for one in report.copies if any(row.state != "same" for row in one.tables)]:
             what = Text("the restored tables differ from the originals", "恢复出的表与原表不一致")
-            raise AnswerNo(what, code="rehearsal-tables-differ", where=", ".join(wrong))
+            raise AnswerNo(what, code="rehearsal-tables-differ", where=", ".join(mismatched))
         if not report.copies and not report.errors:
             raise OutcomeUnknown(
                 Text("nothing to verify: there are no tables or no backups", "没有可比对的表或备份"),
@@ -116,39 +138,49 @@ def rehearse(service: Service) -> Report:
                 where=service.name,
             )
     monitors = (host.name for host in service.inventory.register.of_kind("monitoring"))
-    publish(service.home, service.hosts, monitors, service.note)
+    publish_metrics(service.home, service.hosts, monitors, service.note)
     return report
 
 
-def _first_copy(service: Service, request: Request, head: Head | None, stack: ExitStack) -> Scratch:
+def _open_first_scratch_copy(
+    service: RestoreService, request: RestoreRequest, head: WalHead | None, stack: ExitStack
+) -> ScratchCopy:
     """Return a scratch copy from the first repository that can provide one."""
     failed: GovcloudError | None = None
-    found = service.backups()
-    for host, backups in ({host: own for host, own in found.items() if own != []} or found).items():
+    found = service.list_backups()
+    for host, backups in (
+        {host: repository_backups for host, repository_backups in found.items() if repository_backups != []} or found
+    ).items():
         if failed:
             service.note(Text(failed.say("en"), failed.say("zh")))
         try:
-            return stack.enter_context(scratch_copy(service, host, backups, request.at, head, keep=request.keep))
+            return stack.enter_context(open_scratch_copy(service, host, backups, request.at, head, keep=request.keep))
         except (OutsideFailed, InputInvalid) as error:
             failed = error
     assert failed
     raise failed
 
 
-def _planned(service: Service, request: Request, restored: Survey, live: Survey | None, report: Report) -> list[Change]:
+def _plan_put_back(
+    service: RestoreService,
+    request: RestoreRequest,
+    restored: DatabaseStats,
+    live: DatabaseStats | None,
+    report: RestoreReport,
+) -> list[RestoreChange]:
     if live is None:
         what = Text(
             "the backup was restored but not compared, because no primary is reachable", "已恢复但未比对：主库不可达"
         )
         raise OutcomeUnknown(what, code="restore-not-compared")
     try:
-        todo = changes(restored, live, request.table)
+        todo = plan_changes(restored, live, request.table)
     except GateRefused as error:
         if request.put_back:
             raise
         service.note(Text(error.say("en"), error.say("zh")))
         return []
-    report.plan_sha256 = digest(service.name, request.at, todo) if todo else None
+    report.plan_sha256 = compute_plan_digest(service.name, request.at, todo) if todo else None
     report.changes = [
         {"action": one.action, "database": one.database, "table": request.table or None}
         | {"second_person": one.overwrites, "state": "not-done", "kept": []}
@@ -157,12 +189,14 @@ def _planned(service: Service, request: Request, restored: Survey, live: Survey 
     return todo
 
 
-def second_person(service: Service, plan: str, file: Path | None, again: str, used: set[str]) -> Agreement:
+def require_second_person(
+    service: RestoreService, plan: str, file: Path | None, retry_options: str, used: set[str]
+) -> VerifiedApproval:
     """Verify and return a second person's approval of a plan. Raises GateRefused.
 
     `retry_options` are the options that the error message tells the user to pass when running the command again.
     """
-    refuse_nameless()
+    require_named_operator()
     approval = find_approval(file, plan) if file else None
     if approval is None:
         sign = f"govcloud drill approve {service.path} --plan {plan}"
@@ -173,70 +207,82 @@ def second_person(service: Service, plan: str, file: Path | None, again: str, us
             ),
             code="restore-approval-required",
             fix=Text(
-                f"{sign} --as NAME --key FILE, then repeat with {again}--approval FILE",
-                f"{sign} --as 姓名 --key 密钥，再以 {again}--approval 文件 重新执行",
+                f"{sign} --as NAME --key FILE, then repeat with {retry_options}--approval FILE",
+                f"{sign} --as 姓名 --key 密钥，再以 {retry_options}--approval 文件 重新执行",
             ),
         )
-    found = agreement(approval, approvers_of(service.path, service.cloud, service.home.folder, approval.said.who))
-    refuse(found, Due(service.cloud.name, plan, service.digest, operators(), own_keys(), used), datetime.now(UTC))
+    found = verify_approval(
+        approval, load_approvers(service.path, service.cloud, service.home.folder, approval.parsed_statement.who)
+    )
+    require_valid_approval(
+        found,
+        ApprovalRequirement(
+            service.cloud.name, plan, service.digest, get_operator_names(), read_operator_fingerprints(), used
+        ),
+        datetime.now(UTC),
+    )
     return found
 
 
-def _put_back(service: Service, scratch: Scratch, todo: list[Change], report: Report) -> None:
-    if (primary := service.primary()) is None:  # it may have moved while waiting for confirmation
-        raise _no_primary(service)
+def _put_back(service: RestoreService, scratch: ScratchCopy, todo: list[RestoreChange], report: RestoreReport) -> None:
+    if (primary := service.find_primary()) is None:  # it may have moved while waiting for confirmation
+        raise _build_no_primary_error(service)
     for change, entry in zip(todo, report.changes, strict=True):
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
         source = scratch.socket, change.database
-        order = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
+        request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
         if not entry["table"]:
-            order["definition"] = service.call(scratch.host, "scratch", "definition", *source)
+            request["definition"] = service.run_tool(scratch.host, "scratch", "definition", *source)
         tables = change.tables if entry["table"] else ()
-        dump = service.stream(scratch.host, "scratch", "dump", *source, change.action, *tables)
+        dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action, *tables)
         entry["state"] = "unknown"
         report.save()
         try:
-            entry["kept"] = transfer(dump, service.stream(primary, "load", "load"), order, service.note)
+            entry["kept"] = transfer_dump(
+                dump, service.build_tool_command(primary, "load", "load"), request, service.note
+            )
         except (OutsideFailed, KeyboardInterrupt):
             entry["state"] = "not-done"
             raise
         entry["state"] = "done"
 
 
-def _rehearse_load(service: Service, scratch: Scratch, database: str, restored: Survey) -> str:
+def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str, restored: DatabaseStats) -> str:
     """Load a dump into a temporary database on the primary, as --put-back would; return how much of it.
 
     The load runs the database's own functions as a superuser, so it must not happen on the shared repository host.
     """
-    if (primary := service.primary()) is None:
-        raise _no_primary(service)
+    if (primary := service.find_primary()) is None:
+        raise _build_no_primary_error(service)
     service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
     change, source = plan_rehearsal_load(database, restored[database]), (scratch.socket, database)
-    order = asdict(change) | {"definition": service.call(scratch.host, "scratch", "definition", *source)}
-    dump = service.stream(scratch.host, "scratch", "dump", *source, change.action)
-    transfer(dump, service.stream(primary, "load", "load"), order, service.note)
+    request = asdict(change) | {"definition": service.run_tool(scratch.host, "scratch", "definition", *source)}
+    dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action)
+    transfer_dump(dump, service.build_tool_command(primary, "load", "load"), request, service.note)
     return change.action.removeprefix("rehearse-")
 
 
-def _flush(service: Service, primary: str) -> Head:
-    return Head(**service.call(primary, "tables", "flush"))
+def _flush_wal(service: RestoreService, primary: str) -> WalHead:
+    return WalHead(**service.run_tool(primary, "tables", "flush"))
 
 
-def _survey(service: Service, host: str, socket: str, database: str, table: str) -> Survey:
+def _collect_table_stats(service: RestoreService, host: str, socket: str, database: str, table: str) -> DatabaseStats:
     return dict(_compute_checksums(service, host, socket, "survey", socket, database, table))
 
 
-def _compute_checksums(service: Service, host: str, socket: str, *words: str) -> Any:
-    with show_progress(service.note, host, CHECKSUMMING, partial(service.call, host, "tables", "progress", socket)):
-        return service.call(host, "tables", *words, seconds=WORK_SECONDS)
+def _compute_checksums(service: RestoreService, host: str, socket: str, *argv: str) -> Any:
+    with show_progress(service.note, host, CHECKSUMMING, partial(service.run_tool, host, "tables", "progress", socket)):
+        return service.run_tool(host, "tables", *argv, seconds=LONG_TASK_TIMEOUT_S)
 
 
-def _copy(scratch: Scratch, at: datetime, began: float, restored: Survey, live: Survey | None) -> Copy:
+def _build_copy_result(
+    scratch: ScratchCopy, at: datetime, began: float, restored: DatabaseStats, live: DatabaseStats | None
+) -> RestoredCopy:
     seconds = round(time.monotonic() - began, 1)
-    return Copy(scratch.host, scratch.backup, at.isoformat(), seconds, compared(restored, live))
+    return RestoredCopy(scratch.host, scratch.backup, at.isoformat(), seconds, compare_tables(restored, live))
 
 
-def _no_primary(service: Service) -> OutsideFailed:
+def _build_no_primary_error(service: RestoreService) -> OutsideFailed:
     fix = Text(
         f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
         f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",

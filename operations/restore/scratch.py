@@ -12,17 +12,17 @@ from hashlib import sha256
 from threading import Event, Thread
 
 from govcloud.errors import InputInvalid, OutsideFailed
-from govcloud.interrupts import interruptions
+from govcloud.interrupts import allow_interrupts
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
-from operations.restore.moment import shown
-from operations.restore.plan import Backup, Head, backup_before
+from operations.restore.plan import BaseBackup, WalHead, find_backup_before
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress
-from operations.restore.service import ASK_SECONDS, Service
+from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
+from operations.restore.target_time import format_utc
 
 LEASE_SECONDS, RENEW_SECONDS = 60, 10
 KEEP_SECONDS = 4 * 3600
-PHASES = {
+PHASE_LABELS = {
     "waiting": Text("waiting for the newest WAL", "等待最新的 WAL"),
     "restoring": Text("restoring the base backup", "正在恢复基础备份"),
     "replaying": Text("replaying WAL", "正在重放 WAL"),
@@ -30,7 +30,7 @@ PHASES = {
 
 
 @dataclass(frozen=True)
-class Scratch:
+class ScratchCopy:
     """A running scratch copy. `socket` is the directory of its PostgreSQL socket."""
 
     host: str
@@ -39,63 +39,69 @@ class Scratch:
 
 
 @contextmanager
-def scratch_copy(
-    service: Service, host: str, backups: list[Backup] | Unknown, at: datetime, head: Head | None, *, keep: bool = False
-) -> Iterator[Scratch]:
+def open_scratch_copy(
+    service: RestoreService,
+    host: str,
+    backups: list[BaseBackup] | Unknown,
+    at: datetime,
+    head: WalHead | None,
+    *,
+    keep: bool = False,
+) -> Iterator[ScratchCopy]:
     """Yield a scratch copy as of `at`, reusing one left by --keep. Raises OutsideFailed or InputInvalid."""
-    backup = chosen_backup(host, backups, at, head)
-    order = asdict(backup) | {
+    backup = choose_backup(host, backups, at, head)
+    request = asdict(backup) | {
         "at": at.isoformat(" "),
         "stanzas": service.stanzas[host],
         "segment": head.segment if head else "",
-        "target_timeline": target_timeline(backup, head),
+        "target_timeline": choose_target_timeline(backup, head),
     }
     name = sha256(f"{service.name} {at.isoformat()}".encode()).hexdigest()[:12]
     unit, ended, ready = f"govcloud-scratch@{name}", Event(), False
-    renewing = Thread(target=_renew, args=(service, host, name, ended), daemon=True)
+    renewing = Thread(target=_keep_renewing_lease, args=(service, host, name, ended), daemon=True)
     try:
-        with interruptions(0):
-            socket = service.call(host, "scratch", "prepare", name, json.dumps(order))
-            service.call(host, "scratch", "renew", name, str(LEASE_SECONDS))
-            service.hosts.run(host, ("systemctl", "start", unit), ASK_SECONDS)
-        _await(service, host, name)
+        with allow_interrupts(0):
+            socket = service.run_tool(host, "scratch", "prepare", name, json.dumps(request))
+            service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS))
+            service.hosts.run(host, ("systemctl", "start", unit), QUERY_TIMEOUT_S)
+        _wait_until_ready(service, host, name)
         renewing.start()
         ready = True
-        yield Scratch(host, socket, backup.label)
+        yield ScratchCopy(host, socket, backup.label)
     finally:
         ended.set()
-        with interruptions(0), suppress(OutsideFailed):  # if unreachable, the host cleans up when the lease expires
+        with allow_interrupts(0), suppress(OutsideFailed):  # if unreachable, the host cleans up when the lease expires
             if ready and keep:
                 renewing.join()
-                service.call(host, "scratch", "renew", name, str(KEEP_SECONDS))
+                service.run_tool(host, "scratch", "renew", name, str(KEEP_SECONDS))
             else:
-                service.hosts.run(host, ("systemctl", "stop", unit), ASK_SECONDS)
+                service.hosts.run(host, ("systemctl", "stop", unit), QUERY_TIMEOUT_S)
 
 
-def target_timeline(backup: Backup, head: Head | None) -> str:
+def choose_target_timeline(backup: BaseBackup, head: WalHead | None) -> str:
     if head is None:
         return "latest"
     # A numeric timeline needs its history file, which is missing if the repository was added during that timeline.
     return "current" if head.timeline == backup.timeline else str(head.timeline)
 
 
-def chosen_backup(host: str, backups: list[Backup] | Unknown, at: datetime, head: Head | None) -> Backup:
+def choose_backup(host: str, backups: list[BaseBackup] | Unknown, at: datetime, head: WalHead | None) -> BaseBackup:
     if isinstance(backups, Unknown):
         raise NoAnswer(backups.reason, code="backup-list-failed")
-    if found := backup_before(backups, at, head):
+    if found := find_backup_before(backups, at, head):
         return found
-    first = shown(datetime.fromtimestamp(min(one.ended for one in backups) + 1, UTC)) if backups else "-"
+    first = format_utc(datetime.fromtimestamp(min(one.ended for one in backups) + 1, UTC)) if backups else "-"
     raise InputInvalid(
-        Text(f"no backup can be restored to {shown(at)}", f"没有可恢复到 {shown(at)} 的备份"),
+        Text(f"no backup can be restored to {format_utc(at)}", f"没有可恢复到 {format_utc(at)} 的备份"),
         code="restore-time-not-covered",
         where=host,
         fix=Text(f"the earliest restorable time is {first}", f"最早可恢复到 {first}"),
     )
 
 
-def _await(service: Service, host: str, name: str) -> None:
-    began, said = time.monotonic(), ("", 0.0)
-    while (state := service.call(host, "scratch", "renew", name, str(LEASE_SECONDS)))["phase"] != "ready":
+def _wait_until_ready(service: RestoreService, host: str, name: str) -> None:
+    began, last_shown = time.monotonic(), ("", 0.0)
+    while (state := service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS)))["phase"] != "ready":
         phase, seconds = state["phase"], time.monotonic() - began
         if phase == "failed":
             why = state["error"]
@@ -108,12 +114,12 @@ def _await(service: Service, host: str, name: str) -> None:
                     "若重放提前结束，请选择早于其最后一个已完成事务的 --at",
                 ),
             )
-        if said != (said := (phase, seconds // PROGRESS_SECONDS)):
-            service.note(describe_progress(host, PHASES[phase], state.get("progress", ""), seconds))
+        if last_shown != (last_shown := (phase, seconds // PROGRESS_SECONDS)):
+            service.note(describe_progress(host, PHASE_LABELS[phase], state.get("progress", ""), seconds))
         time.sleep(1)
 
 
-def _renew(service: Service, host: str, name: str, ended: Event) -> None:
+def _keep_renewing_lease(service: RestoreService, host: str, name: str, ended: Event) -> None:
     while not ended.wait(RENEW_SECONDS):
         with suppress(OutsideFailed):
-            service.call(host, "scratch", "renew", name, str(LEASE_SECONDS))
+            service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS))

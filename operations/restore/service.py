@@ -13,30 +13,30 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import hosts_of
-from dr_drills.failover.hosts.ssh import SshHosts
+from dr_drills.drills.cloud import build_ssh_hosts
+from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
-from govcloud.home import Home, home_of
-from govcloud.parallel import Unknown, ask
+from govcloud.home import StateDirectory, get_state_directory
+from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
-from inventories.hosts import register
-from inventories.opening import Opened, open_hosts, use_doors
-from inventories.settings.backup import archives
-from operations.restore.plan import Backup
-from playbooks.controller.readiness import command
-from topology.addressing.ledger import plan_for
+from inventories.hosts import build_host_registry
+from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
+from inventories.settings.backup import list_wal_archives
+from operations.restore.plan import BaseBackup
+from playbooks.controller.readiness import ssh_command
+from topology.addressing.ledger import load_address_plan
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
-Note = Callable[[Text], None]
-ASK_SECONDS = 20.0
-WORK_SECONDS = 14 * 86400.0
+NoteCallback = Callable[[Text], None]
+QUERY_TIMEOUT_S = 20.0
+LONG_TASK_TIMEOUT_S = 14 * 86400.0
 """Effectively no timeout: SSH calls require one, but these programs stop by themselves if they stall."""
-NOT_INSTALLED = re.compile(r"\.py: No such file|exit code 127: .*No such file|KeyError: 'newest'")
+TOOL_MISSING_PATTERN = re.compile(r"\.py: No such file|exit code 127: .*No such file|KeyError: 'newest'")
 
 
 @dataclass(frozen=True)
-class Service:
+class RestoreService:
     """A PostgreSQL service and its backup repositories, reached over SSH.
 
     `digest` is the topology's digest. `stanzas` lists the service's pgBackRest stanzas on each repository host, with
@@ -47,22 +47,22 @@ class Service:
     path: Path
     cloud: Cloud
     digest: str
-    home: Home
-    inventory: Opened
-    hosts: SshHosts
+    home: StateDirectory
+    inventory: LoadedInventory
+    hosts: SshCommandRunner
     stanzas: dict[str, list[str]]
-    note: Note
+    note: NoteCallback
 
-    def call(self, host: str, tool: str, *words: str, seconds: float = ASK_SECONDS) -> Any:
+    def run_tool(self, host: str, tool: str, *argv: str, seconds: float = QUERY_TIMEOUT_S) -> Any:
         """Run restore_<tool>.py on a host and return its JSON output. Raises OutsideFailed."""
-        return self.tool(host, _tool(tool, *words), seconds)
+        return self.run_json_command(host, _build_tool_argv(tool, *argv), seconds)
 
-    def tool(self, host: str, words: Sequence[str], seconds: float) -> Any:
+    def run_json_command(self, host: str, argv: Sequence[str], seconds: float) -> Any:
         """Run a govcloud helper program on a host and return its JSON output. Raises OutsideFailed."""
         try:
-            return json.loads(self.hosts.run(host, words, seconds))
+            return json.loads(self.hosts.run(host, argv, seconds))
         except OutsideFailed as error:
-            if not NOT_INSTALLED.search(error.what.en):
+            if not TOOL_MISSING_PATTERN.search(error.what.en):
                 raise
             what = Text(
                 "the restore tools are not installed; run `govcloud deploy`",
@@ -70,46 +70,50 @@ class Service:
             )
             raise OutsideFailed(what, code="restore-tools-missing", where=host) from error
 
-    def ssh(self, host: str, *words: str) -> list[str]:
+    def build_ssh_command(self, host: str, *argv: str) -> list[str]:
         """Return the ssh command line that runs a program as root over a dedicated connection."""
-        door, address = self.inventory.doors[host], self.inventory.inventory.variables[host]["govcloud_address"]
-        first, *rest = command(address, door, shlex.join(words if door.user == "root" else ("sudo", "-n", *words)))
+        target, address = self.inventory.ssh_targets[host], self.inventory.inventory.variables[host]["govcloud_address"]
+        first, *rest = ssh_command(
+            address, target, shlex.join(argv if target.user == "root" else ("sudo", "-n", *argv))
+        )
         return [first, "-C", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3", *rest]
 
-    def stream(self, host: str, tool: str, *words: str) -> list[str]:
-        return self.ssh(host, *_tool(tool, *words))
+    def build_tool_command(self, host: str, tool: str, *argv: str) -> list[str]:
+        return self.build_ssh_command(host, *_build_tool_argv(tool, *argv))
 
-    def primary(self) -> str | None:
+    def find_primary(self) -> str | None:
         """Return the primary's host name, or None if none is reachable. Raises GateRefused if there are several."""
-        hosts = [host.name for host in self.inventory.register.of(self.name)]
-        told = ask({host: partial(self.call, host, "tables", "is_primary") for host in hosts}, ASK_SECONDS)
-        found = [host for host in hosts if told[host] is True]
+        hosts = [host.name for host in self.inventory.register.of_service(self.name)]
+        results = call_parallel(
+            {host: partial(self.run_tool, host, "tables", "is_primary") for host in hosts}, QUERY_TIMEOUT_S
+        )
+        found = [host for host in hosts if results[host] is True]
         if len(found) > 1:
             fix = Text(f"govcloud recover {self.path}", f"govcloud recover {self.path}")
             what = Text("more than one host is primary (split-brain)", "存在多个主库（脑裂）")
             raise GateRefused(what, code="multiple-primaries-found", where=", ".join(found), fix=fix)
         return found[0] if found else None
 
-    def backups(self) -> dict[str, list[Backup] | Unknown]:
+    def list_backups(self) -> dict[str, list[BaseBackup] | Unknown]:
         """Return the backups at each repository."""
 
-        def listed(host: str) -> list[Backup]:
-            return [Backup(**row) for row in self.call(host, "scratch", "backups", *self.stanzas[host])]
+        def listed(host: str) -> list[BaseBackup]:
+            return [BaseBackup(**row) for row in self.run_tool(host, "scratch", "backups", *self.stanzas[host])]
 
-        return ask({host: partial(listed, host) for host in self.stanzas}, ASK_SECONDS)
+        return call_parallel({host: partial(listed, host) for host in self.stanzas}, QUERY_TIMEOUT_S)
 
 
 @contextmanager
-def open_service(path: Path, name: str, repository: str, note: Note) -> Iterator[Service]:
+def open_service(path: Path, name: str, repository: str, note: NoteCallback) -> Iterator[RestoreService]:
     """Yield the named database service (default: the only one). `repository` limits backups to one host or site."""
     reading = read(path)
     cloud = cloud_of(reading)
-    names, hosts = list(cloud.of_kind("postgresql")), register(cloud, plan_for(cloud, path))
+    names, hosts = list(cloud.of_kind("postgresql")), build_host_registry(cloud, load_address_plan(cloud, path))
     name = name or (names[0] if len(names) == 1 else "")
     if name not in names:
-        raise choose("--service", names)
+        raise build_choice_error("--service", names)
     stanzas: dict[str, list[str]] = {}
-    for host, stanza in sorted(archives(hosts, name), key=lambda pair: pair[1] == name):
+    for host, stanza in sorted(list_wal_archives(hosts, name), key=lambda pair: pair[1] == name):
         stanzas.setdefault(host, []).append(stanza)
     if not stanzas:
         fix = Text("add a service of kind object-store, then deploy", "请添加 object-store 类型的服务并部署")
@@ -117,19 +121,21 @@ def open_service(path: Path, name: str, repository: str, note: Note) -> Iterator
         raise InputInvalid(what, code="backup-repository-missing", where=name, fix=fix)
     named = {host.name for host in hosts.hosts if repository in {"", host.name, host.site}}
     if not (chosen := {host: own for host, own in stanzas.items() if host in named}):
-        raise choose("--from", list(stanzas))
-    inventory = open_hosts(hosts, path, os.environ, note)
-    use_doors(inventory)
-    with closing(hosts_of(inventory)) as ssh:
-        yield Service(name, path, cloud, reading.digest, home_of(cloud.name, os.environ), inventory, ssh, chosen, note)
+        raise build_choice_error("--from", list(stanzas))
+    inventory = open_inventory_for_hosts(hosts, path, os.environ, note)
+    use_inventory_routes(inventory)
+    with closing(build_ssh_hosts(inventory)) as ssh:
+        yield RestoreService(
+            name, path, cloud, reading.digest, get_state_directory(cloud.name, os.environ), inventory, ssh, chosen, note
+        )
 
 
-def choose(option: str, names: list[str]) -> WrongUsage:
+def build_choice_error(option: str, names: list[str]) -> WrongUsage:
     listed = ", ".join(names) or "-"
     return WrongUsage(
         Text(f"specify one of: {listed}", f"请指定其中之一：{listed}"), code="option-choice-required", where=option
     )
 
 
-def _tool(tool: str, *words: str) -> list[str]:
-    return ["runuser", "-u", "postgres", "--", f"/usr/local/lib/govcloud/restore_{tool}.py", *words]
+def _build_tool_argv(tool: str, *argv: str) -> list[str]:
+    return ["runuser", "-u", "postgres", "--", f"/usr/local/lib/govcloud/restore_{tool}.py", *argv]

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from dr_drills.drills.timers import Caller, service_unit, timer_unit
-from dr_drills.drills.window import next_elapse
+from dr_drills.drills.timers import UnitEnvironment, render_service_unit, render_timer_unit
+from dr_drills.drills.window import find_next_scheduled_time
 from govcloud.errors import OutsideFailed, WrongUsage
 from govcloud.text import Text
-from topology.language.time_zones import has_zone
+from topology.language.time_zones import has_time_zone
 
-NOTE = "# Written by `govcloud restore --rehearse --schedule`.\n"
+UNIT_HEADER = "# Written by `govcloud restore --rehearse --schedule`.\n"
 
 
-def units(name: str, calendar: str, line: list[str], caller: Caller) -> dict[str, str]:
+def build_rehearsal_units(name: str, calendar: str, argv: list[str], caller: UnitEnvironment) -> dict[str, str]:
     """Return the two units by file name. Raises WrongUsage if the calendar is invalid or has no time zone."""
-    wrong = WrongUsage(
+    usage_error = WrongUsage(
         Text(
             "expected a systemd calendar expression with a time zone and a future occurrence",
             "应为带时区且会在未来触发的 systemd 日历表达式",
@@ -26,13 +26,17 @@ def units(name: str, calendar: str, line: list[str], caller: Caller) -> dict[str
     )
     now = datetime.now(UTC)
     try:
-        if not has_zone(calendar) or calendar.startswith("-") or (next_elapse(calendar, now) or now) <= now:
-            raise wrong
+        if (
+            not has_time_zone(calendar)
+            or calendar.startswith("-")
+            or (find_next_scheduled_time(calendar, now) or now) <= now
+        ):
+            raise usage_error
     except OutsideFailed as error:
         if isinstance(error.__cause__, OSError):
             raise
-        raise wrong from error
+        raise usage_error from error
     return {
-        f"govcloud-restore-{name}.service": service_unit(f"restore of {name}", line, caller, NOTE),
-        f"govcloud-restore-{name}.timer": timer_unit(f"restore of {name}", calendar, NOTE),
+        f"govcloud-restore-{name}.service": render_service_unit(f"restore of {name}", argv, caller, UNIT_HEADER),
+        f"govcloud-restore-{name}.timer": render_timer_unit(f"restore of {name}", calendar, UNIT_HEADER),
     }

@@ -13,47 +13,49 @@ from typing import IO, Any
 
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
-from inventories.jumps import environment
-from operations.restore.service import WORK_SECONDS, Note
+from inventories.jumps import ssh_environment
+from operations.restore.service import LONG_TASK_TIMEOUT_S, NoteCallback
 
-CHUNK = 1 << 16
+CHUNK_BYTES = 1 << 16
 PROGRESS_SECONDS = 5.0
 
 
-def transfer(dump: Sequence[str], load: Sequence[str], order: Mapping[str, Any], note: Note) -> list[str]:
+def transfer_dump(
+    dump: Sequence[str], load: Sequence[str], request: Mapping[str, Any], note: NoteCallback
+) -> list[str]:
     """Pipe the output of `dump` into `load`, and return the names under which the replaced data is kept.
 
     Raises:
         OutsideFailed: nothing was changed.
         OutcomeUnknown: the connection was lost after the whole dump was sent.
     """
-    where, whole = order["database"], False
-    with running(dump) as source, running(load) as target:
+    where, is_fully_sent = request["database"], False
+    with start_process(dump) as source, start_process(load) as target:
         assert target.stdin
         try:
             with suppress(BrokenPipeError):  # the loader exited; its error is read below
-                _send(target.stdin, json.dumps(order).encode())
-                for chunk in _chunks(source, where, note):
-                    _send(target.stdin, chunk)
-                whole = True
-                _send(target.stdin, b"")
+                _send_chunk(target.stdin, json.dumps(request).encode())
+                for chunk in _read_chunks(source, where, note):
+                    _send_chunk(target.stdin, chunk)
+                is_fully_sent = True
+                _send_chunk(target.stdin, b"")
             out, err = target.communicate()
         except KeyboardInterrupt:
-            if not whole:
+            if not is_fully_sent:
                 raise
-            raise _unknown(where, b"interrupted") from None
+            raise _build_unknown_outcome_error(where, b"interrupted") from None
     if not target.returncode:
         return list(json.loads(out.splitlines()[-1]))
     # Exit code 2 means the loader aborted cleanly, unless it lost its database connection, possibly during the commit.
-    if whole and (target.returncode != 2 or b"connection to server" in err):
-        raise _unknown(where, err)
-    raise _unchanged(where, err)
+    if is_fully_sent and (target.returncode != 2 or b"connection to server" in err):
+        raise _build_unknown_outcome_error(where, err)
+    raise _build_unchanged_error(where, err)
 
 
 @contextmanager
-def running(words: Sequence[str]) -> Iterator[Popen[bytes]]:
-    process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, env=environment(), start_new_session=True)
-    limit = Timer(WORK_SECONDS, process.kill)
+def start_process(argv: Sequence[str]) -> Iterator[Popen[bytes]]:
+    process = Popen(argv, stdin=PIPE, stdout=PIPE, stderr=PIPE, env=ssh_environment(), start_new_session=True)
+    limit = Timer(LONG_TASK_TIMEOUT_S, process.kill)
     try:
         limit.start()
         yield process
@@ -66,26 +68,26 @@ def running(words: Sequence[str]) -> Iterator[Popen[bytes]]:
                 pipe.close()
 
 
-def _chunks(source: Popen[bytes], where: str, note: Note) -> Iterator[bytes]:
+def _read_chunks(source: Popen[bytes], where: str, note: NoteCallback) -> Iterator[bytes]:
     assert source.stdout
-    sent, said = 0, time.monotonic()
-    while chunk := os.read(source.stdout.fileno(), CHUNK):
+    sent, last_report = 0, time.monotonic()
+    while chunk := os.read(source.stdout.fileno(), CHUNK_BYTES):
         yield chunk
         sent += len(chunk)
-        if time.monotonic() > said + PROGRESS_SECONDS:
+        if time.monotonic() > last_report + PROGRESS_SECONDS:
             note(Text(f"{where}: {sent >> 20} MB loaded", f"{where}：已载入 {sent >> 20} MB"))
-            said = time.monotonic()
+            last_report = time.monotonic()
     _, err = source.communicate()
     if source.returncode:
-        raise _unchanged(where, err)
+        raise _build_unchanged_error(where, err)
 
 
-def _send(pipe: IO[bytes], chunk: bytes) -> None:
+def _send_chunk(pipe: IO[bytes], chunk: bytes) -> None:
     pipe.write(len(chunk).to_bytes(4) + chunk)
     pipe.flush()
 
 
-def _unchanged(where: str, err: bytes) -> OutsideFailed:
+def _build_unchanged_error(where: str, err: bytes) -> OutsideFailed:
     why = err.decode(errors="replace").strip()
     return OutsideFailed(
         Text(f"the load failed and this database is unchanged: {why}", f"载入失败，该数据库未被修改：{why}"),
@@ -98,7 +100,7 @@ def _unchanged(where: str, err: bytes) -> OutsideFailed:
     )
 
 
-def _unknown(where: str, err: bytes) -> OutcomeUnknown:
+def _build_unknown_outcome_error(where: str, err: bytes) -> OutcomeUnknown:
     why = err.decode(errors="replace").strip()
     return OutcomeUnknown(
         Text(

@@ -10,8 +10,10 @@ from urllib.parse import quote
 from ansible import constants
 from ansible.plugins.action import ActionBase
 
-TOOL = Path(__file__).parent.parent / "files" / "govcloud_host.py"
-HELD = "{} failed to recover from its update, so this host was not changed. Repair that host, then deploy again"
+HOST_SCRIPT = Path(__file__).parent.parent / "files" / "govcloud_host.py"
+ROLLOUT_STOPPED_MESSAGE = (
+    "{} failed to recover from its update, so this host was not changed. Repair that host, then deploy again"
+)
 
 
 class ActionModule(ActionBase):
@@ -24,8 +26,8 @@ class ActionModule(ActionBase):
     """
 
     def run(self, tmp: Any = None, task_vars: Any = None) -> dict[str, Any]:
-        answer: dict[str, Any] = super().run(tmp, task_vars)
-        _, wanted = self.validate_argument_spec(
+        result: dict[str, Any] = super().run(tmp, task_vars)
+        _, desired = self.validate_argument_spec(
             {
                 "release": {"type": "str", "default": ""},
                 "packages": {"type": "list", "elements": "str", "default": []},
@@ -37,23 +39,27 @@ class ActionModule(ActionBase):
             }
         )
         if self._task.throttle != 1:
-            return answer | self._bring(wanted, dry=self._task.check_mode)
+            return result | self._apply_state(desired, dry=self._task.check_mode)
         # Each host runs in its own process, so a file records the failed host. Ansible removes it after the run.
-        turn = Path(constants.DEFAULT_LOCAL_TMP, quote(f"{self._task.name} {task_vars['govcloud_service']}", safe=""))
-        if turn.exists():
-            found = self._bring(wanted, dry=True)
-            return answer | ({"failed": True, "msg": HELD.format(turn.read_text())} if found.get("changed") else found)
-        turn.write_text(task_vars["inventory_hostname"])
-        found = self._bring(wanted, dry=self._task.check_mode)
-        if not found.get("failed"):
-            turn.unlink()
-        return answer | found
+        marker = Path(constants.DEFAULT_LOCAL_TMP, quote(f"{self._task.name} {task_vars['govcloud_service']}", safe=""))
+        if marker.exists():
+            outcome = self._apply_state(desired, dry=True)
+            return result | (
+                {"failed": True, "msg": ROLLOUT_STOPPED_MESSAGE.format(marker.read_text())}
+                if outcome.get("changed")
+                else outcome
+            )
+        marker.write_text(task_vars["inventory_hostname"])
+        outcome = self._apply_state(desired, dry=self._task.check_mode)
+        if not outcome.get("failed"):
+            marker.unlink()
+        return result | outcome
 
-    def _bring(self, wanted: dict[str, Any], *, dry: bool) -> dict[str, Any]:
-        request = json.dumps({**wanted, "dry": dry})
-        program = f"{TOOL.read_text(encoding='utf-8')}\nmain(json.loads({request!r}))\n"
-        ended = self._low_level_execute_command("/usr/bin/python3 -", in_data=program.encode())
-        if ended["rc"]:
-            return {"failed": True, "msg": (ended["stderr"] or ended["stdout"]).strip()}
-        changes = json.loads(ended["stdout"])
+    def _apply_state(self, desired: dict[str, Any], *, dry: bool) -> dict[str, Any]:
+        request = json.dumps({**desired, "dry": dry})
+        program = f"{HOST_SCRIPT.read_text(encoding='utf-8')}\nmain(json.loads({request!r}))\n"
+        process = self._low_level_execute_command("/usr/bin/python3 -", in_data=program.encode())
+        if process["rc"]:
+            return {"failed": True, "msg": (process["stderr"] or process["stdout"]).strip()}
+        changes = json.loads(process["stdout"])
         return {"changed": bool(changes), "changes": changes}

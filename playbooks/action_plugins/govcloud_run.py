@@ -33,30 +33,35 @@ class ActionModule(ActionBase):
     """
 
     def run(self, tmp: Any = None, task_vars: Any = None) -> dict[str, Any]:
-        answer: dict[str, Any] = super().run(tmp, task_vars)
-        _, wanted = self.validate_argument_spec(ARGUMENTS)
+        result: dict[str, Any] = super().run(tmp, task_vars)
+        _, arguments = self.validate_argument_spec(ARGUMENTS)
         if self._task.check_mode:
-            return answer | {"skipped": True, "msg": "commands are not run in check mode"}
-        if wanted["job"] is None:
+            return result | {"skipped": True, "msg": "commands are not run in check mode"}
+        if arguments["job"] is None:
             # With stdin data Ansible allocates no terminal, which would merge stdout and stderr.
-            ended = self._low_level_execute_command(shlex.join(wanted["argv"]), in_data=b"\n")
+            process = self._low_level_execute_command(shlex.join(arguments["argv"]), in_data=b"\n")
         else:
-            ended = self._follow_job(wanted, task_vars)
-        told = {"changed": True, "rc": ended["rc"], "stdout": ended["stdout"].rstrip("\r\n"), "stderr": ended["stderr"]}
-        if ended.get("stalled"):
-            reason = f"no progress for {wanted['stall']:g} s after '{ended['progress'] or 'its start'}'"
-            told |= {"failed": True, "msg": f"job {wanted['job']} was stopped: {reason}"}
-        elif ended["rc"]:
-            told |= {"failed": True, "msg": f"{wanted['argv'][0]}: exit code {ended['rc']}"}
-        return answer | told
+            process = self._follow_job(arguments, task_vars)
+        fields = {
+            "changed": True,
+            "rc": process["rc"],
+            "stdout": process["stdout"].rstrip("\r\n"),
+            "stderr": process["stderr"],
+        }
+        if process.get("stalled"):
+            reason = f"no progress for {arguments['stall']:g} s after '{process['progress'] or 'its start'}'"
+            fields |= {"failed": True, "msg": f"job {arguments['job']} was stopped: {reason}"}
+        elif process["rc"]:
+            fields |= {"failed": True, "msg": f"{arguments['argv'][0]}: exit code {process['rc']}"}
+        return result | fields
 
-    def _follow_job(self, wanted: dict[str, Any], task_vars: Any) -> dict[str, Any]:
+    def _follow_job(self, arguments: dict[str, Any], task_vars: Any) -> dict[str, Any]:
         """Start or attach to the job, display its progress, and return its final state."""
-        job, stall = wanted["job"], wanted["stall"]
+        job, stall = arguments["job"], arguments["stall"]
         if not re.fullmatch(r"[a-z0-9-]+", job):
             raise AnsibleActionFail(f"the job name {job!r} may only have lower-case letters, digits and hyphens")
         folder = f"{task_vars.get('govcloud_jobs', JOBS)}/{job}"
-        request = {"folder": folder, "argv": wanted["argv"], "stall": stall, "run": ""}
+        request = {"folder": folder, "argv": arguments["argv"], "stall": stall, "run": ""}
         started, shown, shown_at = False, "", time.monotonic()
         while True:
             state = self._poll_job(request)
@@ -79,8 +84,8 @@ class ActionModule(ActionBase):
 
     def _poll_job(self, request: dict[str, Any]) -> dict[str, Any]:
         program = f"{JOB_TOOL.read_text(encoding='utf-8')}\nmain(json.loads({json.dumps(request)!r}))\n"
-        ended = self._low_level_execute_command("/usr/bin/python3 -", in_data=program.encode())
-        if ended["rc"]:
-            raise AnsibleActionFail((ended["stderr"] or ended["stdout"]).strip())
-        state: dict[str, Any] = json.loads(ended["stdout"])
+        process = self._low_level_execute_command("/usr/bin/python3 -", in_data=program.encode())
+        if process["rc"]:
+            raise AnsibleActionFail((process["stderr"] or process["stdout"]).strip())
+        state: dict[str, Any] = json.loads(process["stdout"])
         return state

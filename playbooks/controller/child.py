@@ -14,8 +14,8 @@ from typing import Any, TextIO
 
 import ansible_runner
 
-from playbooks.controller.events import Ear, RunEnded, line
-from playbooks.controller.leftovers import clear
+from playbooks.controller.events import EventTranslator, RunFinished, encode_event
+from playbooks.controller.leftovers import clean_up_run
 
 KEPT_LINES = 20
 POLL_SECONDS = 1
@@ -26,31 +26,31 @@ def main() -> None:
 
     The job has a private in-memory `folder`, the paths `playbook`, `inventory` and `secrets`, and the hosts in `limit`.
     """
-    told = os.fdopen(os.dup(1), "w", encoding="utf-8")
+    event_stream = os.fdopen(os.dup(1), "w", encoding="utf-8")
     os.dup2(2, 1)  # keep anything that libraries print out of the event stream
     job = json.loads(sys.stdin.readline())
     stopped = Flag()
     Thread(target=_await_parent, args=(stopped,), daemon=True).start()
-    ended = run(job, told, stopped)
+    ended = run_ansible(job, event_stream, stopped)
     if stopped.is_set():
         # Ansible's workers outlive it, and a killed parent cannot clean them up.
-        clear(Path(job["folder"]))
-    told.write(line(ended))
-    told.flush()
+        clean_up_run(Path(job["folder"]))
+    event_stream.write(encode_event(ended))
+    event_stream.flush()
 
 
-def run(job: Mapping[str, Any], told: TextIO, stopped: Flag) -> RunEnded:
+def run_ansible(job: Mapping[str, Any], event_stream: TextIO, stopped: Flag) -> RunFinished:
     """Run Ansible through ansible-runner, streaming each event to the parent without writing it to disk."""
-    beside: deque[str] = deque(maxlen=KEPT_LINES)
-    ear = Ear()
+    other_output: deque[str] = deque(maxlen=KEPT_LINES)
+    translator = EventTranslator()
 
     def hear(event: Mapping[str, Any]) -> bool:
-        understood = ear.hear(event)
-        if understood:
-            told.write(line(understood))
-            told.flush()
+        translated = translator.translate(event)
+        if translated:
+            event_stream.write(encode_event(translated))
+            event_stream.flush()
         elif event.get("event") in {"verbose", "error"}:
-            beside.append(str(event.get("stdout") or ""))
+            other_output.append(str(event.get("stdout") or ""))
         return False
 
     ended = ansible_runner.run(
@@ -65,7 +65,7 @@ def run(job: Mapping[str, Any], told: TextIO, stopped: Flag) -> RunEnded:
         suppress_env_files=True,
         quiet=True,
     )
-    return RunEnded(str(ended.status), int(ended.rc), "\n".join(part for part in beside if part))
+    return RunFinished(str(ended.status), int(ended.rc), "\n".join(part for part in other_output if part))
 
 
 def _await_parent(stopped: Flag) -> None:

@@ -14,33 +14,39 @@ from threading import Event as Flag
 from typing import Protocol
 
 from govcloud.errors import GateRefused
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from govcloud.text import Text
 from inventories import renewal
-from inventories.ansible import playbook_document
-from inventories.credentials import Credentials, Stage, extra_variables, secret_texts
-from inventories.keys import vault_of
-from inventories.opening import Opened, open_inventory
+from inventories.ansible import render_static_inventory
+from inventories.credentials import CloudSecrets, RenewalStage, list_secret_strings, secret_variables
+from inventories.loading import LoadedInventory, open_inventory
+from inventories.operator_credentials import open_vault
 from inventories.ssh_keys import ssh_variables
 from inventories.vault import Vault
-from playbooks.controller.configured import CONFIGURED, ConfiguredHosts, Entry, Standing, changed_parts
-from playbooks.controller.find_bundle import find_bundle, no_bundle
+from playbooks.controller.configured import (
+    CONFIGURED_HOSTS_FILE,
+    ConfiguredHosts,
+    HostConfigRecord,
+    HostConfigStatus,
+    changed_parts,
+)
+from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
 from playbooks.controller.leftovers import clear_leftovers
-from playbooks.controller.login import Ways, enter_all
-from playbooks.controller.order import groups_of, read_plays
-from playbooks.controller.outcomes import Ran, ends_of
-from playbooks.controller.passes import Execute, Passes
+from playbooks.controller.login import HostAccessBackends, check_logins
+from playbooks.controller.outcomes import RawRunResults, host_results
+from playbooks.controller.passes import PlayExecutor, PlaySequence
+from playbooks.controller.plays import groups_by_host, read_plays
 from playbooks.controller.progress import PlayBoard
-from playbooks.controller.report import ConfigureReport, HostEnd
+from playbooks.controller.report import ConfigureReport, HostResult
 from playbooks.controller.runner import run_plays
-from playbooks.controller.selection import Options, Selection, select
-from stacks.rollout.stop import asking
-from stacks.rollout.working import alone
-from stacks.store.sharing import Share
+from playbooks.controller.selection import ConfigureOptions, HostSelection, select_hosts
+from stacks.rollout.locking import lock_cloud
+from stacks.rollout.stop import interruptible_prompt
+from stacks.store.sharing import PushState
 from topology.load import load_cloud
 
 
-class Terminal(Protocol):
+class ConfigureTerminal(Protocol):
     """Shows the progress of host configuration to the operator and asks for confirmation."""
 
     def note(self, text: Text) -> None:
@@ -54,165 +60,184 @@ class Terminal(Protocol):
 
 
 @dataclass(frozen=True)
-class World:
+class ConfigureBackends:
     """The external dependencies of a configuration run. The defaults are the production implementations."""
 
-    ways: Ways = field(default_factory=Ways)
-    execute: Execute = run_plays
+    host_access: HostAccessBackends = field(default_factory=HostAccessBackends)
+    execute: PlayExecutor = run_plays
 
 
-def configure(source: Path, options: Options, terminal: Terminal, world: World | None = None) -> ConfigureReport:
+def configure(
+    source: Path, options: ConfigureOptions, terminal: ConfigureTerminal, backends: ConfigureBackends | None = None
+) -> ConfigureReport:
     """Configure every host whose inputs changed, and return the report.
 
     Raises:
         TopologyInvalid, InputInvalid: the topology, passphrase or secrets file is invalid, or the bundle is missing.
         GateRefused: another command is running, a running cloud's secrets are missing, or the user did not confirm.
     """
-    home = home_of(load_cloud(source).name, os.environ)
-    with alone(home, "govcloud deploy", terminal.note) as (stop, share):
-        return configure_held(source, options, terminal, stop, share, world)
+    home = get_state_directory(load_cloud(source).name, os.environ)
+    with lock_cloud(home, "govcloud deploy", terminal.note) as (stop, push_state):
+        return configure_with_lock(source, options, terminal, stop, push_state, backends)
 
 
-def configure_held(
-    source: Path, options: Options, terminal: Terminal, stop: Flag, share: Share, world: World | None = None
+def configure_with_lock(
+    source: Path,
+    options: ConfigureOptions,
+    terminal: ConfigureTerminal,
+    stop: Flag,
+    push_state: PushState,
+    backends: ConfigureBackends | None = None,
 ) -> ConfigureReport:
     """Configure the hosts while the caller holds the cloud's lock. Each secret rotation stage is one pass."""
-    began = time.monotonic()
+    started_at = time.monotonic()
     while True:
         opened = open_inventory(source, os.environ, terminal.note, find_bundle)  # a stage may change the SSH key
         clear_leftovers(opened.folder)
-        run = _Configuring(opened, options, terminal, world or World(), stop, share)
+        run = _ConfigurePass(opened, options, terminal, backends or ConfigureBackends(), stop, push_state)
         ends, plays = run.run(source), run.board.plays()
         options = replace(options, renew=(), refresh=False, stages=options.stages - bool(plays))
-        if stop.is_set() or not run.next_stage(asked=options.stages > 0):
-            return ConfigureReport(opened.cloud.name, ends, plays, time.monotonic() - began, stop.is_set())
+        if stop.is_set() or not run.advance_rotation(asked=options.stages > 0):
+            return ConfigureReport(opened.cloud.name, ends, plays, time.monotonic() - started_at, stop.is_set())
         options = replace(options, yes=options.yes or bool(plays))
 
 
-class _Configuring:
+class _ConfigurePass:
     """One configuration pass over the hosts. `board` shows its plays once they are known."""
 
     def __init__(
-        self, opened: Opened, options: Options, terminal: Terminal, world: World, stop: Flag, share: Share
+        self,
+        opened: LoadedInventory,
+        options: ConfigureOptions,
+        terminal: ConfigureTerminal,
+        backends: ConfigureBackends,
+        stop: Flag,
+        push_state: PushState,
     ) -> None:
         self._opened, self._options, self._terminal = opened, options, terminal
-        self._world, self._stop, self._share = world, stop, share
-        self._store = ConfiguredHosts(opened.home.folder / CONFIGURED)
+        self._world, self._stop, self._share = backends, stop, push_state
+        self._store = ConfiguredHosts(opened.home.folder / CONFIGURED_HOSTS_FILE)
         self._plays = read_plays()
-        self._kept: Credentials | None = None
+        self._stored_credentials: CloudSecrets | None = None
         self.board = PlayBoard((), ())
 
-    def run(self, source: Path) -> tuple[HostEnd, ...]:
+    def run(self, source: Path) -> tuple[HostResult, ...]:
         """Configure the selected hosts and return the result of each."""
         entries = self._store.read()
-        credentials = self._credentials(entries) if self._opened.built.servers else None
-        chosen = select(self._opened, credentials, self._plays, entries, self._options)
-        if not chosen.changed or credentials is None:
-            return ends_of(self._opened, chosen, Ran({}, {}, frozenset()))
-        self._refuse_no_bundle(source)
-        self._confirm(chosen)
+        credentials = self._credentials(entries) if self._opened.deployed.servers else None
+        selection = select_hosts(self._opened, credentials, self._plays, entries, self._options)
+        if not selection.changed or credentials is None:
+            return host_results(self._opened, selection, RawRunResults({}, {}, frozenset()))
+        self._require_bundle(source)
+        self._confirm(selection)
         refresh, note = self._options.refresh, self._terminal.note
-        barred = enter_all(
-            self._opened, chosen.changed, entries, self._stop, self._world.ways, refresh=refresh, note=note
+        login_errors = check_logins(
+            self._opened, selection.changed, entries, self._stop, self._world.host_access, refresh=refresh, note=note
         )
-        done = self._play([host for host in chosen.changed if host not in barred], chosen, credentials)
-        ran = Ran(barred, self.board.hosts(), frozenset(done), secret_texts(credentials), self._stop.is_set())
-        return ends_of(self._opened, chosen, ran)
+        done = self._run_plays([host for host in selection.changed if host not in login_errors], selection, credentials)
+        ran = RawRunResults(
+            login_errors, self.board.hosts(), frozenset(done), list_secret_strings(credentials), self._stop.is_set()
+        )
+        return host_results(self._opened, selection, ran)
 
-    def next_stage(self, *, asked: bool) -> bool:
+    def advance_rotation(self, *, asked: bool) -> bool:
         """Advance a secret rotation once every host has its current stage. Return whether another pass is needed."""
-        kept, now = self._kept, datetime.now(UTC)
+        kept, now = self._stored_credentials, datetime.now(UTC)
         if kept is None or kept.renewal is None:
             return False
-        waiting = select(self._opened, kept, self._plays, self._store.read(), Options()).changed
-        last = kept.renewal.stage is Stage.RETIRE
-        if waiting or not (asked or last or renewal.is_urgent(kept, now)):
+        waiting = select_hosts(self._opened, kept, self._plays, self._store.read(), ConfigureOptions()).changed
+        last = kept.renewal.stage is RenewalStage.RETIRE
+        if waiting or not (asked or last or renewal.is_renewal_urgent(kept, now)):
             return False
-        self._keep(renewal.advance(self._opened.register, kept, now))
+        self._store_credentials(renewal.advance_renewal(self._opened.register, kept, now))
         return not last
 
     @cached_property
     def _vault(self) -> Vault:
-        return vault_of(self._opened, os.environ, self._terminal.note)
+        return open_vault(self._opened, os.environ, self._terminal.note)
 
-    def _credentials(self, entries: Mapping[str, Entry]) -> Credentials:
+    def _credentials(self, entries: Mapping[str, HostConfigRecord]) -> CloudSecrets:
         """Return the cloud's secrets, generating or rotating them as needed. They are stored before use."""
         register, now = self._opened.register, datetime.now(UTC)
-        self._kept = self._vault.read(entries)
-        credentials = renewal.due(register, self._kept, now)
+        self._stored_credentials = self._vault.read(entries)
+        credentials = renewal.renew_expiring(register, self._stored_credentials, now)
         if self._options.secrets_only:
-            _refuse_other_changes(select(self._opened, credentials, self._plays, entries, Options()), entries)
+            _refuse_other_changes(
+                select_hosts(self._opened, credentials, self._plays, entries, ConfigureOptions()), entries
+            )
         if self._options.renew:
-            credentials = renewal.begin(register, credentials, self._options.renew, now)
-        self._keep(credentials)
+            credentials = renewal.begin_renewal(register, credentials, self._options.renew, now)
+        self._store_credentials(credentials)
         if credentials.renewal:
             stage = credentials.renewal.stage
             self._terminal.note(Text(f"rotating secrets, stage: {stage}", f"密钥轮换，阶段：{stage}"))
         return credentials
 
-    def _keep(self, credentials: Credentials) -> None:
-        if credentials != self._kept:
+    def _store_credentials(self, credentials: CloudSecrets) -> None:
+        if credentials != self._stored_credentials:
             self._vault.write(credentials)
             self._share()
-            self._kept = credentials
+            self._stored_credentials = credentials
 
-    def _refuse_no_bundle(self, source: Path) -> None:
+    def _require_bundle(self, source: Path) -> None:
         repositories = self._opened.register.of_kind("repository")
         if any("repository_bundle" not in self._opened.inventory.variables[host.name] for host in repositories):
-            raise no_bundle(source)
+            raise bundle_missing_error(source)
 
-    def _confirm(self, chosen: Selection) -> None:
+    def _confirm(self, selection: HostSelection) -> None:
         if self._options.yes:
             return
-        count, cloud = len(chosen.changed), self._opened.cloud.name
+        count, cloud = len(selection.changed), self._opened.cloud.name
         question = Text(
             f"{cloud}: configure {count} host(s). Type yes to continue:",
             f"{cloud}：将配置 {count} 台主机。输入 yes 继续：",
         )
-        with asking():
-            sure = self._terminal.confirm(question, "yes")
-        if not sure:
+        with interruptible_prompt():
+            confirmed = self._terminal.confirm(question, "yes")
+        if not confirmed:
             raise GateRefused(
                 Text("not confirmed; no host was changed", "未确认；未改动任何主机"), code="not-confirmed"
             )
 
-    def _play(self, hosts: Sequence[str], chosen: Selection, credentials: Credentials) -> set[str]:
+    def _run_plays(self, hosts: Sequence[str], selection: HostSelection, credentials: CloudSecrets) -> set[str]:
         """Run the plays on hosts that accept SSH, and return the hosts that completed them."""
-        groups = groups_of(self._opened.inventory.groups)
-        counts = [(play, sum(play.concerns(groups[host]) for host in hosts)) for play in self._plays]
+        groups = groups_by_host(self._opened.inventory.groups)
+        counts = [(play, sum(play.targets(groups[host]) for host in hosts)) for play in self._plays]
         plays = [(play, count) for play, count in counts if count]
         if not plays or self._stop.is_set():
             return set()
         self.board = PlayBoard([(play.name, count) for play, count in plays], hosts)
-        self._store.put(self._entry(host, chosen, Standing.ACTING) for host in hosts)
-        passes = Passes(
+        self._store.put(self._entry(host, selection, HostConfigStatus.IN_PROGRESS) for host in hosts)
+        passes = PlaySequence(
             [play for play, _ in plays],
-            playbook_document(self._opened.inventory, self._opened.doors),
+            render_static_inventory(self._opened.inventory, self._opened.ssh_targets),
             {
-                **extra_variables(self._opened.register, credentials),
-                **ssh_variables(credentials.ssh_keys, self._opened.built.keys.values()),
+                **secret_variables(self._opened.register, credentials),
+                **ssh_variables(credentials.ssh_keys, self._opened.deployed.keys.values()),
                 "disk_move": self._options.move_data,
             },
             self._opened.folder,
             self.board,
-            lambda host: self._store.put([self._entry(host, chosen, Standing.DONE)]),
+            lambda host: self._store.put([self._entry(host, selection, HostConfigStatus.DONE)]),
             self._world.execute,
         )
         with self._terminal.watch_plays(self.board):
             passes.run(hosts, self._stop)
-        self._store.put(self._entry(host, chosen, Standing.FAILED) for host in hosts if host not in passes.done)
+        self._store.put(
+            self._entry(host, selection, HostConfigStatus.FAILED) for host in hosts if host not in passes.done
+        )
         return passes.done
 
-    def _entry(self, host: str, chosen: Selection, standing: Standing) -> Entry:
+    def _entry(self, host: str, selection: HostSelection, standing: HostConfigStatus) -> HostConfigRecord:
         now = datetime.now().astimezone().isoformat(timespec="seconds")
-        digest = "" if host in self._options.again else chosen.digests[host]
-        return Entry(host, self._opened.built.servers[host], digest, standing, now)
+        digest = "" if host in self._options.again else selection.digests[host]
+        return HostConfigRecord(host, self._opened.deployed.servers[host], digest, standing, now)
 
 
-def _refuse_other_changes(chosen: Selection, entries: Mapping[str, Entry]) -> None:
+def _refuse_other_changes(selection: HostSelection, entries: Mapping[str, HostConfigRecord]) -> None:
     """Refuse to rotate secrets while settings are undeployed, because an unattended rotation would apply them."""
     waiting = [
-        h for h, new in chosen.digests.items() if h not in entries or "settings" in changed_parts(entries[h], new)
+        h for h, new in selection.digests.items() if h not in entries or "settings" in changed_parts(entries[h], new)
     ]
     if waiting:
         raise GateRefused(

@@ -11,26 +11,26 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
-from govcloud.files import write_durably
-from inventories.opening import Opened
+from govcloud.files import write_atomically
+from inventories.loading import LoadedInventory
 
-CONFIGURED = "configured.json"
+CONFIGURED_HOSTS_FILE = "configured.json"
 """The name of the record file in the cloud's state directory."""
-PARTS = ("settings", "secrets", "bundle")
+DIGEST_PARTS = ("settings", "secrets", "bundle")
 """The inputs of a host's configuration, each hashed separately."""
 
 
-class Standing(StrEnum):
+class HostConfigStatus(StrEnum):
     """The result of a host's last configuration run."""
 
     DONE = "done"
-    ACTING = "acting"
+    IN_PROGRESS = "acting"
     """Written before a host is changed. It remains if the process is killed."""
     FAILED = "failed"
 
 
 @dataclass(frozen=True)
-class Entry:
+class HostConfigRecord:
     """The record of a host's last configuration.
 
     `digest` is the hash of its inputs, `server` its Nova id, and `at` an ISO 8601 time.
@@ -39,7 +39,7 @@ class Entry:
     host: str
     server: str
     digest: str
-    standing: Standing
+    standing: HostConfigStatus
     at: str
 
 
@@ -49,19 +49,19 @@ class ConfiguredHosts:
     def __init__(self, path: Path) -> None:
         self.path = path
 
-    def read(self) -> dict[str, Entry]:
+    def read(self) -> dict[str, HostConfigRecord]:
         """Return the records by host. An unreadable file counts as empty, so every host is configured again."""
         try:
             rows = json.loads(self.path.read_text(encoding="utf-8"))
-            entries = [Entry(**{**row, "standing": Standing(row["standing"])}) for row in rows]
+            entries = [HostConfigRecord(**{**row, "standing": HostConfigStatus(row["standing"])}) for row in rows]
         except (OSError, ValueError, TypeError, KeyError):
             return {}
         return {entry.host: entry for entry in entries}
 
-    def put(self, entries: Iterable[Entry]) -> None:
+    def put(self, entries: Iterable[HostConfigRecord]) -> None:
         """Durably add or replace these records."""
         rows = {**self.read(), **{entry.host: entry for entry in entries}}
-        write_durably(self.path, json.dumps([asdict(row) for row in rows.values()], indent=1).encode())
+        write_atomically(self.path, json.dumps([asdict(row) for row in rows.values()], indent=1).encode())
 
 
 def host_digest(variables: Mapping[str, Any], plays: Iterable[str], certificate: str, bundle: str) -> str:
@@ -70,19 +70,19 @@ def host_digest(variables: Mapping[str, Any], plays: Iterable[str], certificate:
     return ".".join(sha256(part.encode()).hexdigest()[:20] for part in (settings, certificate, bundle))
 
 
-def changed_parts(entry: Entry, digest: str) -> tuple[str, ...]:
+def changed_parts(entry: HostConfigRecord, digest: str) -> tuple[str, ...]:
     """Return which of settings, secrets and bundle changed since the host was last configured."""
-    pairs = zip_longest(PARTS, entry.digest.split("."), digest.split("."))
+    pairs = zip_longest(DIGEST_PARTS, entry.digest.split("."), digest.split("."))
     return tuple(part for part, old, new in pairs if old != new)
 
 
-def complete_services(opened: Opened) -> tuple[str, ...]:
+def configured_services(opened: LoadedInventory) -> tuple[str, ...]:
     """Return the services whose hosts are all configured and have not been re-created since."""
-    entries = ConfiguredHosts(opened.home.folder / CONFIGURED).read()
+    entries = ConfiguredHosts(opened.home.folder / CONFIGURED_HOSTS_FILE).read()
     done = {
         host
-        for host, server in opened.built.servers.items()
-        if host in entries and entries[host].standing is Standing.DONE and entries[host].server == server
+        for host, server in opened.deployed.servers.items()
+        if host in entries and entries[host].standing is HostConfigStatus.DONE and entries[host].server == server
     }
     services = dict.fromkeys(host.service for host in opened.register.hosts)
-    return tuple(name for name in services if all(host.name in done for host in opened.register.of(name)))
+    return tuple(name for name in services if all(host.name in done for host in opened.register.of_service(name)))

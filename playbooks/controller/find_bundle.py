@@ -8,13 +8,13 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from govcloud.errors import InputInvalid
-from govcloud.files import write_durably
-from govcloud.home import Home
+from govcloud.files import write_atomically
+from govcloud.home import StateDirectory
 from govcloud.text import Text
-from playbooks.controller.bundle.recipe import read_recipe
+from playbooks.controller.bundle.recipe import read_bundle_recipe
 from topology.model import Cloud
 
-INSTALLED = "installed-packages.txt"
+INSTALLED_PACKAGES_FILE = "installed-packages.txt"
 DEFAULT_CACHE = "/var/cache/govcloud"
 
 
@@ -25,26 +25,28 @@ def cache_folder(environ: Mapping[str, str]) -> Path:
 
 def find_bundle(cloud: Cloud, folder: Path) -> Path | None:
     """Return the bundle that matches the cloud's current topology in `folder`, or None if it has not been built."""
-    found = read_recipe(cloud, folder).folder(cache_folder(os.environ))
+    found = read_bundle_recipe(cloud, folder).folder(cache_folder(os.environ))
     return found if found.is_dir() else None
 
 
-def note_installed(home: Home, installed: Iterable[tuple[str, str, str]]) -> None:
+def record_installed_packages(home: StateDirectory, installed: Iterable[tuple[str, str, str]]) -> None:
     """Record the hosts' packages for the next bundle. Earlier entries are kept, because a host may be unreachable."""
     rows = set(installed)
     seen = {row[:2] for row in rows}
-    rows |= {row for row in read_installed(home) if row[:2] not in seen}
-    write_durably(home.folder / INSTALLED, "".join(f"{' '.join(row)}\n" for row in sorted(rows)).encode())
+    rows |= {row for row in read_installed_packages(home) if row[:2] not in seen}
+    write_atomically(
+        home.folder / INSTALLED_PACKAGES_FILE, "".join(f"{' '.join(row)}\n" for row in sorted(rows)).encode()
+    )
 
 
-def read_installed(home: Home) -> list[tuple[str, str, str]]:
+def read_installed_packages(home: StateDirectory) -> list[tuple[str, str, str]]:
     """Return release, name and version of the packages that hosts had at the last deployment."""
-    path = home.folder / INSTALLED
+    path = home.folder / INSTALLED_PACKAGES_FILE
     text = path.read_text(encoding="utf-8", errors="replace") if path.exists() else ""
     return re.findall(r"^(\S+) (\S+) (\S+)$", text, re.MULTILINE)
 
 
-def no_bundle(source: Path) -> InputInvalid:
+def bundle_missing_error(source: Path) -> InputInvalid:
     """Return the error for a run that has no package bundle."""
     return InputInvalid(
         Text(

@@ -8,13 +8,13 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from inventories.runtime import sweep
+from inventories.runtime import remove_directory
 
-MARK = "RUN_FOLDER_OF_ANSIBLE"
+RUN_FOLDER_VARIABLE = "RUN_FOLDER_OF_ANSIBLE"
 """The environment variable that identifies the processes of a run. Its value is the run's folder."""
-PREFIX = "run-"
-SECONDS = 5.0
-LOOKS = 2
+RUN_FOLDER_PREFIX = "run-"
+KILL_TIMEOUT_S = 5.0
+EMPTY_SCANS_REQUIRED = 2
 """The number of consecutive empty scans required, because /proc shows nothing for a process during execve."""
 
 
@@ -23,32 +23,32 @@ def clear_leftovers(folder: Path) -> None:
 
     The caller must hold the cloud's lock, which guarantees that none of these runs is still in use.
     """
-    for left in folder.glob(f"{PREFIX}*"):
-        clear(left)
+    for left in folder.glob(f"{RUN_FOLDER_PREFIX}*"):
+        clean_up_run(left)
 
 
-def clear(run: Path) -> None:
+def clean_up_run(run: Path) -> None:
     """Kill the processes of one run and remove its folder."""
-    until, empty = time.monotonic() + SECONDS, 0
-    while empty < LOOKS and time.monotonic() < until:
-        found = tuple(marked(run))
+    until, empty = time.monotonic() + KILL_TIMEOUT_S, 0
+    while empty < EMPTY_SCANS_REQUIRED and time.monotonic() < until:
+        found = tuple(find_run_processes(run))
         for pid in found:
             _kill(pid)
         empty = 0 if found else empty + 1
         time.sleep(0.05)
-    sweep(run)
+    remove_directory(run)
 
 
-def marked(run: Path) -> Iterator[int]:
+def find_run_processes(run: Path) -> Iterator[int]:
     """Yield the process ids of a run, excluding the current process."""
     for entry in Path("/proc").iterdir():
-        if entry.name.isdigit() and int(entry.name) != os.getpid() and _belongs(entry, run):
+        if entry.name.isdigit() and int(entry.name) != os.getpid() and _belongs_to_run(entry, run):
             yield int(entry.name)
 
 
-def _belongs(process: Path, run: Path) -> bool:
+def _belongs_to_run(process: Path, run: Path) -> bool:
     """Return whether a process belongs to a run. An ssh master overwrites its environment, so check argv too."""
-    if f"{MARK}={run}".encode() in _read(process / "environ").split(b"\0"):
+    if f"{RUN_FOLDER_VARIABLE}={run}".encode() in _read(process / "environ").split(b"\0"):
         return True
     return f"{run}/".encode() in _read(process / "cmdline")
 

@@ -10,35 +10,35 @@ from threading import Event as Flag
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
-from inventories.ansible import Door
-from inventories.boot import Stop
-from inventories.consoles import Connect, Shown, collect
+from inventories.ansible import SshTarget
+from inventories.boot import BootProblem
+from inventories.consoles import ConnectToSite, ConsoleTarget, collect_host_keys
 from inventories.hostkeys import KnownHosts
-from inventories.jumps import Jump, open_jump
-from inventories.opening import KNOWN_HOSTS, Opened
-from playbooks.controller.configured import Entry
-from playbooks.controller.readiness import Enter, reach
+from inventories.jumps import JumpChain, connect_jump_chain
+from inventories.loading import KNOWN_HOSTS, LoadedInventory
+from playbooks.controller.configured import HostConfigRecord
+from playbooks.controller.readiness import SshProbe, check_readiness
 
-BOOT_SECONDS = 300.0
+BOOT_TIMEOUT_S = 300.0
 """The minimum timeout for a new server to accept SSH, if the topology sets no `limits.boot`."""
-REACH_SECONDS = 20.0
+KNOWN_HOST_TIMEOUT_S = 20.0
 """The timeout for a previously configured server to accept SSH."""
 
 
 @dataclass(frozen=True)
-class Ways:
+class HostAccessBackends:
     """The functions that read server consoles and probe hosts over SSH. None selects the production implementation."""
 
-    consoles: Connect | None = None
-    enter: Enter | None = None
+    consoles: ConnectToSite | None = None
+    probe: SshProbe | None = None
 
 
-def enter_all(
-    opened: Opened,
+def check_logins(
+    opened: LoadedInventory,
     hosts: Iterable[str],
-    entries: Mapping[str, Entry],
+    entries: Mapping[str, HostConfigRecord],
     stop: Flag,
-    ways: Ways,
+    host_access: HostAccessBackends,
     *,
     refresh: bool,
     note: Callable[[Text], None],
@@ -47,42 +47,48 @@ def enter_all(
 
     The host keys of new servers are first read from their console logs; with `refresh`, those of all servers are.
     """
-    everyone = tuple(hosts)
-    barred = _barred({host: opened.doors[host] for host in everyone})
+    all_hosts = tuple(hosts)
+    jump_errors = _jump_host_errors({host: opened.ssh_targets[host] for host in all_hosts})
     wanted = {
-        host: (opened.register.by_name[host].address, opened.built.servers[host])
-        for host in everyone
-        if host not in barred
+        host: (opened.register.by_name[host].address, opened.deployed.servers[host])
+        for host in all_hosts
+        if host not in jump_errors
     }
     sites = {host: opened.cloud.sites[opened.register.by_name[host].site] for host in wanted}
     known = KnownHosts(opened.home.folder / KNOWN_HOSTS)
-    known.follow(wanted)
-    if strange := known.unknown(wanted):
-        count = len(strange)
+    known.update_addresses(wanted)
+    if new_hosts := known.find_unknown(wanted):
+        count = len(new_hosts)
         note(Text(f"waiting until {count} new server(s) have booted", f"正在等待 {count} 台新服务器启动"))
-    shown: dict[str, list[Shown]] = {}
-    for host in wanted if refresh else strange:
-        shown.setdefault(sites[host].openstack, []).append(Shown(host, *wanted[host], known=host not in strange))
+    shown: dict[str, list[ConsoleTarget]] = {}
+    for host in wanted if refresh else new_hosts:
+        shown.setdefault(sites[host].openstack, []).append(
+            ConsoleTarget(host, *wanted[host], known=host not in new_hosts)
+        )
     # An explicit `limits.boot` applies as it is. Otherwise the timeout grows with the boot time observed here.
     limits = {
         site.openstack: float(site.limits.boot) for site in sites.values() if "boot" in site.limits.model_fields_set
     }
     began = time.monotonic()
-    collected = collect(shown, limits, stop, ways.consoles)
+    collected = collect_host_keys(shown, limits, stop, host_access.consoles)
     if collected.keys:
-        known.keep(collected.keys)
-    boot = max(BOOT_SECONDS, time.monotonic() - began)
-    doors = {host: (wanted[host][0], opened.doors[host]) for host in wanted if host not in collected.failures}
-    patience = {
-        host: REACH_SECONDS if _met(entries.get(host), wanted[host][1]) else limits.get(sites[host].openstack, boot)
-        for host in doors
+        known.store(collected.keys)
+    boot = max(BOOT_TIMEOUT_S, time.monotonic() - began)
+    targets = {host: (wanted[host][0], opened.ssh_targets[host]) for host in wanted if host not in collected.failures}
+    timeouts = {
+        host: KNOWN_HOST_TIMEOUT_S
+        if _was_configured(entries.get(host), wanted[host][1])
+        else limits.get(sites[host].openstack, boot)
+        for host in targets
     }
-    shut = reach(doors, patience, stop, ways.enter)
-    explained = {host: _explained(error, collected.stops.get(host)) for host, error in shut.items()}
-    return {**barred, **collected.failures, **explained}
+    login_errors = check_readiness(targets, timeouts, stop, host_access.probe)
+    explained = {
+        host: _add_console_diagnosis(error, collected.boot_problems.get(host)) for host, error in login_errors.items()
+    }
+    return {**jump_errors, **collected.failures, **explained}
 
 
-def _explained(error: GovcloudError, stop: Stop | None) -> GovcloudError:
+def _add_console_diagnosis(error: GovcloudError, stop: BootProblem | None) -> GovcloudError:
     """Add the boot problem found in a host's console log, if any, to its login error."""
     if stop is None:
         return error
@@ -90,14 +96,14 @@ def _explained(error: GovcloudError, stop: Stop | None) -> GovcloudError:
     return OutsideFailed(what, code=error.code, where=error.where, fix=stop.fix)
 
 
-def _barred(doors: Mapping[str, Door]) -> dict[str, GovcloudError]:
+def _jump_host_errors(targets: Mapping[str, SshTarget]) -> dict[str, GovcloudError]:
     """Connect to each jump host once, and return an error for every host behind one that fails."""
-    behind: dict[Jump, list[str]] = {}
-    for host, door in doors.items():
-        if door.way and door.way.jump:
-            behind.setdefault(door.way.jump, []).append(host)
+    behind: dict[JumpChain, list[str]] = {}
+    for host, target in targets.items():
+        if target.route and target.route.jump:
+            behind.setdefault(target.route.jump, []).append(host)
     with ThreadPoolExecutor(len(behind) or 1, "jump") as pool:
-        refusals = zip(behind, pool.map(_refusal, behind), strict=True)
+        refusals = zip(behind, pool.map(_try_jump_host, behind), strict=True)
         return {
             host: OutsideFailed(refusal.what, code=refusal.code, where=host, fix=refusal.fix)
             for jump, refusal in refusals
@@ -106,13 +112,13 @@ def _barred(doors: Mapping[str, Door]) -> dict[str, GovcloudError]:
         }
 
 
-def _refusal(jump: Jump) -> OutsideFailed | None:
+def _try_jump_host(jump: JumpChain) -> OutsideFailed | None:
     try:
-        open_jump(jump)
+        connect_jump_chain(jump)
     except OutsideFailed as error:
         return error
     return None
 
 
-def _met(entry: Entry | None, server: str) -> bool:
+def _was_configured(entry: HostConfigRecord | None, server: str) -> bool:
     return entry is not None and entry.server == server

@@ -7,58 +7,60 @@ from dataclasses import dataclass
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
-from inventories.opening import Opened
-from playbooks.controller.advice import AGAIN, bounded, next_step
-from playbooks.controller.progress import HostTally
-from playbooks.controller.report import HostEnd, Verdict
-from playbooks.controller.selection import Selection
+from inventories.loading import LoadedInventory
+from playbooks.controller.failure_hints import DEFAULT_FIX, sanitize_reason, suggest_fix
+from playbooks.controller.progress import HostTaskCounts
+from playbooks.controller.report import HostResult, HostVerdict
+from playbooks.controller.selection import HostSelection
 
 
 @dataclass(frozen=True)
-class Ran:
+class RawRunResults:
     """The raw results of a configuration run: login errors, task counts, and the hosts that completed.
 
     `secrets` are redacted from failure messages.
     """
 
-    barred: Mapping[str, GovcloudError]
-    tallies: Mapping[str, HostTally]
+    login_errors: Mapping[str, GovcloudError]
+    tallies: Mapping[str, HostTaskCounts]
     done: frozenset[str]
     secrets: tuple[str, ...] = ()
     stopped: bool = False
 
 
-def ends_of(opened: Opened, chosen: Selection, ran: Ran) -> tuple[HostEnd, ...]:
+def host_results(opened: LoadedInventory, selection: HostSelection, raw: RawRunResults) -> tuple[HostResult, ...]:
     """Return the result of every selected host, in topology order."""
-    found = (_end(host.name, host.site, chosen, ran) for host in opened.register.hosts)
+    found = (_host_result(host.name, host.site, selection, raw) for host in opened.register.hosts)
     return tuple(end for end in found if end)
 
 
-def _end(host: str, site: str, chosen: Selection, ran: Ran) -> HostEnd | None:
-    if host in chosen.missing:
-        return HostEnd(host, site, Verdict.NOT_TRIED, error=chosen.missing[host])
-    if host in chosen.unchanged:
-        return HostEnd(host, site, Verdict.UNCHANGED)
-    return _ran(host, site, ran) if host in chosen.changed else None
+def _host_result(host: str, site: str, selection: HostSelection, raw: RawRunResults) -> HostResult | None:
+    if host in selection.missing:
+        return HostResult(host, site, HostVerdict.NOT_TRIED, error=selection.missing[host])
+    if host in selection.unchanged:
+        return HostResult(host, site, HostVerdict.UNCHANGED)
+    return _attempted_host_result(host, site, raw) if host in selection.changed else None
 
 
-def _ran(host: str, site: str, ran: Ran) -> HostEnd:
-    if host in ran.barred:
-        return HostEnd(host, site, Verdict.FAILED, error=ran.barred[host])
-    tally = ran.tallies.get(host, HostTally(host))
-    if host in ran.done:
-        return HostEnd(host, site, Verdict.CONFIGURED, tally.changed)
+def _attempted_host_result(host: str, site: str, raw: RawRunResults) -> HostResult:
+    if host in raw.login_errors:
+        return HostResult(host, site, HostVerdict.FAILED, error=raw.login_errors[host])
+    tally = raw.tallies.get(host, HostTaskCounts(host))
+    if host in raw.done:
+        return HostResult(host, site, HostVerdict.CONFIGURED, tally.changed)
     if tally.failed:
-        return HostEnd(host, site, Verdict.FAILED, tally.changed, _failure(tally, ran.secrets))
-    return HostEnd(host, site, Verdict.NOT_TRIED, tally.changed, None if ran.stopped else _unfinished(host))
+        return HostResult(host, site, HostVerdict.FAILED, tally.changed, _task_failed_error(tally, raw.secrets))
+    return HostResult(
+        host, site, HostVerdict.NOT_TRIED, tally.changed, None if raw.stopped else _incomplete_error(host)
+    )
 
 
-def _failure(tally: HostTally, secrets: tuple[str, ...]) -> GovcloudError:
-    reason = bounded(tally.reason, secrets) or str(tally.outcome)
+def _task_failed_error(tally: HostTaskCounts, secrets: tuple[str, ...]) -> GovcloudError:
+    reason = sanitize_reason(tally.reason, secrets) or str(tally.outcome)
     what = Text(f"{tally.play}, task '{tally.task}': {reason}", f"{tally.play}，任务“{tally.task}”：{reason}")
-    return OutsideFailed(what, code="ansible-task-failed", where=tally.host, fix=next_step(tally.reason))
+    return OutsideFailed(what, code="ansible-task-failed", where=tally.host, fix=suggest_fix(tally.reason))
 
 
-def _unfinished(host: str) -> GovcloudError:
+def _incomplete_error(host: str) -> GovcloudError:
     what = Text("Ansible stopped before it finished configuring this host", "Ansible 在完成该主机的配置之前停止")
-    return OutsideFailed(what, code="host-configuration-incomplete", where=host, fix=AGAIN)
+    return OutsideFailed(what, code="host-configuration-incomplete", where=host, fix=DEFAULT_FIX)

@@ -10,21 +10,21 @@ from typing import Any
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from playbooks.controller.advice import bounded
-from playbooks.controller.events import Event, HostTask, Outcome, RunEnded
-from playbooks.controller.order import Play
+from playbooks.controller.events import AnsibleEvent, RunFinished, TaskOutcome, TaskResult
+from playbooks.controller.failure_hints import sanitize_reason
+from playbooks.controller.plays import Play
 from playbooks.controller.progress import PlayBoard
-from playbooks.controller.runner import Run, run_plays
+from playbooks.controller.runner import AnsibleRun, run_plays
 
-HOME = Path(__file__).resolve().parents[1]
-LAST = HOME / "configured.yml"
-LAST_TASK = "Every play that concerns this host is done"
+PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
+FINAL_PLAYBOOK = PLAYBOOKS_DIR / "configured.yml"
+FINAL_TASK_NAME = "Every play that concerns this host is done"
 """The name of the final task. A host reaches it only if no earlier task failed, which proves it is configured."""
-Execute = Callable[[Run, Path, Callable[[Event], None], Flag], RunEnded]
+PlayExecutor = Callable[[AnsibleRun, Path, Callable[[AnsibleEvent], None], Flag], RunFinished]
 
 
 @dataclass
-class Passes:
+class PlaySequence:
     """Runs a sequence of plays. `on_host_done` is called for each completed host; `folder` is the runtime folder."""
 
     plays: Sequence[Play]
@@ -32,8 +32,8 @@ class Passes:
     secrets: dict[str, Any]
     folder: Path
     board: PlayBoard
-    remember: Callable[[str], None]
-    execute: Execute = run_plays
+    on_host_done: Callable[[str], None]
+    execute: PlayExecutor = run_plays
     done: set[str] = field(default_factory=set)
 
     def run(self, hosts: Sequence[str], stop: Flag) -> None:
@@ -46,32 +46,37 @@ class Passes:
         left = list(hosts)
         while left and not stop.is_set():
             before = self.board.position
-            ended = self.execute(Run((*files, LAST), self.inventory, self.secrets, left), self.folder, self._hear, stop)
+            ended = self.execute(
+                AnsibleRun((*files, FINAL_PLAYBOOK), self.inventory, self.secrets, left),
+                self.folder,
+                self._handle_event,
+                stop,
+            )
             if self.board.position == before and not self.done:
-                raise _never_began(ended)
-            files = self._behind(files)
+                raise _start_failed_error(ended)
+            files = self._remaining_playbooks(files)
             tallies = self.board.hosts()
             left = [host for host in left if host not in self.done and not tallies[host].failed]
             if not files:
                 break
         self.board.end()
 
-    def _behind(self, files: Sequence[Path | str]) -> list[Path | str]:
+    def _remaining_playbooks(self, files: Sequence[Path | str]) -> list[Path | str]:
         """Return the playbooks that follow the one containing the most recently started play."""
         reached = self.plays[self.board.position].source
         return list(files[files.index(reached) + 1 :])
 
-    def _hear(self, event: Event) -> None:
-        if isinstance(event, HostTask) and event.task == LAST_TASK:
-            if event.outcome is Outcome.OK:
+    def _handle_event(self, event: AnsibleEvent) -> None:
+        if isinstance(event, TaskResult) and event.task == FINAL_TASK_NAME:
+            if event.outcome is TaskOutcome.OK:
                 self.done.add(event.host)
-                self.remember(event.host)
+                self.on_host_done(event.host)
             return
-        self.board.hear(event)
+        self.board.handle_event(event)
 
 
-def _never_began(ended: RunEnded) -> OutsideFailed:
-    reason = bounded(ended.text, ()) or f"{ended.status}, code {ended.code}"
+def _start_failed_error(ended: RunFinished) -> OutsideFailed:
+    reason = sanitize_reason(ended.text, ()) or f"{ended.status}, code {ended.code}"
     return OutsideFailed(
         Text(f"Ansible failed to start: {reason}", f"Ansible 未能启动：{reason}"),
         code="ansible-start-failed",

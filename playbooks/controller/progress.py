@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 from threading import Lock
 from typing import Any
 
-from playbooks.controller.events import Event, HostProgress, HostTask, Outcome, PlayBegan, TaskBegan
+from playbooks.controller.events import AnsibleEvent, HostProgress, PlayStarted, TaskOutcome, TaskResult, TaskStarted
 
-_COUNTED = {Outcome.OK: "ok", Outcome.CHANGED: "changed", Outcome.IGNORED: "ok"}
+_COUNTER_BY_OUTCOME = {TaskOutcome.OK: "ok", TaskOutcome.CHANGED: "changed", TaskOutcome.IGNORED: "ok"}
 
 
 @dataclass(frozen=True)
-class PlayTally:
+class PlayProgress:
     """The progress of one play. `hosts` counts its targets, `now` is the running task, and counts are per host task.
 
     `progress` holds the latest report of each host on which a long task is running.
@@ -30,7 +30,7 @@ class PlayTally:
 
 
 @dataclass(frozen=True)
-class HostTally:
+class HostTaskCounts:
     """The task counts of one host. If it failed, `play`, `task` and `reason` describe the failure."""
 
     host: str
@@ -38,12 +38,12 @@ class HostTally:
     changed: int = 0
     play: str = ""
     task: str = ""
-    outcome: Outcome = Outcome.OK
+    outcome: TaskOutcome = TaskOutcome.OK
     reason: str = ""
 
     @property
     def failed(self) -> bool:
-        return self.outcome in {Outcome.FAILED, Outcome.UNREACHABLE}
+        return self.outcome in {TaskOutcome.FAILED, TaskOutcome.UNREACHABLE}
 
 
 class PlayBoard:
@@ -51,20 +51,20 @@ class PlayBoard:
 
     def __init__(self, plays: Sequence[tuple[str, int]], hosts: Sequence[str]) -> None:
         """`plays` gives the name of each play and the number of hosts that it targets."""
-        self._plays = [PlayTally(name, count) for name, count in plays]
-        self._hosts = {host: HostTally(host) for host in hosts}
+        self._plays = [PlayProgress(name, count) for name, count in plays]
+        self._hosts = {host: HostTaskCounts(host) for host in hosts}
         self._at = -1
         self._lock = Lock()
 
-    def hear(self, event: Event) -> None:
+    def handle_event(self, event: AnsibleEvent) -> None:
         with self._lock:
-            if isinstance(event, PlayBegan):
+            if isinstance(event, PlayStarted):
                 self._next_play(event.name)
-            elif isinstance(event, TaskBegan):
+            elif isinstance(event, TaskStarted):
                 self._change_play(now=event.task)
             elif isinstance(event, HostProgress):
                 self._set_progress(event.host, event)
-            elif isinstance(event, HostTask):
+            elif isinstance(event, TaskResult):
                 self._set_progress(event.host)
                 self._count(event)
 
@@ -78,11 +78,11 @@ class PlayBoard:
         """The zero-based index of the most recently started play, or -1 before the first."""
         return self._at
 
-    def plays(self) -> tuple[PlayTally, ...]:
+    def plays(self) -> tuple[PlayProgress, ...]:
         with self._lock:
             return tuple(self._plays)
 
-    def hosts(self) -> Mapping[str, HostTally]:
+    def hosts(self) -> Mapping[str, HostTaskCounts]:
         with self._lock:
             return dict(self._hosts)
 
@@ -103,13 +103,13 @@ class PlayBoard:
         others = (report for report in self._plays[max(self._at, 0)].progress if report.host != host)
         self._change_play(progress=tuple(sorted((*others, *reports), key=lambda report: report.host)))
 
-    def _count(self, event: HostTask) -> None:
-        host, play = self._hosts.get(event.host, HostTally(event.host)), self._plays[max(self._at, 0)]
-        counter = _COUNTED.get(event.outcome)
+    def _count(self, event: TaskResult) -> None:
+        host, play = self._hosts.get(event.host, HostTaskCounts(event.host)), self._plays[max(self._at, 0)]
+        counter = _COUNTER_BY_OUTCOME.get(event.outcome)
         if counter:
             host = replace(host, **{counter: getattr(host, counter) + 1})
             self._change_play(**{counter: getattr(play, counter) + 1})
-        elif event.outcome is not Outcome.SKIPPED:
+        elif event.outcome is not TaskOutcome.SKIPPED:
             host = replace(host, play=play.name, task=event.task, outcome=event.outcome, reason=event.reason)
             self._change_play(failed=tuple(dict.fromkeys((*play.failed, event.host))))
         self._hosts[event.host] = host

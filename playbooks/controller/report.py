@@ -10,10 +10,10 @@ from typing import Any
 
 from govcloud.errors import GovcloudError, Interrupted
 from govcloud.text import Text
-from playbooks.controller.progress import PlayTally
+from playbooks.controller.progress import PlayProgress
 
 
-class Verdict(StrEnum):
+class HostVerdict(StrEnum):
     """The result of configuring one host."""
 
     CONFIGURED = "configured"
@@ -24,12 +24,12 @@ class Verdict(StrEnum):
 
 
 @dataclass(frozen=True)
-class HostEnd:
+class HostResult:
     """The result of one host. `changed` counts tasks that changed it; `error` says why it is not configured."""
 
     host: str
     site: str
-    verdict: Verdict
+    verdict: HostVerdict
     changed: int = 0
     error: GovcloudError | None = None
 
@@ -37,8 +37,8 @@ class HostEnd:
 @dataclass(frozen=True)
 class ConfigureReport:
     cloud: str
-    hosts: tuple[HostEnd, ...]
-    plays: tuple[PlayTally, ...]
+    hosts: tuple[HostResult, ...]
+    plays: tuple[PlayProgress, ...]
     seconds: float
     interrupted: bool = False
 
@@ -52,7 +52,7 @@ class ConfigureReport:
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         """Each distinct failure once, with all its hosts, and one error for an interruption."""
-        found = list(_shared([end.error for end in self.hosts if end.error]))
+        found = list(_group_errors([end.error for end in self.hosts if end.error]))
         if self.interrupted:
             what = Text(
                 "interrupted; running tasks were aborted, run the command again to continue",
@@ -61,7 +61,7 @@ class ConfigureReport:
             found.append(Interrupted(what, code="interrupted", where=self.cloud))
         return tuple(found)
 
-    def count(self, verdict: Verdict) -> int:
+    def count(self, verdict: HostVerdict) -> int:
         return Counter(end.verdict for end in self.hosts)[verdict]
 
     @property
@@ -82,16 +82,16 @@ class ConfigureReport:
         }
 
 
-def _shared(errors: Sequence[GovcloudError]) -> Iterator[GovcloudError]:
+def _group_errors(errors: Sequence[GovcloudError]) -> Iterator[GovcloudError]:
     """Yield each distinct failure once, listing all the hosts that it affected."""
-    met: dict[tuple[type[GovcloudError], str, Text, Text], list[str]] = {}
+    hosts_by_error: dict[tuple[type[GovcloudError], str, Text, Text], list[str]] = {}
     for error in errors:
-        met.setdefault((type(error), error.code, error.what, error.fix), []).append(error.where)
-    for (kind, code, what, fix), hosts in met.items():
+        hosts_by_error.setdefault((type(error), error.code, error.what, error.fix), []).append(error.where)
+    for (kind, code, what, fix), hosts in hosts_by_error.items():
         yield kind(what, code=code, where=", ".join(hosts), fix=fix)
 
 
-def _host_document(end: HostEnd) -> dict[str, Any]:
+def _host_document(end: HostResult) -> dict[str, Any]:
     error = {"what": end.error.what.en, "next": end.error.fix.en} if end.error else None
     return {
         "host": end.host,
@@ -102,7 +102,7 @@ def _host_document(end: HostEnd) -> dict[str, Any]:
     }
 
 
-def _play_document(play: PlayTally) -> dict[str, Any]:
+def _play_document(play: PlayProgress) -> dict[str, Any]:
     return {
         "play": play.name,
         "hosts": play.hosts,

@@ -20,21 +20,21 @@ from typing import IO, Any
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from inventories.runtime import write_private
-from playbooks.controller.events import Event, RunEnded, TaskBegan, parse
-from playbooks.controller.leftovers import MARK, PREFIX, clear
+from playbooks.controller.events import AnsibleEvent, RunFinished, TaskStarted, decode_event
+from playbooks.controller.leftovers import RUN_FOLDER_PREFIX, RUN_FOLDER_VARIABLE, clean_up_run
 
-HOME = Path(__file__).resolve().parents[1]
+PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
 FORKS = 20
-STALL_SECONDS = 900.0
+STALL_TIMEOUT_S = 900.0
 """A run with no event for this long is stopped. Longer tasks run as `govcloud_run` jobs, which report progress."""
-STOP_SECONDS = 20.0
-_LENT = ("HOME", "LANG", "LC_ALL", "TZ", "SSH_AUTH_SOCK")
+STOP_TIMEOUT_S = 20.0
+_INHERITED_VARIABLES = ("HOME", "LANG", "LC_ALL", "TZ", "SSH_AUTH_SOCK")
 """The only variables that the child inherits, because ansible-runner writes its whole environment to a file."""
-_TICK = 0.2
+_POLL_INTERVAL_S = 0.2
 
 
 @dataclass(frozen=True)
-class Run:
+class AnsibleRun:
     """The plays, inventory, secret variables and host limit of one Ansible run.
 
     Each of `plays` is the path of a playbook, or one play as JSON.
@@ -46,13 +46,13 @@ class Run:
     limit: Sequence[str]
 
 
-def run_plays(run: Run, folder: Path, hear: Callable[[Event], None], stop: Flag) -> RunEnded:
+def run_plays(run: AnsibleRun, folder: Path, on_event: Callable[[AnsibleEvent], None], stop: Flag) -> RunFinished:
     """Run the plays, pass each event to `on_event`, and return the result. `folder` is the cloud's runtime folder.
 
     Raises OutsideFailed if the child process exits early or sends no event for 15 minutes.
     """
-    with _laid_out(run, folder) as place, _started(place) as child:
-        ended = _listen(child, run, place, hear, stop)
+    with _run_folder(run, folder) as run_folder, _child_process(run_folder) as child:
+        ended = _relay_events(child, run, run_folder, on_event, stop)
     if ended is None:
         raise OutsideFailed(
             Text("the process that runs Ansible exited unexpectedly", "执行 Ansible 的进程意外退出"),
@@ -62,23 +62,23 @@ def run_plays(run: Run, folder: Path, hear: Callable[[Event], None], stop: Flag)
     return ended
 
 
-def environment(place: Path, ours: Mapping[str, str]) -> dict[str, str]:
+def child_environment(run_folder: Path, ours: Mapping[str, str]) -> dict[str, str]:
     """Return the complete environment of the child process."""
-    lent = {name: ours[name] for name in _LENT if name in ours}
+    inherited = {name: ours[name] for name in _INHERITED_VARIABLES if name in ours}
     path = os.pathsep.join(
         (str(Path(sys.executable).parent), "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin")
     )
     return {
         "LANG": "C.UTF-8",
-        **lent,
+        **inherited,
         "PATH": path,
-        MARK: str(place),
-        "TMPDIR": str(place),
-        "ANSIBLE_CONFIG": str(HOME / "ansible.cfg"),
-        "ANSIBLE_ROLES_PATH": str(HOME / "roles"),
-        "ANSIBLE_HOME": str(place / "ansible"),
-        "ANSIBLE_LOCAL_TEMP": str(place / "ansible" / "tmp"),
-        "ANSIBLE_SSH_CONTROL_PATH_DIR": str(place / "cp"),
+        RUN_FOLDER_VARIABLE: str(run_folder),
+        "TMPDIR": str(run_folder),
+        "ANSIBLE_CONFIG": str(PLAYBOOKS_DIR / "ansible.cfg"),
+        "ANSIBLE_ROLES_PATH": str(PLAYBOOKS_DIR / "roles"),
+        "ANSIBLE_HOME": str(run_folder / "ansible"),
+        "ANSIBLE_LOCAL_TEMP": str(run_folder / "ansible" / "tmp"),
+        "ANSIBLE_SSH_CONTROL_PATH_DIR": str(run_folder / "cp"),
         # One connection per host for the whole run; compression would cost the controller more than it saves.
         "ANSIBLE_SSH_ARGS": "-o ControlMaster=auto -o ControlPersist=600s -o ConnectTimeout=10",
         # ansible-runner disables host key checking unless it is set explicitly.
@@ -89,28 +89,28 @@ def environment(place: Path, ours: Mapping[str, str]) -> dict[str, str]:
 
 
 @contextmanager
-def _laid_out(run: Run, folder: Path) -> Iterator[Path]:
+def _run_folder(run: AnsibleRun, folder: Path) -> Iterator[Path]:
     """Write the run's files to a private folder. Afterwards, remove it and kill any remaining processes."""
-    place = folder / f"{PREFIX}{os.getpid()}-{secrets.token_hex(4)}"
-    place.mkdir(mode=0o700)
+    run_folder = folder / f"{RUN_FOLDER_PREFIX}{os.getpid()}-{secrets.token_hex(4)}"
+    run_folder.mkdir(mode=0o700)
     try:
-        write_private(place / "inventory.json", json.dumps(run.inventory))
-        write_private(place / "secrets.json", json.dumps(run.secrets))
+        write_private(run_folder / "inventory.json", json.dumps(run.inventory))
+        write_private(run_folder / "secrets.json", json.dumps(run.secrets))
         plays = [json.loads(play) if isinstance(play, str) else {"import_playbook": str(play)} for play in run.plays]
-        write_private(place / "plays.yml", json.dumps(plays))
-        yield place
+        write_private(run_folder / "plays.yml", json.dumps(plays))
+        yield run_folder
     finally:
-        clear(place)
+        clean_up_run(run_folder)
 
 
 @contextmanager
-def _started(place: Path) -> Iterator[subprocess.Popen[bytes]]:
+def _child_process(run_folder: Path) -> Iterator[subprocess.Popen[bytes]]:
     """Start the child in its own session, so that Ctrl-C reaches only this process, which then stops the child."""
-    with (place / "stderr").open("wb") as stderr:
+    with (run_folder / "stderr").open("wb") as stderr:
         child = subprocess.Popen(
             [sys.executable, "-I", "-m", "playbooks.controller.child"],
-            env=environment(place, os.environ),
-            cwd=place,
+            env=child_environment(run_folder, os.environ),
+            cwd=run_folder,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=stderr,
@@ -120,60 +120,64 @@ def _started(place: Path) -> Iterator[subprocess.Popen[bytes]]:
         yield child
     finally:
         child.kill()
-        child.wait(STOP_SECONDS)
+        child.wait(STOP_TIMEOUT_S)
         for stream in (child.stdin, child.stdout):
             if stream:
                 stream.close()
 
 
-def _listen(
-    child: subprocess.Popen[bytes], run: Run, place: Path, hear: Callable[[Event], None], stop: Flag
-) -> RunEnded | None:
+def _relay_events(
+    child: subprocess.Popen[bytes],
+    run: AnsibleRun,
+    run_folder: Path,
+    on_event: Callable[[AnsibleEvent], None],
+    stop: Flag,
+) -> RunFinished | None:
     """Send the job to the child and relay its events. Return None if it exits without reporting a result."""
     job = {
-        "folder": str(place),
-        "playbook": str(place / "plays.yml"),
-        "inventory": str(place / "inventory.json"),
-        "secrets": str(place / "secrets.json"),
+        "folder": str(run_folder),
+        "playbook": str(run_folder / "plays.yml"),
+        "inventory": str(run_folder / "inventory.json"),
+        "secrets": str(run_folder / "secrets.json"),
         "limit": list(run.limit),
         "forks": FORKS,
     }
-    _tell(child, json.dumps(job))
+    _send_line(child, json.dumps(job))
     lines: SimpleQueue[bytes] = SimpleQueue()
-    Thread(target=_pump, args=(child.stdout, lines), daemon=True).start()
-    heard, stopping, task = time.monotonic(), False, ""
+    Thread(target=_read_lines, args=(child.stdout, lines), daemon=True).start()
+    last_event_at, stopping, task = time.monotonic(), False, ""
     while True:
         if stop.is_set() and not stopping:
             stopping = True
-            _tell(child, "stop")
+            _send_line(child, "stop")
         try:
-            text = lines.get(timeout=_TICK)
+            text = lines.get(timeout=_POLL_INTERVAL_S)
         except Empty:
-            silent = time.monotonic() - heard
-            if stopping and silent > STOP_SECONDS:
-                return RunEnded("canceled", 254)
-            if silent > STALL_SECONDS:
-                raise _stalled(task) from None
+            idle_seconds = time.monotonic() - last_event_at
+            if stopping and idle_seconds > STOP_TIMEOUT_S:
+                return RunFinished("canceled", 254)
+            if idle_seconds > STALL_TIMEOUT_S:
+                raise _stalled_error(task) from None
             continue
-        heard = time.monotonic()
+        last_event_at = time.monotonic()
         if not text:
             return None
-        event = parse(text.decode())
-        if isinstance(event, RunEnded):
+        event = decode_event(text.decode())
+        if isinstance(event, RunFinished):
             return event
-        if isinstance(event, TaskBegan):
+        if isinstance(event, TaskStarted):
             task = event.task
-        hear(event)
+        on_event(event)
 
 
-def _pump(stream: IO[bytes] | None, lines: SimpleQueue[bytes]) -> None:
+def _read_lines(stream: IO[bytes] | None, lines: SimpleQueue[bytes]) -> None:
     """Put every line of the stream in the queue, followed by an empty one to mark the end."""
     for text in stream or ():
         lines.put(text)
     lines.put(b"")
 
 
-def _tell(child: subprocess.Popen[bytes], text: str) -> None:
+def _send_line(child: subprocess.Popen[bytes], text: str) -> None:
     if child.stdin:
         try:
             child.stdin.write(text.encode() + b"\n")
@@ -182,8 +186,8 @@ def _tell(child: subprocess.Popen[bytes], text: str) -> None:
             return
 
 
-def _stalled(task: str) -> OutsideFailed:
-    minutes = int(STALL_SECONDS // 60)
+def _stalled_error(task: str) -> OutsideFailed:
+    minutes = int(STALL_TIMEOUT_S // 60)
     return OutsideFailed(
         Text(
             f"Ansible reported no progress for {minutes} minutes and was stopped",

@@ -8,16 +8,15 @@ from pathlib import Path
 
 from govcloud.errors import GovcloudError, OutsideFailed, WrongUsage
 from govcloud.text import Text
-from inventories.credentials import Credentials
-from inventories.opening import Opened
-from playbooks.controller.bundle.sums import NAME as SUMS
-from playbooks.controller.bundle.sums import digest
-from playbooks.controller.configured import Entry, Standing, host_digest
-from playbooks.controller.order import Play, groups_of
+from inventories.credentials import CloudSecrets
+from inventories.loading import LoadedInventory
+from playbooks.controller.bundle.sums import CHECKSUM_FILE, file_sha256
+from playbooks.controller.configured import HostConfigRecord, HostConfigStatus, host_digest
+from playbooks.controller.plays import Play, groups_by_host
 
 
 @dataclass(frozen=True)
-class Options:
+class ConfigureOptions:
     """The options of a configuration run.
 
     `limit` names hosts, services, sites or groups. `refresh` also configures unchanged hosts.
@@ -40,7 +39,7 @@ class Options:
 
 
 @dataclass(frozen=True)
-class Selection:
+class HostSelection:
     """The selected hosts: `changed` are configured, `unchanged` are skipped, and `missing` have no server yet.
 
     `digests` maps each host to the hash of its inputs.
@@ -52,29 +51,29 @@ class Selection:
     digests: Mapping[str, str]
 
 
-def select(
-    opened: Opened,
-    credentials: Credentials | None,
+def select_hosts(
+    opened: LoadedInventory,
+    credentials: CloudSecrets | None,
     plays: Sequence[Play],
-    entries: Mapping[str, Entry],
-    options: Options,
-) -> Selection:
+    entries: Mapping[str, HostConfigRecord],
+    options: ConfigureOptions,
+) -> HostSelection:
     """Return the hosts to configure. `credentials` may be None if no server is built yet.
 
     Raises WrongUsage if a limit matches no host or group.
     """
-    chosen = chosen_hosts(opened, options)
-    missing = {host: _not_built(host) for host in chosen if host not in opened.built.servers}
-    digests = {} if credentials is None else _digests(opened, credentials, plays)
+    chosen = hosts_within_limit(opened, options)
+    missing = {host: _not_built_error(host) for host in chosen if host not in opened.deployed.servers}
+    digests = {} if credentials is None else _host_digests(opened, credentials, plays)
     built = [host for host in chosen if host not in missing]
     moving = opened.inventory.groups.get("runs_disk", ()) if options.move_data else ()
     asked = built if options.refresh else moving
-    changed = tuple(h for h in built if h in asked or not _same(entries.get(h), opened, h, digests[h]))
-    return Selection(changed, tuple(host for host in built if host not in changed), missing, digests)
+    changed = tuple(h for h in built if h in asked or not _is_up_to_date(entries.get(h), opened, h, digests[h]))
+    return HostSelection(changed, tuple(host for host in built if host not in changed), missing, digests)
 
 
-def chosen_hosts(opened: Opened, options: Options) -> tuple[str, ...]:
-    known = _names(opened)
+def hosts_within_limit(opened: LoadedInventory, options: ConfigureOptions) -> tuple[str, ...]:
+    known = _limit_targets(opened)
     # Accept a group name with Ansible's underscores or with the hyphens used everywhere else.
     limit = [name if name in known else name.replace("-", "_") for name in options.limit]
     for name in limit:
@@ -97,21 +96,21 @@ def chosen_hosts(opened: Opened, options: Options) -> tuple[str, ...]:
     )
 
 
-def _names(opened: Opened) -> Mapping[str, Sequence[str]]:
+def _limit_targets(opened: LoadedInventory) -> Mapping[str, Sequence[str]]:
     """Map each name that `--limit` accepts (group, site, service or host) to its hosts."""
     hosts = opened.register.hosts
-    services = {h.service: [o.name for o in opened.register.of(h.service)] for h in hosts}
+    services = {h.service: [o.name for o in opened.register.of_service(h.service)] for h in hosts}
     sites = {site: [host.name for host in hosts if host.site == site] for site in opened.cloud.sites}
     return {**opened.inventory.groups, **sites, **services, **{host.name: [host.name] for host in hosts}}
 
 
-def _digests(opened: Opened, credentials: Credentials, plays: Sequence[Play]) -> dict[str, str]:
-    groups = groups_of(opened.inventory.groups)
-    bundle = _bundle(opened)
+def _host_digests(opened: LoadedInventory, credentials: CloudSecrets, plays: Sequence[Play]) -> dict[str, str]:
+    groups = groups_by_host(opened.inventory.groups)
+    bundle = _bundle_digest(opened)
     return {
         host: host_digest(
             variables,
-            (play.digest for play in plays if play.concerns(groups[host])),
+            (play.digest for play in plays if play.targets(groups[host])),
             credentials.hosts[host].certificate,
             bundle,
         )
@@ -119,21 +118,23 @@ def _digests(opened: Opened, credentials: Credentials, plays: Sequence[Play]) ->
     }
 
 
-def _bundle(opened: Opened) -> str:
+def _bundle_digest(opened: LoadedInventory) -> str:
     """Return a hash of the bundle that the repositories serve, or "" if there is none."""
     variables = opened.inventory.variables.values()
     found = (Path(str(each["repository_bundle"])) for each in variables if "repository_bundle" in each)
     # A refreshed bundle keeps its folder name, so hash its checksum file.
-    return next((digest(path / SUMS) if (path / SUMS).exists() else path.name for path in found), "")
+    return next(
+        (file_sha256(path / CHECKSUM_FILE) if (path / CHECKSUM_FILE).exists() else path.name for path in found), ""
+    )
 
 
-def _same(entry: Entry | None, opened: Opened, host: str, digest: str) -> bool:
-    if entry is None or entry.standing is not Standing.DONE:
+def _is_up_to_date(entry: HostConfigRecord | None, opened: LoadedInventory, host: str, digest: str) -> bool:
+    if entry is None or entry.standing is not HostConfigStatus.DONE:
         return False
-    return (entry.server, entry.digest) == (opened.built.servers[host], digest)
+    return (entry.server, entry.digest) == (opened.deployed.servers[host], digest)
 
 
-def _not_built(host: str) -> GovcloudError:
+def _not_built_error(host: str) -> GovcloudError:
     return OutsideFailed(
         Text("this host's server has not been created yet", "该主机的服务器尚未创建"),
         code="server-not-built",

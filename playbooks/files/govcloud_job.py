@@ -18,9 +18,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
-PREFIX = b"progress: "
-KEPT_BYTES = 1 << 20
-LONGEST_PROGRESS = 200
+PROGRESS_PREFIX = b"progress: "
+MAX_OUTPUT_BYTES = 1 << 20
+MAX_PROGRESS_CHARS = 200
 POLL_SECONDS = 5.0
 TICK_SECONDS = 0.05
 STOP_SECONDS = 300.0
@@ -143,20 +143,24 @@ class JobSupervisor:
 
     def _read(self, streams: selectors.BaseSelector) -> None:
         for key, _ in streams.select(TICK_SECONDS):
-            data = os.read(key.fd, KEPT_BYTES)
+            data = os.read(key.fd, MAX_OUTPUT_BYTES)
             if not data:
                 streams.unregister(key.fileobj)
             elif key.data == "stdout":
                 data = self._take_progress(data)
-            self._output[key.data] = (self._output[key.data] + data)[-KEPT_BYTES:]
+            self._output[key.data] = (self._output[key.data] + data)[-MAX_OUTPUT_BYTES:]
 
     def _take_progress(self, data: bytes) -> bytes:
         """Record the progress lines in `data` and return its other complete lines."""
-        *lines, self._partial_line = (self._partial_line[-KEPT_BYTES:] + data).split(b"\n")
-        reports = [line.removeprefix(PREFIX).decode(errors="replace") for line in lines if line.startswith(PREFIX)]
-        if reports and reports[-1][:LONGEST_PROGRESS] != self._state["progress"]:
-            self.save(progress=reports[-1][:LONGEST_PROGRESS], progressed=time.monotonic())
-        return b"".join(line + b"\n" for line in lines if not line.startswith(PREFIX))
+        *lines, self._partial_line = (self._partial_line[-MAX_OUTPUT_BYTES:] + data).split(b"\n")
+        reports = [
+            line.removeprefix(PROGRESS_PREFIX).decode(errors="replace")
+            for line in lines
+            if line.startswith(PROGRESS_PREFIX)
+        ]
+        if reports and reports[-1][:MAX_PROGRESS_CHARS] != self._state["progress"]:
+            self.save(progress=reports[-1][:MAX_PROGRESS_CHARS], progressed=time.monotonic())
+        return b"".join(line + b"\n" for line in lines if not line.startswith(PROGRESS_PREFIX))
 
 
 def signal_group(group: int, number: int) -> None:

@@ -12,13 +12,13 @@ from govcloud.text import Text
 from stacks.engine.urns import provider_urn
 
 Resource = dict[str, Any]
-VERSION = 3
+DEPLOYMENT_VERSION = 3
 _RESOURCE_KEYS = ("urn", "type")
 _PENDING = frozenset({"creating", "updating", "deleting", "reading"})
 
 
 @dataclass(frozen=True)
-class Intent:
+class OperationIntent:
     """An operation that was started. `at` is its Unix time and `resource` is what it creates or changes."""
 
     op: str
@@ -26,11 +26,11 @@ class Intent:
     at: float
 
 
-def now() -> str:
+def utc_timestamp() -> str:
     return datetime.now(UTC).isoformat().replace("+00:00", "Z")
 
 
-def dependencies(resource: Resource) -> Iterator[str]:
+def iter_dependencies(resource: Resource) -> Iterator[str]:
     """Yield the URNs that must be created before the resource and deleted after it."""
     yield from resource.get("dependencies") or ()
     for key in ("parent", "deletedWith"):
@@ -42,7 +42,7 @@ def dependencies(resource: Resource) -> Iterator[str]:
         yield from urns or ()
 
 
-def ordered(resources: Iterable[Resource]) -> list[Resource]:
+def sort_by_dependencies(resources: Iterable[Resource]) -> list[Resource]:
     """Return the resources with dependencies first, otherwise in their original order."""
     by_urn = {resource["urn"]: resource for resource in resources}
     entered: set[str] = set()
@@ -56,18 +56,21 @@ def ordered(resources: Iterable[Resource]) -> list[Resource]:
             elif at in by_urn and at not in entered:
                 entered.add(at)
                 pending.append((at, True))
-                pending.extend((below, False) for below in dependencies(by_urn[at]))
+                pending.extend((below, False) for below in iter_dependencies(by_urn[at]))
     return done
 
 
-def build(
-    live: Mapping[str, Resource], doomed: Iterable[Resource], intents: Iterable[Intent], salt: str
+def build_deployment(
+    live: Mapping[str, Resource], pending_deletes: Iterable[Resource], intents: Iterable[OperationIntent], salt: str
 ) -> dict[str, Any]:
     """Return a stack's deployment in the format that `pulumi stack import` accepts."""
     known = set(live)
-    resources = [_pruned(resource, known) for resource in (*ordered(live.values()), *doomed)]
+    resources = [
+        _prune_dangling_references(resource, known)
+        for resource in (*sort_by_dependencies(live.values()), *pending_deletes)
+    ]
     body: dict[str, Any] = {
-        "manifest": {"time": now(), "magic": "", "version": ""},
+        "manifest": {"time": utc_timestamp(), "magic": "", "version": ""},
         "secrets_providers": {"type": "passphrase", "state": {"salt": salt}},
         "resources": resources,
         "metadata": {},
@@ -75,12 +78,12 @@ def build(
     pending = [{"resource": intent.resource, "type": intent.op, "at": intent.at} for intent in intents]
     if pending:
         body["pending_operations"] = pending
-    return {"version": VERSION, "deployment": body}
+    return {"version": DEPLOYMENT_VERSION, "deployment": body}
 
 
-def _pruned(resource: Resource, known: set[str]) -> Resource:
+def _prune_dangling_references(resource: Resource, known: set[str]) -> Resource:
     # A refresh drops objects that others still refer to, and Pulumi rejects a state with dangling references.
-    if all(urn in known for urn in dependencies(resource)):
+    if all(urn in known for urn in iter_dependencies(resource)):
         return resource
     kept = {key: value for key, value in resource.items() if key not in {"parent", "deletedWith"} or value in known}
     if "dependencies" in kept:
@@ -93,43 +96,49 @@ def _pruned(resource: Resource, known: set[str]) -> Resource:
 
 
 @dataclass(frozen=True)
-class Content:
+class DeploymentContent:
     """A parsed deployment: live resources, replaced resources awaiting deletion, pending operations and the salt."""
 
     live: dict[str, Resource]
-    doomed: dict[tuple[str, str], Resource]
-    intents: list[Intent]
+    pending_deletes: dict[tuple[str, str], Resource]
+    intents: list[OperationIntent]
     salt: str
 
 
-def parse(data: Any, where: str) -> Content:
+def parse_deployment(data: Any, where: str) -> DeploymentContent:
     """Parse a deployment. Raises InputInvalid, with `where` as the location, if it is malformed."""
-    if not isinstance(data, dict) or data.get("version") != VERSION or not isinstance(data.get("deployment"), dict):
-        raise _invalid(where, "not a Pulumi deployment of version 3", "不是第 3 版的 Pulumi 部署文件")
+    if (
+        not isinstance(data, dict)
+        or data.get("version") != DEPLOYMENT_VERSION
+        or not isinstance(data.get("deployment"), dict)
+    ):
+        raise _invalid_state_error(where, "not a Pulumi deployment of version 3", "不是第 3 版的 Pulumi 部署文件")
     body = data["deployment"]
     live: dict[str, Resource] = {}
-    doomed: dict[tuple[str, str], Resource] = {}
+    pending_deletes: dict[tuple[str, str], Resource] = {}
     for number, resource in enumerate(body.get("resources") or ()):
         if not isinstance(resource, dict) or not all(isinstance(resource.get(key), str) for key in _RESOURCE_KEYS):
-            raise _invalid(where, f"resource number {number} has no URN or type", f"第 {number} 个资源缺少 URN 或类型")
+            raise _invalid_state_error(
+                where, f"resource number {number} has no URN or type", f"第 {number} 个资源缺少 URN 或类型"
+            )
         if resource.get("delete"):
-            doomed[resource["urn"], resource.get("id", "")] = resource
+            pending_deletes[resource["urn"], resource.get("id", "")] = resource
         elif resource["urn"] in live:
-            raise _invalid(where, f"{resource['urn']} appears twice", f"{resource['urn']} 出现两次")
+            raise _invalid_state_error(where, f"{resource['urn']} appears twice", f"{resource['urn']} 出现两次")
         else:
             live[resource["urn"]] = resource
     intents = [
-        Intent(item["type"], item["resource"], float(item.get("at", 0)))
+        OperationIntent(item["type"], item["resource"], float(item.get("at", 0)))
         for item in body.get("pending_operations") or ()
         if item.get("type") in _PENDING
     ]
-    return Content(live, doomed, intents, _salt(body, where))
+    return DeploymentContent(live, pending_deletes, intents, _read_salt(body, where))
 
 
-def _salt(body: Mapping[str, Any], where: str) -> str:
+def _read_salt(body: Mapping[str, Any], where: str) -> str:
     provider = body.get("secrets_providers") or {}
     if provider.get("type", "passphrase") != "passphrase":
-        raise _invalid(
+        raise _invalid_state_error(
             where,
             f"its secrets provider is '{provider['type']}', not a passphrase",
             f"其加密由 {provider['type']} 负责，而非口令",
@@ -141,11 +150,11 @@ def _salt(body: Mapping[str, Any], where: str) -> str:
     return str((provider.get("state") or {}).get("salt") or "")
 
 
-def _invalid(where: str, en: str, zh: str, fix: Text | None = None) -> InputInvalid:
-    way_out = fix or Text("restore the file from a backup; it was not modified", "请从备份恢复该文件；它未被改动")
+def _invalid_state_error(where: str, en: str, zh: str, fix: Text | None = None) -> InputInvalid:
+    advice = fix or Text("restore the file from a backup; it was not modified", "请从备份恢复该文件；它未被改动")
     return InputInvalid(
         Text(f"the state cannot be used: {en}", f"状态不可用：{zh}"),
         code="stack-state-invalid",
         where=where,
-        fix=way_out,
+        fix=advice,
     )

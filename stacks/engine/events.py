@@ -25,7 +25,7 @@ class Op(StrEnum):
 
 
 @dataclass(frozen=True)
-class Change:
+class ResourceChange:
     """One resource operation; `keys` are the input keys that differ, `replace_keys` those that force replacement."""
 
     op: Op
@@ -37,17 +37,17 @@ class Change:
 
 
 @dataclass(frozen=True)
-class Progress:
+class ProgressEvent:
     """A progress event of one resource operation. `seconds` is its duration once it has ended."""
 
     phase: Literal["start", "done", "failed"]
-    change: Change
+    change: ResourceChange
     seconds: float = 0.0
     error: str = ""
 
 
 @dataclass(frozen=True)
-class Failed:
+class ResourceFailure:
     """A failed resource operation. `unknown` is set if its outcome could not be determined.
 
     `meaning` is the localized error with a suggested fix, if the cause is known.
@@ -61,11 +61,11 @@ class Failed:
 
 
 @dataclass
-class Outcome:
+class RunOutcome:
     """The result of one run on one stack. It is `ok` only if nothing failed and the run was not interrupted."""
 
-    changes: list[Change] = field(default_factory=list)
-    failures: list[Failed] = field(default_factory=list)
+    changes: list[ResourceChange] = field(default_factory=list)
+    failures: list[ResourceFailure] = field(default_factory=list)
     outputs: Mapping[str, Any] = field(default_factory=dict)
     interrupted: bool = False
     api_calls: int = 0
@@ -75,8 +75,8 @@ class Outcome:
         return not self.failures and not self.interrupted
 
 
-Listener = Callable[[Progress], None]
+ProgressListener = Callable[[ProgressEvent], None]
 
 
-def silent(_: Progress) -> None:
+def ignore_progress(_: ProgressEvent) -> None:
     """Discard a progress event; this is the default listener."""

@@ -15,12 +15,12 @@ from stacks.engine.urns import PROVIDER_PREFIX, Alias
 from stacks.engine.values import from_struct
 
 _DURATION = re.compile(r"(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)")
-_SECONDS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
-_TIMED = ("create", "update", "delete", "read")
+_SECONDS_PER_UNIT = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
+_TIMED_OPERATIONS = ("create", "update", "delete", "read")
 
 
 @dataclass(frozen=True)
-class Goal:
+class ResourceGoal:
     """One resource as the program declares it. `timeouts` maps each operation to seconds."""
 
     urn: str
@@ -48,7 +48,7 @@ class Goal:
     def is_provider(self) -> bool:
         return self.type.startswith(PROVIDER_PREFIX)
 
-    def resource(self, inputs: dict[str, Any]) -> Resource:
+    def to_resource(self, inputs: dict[str, Any]) -> Resource:
         """Return the resource to store in the state, without ID and outputs."""
         resource: Resource = {"urn": self.urn, "custom": self.custom, "type": self.type}
         optional = {
@@ -69,18 +69,18 @@ class Goal:
         return resource | {key: value for key, value in optional.items() if value}
 
 
-def seconds(duration: str) -> float:
+def parse_go_duration(duration: str) -> float:
     """Return the length of a Go duration such as `1h30m` in seconds. Raises Unsupported."""
     parts = _DURATION.findall(duration)
     if not parts or "".join(number + unit for number, unit in parts) != duration:
         raise Unsupported(f"custom timeout {duration!r} is not a duration such as '90s' or '1h30m'")
-    return sum(float(number) * _SECONDS[unit] for number, unit in parts)
+    return sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in parts)
 
 
-def read_goal(request: resource_pb2.RegisterResourceRequest, urn: str) -> Goal:
+def read_goal(request: resource_pb2.RegisterResourceRequest, urn: str) -> ResourceGoal:
     """Return the goal of a registration request. Raises Unsupported for features the embedded engine lacks."""
-    _refuse(request, urn)
-    return Goal(
+    _reject_unsupported(request, urn)
+    return ResourceGoal(
         urn=urn,
         type=request.type,
         name=request.name,
@@ -91,7 +91,7 @@ def read_goal(request: resource_pb2.RegisterResourceRequest, urn: str) -> Goal:
         version=request.version,
         dependencies=tuple(sorted(request.dependencies)),
         property_dependencies={key: sorted(deps.urns) for key, deps in request.propertyDependencies.items()},
-        aliases=_aliases(request),
+        aliases=_read_aliases(request),
         protect=request.protect,
         retain_on_delete=request.retainOnDelete,
         deleted_with=request.deletedWith,
@@ -100,11 +100,11 @@ def read_goal(request: resource_pb2.RegisterResourceRequest, urn: str) -> Goal:
         delete_before_replace=request.deleteBeforeReplace if request.deleteBeforeReplaceDefined else None,
         additional_secret_outputs=tuple(request.additionalSecretOutputs),
         import_id=request.importId,
-        timeouts=_timeouts(request),
+        timeouts=_read_timeouts(request),
     )
 
 
-def _refuse(request: resource_pb2.RegisterResourceRequest, urn: str) -> None:
+def _reject_unsupported(request: resource_pb2.RegisterResourceRequest, urn: str) -> None:
     unsupported = {
         "remote (multi-language) components": request.remote,
         "resource transforms": bool(request.transforms),
@@ -119,14 +119,14 @@ def _refuse(request: resource_pb2.RegisterResourceRequest, urn: str) -> None:
         raise Unsupported(f"{urn}: the embedded engine does not support {', '.join(named)}; use --engine pulumi")
 
 
-def _timeouts(request: resource_pb2.RegisterResourceRequest) -> dict[str, float]:
+def _read_timeouts(request: resource_pb2.RegisterResourceRequest) -> dict[str, float]:
     if not request.HasField("customTimeouts"):
         return {}
-    given = {op: getattr(request.customTimeouts, op) for op in _TIMED}
-    return {op: seconds(duration) for op, duration in given.items() if duration}
+    given = {op: getattr(request.customTimeouts, op) for op in _TIMED_OPERATIONS}
+    return {op: parse_go_duration(duration) for op, duration in given.items() if duration}
 
 
-def _aliases(request: resource_pb2.RegisterResourceRequest) -> tuple[Alias, ...]:
+def _read_aliases(request: resource_pb2.RegisterResourceRequest) -> tuple[Alias, ...]:
     found = [Alias(urn=urn) for urn in request.aliasURNs]
     for alias in request.aliases:
         spec = alias.spec

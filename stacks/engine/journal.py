@@ -14,8 +14,8 @@ from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.files import sync_folder
 from govcloud.text import Text
 
-Record = dict[str, Any]
-_CHECK_WIDTH = 8
+JournalRecord = dict[str, Any]
+_CHECKSUM_WIDTH = 8
 STATE_SUFFIXES = (".json", ".journal")
 """Suffixes of a stack's state files: the checkpoint and the journal of later changes."""
 
@@ -26,20 +26,20 @@ def state_files(folder: Path, stack: str) -> tuple[Path, Path]:
     return checkpoint, journal
 
 
-def _encode(record: Record) -> bytes:
+def _encode(record: JournalRecord) -> bytes:
     body = json.dumps(record, ensure_ascii=False, separators=(",", ":")).encode()
     return b"%08x %s\n" % (zlib.crc32(body), body)
 
 
-def _decode(line: bytes) -> Record | None:
-    check, body = line[:_CHECK_WIDTH], line[_CHECK_WIDTH + 1 :]
+def _decode(line: bytes) -> JournalRecord | None:
+    check, body = line[:_CHECKSUM_WIDTH], line[_CHECKSUM_WIDTH + 1 :]
     if check != b"%08x" % zlib.crc32(body):
         return None
-    record: Record = json.loads(body)
+    record: JournalRecord = json.loads(body)
     return record
 
 
-def read(path: Path) -> tuple[list[Record], int]:
+def read_journal(path: Path) -> tuple[list[JournalRecord], int]:
     """Return the records and the number of valid bytes. An unterminated last line is a torn write and is ignored.
 
     Raises InputInvalid, with file and line number, if a complete line fails its checksum.
@@ -51,12 +51,12 @@ def read(path: Path) -> tuple[list[Record], int]:
     for number, line in enumerate(whole, 1):
         record = _decode(line)
         if record is None:
-            raise _corrupt(path, number)
+            raise _corrupt_record_error(path, number)
         records.append(record)
     return records, sum(map(len, whole)) + len(whole)
 
 
-def _corrupt(path: Path, number: int) -> InputInvalid:
+def _corrupt_record_error(path: Path, number: int) -> InputInvalid:
     return InputInvalid(
         Text("a journal record is corrupt; nothing was changed", "日志中有一条记录已损坏；未做任何更改"),
         code="stack-journal-corrupt",
@@ -70,7 +70,7 @@ def _corrupt(path: Path, number: int) -> InputInvalid:
     )
 
 
-def no_room(path: Path, err: OSError) -> OutsideFailed:
+def state_write_error(path: Path, err: OSError) -> OutsideFailed:
     """Return the error for a state file that cannot be written."""
     full = err.errno in {errno.ENOSPC, errno.EDQUOT}
     what = (
@@ -89,72 +89,72 @@ def no_room(path: Path, err: OSError) -> OutsideFailed:
     )
 
 
-class Journal:
+class StackJournal:
     """Journal writer. Writes are unbuffered, so a killed process loses no record; concurrent writers share an fsync."""
 
-    def __init__(self, path: Path, good: int) -> None:
+    def __init__(self, path: Path, valid_bytes: int) -> None:
         self._path = path
-        self._good = good
+        self._valid_bytes = valid_bytes
         self._fd = -1
-        self._turn = threading.Condition()
+        self._condition = threading.Condition()
         self._written = self._synced = 0
         self._syncing = False
-        self._broken: OSError | None = None
+        self._fatal_error: OSError | None = None
 
     @property
     def size(self) -> int:
         """The number of valid bytes."""
-        return self._good
+        return self._valid_bytes
 
-    def append(self, record: Record, *, sync: bool = True) -> None:
+    def append(self, record: JournalRecord, *, sync: bool = True) -> None:
         """Write one record. With `sync`, return only once it is on disk. Raises OutsideFailed."""
         line = _encode(record)
         try:
-            with self._turn:
+            with self._condition:
                 self._write(line)
                 ticket = self._written
             if sync:
                 self._sync(ticket)
         except OSError as err:
-            raise no_room(self._path, err) from err
+            raise state_write_error(self._path, err) from err
 
     def _write(self, line: bytes) -> None:
-        if self._broken:
-            raise self._broken
+        if self._fatal_error:
+            raise self._fatal_error
         if self._fd < 0:
             self._open()
         try:
             written = os.write(self._fd, line)
         except OSError:
-            self._cut()
+            self._truncate_partial_line()
             raise
         if written != len(line):
-            self._cut()
+            self._truncate_partial_line()
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-        self._good += len(line)
+        self._valid_bytes += len(line)
         self._written += 1
 
     def _open(self) -> None:
         self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._fd = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600)
-        os.ftruncate(self._fd, self._good)
+        os.ftruncate(self._fd, self._valid_bytes)
         sync_folder(self._path.parent)
 
-    def _cut(self) -> None:
+    def _truncate_partial_line(self) -> None:
         # A partial line followed by a complete one would be read as corruption.
         try:
-            os.ftruncate(self._fd, self._good)
+            os.ftruncate(self._fd, self._valid_bytes)
         except OSError as err:
-            self._broken = err
+            self._fatal_error = err
 
     def _sync(self, ticket: int) -> None:
         while True:
-            with self._turn:
-                self._turn.wait_for(lambda: self._synced >= ticket or not self._syncing)
+            with self._condition:
+                self._condition.wait_for(lambda: self._synced >= ticket or not self._syncing)
                 if self._synced >= ticket:
                     return
-                if self._broken:
-                    raise self._broken
+                if self._fatal_error:
+                    raise self._fatal_error
                 self._syncing, upto = True, self._written
             self._flush(upto)
 
@@ -163,26 +163,26 @@ class Journal:
             os.fdatasync(self._fd)
         except OSError as err:
             # After a failed fsync the kernel marks the pages clean, so no later fsync can be trusted.
-            with self._turn:
-                self._broken = err
+            with self._condition:
+                self._fatal_error = err
             raise
         else:
-            with self._turn:
+            with self._condition:
                 self._synced = upto
         finally:
-            with self._turn:
+            with self._condition:
                 self._syncing = False
-                self._turn.notify_all()
+                self._condition.notify_all()
 
     def clear(self) -> None:
         """Empty the journal after its records have been written to a checkpoint."""
-        with self._turn:
+        with self._condition:
             if self._path.exists():
                 os.truncate(self._path, 0)
-            self._good = 0
+            self._valid_bytes = 0
 
     def close(self) -> None:
-        with self._turn:
+        with self._condition:
             if self._fd >= 0:
                 os.close(self._fd)
                 self._fd = -1

@@ -11,17 +11,17 @@ from pulumi.runtime.proto import engine_pb2, resource_pb2
 
 from govcloud.errors import GovcloudError
 from stacks.engine import urns
-from stacks.engine.builder import Executor, Task
-from stacks.engine.deployment import Resource, now
-from stacks.engine.drift import observe
-from stacks.engine.events import Change, Op
-from stacks.engine.goals import Goal, read_goal
-from stacks.engine.paths import restore
-from stacks.engine.provider import AnswerLost, Diff, RefusedByApi, Unsupported
-from stacks.engine.providers import Connection, Providers
-from stacks.engine.reads import Reads
-from stacks.engine.record import LOG, Broken, RunRecord, Skipped
-from stacks.engine.steps import Question, Step, decide, widen
+from stacks.engine.deployment import Resource, utc_timestamp
+from stacks.engine.drift import observe_resource
+from stacks.engine.events import Op, ResourceChange
+from stacks.engine.executors import ResourceTask, TaskExecutor
+from stacks.engine.goals import ResourceGoal, read_goal
+from stacks.engine.paths import restore_paths
+from stacks.engine.provider import ApiRejected, InputDiff, ResponseLost, Unsupported
+from stacks.engine.providers import ProviderConnection, ProviderRegistry
+from stacks.engine.reads import ReadHandler
+from stacks.engine.record import LOG, ResourceError, ResourceSkipped, RunRecord
+from stacks.engine.steps import ResourceStep, StepContext, apply_replace_on_changes, choose_step
 from stacks.engine.values import from_struct, to_struct, without_unknown
 
 Response = TypeVar("Response")
@@ -35,16 +35,16 @@ _FEATURES = (
 _LEVELS = {engine_pb2.DEBUG: 10, engine_pb2.INFO: 20, engine_pb2.WARNING: 30, engine_pb2.ERROR: 40}
 
 
-class Reported(Exception):
+class AlreadyReported(Exception):
     """Raised inside the program for a failure that the run has already recorded."""
 
 
-class Monitor:
+class ResourceMonitor:
     """The service with which the SDK registers resources. A failed resource gets a FAIL result, so others continue."""
 
-    def __init__(self, record: RunRecord, providers: Providers, executor: Executor) -> None:
+    def __init__(self, record: RunRecord, providers: ProviderRegistry, executor: TaskExecutor) -> None:
         self._record, self._providers, self._executor = record, providers, executor
-        self._reads = Reads(record, providers)
+        self._reads = ReadHandler(record, providers)
 
     def GetDeploymentInfo(self, _: empty_pb2.Empty, **__: Any) -> resource_pb2.DeploymentInfo:  # noqa: N802  name set by the gRPC protocol
         record = self._record
@@ -52,7 +52,7 @@ class Monitor:
             project=record.request.project,
             stack=record.state.name,
             organization=record.request.organization,
-            dryRun=record.foresees,
+            dryRun=record.dry_run,
             parallel=record.request.parallel,
             supportedFeatures=_FEATURES,
         )
@@ -75,25 +75,27 @@ class Monitor:
             )
 
         makes = self._record.request.mode != "recover"
-        return self._guarded(Change(Op.CREATE if makes else Op.READ, urn, request.type), register, failed)
+        return self._run_recording_errors(
+            ResourceChange(Op.CREATE if makes else Op.READ, urn, request.type), register, failed
+        )
 
     def RegisterResourceOutputs(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.RegisterResourceOutputsRequest, **_: Any
     ) -> empty_pb2.Empty:
-        held, outputs = self._record.seen.get(request.urn), from_struct(request.outputs)
+        stored, outputs = self._record.registered.get(request.urn), from_struct(request.outputs)
         if urns.type_of(request.urn) == urns.STACK_TYPE:
             # Stack outputs are stored only once it is known whether the program succeeded.
             self._record.root_outputs = outputs
-        elif held is not None:
-            known = outputs if self._record.preview else without_unknown(outputs, held.get("outputs") or {})
-            self._settle_outputs(held, known)
+        elif stored is not None:
+            known = outputs if self._record.preview else without_unknown(outputs, stored.get("outputs") or {})
+            self._store_outputs(stored, known)
         return empty_pb2.Empty()
 
-    def _settle_outputs(self, held: Resource, outputs: dict[str, Any]) -> None:
-        if held.get("outputs") == outputs:
+    def _store_outputs(self, stored: Resource, outputs: dict[str, Any]) -> None:
+        if stored.get("outputs") == outputs:
             return
-        resource = {**held, "outputs": outputs, "modified": now()}
-        self._record.saw(resource)
+        resource = {**stored, "outputs": outputs, "modified": utc_timestamp()}
+        self._record.register(resource)
         if not self._record.preview:
             self._record.state.put(resource, sync=False)
 
@@ -102,132 +104,142 @@ class Monitor:
     ) -> resource_pb2.ReadResourceResponse:
         urn = self._urn(request.parent, request.type, request.name)
         failed = resource_pb2.ReadResourceResponse(urn=urn, result=resource_pb2.FAIL)
-        return self._guarded(Change(Op.READ, urn, request.type), lambda: self._reads.resource(request, urn), failed)
+        return self._run_recording_errors(
+            ResourceChange(Op.READ, urn, request.type), lambda: self._reads.read_resource(request, urn), failed
+        )
 
     def ExistsResource(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.ExistsResourceRequest, **_: Any
     ) -> resource_pb2.ExistsResourceResponse:
         unknown = resource_pb2.ExistsResourceResponse(unknown=True)
-        change = Change(Op.READ, self._urn(request.parent, request.type, request.id), request.type)
-        return self._guarded(change, lambda: self._reads.exists(request), unknown)
+        change = ResourceChange(Op.READ, self._urn(request.parent, request.type, request.id), request.type)
+        return self._run_recording_errors(change, lambda: self._reads.exists(request), unknown)
 
     def Invoke(  # noqa: N802  name set by the gRPC protocol
         self, request: resource_pb2.ResourceInvokeRequest, **_: Any
     ) -> resource_pb2.ResourceInvokeResponse:
-        change = Change(Op.READ, self._urn("", request.tok, "invoke"), request.tok)
+        change = ResourceChange(Op.READ, self._urn("", request.tok, "invoke"), request.tok)
         unknown = resource_pb2.ResourceInvokeResponse(unknown=True)
         before = len(self._record.outcome.failures)
-        response = self._guarded(change, lambda: self._reads.invoke(request), unknown)
+        response = self._run_recording_errors(change, lambda: self._reads.invoke(request), unknown)
         if response is unknown and len(self._record.outcome.failures) > before:
             # A plain invoke returns its result to program code, which cannot continue without it.
-            raise Reported(request.tok)
+            raise AlreadyReported(request.tok)
         return response
 
     def Call(self, request: resource_pb2.ResourceCallRequest, **_: Any) -> None:  # noqa: N802  name set by the gRPC protocol
-        self._refuse(f"{request.tok}: the embedded engine does not support method calls; use --engine pulumi")
+        self._reject_unsupported(
+            f"{request.tok}: the embedded engine does not support method calls; use --engine pulumi"
+        )
 
     def RegisterPackage(self, request: resource_pb2.RegisterPackageRequest, **_: Any) -> None:  # noqa: N802  as above
-        self._refuse(
+        self._reject_unsupported(
             f"{request.name}: the embedded engine does not support parameterized packages; use --engine pulumi"
         )
 
-    def _refuse(self, message: str) -> None:
+    def _reject_unsupported(self, message: str) -> None:
         self._record.stop()
-        self._record.fail(Change(Op.READ, self._urn("", urns.STACK_TYPE, message.partition(":")[0]), ""), message)
-        raise Reported(message)
+        self._record.report_failure(
+            ResourceChange(Op.READ, self._urn("", urns.STACK_TYPE, message.partition(":")[0]), ""), message
+        )
+        raise AlreadyReported(message)
 
     def _urn(self, parent: str, type_: str, name: str) -> str:
-        return urns.make(self._record.state.name, self._record.request.project, parent, type_, name)
+        return urns.make_urn(self._record.state.name, self._record.request.project, parent, type_, name)
 
-    def _guarded(self, change: Change, act: Callable[[], Response], failed: Response) -> Response:
+    def _run_recording_errors(self, change: ResourceChange, act: Callable[[], Response], failed: Response) -> Response:
         record = self._record
         try:
             return act()
-        except Skipped:
+        except ResourceSkipped:
             return failed
-        except Broken as err:
-            record.fail(change, str(err), unknown=err.unknown, cause=err)
+        except ResourceError as err:
+            record.report_failure(change, str(err), unknown=err.unknown, cause=err)
         except Unsupported as err:
             record.stop()
-            record.fail(change, str(err))
-        except AnswerLost as err:
-            record.fail(change, f"no response: {err}", unknown=True, cause=err)
-        except RefusedByApi as err:
-            record.fail(change, str(err), cause=err)
+            record.report_failure(change, str(err))
+        except ResponseLost as err:
+            record.report_failure(change, f"no response: {err}", unknown=True, cause=err)
+        except ApiRejected as err:
+            record.report_failure(change, str(err), cause=err)
         except GovcloudError as err:
             record.stop()
-            record.fail(change, err.say("en"), cause=err)
+            record.report_failure(change, err.say("en"), cause=err)
         except Exception as err:  # noqa: BLE001  an engine bug must not hide the results of other resources
             LOG.exception("%s", change.urn)
             record.stop()
-            record.fail(change, f"internal error: {type(err).__name__}: {err}", unknown=True)
+            record.report_failure(change, f"internal error: {type(err).__name__}: {err}", unknown=True)
         return failed
 
-    def _register(self, goal: Goal) -> Resource:
+    def _register(self, goal: ResourceGoal) -> Resource:
         record = self._record
-        former = urns.former(
-            urns.Named(record.state.name, record.request.project, goal.parent, goal.type, goal.name),
+        former = urns.list_former_urns(
+            urns.UrnParts(record.state.name, record.request.project, goal.parent, goal.type, goal.name),
             goal.aliases,
             record.former_urns.get(goal.parent, ()),
         )
         record.former_urns[goal.urn] = former
-        record.alias(goal.urn, former)
-        record.check_turn(goal.urn, goal.resource(goal.inputs))
+        record.apply_alias(goal.urn, former)
+        record.check_can_start(goal.urn, goal.to_resource(goal.inputs))
         if goal.is_provider:
             return self._providers.register(goal)
-        return self._custom(goal) if goal.custom else self._component(goal)
+        return self._register_custom(goal) if goal.custom else self._register_component(goal)
 
-    def _component(self, goal: Goal) -> Resource:
-        old = self._record.old(goal.urn)
-        kept = {key: (old or {}).get(key) or now() for key in ("created", "modified")}
-        resource = goal.resource(goal.inputs) | kept | {"outputs": (old or {}).get("outputs") or {}}
-        self._record.saw(resource)
+    def _register_component(self, goal: ResourceGoal) -> Resource:
+        old = self._record.get_stored(goal.urn)
+        kept = {key: (old or {}).get(key) or utc_timestamp() for key in ("created", "modified")}
+        resource = goal.to_resource(goal.inputs) | kept | {"outputs": (old or {}).get("outputs") or {}}
+        self._record.register(resource)
         if not self._record.preview and resource != old:
             self._record.state.put(resource, sync=False)
-        self._record.done(Change(Op.SAME if old else Op.CREATE, goal.urn, goal.type))
+        self._record.report_done(ResourceChange(Op.SAME if old else Op.CREATE, goal.urn, goal.type))
         return resource
 
-    def _custom(self, goal: Goal) -> Resource:
-        goal = replace(goal, provider=self._providers.reference(goal.provider, goal.type, goal.version))
-        if self._record.is_broken(goal.provider):
-            raise Skipped
-        connection = self._providers.connection(goal.provider)
-        held = self._record.old(goal.urn)
-        old = self._looked_at(held, connection) if held and self._record.request.refresh else held
-        inputs = self._inputs(goal, old, old, connection)
-        step = self._step(goal, old, inputs, connection)
+    def _register_custom(self, goal: ResourceGoal) -> Resource:
+        goal = replace(goal, provider=self._providers.resolve_reference(goal.provider, goal.type, goal.version))
+        if self._record.has_provider_failed(goal.provider):
+            raise ResourceSkipped
+        connection = self._providers.get_connection(goal.provider)
+        stored = self._record.get_stored(goal.urn)
+        old = self._refresh_resource(stored, connection) if stored and self._record.request.refresh else stored
+        inputs = self._check_inputs(goal, old, old, connection)
+        step = self._plan_step(goal, old, inputs, connection)
         if step.op is Op.REPLACE:
             # Generate a new name for the replacement, so that it does not collide with the old object's.
-            inputs = self._inputs(goal, old, None, connection)
-        return self._executor.act(Task(goal, held, old, inputs, step, connection))
+            inputs = self._check_inputs(goal, old, None, connection)
+        return self._executor.execute(ResourceTask(goal, stored, old, inputs, step, connection))
 
     @staticmethod
-    def _inputs(goal: Goal, old: Resource | None, named: Resource | None, connection: Connection) -> dict[str, Any]:
+    def _check_inputs(
+        goal: ResourceGoal, old: Resource | None, named: Resource | None, connection: ProviderConnection
+    ) -> dict[str, Any]:
         inputs = connection.check(goal, named)
-        return restore(inputs, old.get("inputs") or {}, goal.ignore_changes) if old else inputs
+        return restore_paths(inputs, old.get("inputs") or {}, goal.ignore_changes) if old else inputs
 
-    def _looked_at(self, held: Resource, connection: Connection) -> Resource | None:
-        if held.get("pendingReplacement") or not self._providers.is_known(held["provider"]):
-            return held
-        seen = observe(connection, held)
+    def _refresh_resource(self, stored: Resource, connection: ProviderConnection) -> Resource | None:
+        if stored.get("pendingReplacement") or not self._providers.has_known_inputs(stored["provider"]):
+            return stored
+        seen = observe_resource(connection, stored)
         if seen is None:
-            self._record.done(Change(Op.FORGET, held["urn"], held["type"], held["id"]))
+            self._record.report_done(ResourceChange(Op.FORGET, stored["urn"], stored["type"], stored["id"]))
             if not self._record.preview:
-                self._record.state.gone(held)
+                self._record.state.record_deleted(stored)
         return seen.resource if seen else None
 
     @staticmethod
-    def _step(goal: Goal, old: Resource | None, inputs: dict[str, Any], connection: Connection) -> Step:
+    def _plan_step(
+        goal: ResourceGoal, old: Resource | None, inputs: dict[str, Any], connection: ProviderConnection
+    ) -> ResourceStep:
         if old is None or old.get("pendingReplacement"):
-            return decide(Question(old, goal.import_id, Diff(), goal.delete_before_replace))
+            return choose_step(StepContext(old, goal.import_id, InputDiff(), goal.delete_before_replace))
         before = old.get("inputs") or {}
         diff = connection.diff(goal.type, before, inputs, old.get("outputs") or {})
-        diff = widen(diff, goal.replace_on_changes, before, inputs)
-        step = decide(Question(old, goal.import_id, diff, goal.delete_before_replace))
+        diff = apply_replace_on_changes(diff, goal.replace_on_changes, before, inputs)
+        step = choose_step(StepContext(old, goal.import_id, diff, goal.delete_before_replace))
         return replace(step, op=Op.UPDATE) if step.op is Op.SAME and old.get("interruptedUpdate") else step
 
 
-class Engine:
+class EngineService:
     """Pulumi's engine service. It forwards SDK logs to Python logging; its other calls are not needed in-process."""
 
     def Log(self, request: engine_pb2.LogRequest, **_: Any) -> empty_pb2.Empty:  # noqa: N802  name set by the gRPC protocol

@@ -6,28 +6,28 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-_STEP = re.compile(r"""\.?([^.\[\]"]+)|\[(\d+)\]|\["([^"]*)"\]|\[(\*)\]""")
+_SEGMENT = re.compile(r"""\.?([^.\[\]"]+)|\[(\d+)\]|\["([^"]*)"\]|\[(\*)\]""")
 _ABSENT = object()
-Step = str | int
+PathSegment = str | int
 
 
-def steps(path: str) -> tuple[Step, ...]:
+def split_path(path: str) -> tuple[PathSegment, ...]:
     """Split a path into keys and list indexes. `*` matches all."""
     return tuple(
-        int(position) if position else (star or quoted or key) for key, position, quoted, star in _STEP.findall(path)
+        int(position) if position else (star or quoted or key) for key, position, quoted, star in _SEGMENT.findall(path)
     )
 
 
-def restore(new: Mapping[str, Any], old: Mapping[str, Any], paths: tuple[str, ...]) -> dict[str, Any]:
+def restore_paths(new: Mapping[str, Any], old: Mapping[str, Any], paths: tuple[str, ...]) -> dict[str, Any]:
     """Return `new` with the value from `old` at each path. A value that `old` lacks is removed."""
     result: Any = dict(new)
     for path in paths:
-        result = _restore(result, old, steps(path))
+        result = _restore(result, old, split_path(path))
     kept: dict[str, Any] = result
     return kept
 
 
-def _restore(new: Any, old: Any, path: tuple[Step, ...]) -> Any:
+def _restore(new: Any, old: Any, path: tuple[PathSegment, ...]) -> Any:
     if not path:
         return old
     step, rest = path[0], path[1:]
@@ -36,22 +36,22 @@ def _restore(new: Any, old: Any, path: tuple[Step, ...]) -> Any:
         for key in sorted(keys, key=str):
             new = _restore(new, old, (key, *rest))
         return new
-    before, after = _at(old, step), _at(new, step)
+    before, after = _get_child(old, step), _get_child(new, step)
     if before is _ABSENT and after is _ABSENT:
         return new
     if before is _ABSENT and rest:
         return new
     value = before if after is _ABSENT or not rest else _restore(after, before, rest)
-    return _with(new, step, value)
+    return _replace_child(new, step, value)
 
 
-def _keys(value: Any) -> list[Step]:
+def _keys(value: Any) -> list[PathSegment]:
     if isinstance(value, dict):
         return list(value)
     return list(range(len(value))) if isinstance(value, list) else []
 
 
-def _at(value: Any, step: Step) -> Any:
+def _get_child(value: Any, step: PathSegment) -> Any:
     if isinstance(value, Mapping):
         return value.get(str(step), _ABSENT)
     if isinstance(value, list) and isinstance(step, int) and step < len(value):
@@ -59,7 +59,7 @@ def _at(value: Any, step: Step) -> Any:
     return _ABSENT
 
 
-def _with(value: Any, step: Step, item: Any) -> Any:
+def _replace_child(value: Any, step: PathSegment, item: Any) -> Any:
     if isinstance(value, dict):
         changed = {**value, str(step): item}
         if item is _ABSENT:
@@ -70,6 +70,6 @@ def _with(value: Any, step: Step, item: Any) -> Any:
     return value
 
 
-def differs(new: Mapping[str, Any], old: Mapping[str, Any], path: str) -> bool:
+def differs_at_path(new: Mapping[str, Any], old: Mapping[str, Any], path: str) -> bool:
     """Return whether `new` and `old` differ at a path."""
-    return restore(new, old, (path,)) != new
+    return restore_paths(new, old, (path,)) != new

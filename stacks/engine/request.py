@@ -7,17 +7,17 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from stacks.engine.events import Listener, silent
-from stacks.engine.provider import Connect, Found, Properties
+from stacks.engine.events import ProgressListener, ignore_progress
+from stacks.engine.provider import CloudObject, Properties, ProviderFactory
 
-Mode = Literal["preview", "update", "recover", "destroy", "refresh"]
+RunMode = Literal["preview", "update", "recover", "destroy", "refresh"]
 """`recover` rebuilds a stack's state by adopting existing objects; it does not create missing ones."""
-References = Callable[[str], Mapping[str, Any] | None]
+StackOutputReader = Callable[[str], Mapping[str, Any] | None]
 """Returns another stack's outputs with secrets marked, or None if that stack does not exist."""
 
 
 @dataclass(frozen=True)
-class Recalled:
+class RecoveredValues:
     """Outputs that an API returns only at creation, recovered from another source. Empty if none are known.
 
     If `inputs` is set, the existing object is unusable and is re-created with these inputs added to the program's.
@@ -27,18 +27,18 @@ class Recalled:
     inputs: Properties = field(default_factory=dict)
 
 
-Choose = Callable[[str, str, Sequence[Found]], Found | None]
+ObjectChooser = Callable[[str, str, Sequence[CloudObject]], CloudObject | None]
 """Picks the existing object for a resource type and name, or None. Raises ResourceError if it is ambiguous."""
-Recall = Callable[[str, Properties], Recalled]
+ValueRecoverer = Callable[[str, Properties], RecoveredValues]
 """Returns the recovered values for an object, given its type and outputs."""
 
 
-def _first(_: str, __: str, found: Sequence[Found]) -> Found | None:
+def _choose_first(_: str, __: str, found: Sequence[CloudObject]) -> CloudObject | None:
     return found[0] if found else None
 
 
-def _nothing_known(_: str, __: Properties) -> Recalled:
-    return Recalled()
+def _recover_nothing(_: str, __: Properties) -> RecoveredValues:
+    return RecoveredValues()
 
 
 def _nothing_stateful(_: str) -> bool:
@@ -49,7 +49,7 @@ def _no_references(_: str) -> None:
     return None
 
 
-def _ten_minutes(_: str, __: str) -> float:
+def _default_timeout(_: str, __: str) -> float:
     return 600.0
 
 
@@ -65,20 +65,20 @@ class RunRequest:
     """
 
     project: str
-    connect: Connect
-    mode: Mode
+    connect: ProviderFactory
+    mode: RunMode
     config: Mapping[str, str] = field(default_factory=dict)
     secret_config_keys: frozenset[str] = frozenset()
     parallel: int = 8
     refresh: bool = False
     allow: frozenset[str] = frozenset()
     stateful: Callable[[str], bool] = _nothing_stateful
-    listen: Listener = silent
+    listen: ProgressListener = ignore_progress
     cancel: threading.Event = field(default_factory=threading.Event)
-    references: References = _no_references
-    budgets: Callable[[str, str], float] = _ten_minutes
+    references: StackOutputReader = _no_references
+    budgets: Callable[[str, str], float] = _default_timeout
     root_directory: str = "."
     organization: str = "organization"
     settle: float = 4.0
-    choose: Choose = _first
-    recall: Recall = _nothing_known
+    choose: ObjectChooser = _choose_first
+    recall: ValueRecoverer = _recover_nothing

@@ -21,11 +21,11 @@ from pulumi.runtime import settings as sdk_settings
 from pulumi.runtime import stack as sdk_stack
 from pulumi.runtime.proto import source_pb2
 
-from stacks.engine.monitor import Engine, Monitor
+from stacks.engine.monitor import EngineService, ResourceMonitor
 from stacks.engine.record import RunRecord
 
-_KNOWN_VERSION = "3.272.0"
-_COLLECT_EVERY = 100_000
+_PATCHED_SDK_VERSION = "3.272.0"
+_GC_THRESHOLD = 100_000
 
 
 async def _wait_for_rpcs(await_all_outstanding_tasks: bool = True) -> None:  # noqa: FBT001, FBT002  the SDK's signature
@@ -57,7 +57,7 @@ def _no_stack_trace() -> source_pb2.StackTrace:
     return source_pb2.StackTrace()
 
 
-if version("pulumi") == _KNOWN_VERSION:
+if version("pulumi") == _PATCHED_SDK_VERSION:
     sdk_stack.wait_for_rpcs = _wait_for_rpcs
     sdk_resource._get_stack_trace = _no_stack_trace  # noqa: SLF001  as above
     log.debug = _no_debug
@@ -78,7 +78,7 @@ def _load_lazy_modules() -> None:
                 getattr(module, "any", None)
 
 
-class _FewCollections:
+class _GcThrottle:
     """Raises the garbage collection threshold during runs, whose many objects stay alive until the run ends."""
 
     def __init__(self) -> None:
@@ -88,7 +88,7 @@ class _FewCollections:
         with self._lock:
             if not self._runs:
                 self._before = gc.get_threshold()
-                gc.set_threshold(_COLLECT_EVERY, *self._before[1:])
+                gc.set_threshold(_GC_THRESHOLD, *self._before[1:])
             self._runs += 1
 
     def __exit__(self, *_: object) -> None:
@@ -98,17 +98,17 @@ class _FewCollections:
                 gc.set_threshold(*self._before)
 
 
-_few_collections = _FewCollections()
+_gc_throttle = _GcThrottle()
 
 
-def run_program(program: Callable[[], None], record: RunRecord, monitor: Monitor) -> None:
+def run_program(program: Callable[[], None], record: RunRecord, monitor: ResourceMonitor) -> None:
     """Run a program in its own context, event loop and thread pool. The program's exceptions propagate."""
     _load_lazy_modules()
-    with _few_collections:
-        Context().run(_in_context, program, record, monitor)
+    with _gc_throttle:
+        Context().run(_run_in_context, program, record, monitor)
 
 
-def _in_context(program: Callable[[], None], record: RunRecord, monitor: Monitor) -> None:
+def _run_in_context(program: Callable[[], None], record: RunRecord, monitor: ResourceMonitor) -> None:
     request = record.request
     set_all_config(dict(request.config), sorted(request.secret_config_keys))
     configure(
@@ -116,14 +116,14 @@ def _in_context(program: Callable[[], None], record: RunRecord, monitor: Monitor
             project=request.project,
             stack=record.state.name,
             monitor=monitor,
-            engine=Engine(),
+            engine=EngineService(),
             parallel=request.parallel,
-            dry_run=record.foresees,
+            dry_run=record.dry_run,
             organization=request.organization,
             root_directory=request.root_directory,
         )
     )
-    with asyncio.Runner(loop_factory=_loop(request.parallel)) as runner:
+    with asyncio.Runner(loop_factory=_make_loop_factory(request.parallel)) as runner:
         try:
             runner.run(run_in_stack(program))
         except BaseException:
@@ -139,7 +139,7 @@ async def _drain() -> None:
     await asyncio.get_running_loop().shutdown_default_executor()
 
 
-def _loop(parallel: int) -> Callable[[], asyncio.AbstractEventLoop]:
+def _make_loop_factory(parallel: int) -> Callable[[], asyncio.AbstractEventLoop]:
     def make() -> asyncio.AbstractEventLoop:
         loop = asyncio.new_event_loop()
         # The thread count limits concurrent operations, because each request occupies one thread until it ends.

@@ -20,13 +20,13 @@ from stacks.engine.values import SECRET, SIGNATURE, is_secret
 _ROUNDS = 1_000_000
 _SALT_BYTES = 8
 _NONCE_BYTES = 12
-_PROOF = "pulumi"
+_CHECK_PLAINTEXT = "pulumi"
 
 _keys: dict[tuple[str, bytes], AESGCM] = {}
 _deriving = threading.Lock()
 
 
-def _key(passphrase: str, salt: bytes) -> AESGCM:
+def _derive_key(passphrase: str, salt: bytes) -> AESGCM:
     # One derivation takes a third of a second; a run opens a hundred stacks that share a salt.
     with _deriving:
         if (passphrase, salt) not in _keys:
@@ -46,7 +46,7 @@ def _decrypt(key: AESGCM, sealed: str) -> str:
     return key.decrypt(base64.b64decode(nonce), base64.b64decode(text), None).decode()
 
 
-class Secrets:
+class SecretsCipher:
     """Encrypts and decrypts secret values. The key is derived on first use.
 
     `salt` has Pulumi's format `v1:<salt>:v1:<nonce>:<check value>`. If omitted, one is generated on first use.
@@ -55,12 +55,12 @@ class Secrets:
     def __init__(self, passphrase: str, salt: str | None = None) -> None:
         self._passphrase = passphrase
         self._salt = salt
-        self._proven: AESGCM | None = None
+        self._verified_key: AESGCM | None = None
         self._lock = threading.Lock()
 
-    def with_salt(self, salt: str) -> Secrets:
+    def with_salt(self, salt: str) -> SecretsCipher:
         """Return a cipher with the same passphrase and another stack's salt."""
-        return self if salt == self._salt else Secrets(self._passphrase, salt)
+        return self if salt == self._salt else SecretsCipher(self._passphrase, salt)
 
     @property
     def salt(self) -> str:
@@ -68,51 +68,51 @@ class Secrets:
         with self._lock:
             if self._salt is None:
                 raw = os.urandom(_SALT_BYTES)
-                self._proven = _key(self._passphrase, raw)
-                self._salt = f"v1:{base64.b64encode(raw).decode()}:{_encrypt(self._proven, _PROOF)}"
+                self._verified_key = _derive_key(self._passphrase, raw)
+                self._salt = f"v1:{base64.b64encode(raw).decode()}:{_encrypt(self._verified_key, _CHECK_PLAINTEXT)}"
             return self._salt
 
-    def prove(self) -> AESGCM:
+    def verify_passphrase(self) -> AESGCM:
         """Verify the passphrase and return the key. Raises InputInvalid if it is wrong or the salt is malformed."""
         salt = self.salt
-        if self._proven is None:
+        if self._verified_key is None:
             try:
                 _, raw, proof = salt.split(":", 2)
-                key = _key(self._passphrase, base64.b64decode(raw, validate=True))
-                proven = _decrypt(key, proof) == _PROOF
+                key = _derive_key(self._passphrase, base64.b64decode(raw, validate=True))
+                proven = _decrypt(key, proof) == _CHECK_PLAINTEXT
             except InvalidTag:
                 proven = False
             except ValueError as err:
-                raise _unreadable() from err
+                raise _corrupt_secret_error() from err
             if not proven:
-                raise _wrong_passphrase()
-            self._proven = key
-        return self._proven
+                raise _wrong_passphrase_error()
+            self._verified_key = key
+        return self._verified_key
 
-    def seal(self, value: Any) -> Any:
+    def encrypt(self, value: Any) -> Any:
         """Return the value with every secret encrypted, or the same object if it has no secrets."""
         if is_secret(value):
             if "ciphertext" in value:
                 return value
             text = json.dumps(value["value"], ensure_ascii=False, separators=(",", ":"))
-            return {SIGNATURE: SECRET, "ciphertext": _encrypt(self.prove(), text)}
-        return _mapped(value, self.seal)
+            return {SIGNATURE: SECRET, "ciphertext": _encrypt(self.verify_passphrase(), text)}
+        return _map_children(value, self.encrypt)
 
-    def open(self, value: Any) -> Any:
+    def decrypt(self, value: Any) -> Any:
         """Return the value with every secret decrypted but still marked, or the same object if it has no secrets."""
         if not is_secret(value):
-            return _mapped(value, self.open)
+            return _map_children(value, self.decrypt)
         if "ciphertext" in value:
             try:
-                text = _decrypt(self.prove(), value["ciphertext"])
+                text = _decrypt(self.verify_passphrase(), value["ciphertext"])
             except (InvalidTag, ValueError) as err:
-                raise _unreadable() from err
+                raise _corrupt_secret_error() from err
         else:
             text = value.get("plaintext") or json.dumps(value["value"])
         return {SIGNATURE: SECRET, "value": json.loads(text)}
 
 
-def _mapped(value: Any, change: Any) -> Any:
+def _map_children(value: Any, change: Any) -> Any:
     if isinstance(value, dict):
         changed = {key: new for key, item in value.items() if (new := change(item)) is not item}
         return {**value, **changed} if changed else value
@@ -122,7 +122,7 @@ def _mapped(value: Any, change: Any) -> Any:
     return value
 
 
-def _wrong_passphrase() -> InputInvalid:
+def _wrong_passphrase_error() -> InputInvalid:
     return InputInvalid(
         Text("the passphrase does not decrypt this stack's state", "口令无法解密该堆栈的状态"),
         code="stack-passphrase-wrong",
@@ -133,7 +133,7 @@ def _wrong_passphrase() -> InputInvalid:
     )
 
 
-def _unreadable() -> InputInvalid:
+def _corrupt_secret_error() -> InputInvalid:
     return InputInvalid(
         Text("an encrypted value in the state cannot be decrypted", "状态中有一个加密值无法解密"),
         code="stack-secret-corrupt",

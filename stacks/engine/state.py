@@ -15,9 +15,9 @@ from govcloud.errors import InputInvalid
 from govcloud.files import sync_folder
 from govcloud.text import Text
 from stacks.engine import deployment
-from stacks.engine.deployment import Intent, Resource
-from stacks.engine.journal import Journal, Record, no_room, read, state_files
-from stacks.engine.secrets import Secrets
+from stacks.engine.deployment import OperationIntent, Resource
+from stacks.engine.journal import JournalRecord, StackJournal, read_journal, state_files, state_write_error
+from stacks.engine.secrets import SecretsCipher
 from stacks.engine.urns import STACK_TYPE, provider_urn
 
 
@@ -28,20 +28,20 @@ class StackState:
     operations) by number. Thread-safe, but the caller must lock against other processes.
     """
 
-    def __init__(self, folder: Path, name: str, secrets: Secrets) -> None:
+    def __init__(self, folder: Path, name: str, secrets: SecretsCipher) -> None:
         self.name, self.secrets = name, secrets
         self.live: dict[str, Resource] = {}
-        self.doomed: dict[tuple[str, str], Resource] = {}
-        self.intents: dict[int, Intent] = {}
+        self.pending_deletes: dict[tuple[str, str], Resource] = {}
+        self.intents: dict[int, OperationIntent] = {}
         self._checkpoint, self._journal_path = state_files(folder, name)
         self._base = ""
         self._next = 1
         self._lock = threading.RLock()
         self._dirty = False
-        self._journal = Journal(self._journal_path, 0)
+        self._journal = StackJournal(self._journal_path, 0)
 
     @classmethod
-    def open(cls, folder: Path, name: str, secrets: Secrets) -> StackState:
+    def open(cls, folder: Path, name: str, secrets: SecretsCipher) -> StackState:
         """Load a stack's state, which is empty if it was never written. Writes nothing and derives no key.
 
         Raises InputInvalid if the checkpoint or the journal cannot be read; neither is modified.
@@ -71,32 +71,32 @@ class StackState:
                 ),
             ) from err
         self._base = hashlib.sha256(raw).hexdigest()
-        self._take(deployment.parse(data, str(self._checkpoint)))
+        self._load_content(deployment.parse_deployment(data, str(self._checkpoint)))
 
-    def _take(self, content: deployment.Content) -> None:
-        self.live, self.doomed = content.live, content.doomed
+    def _load_content(self, content: deployment.DeploymentContent) -> None:
+        self.live, self.pending_deletes = content.live, content.pending_deletes
         self.intents = dict(enumerate(content.intents, 1))
         self._next = len(self.intents) + 1
         if content.salt:
             self.secrets = self.secrets.with_salt(content.salt)
 
     def _load_journal(self) -> None:
-        records, good = read(self._journal_path)
-        self._journal = Journal(self._journal_path, good)
+        records, valid_bytes = read_journal(self._journal_path)
+        self._journal = StackJournal(self._journal_path, valid_bytes)
         if not records:
             return
         head, last = records[0], records[-1]
         if head["base"] != self._base:
             if last["k"] == "into" and last["sha"] == self._base:
                 # The process was killed after renaming the new checkpoint and before emptying the journal.
-                self._journal = Journal(self._journal_path, 0)
+                self._journal = StackJournal(self._journal_path, 0)
                 return
-            raise self._strangers()
+            raise self._journal_mismatch_error()
         self.secrets = self.secrets.with_salt(head["salt"])
         for record in records[1:]:
             self._apply(record)
 
-    def _strangers(self) -> InputInvalid:
+    def _journal_mismatch_error(self) -> InputInvalid:
         journal, checkpoint = self._journal_path.name, self._checkpoint.name
         return InputInvalid(
             Text(f"{journal} does not match {checkpoint}", f"{journal} 与 {checkpoint} 不匹配"),
@@ -109,11 +109,11 @@ class StackState:
             ),
         )
 
-    def begin(self, op: str, resource: Resource) -> int:
+    def record_intent(self, op: str, resource: Resource) -> int:
         """Durably record an intent and return its number. If this raises OutsideFailed, do not run the operation."""
         with self._lock:
             number, self._next = self._next, self._next + 1
-        record = {"k": "intent", "n": number, "op": op, "at": time.time(), "res": self.secrets.seal(resource)}
+        record = {"k": "intent", "n": number, "op": op, "at": time.time(), "res": self.secrets.encrypt(resource)}
         self._write(record, sync=True)
         with self._lock:
             self._apply(record)
@@ -121,14 +121,14 @@ class StackState:
 
     def put(self, resource: Resource, intent: int = 0, *, sync: bool = True) -> None:
         """Record a resource and close its intent. A previous object with another ID becomes a pending delete."""
-        self._record({"k": "put", "n": intent, "res": self.secrets.seal(resource)}, sync=sync)
+        self._record({"k": "put", "n": intent, "res": self.secrets.encrypt(resource)}, sync=sync)
 
-    def gone(self, resource: Resource, intent: int = 0, *, pending: bool = False) -> None:
+    def record_deleted(self, resource: Resource, intent: int = 0, *, pending: bool = False) -> None:
         """Record that an object no longer exists. With `pending`, its URN is kept for the replacement."""
         record = {"k": "gone", "n": intent, "urn": resource["urn"], "id": resource.get("id", ""), "pending": pending}
         self._record(record, sync=pending)
 
-    def drop(self, intent: int) -> None:
+    def drop_intent(self, intent: int) -> None:
         """Close an intent whose operation had no effect."""
         self._record({"k": "drop", "n": intent}, sync=False)
 
@@ -136,24 +136,24 @@ class StackState:
         """Record a resource's new URN and update all references to it."""
         self._record({"k": "rename", "old": old, "new": new}, sync=False)
 
-    def _record(self, record: Record, *, sync: bool) -> None:
+    def _record(self, record: JournalRecord, *, sync: bool) -> None:
         # Apply the result in memory first: if the disk is full now, the checkpoint may still succeed later.
         with self._lock:
             self._apply(record)
         self._write(record, sync=sync)
 
-    def _write(self, record: Record, *, sync: bool) -> None:
+    def _write(self, record: JournalRecord, *, sync: bool) -> None:
         with self._lock:
             if not self._journal.size:
                 self._journal.append({"k": "begin", "base": self._base, "salt": self.secrets.salt}, sync=False)
             self._dirty = True
         self._journal.append(record, sync=sync)
 
-    def _apply(self, record: Record) -> None:
+    def _apply(self, record: JournalRecord) -> None:
         match record["k"]:
             case "intent":
                 self._next = max(self._next, record["n"] + 1)
-                self.intents[record["n"]] = Intent(record["op"], record["res"], record["at"])
+                self.intents[record["n"]] = OperationIntent(record["op"], record["res"], record["at"])
                 return
             case "put":
                 self._apply_put(record["res"])
@@ -167,12 +167,12 @@ class StackState:
         old = self.live.get(resource["urn"])
         kept = old and not old.get("external") and not old.get("pendingReplacement")
         if old and kept and old.get("id", "") != resource.get("id", ""):
-            self.doomed[old["urn"], old.get("id", "")] = {**old, "delete": True}
+            self.pending_deletes[old["urn"], old.get("id", "")] = {**old, "delete": True}
         self.live[resource["urn"]] = resource
 
-    def _apply_gone(self, record: Record) -> None:
+    def _apply_gone(self, record: JournalRecord) -> None:
         urn, id_ = record["urn"], record["id"]
-        if self.doomed.pop((urn, id_), None):
+        if self.pending_deletes.pop((urn, id_), None):
             return
         old = self.live.get(urn)
         if old is None or old.get("id", "") != id_:
@@ -184,36 +184,43 @@ class StackState:
 
     def _apply_rename(self, old: str, new: str) -> None:
         if old in self.live:
-            self.live = {new if urn == old else urn: _renamed(res, old, new) for urn, res in self.live.items()}
-            self.doomed = {
-                (new if urn == old else urn, id_): _renamed(r, old, new) for (urn, id_), r in self.doomed.items()
+            self.live = {new if urn == old else urn: _replace_urn(res, old, new) for urn, res in self.live.items()}
+            self.pending_deletes = {
+                (new if urn == old else urn, id_): _replace_urn(r, old, new)
+                for (urn, id_), r in self.pending_deletes.items()
             }
-            self.intents = {n: Intent(i.op, _renamed(i.resource, old, new), i.at) for n, i in self.intents.items()}
+            self.intents = {
+                n: OperationIntent(i.op, _replace_urn(i.resource, old, new), i.at) for n, i in self.intents.items()
+            }
 
     def outputs(self) -> dict[str, Any]:
         """Return the stack's outputs, with secrets decrypted but still marked (see `reveal_secrets`)."""
         for resource in self.live.values():
             if resource["type"] == STACK_TYPE:
-                opened: dict[str, Any] = self.secrets.open(resource.get("outputs") or {})
+                opened: dict[str, Any] = self.secrets.decrypt(resource.get("outputs") or {})
                 return opened
         return {}
 
-    def deployment(self) -> dict[str, Any]:
+    def export_deployment(self) -> dict[str, Any]:
         """Return the state as a version 3 Pulumi deployment, with encrypted secrets and pending operations."""
         with self._lock:
-            return deployment.build(self.live, self.doomed.values(), self.intents.values(), self.secrets.salt)
+            return deployment.build_deployment(
+                self.live, self.pending_deletes.values(), self.intents.values(), self.secrets.salt
+            )
 
     def import_deployment(self, data: Mapping[str, Any], where: str = "deployment") -> None:
         """Replace the whole state with a deployment. Raises InputInvalid without changing anything."""
-        content = deployment.parse(data, where)
+        content = deployment.parse_deployment(data, where)
         secrets = self.secrets.with_salt(content.salt) if content.salt else self.secrets
-        for resource in (*content.live.values(), *content.doomed.values()):
-            secrets.open(resource)
+        for resource in (*content.live.values(), *content.pending_deletes.values()):
+            secrets.decrypt(resource)
         with self._lock:
-            self._take(content)
+            self._load_content(content)
             self.secrets = secrets
-            self.live = {urn: _sealed(secrets, resource) for urn, resource in self.live.items()}
-            self.doomed = {key: _sealed(secrets, resource) for key, resource in self.doomed.items()}
+            self.live = {urn: _encrypt_plaintext(secrets, resource) for urn, resource in self.live.items()}
+            self.pending_deletes = {
+                key: _encrypt_plaintext(secrets, resource) for key, resource in self.pending_deletes.items()
+            }
             self._dirty = True
             self.compact()
 
@@ -222,12 +229,12 @@ class StackState:
         with self._lock:
             if not self._dirty and not self._journal.size:
                 return
-            raw = json.dumps(self.deployment(), ensure_ascii=False, separators=(",", ":")).encode()
+            raw = json.dumps(self.export_deployment(), ensure_ascii=False, separators=(",", ":")).encode()
             sha = hashlib.sha256(raw).hexdigest()
             try:
                 self._write_checkpoint(raw, sha)
             except OSError as err:
-                raise no_room(self._checkpoint, err) from err
+                raise state_write_error(self._checkpoint, err) from err
             self._base, self._dirty = sha, False
             self._journal.clear()
 
@@ -252,18 +259,18 @@ class StackState:
         self._journal.close()
 
 
-def _sealed(secrets: Secrets, resource: Resource) -> Resource:
-    sealed: Resource = secrets.seal(secrets.open(resource)) if _has_clear(resource) else resource
+def _encrypt_plaintext(secrets: SecretsCipher, resource: Resource) -> Resource:
+    sealed: Resource = secrets.encrypt(secrets.decrypt(resource)) if _has_plaintext(resource) else resource
     return sealed
 
 
-def _has_clear(value: Any) -> bool:
+def _has_plaintext(value: Any) -> bool:
     if isinstance(value, dict):
-        return "plaintext" in value or any(_has_clear(item) for item in value.values())
-    return isinstance(value, list) and any(_has_clear(item) for item in value)
+        return "plaintext" in value or any(_has_plaintext(item) for item in value.values())
+    return isinstance(value, list) and any(_has_plaintext(item) for item in value)
 
 
-def _renamed(resource: Resource, old: str, new: str) -> Resource:
+def _replace_urn(resource: Resource, old: str, new: str) -> Resource:
     changed: Resource = {key: new for key in ("urn", "parent", "deletedWith") if resource.get(key) == old}
     if old in (resource.get("dependencies") or ()):
         changed["dependencies"] = [new if urn == old else urn for urn in resource["dependencies"]]

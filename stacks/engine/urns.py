@@ -9,7 +9,7 @@ STACK_TYPE = "pulumi:pulumi:Stack"
 PROVIDER_PREFIX = "pulumi:providers:"
 
 
-def make(stack: str, project: str, parent: str, type_: str, name: str) -> str:
+def make_urn(stack: str, project: str, parent: str, type_: str, name: str) -> str:
     """Return a resource's URN. It includes the types of its parents, except the stack's type."""
     above = qualified_type(parent) if parent else ""
     chain = type_ if above in {"", STACK_TYPE} else f"{above}${type_}"
@@ -51,7 +51,7 @@ class Alias:
 
 
 @dataclass(frozen=True)
-class Named:
+class UrnParts:
     """The components of a resource's URN."""
 
     stack: str
@@ -62,25 +62,25 @@ class Named:
 
     @property
     def urn(self) -> str:
-        return make(self.stack, self.project, self.parent, self.type, self.name)
+        return make_urn(self.stack, self.project, self.parent, self.type, self.name)
 
 
-def former(named: Named, aliases: Iterable[Alias], parent_aliases: Iterable[str]) -> tuple[str, ...]:
+def list_former_urns(named: UrnParts, aliases: Iterable[Alias], parent_aliases: Iterable[str]) -> tuple[str, ...]:
     """Return the URNs that a resource may have in an older state: its own aliases first, then inherited ones."""
-    own = [_resolve(named, alias) for alias in aliases]
+    own = [_resolve_alias(named, alias) for alias in aliases]
     inherited = [
-        _under(named.parent, parent, base)
+        _inherit_alias(named.parent, parent, base)
         for parent in parent_aliases
         for base in (named.urn, *own)
     ]  # fmt: skip
     return tuple(dict.fromkeys(urn for urn in (*own, *inherited) if urn != named.urn))
 
 
-def _resolve(named: Named, alias: Alias) -> str:
+def _resolve_alias(named: UrnParts, alias: Alias) -> str:
     if alias.urn:
         return alias.urn
     parent = "" if alias.no_parent else alias.parent or named.parent
-    return make(
+    return make_urn(
         alias.stack or named.stack,
         alias.project or named.project,
         parent,
@@ -89,10 +89,10 @@ def _resolve(named: Named, alias: Alias) -> str:
     )
 
 
-def _under(parent: str, former_parent: str, urn: str) -> str:
+def _inherit_alias(parent: str, former_parent: str, urn: str) -> str:
     # If a child's name starts with its parent's name, it was renamed together with the parent.
     name, parent_name = name_of(urn), name_of(parent)
     if name.startswith(parent_name):
         name = name_of(former_parent) + name.removeprefix(parent_name)
     stack, project = former_parent.removeprefix("urn:pulumi:").split("::", 2)[:2]
-    return make(stack, project, former_parent, type_of(urn), name)
+    return make_urn(stack, project, former_parent, type_of(urn), name)

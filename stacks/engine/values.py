@@ -12,15 +12,15 @@ from stacks.engine.provider import Unsupported
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 SIGNATURE = "4dabf18193072939515e22adb298388d"
 SECRET = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105  a public marker of Pulumi's wire format
-_FILES = ("c44067f5952c0a294b673a41bacd8c17", "0def7320c3a5731c473e5ecbe6d01bc7")
+_ASSET_SIGNATURES = ("c44067f5952c0a294b673a41bacd8c17", "0def7320c3a5731c473e5ecbe6d01bc7")
 _MASK = "[secret]"
-_LONG_ENOUGH_TO_RECOGNISE = 8
+_MIN_SECRET_MATCH_LENGTH = 8
 
 
 def from_struct(struct: struct_pb2.Struct) -> dict[str, Any]:
     """Convert to Python values. Whole numbers become int and secrets stay wrapped. Raises Unsupported for assets."""
     found = {key: _from_value(value) for key, value in struct.fields.items()}
-    if found.get(SIGNATURE) in _FILES:
+    if found.get(SIGNATURE) in _ASSET_SIGNATURES:
         raise Unsupported("the embedded engine does not support assets and archives; give the content or a path")
     return found
 
@@ -47,11 +47,11 @@ def to_struct(values: Mapping[str, Any]) -> struct_pb2.Struct:
     struct = struct_pb2.Struct()
     fields = struct.fields
     for key, value in values.items():
-        _fill(fields[key], value)
+        _fill_value(fields[key], value)
     return struct
 
 
-def _fill(slot: struct_pb2.Value, value: Any) -> None:
+def _fill_value(slot: struct_pb2.Value, value: Any) -> None:
     if value is None:
         slot.null_value = struct_pb2.NULL_VALUE
     elif isinstance(value, str):
@@ -63,42 +63,42 @@ def _fill(slot: struct_pb2.Value, value: Any) -> None:
     elif isinstance(value, Mapping):
         slot.struct_value.SetInParent()
         for key, item in value.items():
-            _fill(slot.struct_value.fields[key], item)
+            _fill_value(slot.struct_value.fields[key], item)
     else:
         slot.list_value.SetInParent()
         for item in value:
-            _fill(slot.list_value.values.add(), item)
+            _fill_value(slot.list_value.values.add(), item)
 
 
 def is_secret(value: Any) -> bool:
     return isinstance(value, dict) and value.get(SIGNATURE) == SECRET
 
 
-def wrap(value: Any) -> Any:
+def mark_secret(value: Any) -> Any:
     """Mark a value as secret. None and values that are already secret are returned unchanged."""
-    return value if value is None or is_secret(value) else {SIGNATURE: SECRET, "value": reveal(value)}
+    return value if value is None or is_secret(value) else {SIGNATURE: SECRET, "value": reveal_secrets(value)}
 
 
-def reveal(value: Any) -> Any:
+def reveal_secrets(value: Any) -> Any:
     """Return the value without secret markers, or the same object if it has none."""
     if isinstance(value, dict):
         if value.get(SIGNATURE) == SECRET:
-            return reveal(value["value"])
-        changed = {key: new for key, item in value.items() if (new := reveal(item)) is not item}
+            return reveal_secrets(value["value"])
+        changed = {key: new for key, item in value.items() if (new := reveal_secrets(item)) is not item}
         return {**value, **changed} if changed else value
     if isinstance(value, list):
-        items = [reveal(item) for item in value]
+        items = [reveal_secrets(item) for item in value]
         return items if any(new is not old for new, old in zip(items, value, strict=True)) else value
     return value
 
 
-def mask(value: Any) -> Any:
+def mask_secrets(value: Any) -> Any:
     """Return the value with each secret replaced by `[secret]`."""
     if is_secret(value):
         return _MASK
     if isinstance(value, dict):
-        return {key: mask(item) for key, item in value.items()}
-    return [mask(item) for item in value] if isinstance(value, list) else value
+        return {key: mask_secrets(item) for key, item in value.items()}
+    return [mask_secrets(item) for item in value] if isinstance(value, list) else value
 
 
 def has_secret(value: Any) -> bool:
@@ -115,15 +115,15 @@ def has_unknown(value: Any) -> bool:
     return isinstance(value, str) and value == UNKNOWN
 
 
-def foreseen(value: Any) -> Any:
+def escape_unknowns(value: Any) -> Any:
     """Encode unknown leaves so that the SDK passes them through individually.
 
     The SDK treats a whole structure as unknown if one leaf is. `from_struct` decodes these leaves again.
     """
     if isinstance(value, dict):
-        return {key: foreseen(item) for key, item in value.items()}
+        return {key: escape_unknowns(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [foreseen(item) for item in value]
+        return [escape_unknowns(item) for item in value]
     return f"{UNKNOWN}:foreseen" if value == UNKNOWN else value
 
 
@@ -133,36 +133,40 @@ def without_unknown(values: Mapping[str, Any], fallback: Mapping[str, Any]) -> d
     return {key: value for key, value in kept.items() if key in fallback or not has_unknown(values[key])}
 
 
-def keep_secret(outputs: Mapping[str, Any], inputs: Mapping[str, Any], named: Mapping[str, Any] | set[str]) -> Any:
+def mark_secret_outputs(
+    outputs: Mapping[str, Any], inputs: Mapping[str, Any], named: Mapping[str, Any] | set[str]
+) -> Any:
     """Mark an output as secret if it is in `named`, its input is secret, or it contains a secret input's text."""
-    clear = frozenset(_secret_texts(inputs))
+    clear = frozenset(_iter_secret_strings(inputs))
     return {
-        key: wrap(value) if key in named or has_secret(inputs.get(key)) or _shows(value, clear) else value
+        key: mark_secret(value)
+        if key in named or has_secret(inputs.get(key)) or _contains_secret_text(value, clear)
+        else value
         for key, value in outputs.items()
     }
 
 
-def _secret_texts(value: Any) -> Iterator[str]:
+def _iter_secret_strings(value: Any) -> Iterator[str]:
     if is_secret(value):
-        yield from _texts(value["value"])
+        yield from _iter_strings(value["value"])
     else:
-        for item in _parts(value):
-            yield from _secret_texts(item)
+        for item in _list_children(value):
+            yield from _iter_secret_strings(item)
 
 
-def _texts(value: Any) -> Iterator[str]:
+def _iter_strings(value: Any) -> Iterator[str]:
     if isinstance(value, str) and value:
         yield value
-    for item in _parts(value):
-        yield from _texts(item)
+    for item in _list_children(value):
+        yield from _iter_strings(item)
 
 
-def _parts(value: Any) -> Iterable[Any]:
+def _list_children(value: Any) -> Iterable[Any]:
     return value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
 
 
-def _shows(value: Any, clear: frozenset[str]) -> bool:
+def _contains_secret_text(value: Any, clear: frozenset[str]) -> bool:
     return bool(clear) and any(
-        text in clear or any(len(word) >= _LONG_ENOUGH_TO_RECOGNISE and word in text for word in clear)
-        for text in _texts(value)
+        text in clear or any(len(word) >= _MIN_SECRET_MATCH_LENGTH and word in text for word in clear)
+        for text in _iter_strings(value)
     )

@@ -8,31 +8,33 @@ from collections.abc import Mapping
 from threading import Lock
 
 from govcloud.errors import GovcloudError
-from stacks.budget import allowed
+from stacks.budget import site_timeouts
 from stacks.rollout.claims import read_claims
-from stacks.rollout.engines import PULUMI, Engine, engine_name, refuse_other
+from stacks.rollout.encryption import open_secrets
+from stacks.rollout.engines import PULUMI, Engine, require_same_engine, select_engine
 from stacks.rollout.options import RunOptions
-from stacks.rollout.preview import Backends
-from stacks.rollout.records import Record
-from stacks.rollout.sealing import open_secrets
-from stacks.rollout.sites import failures
+from stacks.rollout.preview import DeployBackends
+from stacks.rollout.records import BuildRecord
+from stacks.rollout.site_inventory import SiteInventory, read_site_inventories
+from stacks.rollout.sites import check_site_logins
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace
-from stacks.rollout.world import SiteWorld, read_worlds
 
 
-def backends_of(workspace: Workspace, options: RunOptions, terminal: Terminal) -> Backends:
+def create_backends(workspace: Workspace, options: RunOptions, terminal: Terminal) -> DeployBackends:
     """Return the backends for a workspace. Engines and connections are created on first use."""
 
-    def worlds(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteWorld | GovcloudError]:
-        return read_worlds(sites, cloud, options.parallel)
+    def worlds(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteInventory | GovcloudError]:
+        return read_site_inventories(sites, cloud, options.parallel)
 
-    engines = _Engines(workspace, options, terminal)
-    seconds = allowed(workspace.cloud)
-    return Backends(engines.of, lambda sites: failures(sites, seconds), worlds, read_claims, engines.requests)
+    engines = _EngineCache(workspace, options, terminal)
+    seconds = site_timeouts(workspace.cloud)
+    return DeployBackends(
+        engines.engine_for, lambda sites: check_site_logins(sites, seconds), worlds, read_claims, engines.requests
+    )
 
 
-class _Engines:
+class _EngineCache:
     """Creates each engine on first use and counts the HTTP requests sent to each site."""
 
     def __init__(self, workspace: Workspace, options: RunOptions, terminal: Terminal) -> None:
@@ -41,9 +43,9 @@ class _Engines:
         self._lock = Lock()
         self._sent: Counter[str] = Counter()
 
-    def of(self, record: Record | None) -> Engine:
-        name = engine_name(record, self._options.engine)
-        refuse_other(record, name)
+    def engine_for(self, record: BuildRecord | None) -> Engine:
+        name = select_engine(record, self._options.engine)
+        require_same_engine(record, name)
         with self._lock:
             if name not in self._made:
                 self._made[name] = self._pulumi() if name == PULUMI else self._embedded()
@@ -60,17 +62,21 @@ class _Engines:
             self._sent[entry] += 1
 
     def _embedded(self) -> Engine:
-        from stacks.engine.openstack.provider import connector  # noqa: PLC0415 - slow import
-        from stacks.rollout.embedded import Embedded  # noqa: PLC0415 - slow import of the Pulumi SDK
+        from stacks.engine.openstack.provider import make_provider_factory  # noqa: PLC0415 - slow import
+        from stacks.rollout.embedded import EmbeddedEngine  # noqa: PLC0415 - slow import of the Pulumi SDK
 
         workspace = self._workspace
         secrets = open_secrets(workspace.home, os.environ, self._terminal.note)
         limits = dict.fromkeys(workspace.entries(workspace.cloud.sites).values(), self._options.parallel)
-        return Embedded(
-            workspace.home.states, secrets, connector(limits, self._count), workspace.folder, self._options.parallel
+        return EmbeddedEngine(
+            workspace.home.states,
+            secrets,
+            make_provider_factory(limits, self._count),
+            workspace.folder,
+            self._options.parallel,
         )
 
     def _pulumi(self) -> Engine:
-        from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - slow import of the Pulumi SDK
+        from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - slow import of the Pulumi SDK
 
-        return pulumi_engine(self._workspace.home, self._workspace.folder, self._options.parallel)
+        return create_pulumi_engine(self._workspace.home, self._workspace.folder, self._options.parallel)

@@ -8,16 +8,16 @@ from typing import Any
 
 from govcloud.errors import GovcloudError
 from stacks.inputs import FoundationInputs
-from stacks.rollout.owners import claim, owner, told_by
-from stacks.rollout.sites import Connection, answered, ask_all
+from stacks.rollout.owners import determine_ownership, parse_owner, read_mark
+from stacks.rollout.sites import Connection, query_sites, response_json
 from stacks.shards import Shard
 
-CLAIM_SECONDS = 30.0
+CLAIM_TIMEOUT_S = 30.0
 PROJECT, NETWORK = "openstack:identity/project:Project", "openstack:networking/network:Network"
 
 
 @dataclass(frozen=True)
-class Holder:
+class ExistingObject:
     """An existing OpenStack object that may use a name that a stack needs.
 
     `mark_text` is its ownership mark or description; `ours` is whether it belongs to that stack.
@@ -25,7 +25,7 @@ class Holder:
 
     type: str
     name: str
-    told: str
+    mark_text: str
     ours: bool = False
 
 
@@ -36,7 +36,7 @@ class SiteClaims:
     `holders` maps a stack to the object using its name. `marked` counts the objects found that belong to this cloud.
     """
 
-    holders: Mapping[str, Holder]
+    holders: Mapping[str, ExistingObject]
     marked: int = 0
 
 
@@ -49,29 +49,29 @@ def read_claims(sites: Mapping[str, str], shards: Sequence[Shard]) -> Mapping[st
 
     def look(site: str, connection: Connection) -> SiteClaims:
         mine = [shard for shard in shards if shard.site == site]
-        return claims_of(mine, [*_projects(connection, mine), *_networks(connection, mine)])
+        return match_claims(mine, [*_list_projects(connection, mine), *_list_networks(connection, mine)])
 
-    return ask_all(sites, look, dict.fromkeys(sites, CLAIM_SECONDS))
+    return query_sites(sites, look, dict.fromkeys(sites, CLAIM_TIMEOUT_S))
 
 
-def claims_of(shards: Sequence[Shard], seen: Iterable[Holder]) -> SiteClaims:
+def match_claims(shards: Sequence[Shard], seen: Iterable[ExistingObject]) -> SiteClaims:
     """Match the objects found at one site to the stacks whose names they use."""
-    places = {place: shard.stack for shard in shards for place in places_of(shard)}
-    holders: dict[str, Holder] = {}
+    places = {place: shard.stack for shard in shards for place in identifying_objects(shard)}
+    holders: dict[str, ExistingObject] = {}
     marked = 0
     for one in seen:
         stack = places.get((one.type, one.name))
         if stack is None:
-            marked += owner(one.told).partition(".")[0] == shards[0].typed.cloud
+            marked += parse_owner(one.mark_text).partition(".")[0] == shards[0].typed.cloud
             continue
-        held = replace(one, ours=claim(one.type, one.told, stack).is_ours)
+        held = replace(one, ours=determine_ownership(one.type, one.mark_text, stack).is_ours)
         marked += held.ours
         if stack not in holders or held.ours:
             holders[stack] = held
     return SiteClaims(holders, marked)
 
 
-def places_of(shard: Shard) -> Iterator[tuple[str, str]]:
+def identifying_objects(shard: Shard) -> Iterator[tuple[str, str]]:
     """Yield the type and name of each object that identifies a stack at its site."""
     if isinstance(shard.typed, FoundationInputs):
         yield from ((NETWORK, net.name) for net in shard.typed.zones)
@@ -79,28 +79,28 @@ def places_of(shard: Shard) -> Iterator[tuple[str, str]]:
         yield PROJECT, shard.typed.department
 
 
-def _projects(connection: Connection, shards: Sequence[Shard]) -> Iterator[Holder]:
+def _list_projects(connection: Connection, shards: Sequence[Shard]) -> Iterator[ExistingObject]:
     names = [shard.department for shard in shards if shard.department]
     if not names:
         return
     access = connection.session.auth.get_access(connection.session)
     domain = {"domain_id": access.project_domain_id or access.domain_id}
-    pages = [_page(connection, {**domain, **({"name": names[0]} if len(names) == 1 else {})})]
+    pages = [_get_projects(connection, {**domain, **({"name": names[0]} if len(names) == 1 else {})})]
     if pages[0].get("truncated"):
         # Keystone truncates long lists and has no pagination, so query each name separately.
-        pages = [_page(connection, {**domain, "name": name}) for name in names]
-    yield from (Holder(PROJECT, raw["name"], told_by(raw)) for page in pages for raw in page["projects"])
+        pages = [_get_projects(connection, {**domain, "name": name}) for name in names]
+    yield from (ExistingObject(PROJECT, raw["name"], read_mark(raw)) for page in pages for raw in page["projects"])
 
 
-def _page(connection: Connection, words: Mapping[str, Any]) -> dict[str, Any]:
-    found: dict[str, Any] = answered("identity", connection.identity.get("/projects", params=words))
+def _get_projects(connection: Connection, params: Mapping[str, Any]) -> dict[str, Any]:
+    found: dict[str, Any] = response_json("identity", connection.identity.get("/projects", params=params))
     return found
 
 
-def _networks(connection: Connection, shards: Sequence[Shard]) -> Iterator[Holder]:
-    names = [name for shard in shards for type_, name in places_of(shard) if type_ == NETWORK]
+def _list_networks(connection: Connection, shards: Sequence[Shard]) -> Iterator[ExistingObject]:
+    names = [name for shard in shards for type_, name in identifying_objects(shard) if type_ == NETWORK]
     if names:
         # Filter on `shared`, because a department's private network may have the same name.
-        words = {"name": names, "shared": "true", "fields": ["name", "description"]}
-        for raw in answered("network", connection.network.get("/networks", params=words))["networks"]:
-            yield Holder(NETWORK, raw["name"], told_by(raw))
+        params = {"name": names, "shared": "true", "fields": ["name", "description"]}
+        for raw in response_json("network", connection.network.get("/networks", params=params))["networks"]:
+            yield ExistingObject(NETWORK, raw["name"], read_mark(raw))

@@ -7,9 +7,9 @@ from types import MappingProxyType
 
 from pulumi.automation.events import DiagnosticEvent, EngineEvent, OpType, StepEventMetadata
 
-from stacks.engine.events import Change, Failed, Listener, Op, Outcome, Progress
+from stacks.engine.events import Op, ProgressEvent, ProgressListener, ResourceChange, ResourceFailure, RunOutcome
 
-OPS: Mapping[OpType, Op] = MappingProxyType(
+REPORTED_OPS: Mapping[OpType, Op] = MappingProxyType(
     {
         OpType.SAME: Op.SAME,
         OpType.CREATE: Op.CREATE,
@@ -23,49 +23,49 @@ OPS: Mapping[OpType, Op] = MappingProxyType(
 """The operations that are reported. Sub-steps of a replacement (create-replacement, delete-replaced) are omitted."""
 
 
-class Told:
+class CliEventCollector:
     """Collects Pulumi CLI events into an `Outcome`. In a preview, it collects the planned changes."""
 
-    def __init__(self, listen: Listener, *, preview: bool = False) -> None:
-        self.outcome = Outcome()
+    def __init__(self, listen: ProgressListener, *, preview: bool = False) -> None:
+        self.outcome = RunOutcome()
         self.errors: list[str] = []
         self._listen, self._preview = listen, preview
 
-    def hear(self, event: EngineEvent) -> None:
+    def handle_event(self, event: EngineEvent) -> None:
         if event.resource_pre_event:
-            self._begun(event.resource_pre_event.metadata)
+            self._on_step_start(event.resource_pre_event.metadata)
         elif event.res_outputs_event:
-            self._ended(event.res_outputs_event.metadata)
+            self._on_step_end(event.res_outputs_event.metadata)
         elif event.res_op_failed_event:
-            self._failed(event.res_op_failed_event.metadata)
+            self._on_step_failure(event.res_op_failed_event.metadata)
         elif event.diagnostic_event:
-            self._said(event.diagnostic_event)
+            self._on_diagnostic(event.diagnostic_event)
 
-    def _begun(self, step: StepEventMetadata) -> None:
-        change = _change(step)
+    def _on_step_start(self, step: StepEventMetadata) -> None:
+        change = _to_change(step)
         if change and self._preview:
             self.outcome.changes.append(change)
         elif change:
-            self._listen(Progress("start", change))
+            self._listen(ProgressEvent("start", change))
 
-    def _ended(self, step: StepEventMetadata) -> None:
-        change = _change(step)
+    def _on_step_end(self, step: StepEventMetadata) -> None:
+        change = _to_change(step)
         if change and not self._preview:
             self.outcome.changes.append(change)
-            self._listen(Progress("done", change))
+            self._listen(ProgressEvent("done", change))
 
-    def _failed(self, step: StepEventMetadata) -> None:
-        change = _change(step) or Change(Op.UPDATE, step.urn, step.type)
+    def _on_step_failure(self, step: StepEventMetadata) -> None:
+        change = _to_change(step) or ResourceChange(Op.UPDATE, step.urn, step.type)
         error = "; ".join(self.errors) or "the pulumi CLI gave no reason"
-        self.outcome.failures.append(Failed(change.urn, change.op, error))
-        self._listen(Progress("failed", change, error=error))
+        self.outcome.failures.append(ResourceFailure(change.urn, change.op, error))
+        self._listen(ProgressEvent("failed", change, error=error))
 
-    def _said(self, said: DiagnosticEvent) -> None:
-        if said.severity == "error" and said.message.strip():
-            self.errors.append(" ".join(said.message.split()))
+    def _on_diagnostic(self, diagnostic: DiagnosticEvent) -> None:
+        if diagnostic.severity == "error" and diagnostic.message.strip():
+            self.errors.append(" ".join(diagnostic.message.split()))
 
 
-def _change(step: StepEventMetadata) -> Change | None:
-    op = OPS.get(step.op)
+def _to_change(step: StepEventMetadata) -> ResourceChange | None:
+    op = REPORTED_OPS.get(step.op)
     held = step.new or step.old
-    return Change(op, step.urn, step.type, held.id if held else "", tuple(step.diffs or ())) if op else None
+    return ResourceChange(op, step.urn, step.type, held.id if held else "", tuple(step.diffs or ())) if op else None

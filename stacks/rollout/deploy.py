@@ -13,29 +13,29 @@ from threading import Event
 from govcloud.errors import GateRefused, Interrupted
 from govcloud.text import Text
 from stacks.engine.events import Op
-from stacks.image_files import image_contents
-from stacks.rollout.act import Building
-from stacks.rollout.backends import backends_of
+from stacks.image_files import image_hashes
+from stacks.rollout.apply_stack import StackApplier
+from stacks.rollout.backends import create_backends
+from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
-from stacks.rollout.plan import PlanReport, StackPlan, Standing, refusals
-from stacks.rollout.preview import Backends, make_plan, stage_of
-from stacks.rollout.progress import Board
+from stacks.rollout.plan import PlanReport, StackPlan, StackStatus, plan_refusals
+from stacks.rollout.preview import DeployBackends, job_stage, make_plan
+from stacks.rollout.progress import ProgressBoard
 from stacks.rollout.report import RunReport
-from stacks.rollout.rolling import Rolling, Turn, first_of
-from stacks.rollout.run import Ended, Job, Verdict, run_jobs
-from stacks.rollout.stop import asking
+from stacks.rollout.rolling import NextServerSelector, RollingRestart, select_first_server
+from stacks.rollout.run import JobResult, JobVerdict, StackJob, run_jobs
+from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
-from stacks.rollout.working import at_work
 from stacks.rollout.workspace import Workspace, open_workspace
-from stacks.store.joining import keep_topology
+from stacks.store.joining import share_topology
 from topology.addressing import ledger
 from topology.load import read
 
-MakeBackends = Callable[[Workspace, RunOptions, Terminal], Backends]
-Gate = Callable[[Workspace], None]
+BackendsFactory = Callable[[Workspace, RunOptions, Terminal], DeployBackends]
+DeployGate = Callable[[Workspace], None]
 """Checks the sites before anything is created. Raises GateRefused if the cloud cannot be built there."""
-COUNTED = (Op.CREATE, Op.IMPORT, Op.UPDATE, Op.REPLACE, Op.DELETE)
-_WORDS = {
+COUNTED_OPS = (Op.CREATE, Op.IMPORT, Op.UPDATE, Op.REPLACE, Op.DELETE)
+_OP_LABELS = {
     Op.CREATE: Text("create", "新建"),
     Op.IMPORT: Text("import", "导入"),
     Op.UPDATE: Text("change", "修改"),
@@ -44,13 +44,15 @@ _WORDS = {
 }
 
 
-def preview(source: Path, options: RunOptions, terminal: Terminal, make: MakeBackends = backends_of) -> PlanReport:
+def preview(
+    source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
+) -> PlanReport:
     """Return what `deploy` would do; changes nothing at any site."""
     workspace = open_workspace(source, os.environ, options.sites)
-    with at_work(workspace, "govcloud plan", terminal.note, needed=False) as stop:
-        _tell_lost_ledger(workspace, terminal)
+    with lock_workspace(workspace, "govcloud plan", terminal.note, needed=False) as stop:
+        _warn_if_ledger_missing(workspace, terminal)
         report = make_plan(workspace, options, make(workspace, options, terminal), stop)
-        refuse_stopped(stop)
+        raise_if_interrupted(stop)
         return report
 
 
@@ -58,9 +60,9 @@ def deploy(
     source: Path,
     options: RunOptions,
     terminal: Terminal,
-    make: MakeBackends = backends_of,
-    gate: Gate = lambda _: None,
-    turn: Turn = first_of,
+    make: BackendsFactory = create_backends,
+    gate: DeployGate = lambda _: None,
+    turn: NextServerSelector = select_first_server,
     prepare: Callable[[str], None] = lambda _: None,
 ) -> RunReport:
     """Build every stack that changed and return the run report.
@@ -74,50 +76,52 @@ def deploy(
             destroyed without explicit permission; `gate` refused; the plan was not confirmed; or the topology changed
             after planning. Nothing was changed.
     """
-    began = time.monotonic()
+    started_at = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites)
-    with at_work(workspace, "govcloud deploy", terminal.note) as stop:
-        _tell_lost_ledger(workspace, terminal)
+    with lock_workspace(workspace, "govcloud deploy", terminal.note) as stop:
+        _warn_if_ledger_missing(workspace, terminal)
         backends = make(workspace, options, terminal)
         plan = make_plan(workspace, options, backends, stop)
-        refuse_stopped(stop)
-        if refused := next(refusals(plan), None):
+        raise_if_interrupted(stop)
+        if refused := next(plan_refusals(plan), None):
             terminal.show(plan)
             raise refused
-        if plan.stateless:
-            raise plan.stateless
+        if plan.missing_state_error:
+            raise plan.missing_state_error
         gate(workspace)
-        if not (jobs := jobs_of(plan, options)):
-            _complete_ledger(workspace)
-            return report_of(workspace, plan, [], stop, began, backends)
+        if not (jobs := select_jobs(plan, options)):
+            _upgrade_ledger(workspace)
+            return build_run_report(workspace, plan, [], stop, started_at, backends)
         _confirm(plan, options, terminal)
-        _refuse_race(workspace)
-        ledger.write(ledger.path_for(source), workspace.addresses.ledger)
-        keep_topology(workspace)
+        _refuse_changed_inputs(workspace)
+        ledger.write_ledger(ledger.ledger_path(source), workspace.addresses.ledger)
+        share_topology(workspace)
         prepare(plan.cloud)
-        began = time.monotonic()
-        board, rolling = Board(expected(plan, jobs)), Rolling(plan, turn, terminal.note)
-        building = Building(workspace, plan, options, backends, board, rolling.held)
+        started_at = time.monotonic()
+        board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
+        building = StackApplier(workspace, plan, options, backends, board, rolling.held)
 
-        def run(stacks: Sequence[StackPlan]) -> list[Ended]:
-            jobs = [Job(stack, stage_of(stack)) for stack in stacks]
-            return run_jobs(jobs, building.act, options.parallel, stop, workspace.alive(backends.reach))
+        def run(stacks: Sequence[StackPlan]) -> list[JobResult]:
+            jobs = [StackJob(stack, job_stage(stack)) for stack in stacks]
+            return run_jobs(
+                jobs, building.apply_stack, options.parallel, stop, workspace.site_checker(backends.check_sites)
+            )
 
         with terminal.watch(board):
             ended = rolling.run(run([job.plan for job in jobs]), run, stop)
-        return replace(report_of(workspace, plan, ended, stop, began, backends), waiting=rolling.waiting)
+        return replace(build_run_report(workspace, plan, ended, stop, started_at, backends), waiting=rolling.waiting)
 
 
-def _complete_ledger(workspace: Workspace) -> None:
+def _upgrade_ledger(workspace: Workspace) -> None:
     """Add server addresses to an older-format ledger, before a topology change can reassign them."""
-    path = ledger.path_for(workspace.source)
-    if path.exists() and os.access(path.parent, os.W_OK) and not (held := ledger.read(path)).servers:
-        ledger.write(path, replace(held, servers=workspace.addresses.ledger.servers))
+    path = ledger.ledger_path(workspace.source)
+    if path.exists() and os.access(path.parent, os.W_OK) and not (held := ledger.read_ledger(path)).servers:
+        ledger.write_ledger(path, replace(held, servers=workspace.addresses.ledger.servers))
 
 
-def _tell_lost_ledger(workspace: Workspace, terminal: Terminal) -> None:
+def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
     """Warn if a deployed cloud has no address ledger, because the plan may then assign different addresses."""
-    path = ledger.path_for(workspace.source)
+    path = ledger.ledger_path(workspace.source)
     if path.exists() or not workspace.records.read():
         return
     terminal.note(
@@ -129,17 +133,21 @@ def _tell_lost_ledger(workspace: Workspace, terminal: Terminal) -> None:
     )
 
 
-def jobs_of(plan: PlanReport, options: RunOptions) -> list[Job]:
+def select_jobs(plan: PlanReport, options: RunOptions) -> list[StackJob]:
     """Return the stacks to run, including unchanged departments at sites whose foundation may change its outputs."""
-    moving = {s.site for s in plan.acting if s.kind == "foundation" and s.standing is not Standing.GONE}
-    chosen = [s for s in plan.stacks if not s.trouble and (s.acts or s.site in moving or (options.refresh and s.moves))]
-    return [Job(stack, stage_of(stack)) for stack in chosen]
+    moving = {s.site for s in plan.stacks_to_run if s.kind == "foundation" and s.status is not StackStatus.REMOVED}
+    chosen = [
+        s
+        for s in plan.stacks
+        if not s.error and (s.needs_run or s.site in moving or (options.refresh and s.has_changes))
+    ]
+    return [StackJob(stack, job_stage(stack)) for stack in chosen]
 
 
-def expected(plan: PlanReport, jobs: list[Job]) -> Mapping[str, tuple[int, int]]:
+def expected_totals(plan: PlanReport, jobs: list[StackJob]) -> Mapping[str, tuple[int, int]]:
     """Return the expected number of operations and of stacks for each site."""
     stacks = Counter(job.plan.site for job in jobs)
-    return {site: (sum(n for op, n in plan.counts(site).items() if op in COUNTED), stacks[site]) for site in stacks}
+    return {site: (sum(n for op, n in plan.counts(site).items() if op in COUNTED_OPS), stacks[site]) for site in stacks}
 
 
 def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
@@ -147,18 +155,18 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
     if options.yes:
         return
     total = sum((plan.counts(site) for site in {s.site for s in plan.stacks}), Counter[Op]())
-    numbers = [(total[op], _WORDS[op]) for op in COUNTED if total[op]]
+    numbers = [(total[op], _OP_LABELS[op]) for op in COUNTED_OPS if total[op]]
     en = ", ".join(f"{word.en} {n}" for n, word in numbers) or "change nothing"
     zh = "，".join(f"{word.zh} {n}" for n, word in numbers) or "没有变更"
     question = Text(f"{plan.cloud}: {en}. Type yes to continue:", f"{plan.cloud}：{zh}。输入 yes 继续：")
-    with asking():
-        sure = terminal.confirm(question, "yes")
-    if not sure:
+    with interruptible_prompt():
+        confirmed = terminal.confirm(question, "yes")
+    if not confirmed:
         raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
 
 
-def _refuse_race(workspace: Workspace) -> None:
-    images = image_contents(workspace.cloud, workspace.folder)
+def _refuse_changed_inputs(workspace: Workspace) -> None:
+    images = image_hashes(workspace.cloud, workspace.folder)
     if read(workspace.source).digest != workspace.digest or images != workspace.images:
         raise GateRefused(
             Text(
@@ -171,17 +179,22 @@ def _refuse_race(workspace: Workspace) -> None:
         )
 
 
-def refuse_stopped(stop: Event) -> None:
+def raise_if_interrupted(stop: Event) -> None:
     if stop.is_set():
         raise Interrupted(Text("interrupted before any change was made", "已中断，未做任何修改"), code="interrupted")
 
 
-def report_of(
-    workspace: Workspace, plan: PlanReport, ended: list[Ended], stop: Event, began: float, backends: Backends
+def build_run_report(
+    workspace: Workspace,
+    plan: PlanReport,
+    ended: list[JobResult],
+    stop: Event,
+    started_at: float,
+    backends: DeployBackends,
 ) -> RunReport:
     """Return the report of a run. Stacks that were not attempted because planning failed count as failed."""
-    troubled = [Ended(s, Verdict.FAILED, error=s.trouble) for s in plan.troubles]
-    ran = [*(end for end in ended if not _followed_for_nothing(end)), *troubled]
+    troubled = [JobResult(s, JobVerdict.FAILED, error=s.error) for s in plan.failed_stacks]
+    ran = [*(end for end in ended if not _is_noop_rerun(end)), *troubled]
     names = {end.plan.stack for end in ran}
     return RunReport(
         cloud=workspace.cloud.name,
@@ -189,13 +202,13 @@ def report_of(
         sites=workspace.sites,
         ended=tuple(ran),
         unchanged=tuple((s.site, s.stack) for s in plan.stacks if s.stack not in names),
-        seconds=time.monotonic() - began,
+        seconds=time.monotonic() - started_at,
         interrupted=stop.is_set(),
         requests=backends.requests(),
     )
 
 
-def _followed_for_nothing(end: Ended) -> bool:
+def _is_noop_rerun(end: JobResult) -> bool:
     """Return whether a department ran only because its foundation did, and nothing in it changed."""
-    done = end.plan.standing is Standing.UNCHANGED and end.verdict is Verdict.DONE
+    done = end.plan.status is StackStatus.UNCHANGED and end.verdict is JobVerdict.DONE
     return bool(done and end.outcome and not end.outcome.changes)

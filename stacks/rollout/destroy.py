@@ -9,27 +9,29 @@ from pathlib import Path
 
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, StateMissing
 from govcloud.text import Text
-from stacks.rollout.act import Building
-from stacks.rollout.backends import backends_of
-from stacks.rollout.deploy import MakeBackends, expected, refuse_stopped, report_of
+from stacks.rollout.apply_stack import StackApplier
+from stacks.rollout.backends import create_backends
+from stacks.rollout.deploy import BackendsFactory, build_run_report, expected_totals, raise_if_interrupted
+from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
-from stacks.rollout.ownership import barred, find_unrecorded
-from stacks.rollout.plan import Loss, PlanReport, StackPlan, Standing
-from stacks.rollout.preview import Backends, deletions, stage_of
-from stacks.rollout.progress import Board
-from stacks.rollout.records import Record
+from stacks.rollout.plan import PlannedLoss, PlanReport, StackPlan, StackStatus
+from stacks.rollout.preview import DeployBackends, job_stage, plan_deletions
+from stacks.rollout.progress import ProgressBoard
+from stacks.rollout.records import BuildRecord
 from stacks.rollout.report import RunReport
-from stacks.rollout.run import Job, run_jobs
+from stacks.rollout.run import StackJob, run_jobs
 from stacks.rollout.stack_index import known_stacks
-from stacks.rollout.stop import asking
+from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
-from stacks.rollout.working import at_work
+from stacks.rollout.unrecorded import blocked_stacks, find_unrecorded
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.shards import Shard
 from stacks.stateful import is_stateful
 
 
-def destroy(source: Path, options: RunOptions, terminal: Terminal, make: MakeBackends = backends_of) -> RunReport:
+def destroy(
+    source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
+) -> RunReport:
     """Delete every stack of the cloud at the selected sites and return the run report.
 
     Deployed stacks that have no local state are reported and left in place.
@@ -37,51 +39,53 @@ def destroy(source: Path, options: RunOptions, terminal: Terminal, make: MakeBac
     Raises:
         GateRefused: another command is running, or the plan was not confirmed. Nothing was changed.
     """
-    began = time.monotonic()
+    started_at = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites)
-    with at_work(workspace, "govcloud destroy", terminal.note) as stop:
+    with lock_workspace(workspace, "govcloud destroy", terminal.note) as stop:
         backends = make(workspace, options, terminal)
         plan = plan_destruction(workspace, options, backends)
-        jobs = [Job(stack, stage_of(stack)) for stack in plan.stacks if not stack.trouble]
+        jobs = [StackJob(stack, job_stage(stack)) for stack in plan.stacks if not stack.error]
         if jobs:
             _confirm(plan, options, terminal)
-            refuse_stopped(stop)
-        board = Board(expected(plan, jobs))
-        building = Building(workspace, plan, options, backends, board)
+            raise_if_interrupted(stop)
+        board = ProgressBoard(expected_totals(plan, jobs))
+        building = StackApplier(workspace, plan, options, backends, board)
         with terminal.watch(board):
-            ended = run_jobs(jobs, building.act, options.parallel, stop, workspace.alive(backends.reach))
-        return replace(report_of(workspace, plan, ended, stop, began, backends), command="destroy")
+            ended = run_jobs(
+                jobs, building.apply_stack, options.parallel, stop, workspace.site_checker(backends.check_sites)
+            )
+        return replace(build_run_report(workspace, plan, ended, stop, started_at, backends), command="destroy")
 
 
-def plan_destruction(workspace: Workspace, options: RunOptions, backends: Backends) -> PlanReport:
+def plan_destruction(workspace: Workspace, options: RunOptions, backends: DeployBackends) -> PlanReport:
     """Return a plan that deletes every stack at the selected sites. Stacks without local state become errors."""
     records = known_stacks(workspace.home)
-    doomed = [r for r in records.values() if not options.sites or r.site in workspace.sites]
-    dead = backends.reach(workspace.entries(r.site for r in doomed)) if doomed else {}
-    new = find_unrecorded(workspace, records, set(workspace.sites) - dead.keys(), backends.claims)
+    to_delete = [r for r in records.values() if not options.sites or r.site in workspace.sites]
+    unreachable = backends.check_sites(workspace.entries(r.site for r in to_delete)) if to_delete else {}
+    new = find_unrecorded(workspace, records, set(workspace.sites) - unreachable.keys(), backends.claims)
     # Name conflicts are not reported: an object with our name and another owner is not part of this cloud.
-    troubles = barred(workspace, records, new)
+    troubles = blocked_stacks(workspace, records, new)
     left = {stack: why for stack, why in troubles.items() if isinstance(why, StateMissing | OutsideFailed)}
     stacks = (
-        *(_doomed(record, backends, dead.get(record.site)) for record in doomed),
-        *(_left(workspace.shard(stack), why) for stack, why in left.items()),
+        *(_plan_stack_deletion(record, backends, unreachable.get(record.site)) for record in to_delete),
+        *(_plan_skipped_stack(workspace.shard(stack), why) for stack, why in left.items()),
     )
-    lost = tuple(Loss(s.stack, c, holds_data=is_stateful(c.type)) for s in stacks for c in s.changes)
+    lost = tuple(PlannedLoss(s.stack, c, holds_data=is_stateful(c.type)) for s in stacks for c in s.changes)
     return PlanReport(workspace.cloud.name, workspace.digest, workspace.sites, stacks, lost)
 
 
-def _left(shard: Shard, trouble: GovcloudError) -> StackPlan:
-    return StackPlan(shard.stack, shard.site, shard.kind, Standing.NEW, trouble=trouble)
+def _plan_skipped_stack(shard: Shard, trouble: GovcloudError) -> StackPlan:
+    return StackPlan(shard.stack, shard.site, shard.kind, StackStatus.NEW, error=trouble)
 
 
-def _doomed(record: Record, backends: Backends, trouble: GovcloudError | None) -> StackPlan:
-    plan = StackPlan(record.stack, record.site, record.kind, Standing.GONE, trouble=trouble)
+def _plan_stack_deletion(record: BuildRecord, backends: DeployBackends, trouble: GovcloudError | None) -> StackPlan:
+    plan = StackPlan(record.stack, record.site, record.kind, StackStatus.REMOVED, error=trouble)
     if trouble:
         return plan
     try:
-        return replace(plan, changes=tuple(deletions(backends.engines(record).resources(record.stack))))
+        return replace(plan, changes=tuple(plan_deletions(backends.engines(record).resources(record.stack))))
     except GovcloudError as error:
-        return replace(plan, trouble=error)
+        return replace(plan, error=error)
 
 
 def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
@@ -94,7 +98,7 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
         " continue:",
         f"这将永久销毁 {stacks} 个堆栈中的 {count} 个资源。请输入云的名称（{plan.cloud}）以继续：",
     )
-    with asking():
-        sure = terminal.confirm(question, plan.cloud)
-    if not sure:
+    with interruptible_prompt():
+        confirmed = terminal.confirm(question, plan.cloud)
+    if not confirmed:
         raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")

@@ -9,20 +9,20 @@ from ipaddress import IPv4Address
 from typing import Any, NamedTuple
 
 from govcloud.text import Text
-from stacks.engine.events import Change, Op
+from stacks.engine.events import Op, ResourceChange
 from stacks.engine.urns import name_of
 from stacks.inputs import ServerSet
 from topology.addressing.addresses import FIXED_HOSTS
-from topology.assess.touched import ACTS, Pause, paused
+from topology.assess.server_changes import SERVER_CHANGE_KINDS, WritePause, serialize_write_pause
 
 FLAVOR = "openstack:compute/flavor:Flavor"
 INSTANCE = "openstack:compute/instance:Instance"
 PORT = "openstack:networking/port:Port"
 VOLUME = "openstack:blockstorage/volume:Volume"
-_MEANINGS = {act.id: act.meaning for act in ACTS}
+_ACTION_DESCRIPTIONS = {act.id: act.meaning for act in SERVER_CHANGE_KINDS}
 
 
-class Effect(StrEnum):
+class ServerEffect(StrEnum):
     """What a planned change does to an existing server."""
 
     RESTARTS = "restarts"
@@ -35,11 +35,11 @@ class Effect(StrEnum):
     """OpenStack cannot make the change, so the deployment does not start."""
 
 
-STOPPING = frozenset({Effect.RESTARTS, Effect.RESIZES})
+RESTARTING_EFFECTS = frozenset({ServerEffect.RESTARTS, ServerEffect.RESIZES})
 """The effects that stop a server temporarily and keep its disks."""
 
 
-class Size(NamedTuple):
+class ServerSize(NamedTuple):
     """A server's root disk and volume sizes in GB (0 if absent or unknown), and its fixed address."""
 
     disk_gb: int = 0
@@ -47,13 +47,13 @@ class Size(NamedTuple):
     address: str = ""
 
 
-def distance(old: Size, new: Size) -> int:
+def address_offset(old: ServerSize, new: ServerSize) -> int:
     """Return the new address minus the old address, or 0 if either is not fixed."""
     return int(IPv4Address(new.address)) - int(IPv4Address(old.address)) if old.address and new.address else 0
 
 
 @dataclass(frozen=True)
-class Row:
+class EffectRule:
     """A rule that maps a changed property of a resource type to its effect. The first matching rule applies.
 
     An empty `property` matches any change that forces a replacement. `fits` is called with the current and the desired
@@ -63,82 +63,86 @@ class Row:
     id: str
     type: str
     property: str
-    effect: Effect
+    effect: ServerEffect
     reason: Text
-    fits: Callable[[Size, Size], bool] = lambda *_: True
+    fits: Callable[[ServerSize, ServerSize], bool] = lambda *_: True
     field: str = ""
 
 
-ROWS = (
-    Row(
+EFFECT_RULES = (
+    EffectRule(
         "refuse-volume",
         VOLUME,
         "size",
-        Effect.REFUSED,
-        _MEANINGS["refuse-volume"],
+        ServerEffect.REFUSED,
+        _ACTION_DESCRIPTIONS["refuse-volume"],
         lambda old, new: old.volume_gb > new.volume_gb,
         "volume_gb",
     ),
-    Row(
+    EffectRule(
         "refuse-disk",
         INSTANCE,
         "flavorId",
-        Effect.REFUSED,
-        _MEANINGS["refuse-disk"],
+        ServerEffect.REFUSED,
+        _ACTION_DESCRIPTIONS["refuse-disk"],
         lambda old, new: old.disk_gb > new.disk_gb > 0,
         "disk_gb",
     ),
-    Row(
+    EffectRule(
         "refuse-address",
         PORT,
         "fixedIps",
-        Effect.REFUSED,
+        ServerEffect.REFUSED,
         Text("the address of a running server cannot change", "运行中的服务器不能更改地址"),
-        lambda old, new: 0 < abs(distance(old, new)) < FIXED_HOSTS - 1,
+        lambda old, new: 0 < abs(address_offset(old, new)) < FIXED_HOSTS - 1,
         "address",
     ),
-    Row("resize", INSTANCE, "flavorId", Effect.RESIZES, _MEANINGS["resize"]),
-    Row("power", INSTANCE, "powerState", Effect.RESTARTS, Text("stopped or started", "停止或启动")),
-    Row(
-        "replace", INSTANCE, "", Effect.REPLACES, Text("re-created: their disks are deleted", "重新创建：原磁盘将删除")
+    EffectRule("resize", INSTANCE, "flavorId", ServerEffect.RESIZES, _ACTION_DESCRIPTIONS["resize"]),
+    EffectRule("power", INSTANCE, "powerState", ServerEffect.RESTARTS, Text("stopped or started", "停止或启动")),
+    EffectRule(
+        "replace",
+        INSTANCE,
+        "",
+        ServerEffect.REPLACES,
+        Text("re-created: their disks are deleted", "重新创建：原磁盘将删除"),
     ),
 )
 
 
-class Server(NamedTuple):
+class StackServer(NamedTuple):
     name: str
     site: str
     stack: str
 
 
 @dataclass(frozen=True)
-class Touched:
+class AffectedServers:
     """Servers of one service or application that a plan affects in the same way.
 
     `service` is empty for the servers of an application.
     """
 
-    row: Row
+    rule: EffectRule
     owner: str
     service: str
-    servers: tuple[Server, ...]
-    was: Size
-    wanted: Size
-    pause: Pause | None = None
+    servers: tuple[StackServer, ...]
+    was: ServerSize
+    wanted: ServerSize
+    pause: WritePause | None = None
 
     def document(self) -> dict[str, Any]:
         return {
-            "rule": self.row.id,
-            "effect": str(self.row.effect),
-            "reason": self.row.reason._asdict(),
+            "rule": self.rule.id,
+            "effect": str(self.rule.effect),
+            "reason": self.rule.reason._asdict(),
             "owner": self.owner,
             "servers": [one.name for one in self.servers],
-            **paused(self.pause),
+            **serialize_write_pause(self.pause),
         }
 
 
 @dataclass(frozen=True)
-class Judged:
+class StackChanges:
     """The data needed to predict effects in one stack: its changes, desired server sets and current server sizes.
 
     `disks` maps a flavor name to its disk size in GB.
@@ -146,61 +150,68 @@ class Judged:
 
     stack: str
     site: str
-    changes: tuple[Change, ...]
+    changes: tuple[ResourceChange, ...]
     sets: tuple[ServerSet, ...]
-    was: Mapping[str, Size]
+    was: Mapping[str, ServerSize]
     disks: Mapping[str, int]
 
 
-def concerns(change: Change) -> bool:
+def may_affect_server(change: ResourceChange) -> bool:
     """Return whether a change may affect an existing server."""
-    return any(_is_of(row, change) for row in ROWS)
+    return any(_rule_matches(row, change) for row in EFFECT_RULES)
 
 
-def touched(stacks: Iterable[Judged], pause: Callable[[str], Pause | None]) -> Iterator[Touched]:
+def find_affected_servers(
+    stacks: Iterable[StackChanges], pause: Callable[[str], WritePause | None]
+) -> Iterator[AffectedServers]:
     """Yield the effects on servers, grouped across sites. `pause` returns a service's downtime during restarts."""
-    found: dict[tuple[str, str, str, Size, Size], list[Server]] = {}
+    found: dict[tuple[str, str, str, ServerSize, ServerSize], list[StackServer]] = {}
     for stack in stacks:
-        whose = {server.name: one for one in stack.sets for server in one.servers}
+        set_by_server = {server.name: one for one in stack.sets for server in one.servers}
         addresses = {server.name: server.address or "" for one in stack.sets for server in one.servers}
-        for change in filter(concerns, stack.changes):
-            if owner := whose.get(name_of(change.urn)):
-                server = Server(name_of(change.urn), stack.site, stack.stack)
-                was, wanted = stack.was.get(server.name, Size()), Size(stack.disks[owner.flavor], owner.volume_gb)
+        for change in filter(may_affect_server, stack.changes):
+            if owner := set_by_server.get(name_of(change.urn)):
+                server = StackServer(name_of(change.urn), stack.site, stack.stack)
+                was, wanted = (
+                    stack.was.get(server.name, ServerSize()),
+                    ServerSize(stack.disks[owner.flavor], owner.volume_gb),
+                )
                 if change.type == PORT:
                     wanted = wanted._replace(address=addresses[server.name])
                 else:  # ignore the address so that servers of the same size are grouped
                     was = was._replace(address="")
-                if row := next((row for row in ROWS if _is_of(row, change) and row.fits(was, wanted)), None):
+                if row := next(
+                    (row for row in EFFECT_RULES if _rule_matches(row, change) and row.fits(was, wanted)), None
+                ):
                     key = (row.id, owner.service or owner.name, owner.service or "", was, wanted)
                     found.setdefault(key, []).append(server)
-    rows = {row.id: row for row in ROWS}
-    for (row_id, whom, service, was, wanted), servers in found.items():
-        stops = pause(service) if service and rows[row_id].effect in STOPPING else None
-        yield Touched(rows[row_id], whom, service, tuple(servers), was, wanted, stops)
+    rows = {row.id: row for row in EFFECT_RULES}
+    for (row_id, owner_name, service, was, wanted), servers in found.items():
+        stops = pause(service) if service and rows[row_id].effect in RESTARTING_EFFECTS else None
+        yield AffectedServers(rows[row_id], owner_name, service, tuple(servers), was, wanted, stops)
 
 
-def _is_of(row: Row, change: Change) -> bool:
+def _rule_matches(row: EffectRule, change: ResourceChange) -> bool:
     if row.type != change.type:
         return False
     return change.op is Op.UPDATE and row.property in change.keys if row.property else change.op is Op.REPLACE
 
 
-def sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, int]) -> dict[str, Size]:
+def server_sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, int]) -> dict[str, ServerSize]:
     """Return the sizes of a stack's servers by name. `flavors` maps a flavor id to its disk size in GB."""
-    found: dict[str, Size] = {}
+    found: dict[str, ServerSize] = {}
     for resource in resources:
         name, inputs = name_of(resource["urn"]), resource.get("inputs") or {}
         if resource["type"] == INSTANCE:
-            found[name] = found.get(name, Size())._replace(disk_gb=flavors.get(str(inputs.get("flavorId")), 0))
+            found[name] = found.get(name, ServerSize())._replace(disk_gb=flavors.get(str(inputs.get("flavorId")), 0))
         elif resource["type"] == VOLUME:
-            found[name] = found.get(name, Size())._replace(volume_gb=int(inputs.get("size") or 0))
+            found[name] = found.get(name, ServerSize())._replace(volume_gb=int(inputs.get("size") or 0))
         elif resource["type"] == PORT and inputs.get("fixedIps"):
-            found[name] = found.get(name, Size())._replace(address=inputs["fixedIps"][0].get("ipAddress") or "")
+            found[name] = found.get(name, ServerSize())._replace(address=inputs["fixedIps"][0].get("ipAddress") or "")
     return found
 
 
-def disks_of(resources: Iterable[Mapping[str, Any]]) -> dict[str, int]:
+def flavor_disk_sizes(resources: Iterable[Mapping[str, Any]]) -> dict[str, int]:
     """Return the disk size in GB of each flavor in a foundation stack, by flavor id."""
     flavors = (resource for resource in resources if resource["type"] == FLAVOR)
     return {str(one.get("id")): int((one.get("inputs") or {}).get("disk") or 0) for one in flavors}

@@ -10,15 +10,15 @@ from typing import Any, Protocol
 
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
-from stacks.engine.events import Listener, Outcome, silent
-from stacks.rollout.records import Record
+from stacks.engine.events import ProgressListener, RunOutcome, ignore_progress
+from stacks.rollout.records import BuildRecord
 from stacks.shards import Shard
 
 EMBEDDED, PULUMI, AUTO = "embedded", "pulumi", "auto"
 
 
 @dataclass(frozen=True)
-class Run:
+class EngineOptions:
     """Options for one engine run.
 
     `allow` holds the URNs that may be replaced or deleted even though they hold data. `held` names the servers whose
@@ -27,7 +27,7 @@ class Run:
 
     allow: frozenset[str] = frozenset()
     refresh: bool = False
-    listen: Listener = silent
+    listen: ProgressListener = ignore_progress
     stop: Event = field(default_factory=Event)
     held: frozenset[str] = frozenset()
 
@@ -41,27 +41,27 @@ class Engine(Protocol):
 
     name: str
 
-    def preview(self, shard: Shard, run: Run) -> Outcome:
+    def preview(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         """Return what `build` would do; changes nothing."""
 
-    def build(self, shard: Shard, run: Run) -> Outcome:
+    def build(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         """Create, update and delete resources until the stack matches its shard."""
 
     def resources(self, stack: str) -> list[Mapping[str, Any]]:
         """Return a stack's resources in Pulumi deployment format, secrets encrypted; empty if it has no state."""
 
-    def destroy(self, stack: str, run: Run) -> Outcome:
+    def destroy(self, stack: str, run: EngineOptions) -> RunOutcome:
         """Delete everything in the stack, then its state."""
 
 
-def engine_name(record: Record | None, asked: str) -> str:
+def select_engine(record: BuildRecord | None, requested: str) -> str:
     """Return the engine for a stack: the requested one, else the one that built it, else the embedded engine."""
-    if asked != AUTO:
-        return asked
+    if requested != AUTO:
+        return requested
     return record.engine if record else EMBEDDED
 
 
-def refuse_other(record: Record | None, name: str) -> None:
+def require_same_engine(record: BuildRecord | None, name: str) -> None:
     """Raise GateRefused if another engine built the stack, because this one would create duplicate resources."""
     if record is None or record.engine == name:
         return

@@ -10,31 +10,31 @@ from ipaddress import IPv4Network
 from govcloud.errors import GateRefused, GovcloudError, TopologyInvalid
 from govcloud.text import Text
 from stacks.inputs import FoundationInputs
-from stacks.rollout.owners import claim, told_by
-from stacks.rollout.sites import Connection, answered, ask_all
+from stacks.rollout.owners import determine_ownership, read_mark
+from stacks.rollout.sites import Connection, query_sites, response_json
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.shards import Shard
 from topology.addressing import addresses
 from topology.addressing.addresses import AddressPlan
-from topology.addressing.ledger import path_for
-from topology.addressing.slots import SITE_BITS, Ledger
+from topology.addressing.ledger import ledger_path
+from topology.addressing.slots import SITE_BITS, AddressLedger
 from topology.model import Cloud, Zone
 
 SUBNET = "openstack:networking/subnet:Subnet"
-SUBNET_SECONDS = 30.0
+SUBNET_TIMEOUT_S = 30.0
 
 
 @dataclass(frozen=True)
-class Subnet:
+class ListedSubnet:
     """A subnet as Neutron lists it. `mark_text` is its ownership mark or description."""
 
     name: str
     cidr: str
-    told: str = ""
+    mark_text: str = ""
 
 
 @dataclass(frozen=True)
-class Standing:
+class DeployedSubnet:
     """A deployed subnet of a zone at a site. `department` is None for the zone's own subnet."""
 
     name: str
@@ -44,34 +44,36 @@ class Standing:
     cidr: IPv4Network
 
 
-ReadSubnets = Callable[[Mapping[str, str]], Mapping[str, Sequence[Subnet] | GovcloudError]]
+ReadSubnets = Callable[[Mapping[str, str]], Mapping[str, Sequence[ListedSubnet] | GovcloudError]]
 """Lists all subnets of the sites (name -> clouds.yaml entry)."""
 
 
-def read_subnets(sites: Mapping[str, str]) -> Mapping[str, Sequence[Subnet] | GovcloudError]:
-    def look(_: str, connection: Connection) -> Sequence[Subnet]:
+def read_subnets(sites: Mapping[str, str]) -> Mapping[str, Sequence[ListedSubnet] | GovcloudError]:
+    def look(_: str, connection: Connection) -> Sequence[ListedSubnet]:
         fields = {"fields": ["name", "cidr", "description"]}
-        listed = answered("network", connection.network.get("/subnets", params=fields))["subnets"]
-        return [Subnet(raw["name"], raw["cidr"], told_by(raw)) for raw in listed]
+        listed = response_json("network", connection.network.get("/subnets", params=fields))["subnets"]
+        return [ListedSubnet(raw["name"], raw["cidr"], read_mark(raw)) for raw in listed]
 
-    return ask_all(sites, look, dict.fromkeys(sites, SUBNET_SECONDS))
+    return query_sites(sites, look, dict.fromkeys(sites, SUBNET_TIMEOUT_S))
 
 
-def check_addresses(workspace: Workspace, shards: Sequence[Shard], read: ReadSubnets) -> Ledger | None:
+def check_addresses(workspace: Workspace, shards: Sequence[Shard], read: ReadSubnets) -> AddressLedger | None:
     """Check the address plan against these shards' subnets. If the ledger file is missing, return a rebuilt ledger.
 
     Raises GateRefused if plan and subnets disagree, or if a site does not respond.
     """
-    if path_for(workspace.source).exists():
-        seen = _answered(read(workspace.entries(dict.fromkeys(shard.site for shard in shards))))
-        refuse_misfits(workspace.addresses, standing(shards, seen))
+    if ledger_path(workspace.source).exists():
+        seen = _require_responses(read(workspace.entries(dict.fromkeys(shard.site for shard in shards))))
+        require_matching_subnets(workspace.addresses, deployed_subnets(shards, seen))
         return None
     whole = open_workspace(workspace.source, os.environ)
-    seen = _answered(read(whole.entries(whole.cloud.sites)))
-    return read_back(whole.cloud, list(standing(whole.shards, seen))).ledger
+    seen = _require_responses(read(whole.entries(whole.cloud.sites)))
+    return rebuild_address_plan(whole.cloud, list(deployed_subnets(whole.shards, seen))).ledger
 
 
-def _answered(answers: Mapping[str, Sequence[Subnet] | GovcloudError]) -> dict[str, Sequence[Subnet]]:
+def _require_responses(
+    answers: Mapping[str, Sequence[ListedSubnet] | GovcloudError],
+) -> dict[str, Sequence[ListedSubnet]]:
     for site, answer in answers.items():
         if isinstance(answer, GovcloudError):
             what = Text(
@@ -86,54 +88,56 @@ def _answered(answers: Mapping[str, Sequence[Subnet] | GovcloudError]) -> dict[s
     return {site: answer for site, answer in answers.items() if not isinstance(answer, GovcloudError)}
 
 
-def standing(shards: Iterable[Shard], seen: Mapping[str, Sequence[Subnet]]) -> Iterator[Standing]:
+def deployed_subnets(shards: Iterable[Shard], seen: Mapping[str, Sequence[ListedSubnet]]) -> Iterator[DeployedSubnet]:
     """Yield the deployed subnets of these shards' tenant zones."""
     for shard in shards:
         nets = shard.typed.zones if isinstance(shard.typed, FoundationInputs) else shard.typed.nets
         for net in nets:
             for subnet in seen.get(shard.site, ()):
-                if subnet.name == net.name and claim(SUBNET, subnet.told, shard.stack).is_ours:
-                    yield Standing(net.name, net.zone, shard.site, shard.department, IPv4Network(subnet.cidr))
+                if subnet.name == net.name and determine_ownership(SUBNET, subnet.mark_text, shard.stack).is_ours:
+                    yield DeployedSubnet(net.name, net.zone, shard.site, shard.department, IPv4Network(subnet.cidr))
 
 
-def read_back(cloud: Cloud, found: Sequence[Standing]) -> AddressPlan:
+def rebuild_address_plan(cloud: Cloud, found: Sequence[DeployedSubnet]) -> AddressPlan:
     """Return the address plan that reproduces these subnets. Raises GateRefused if no ledger can produce them."""
     sites: dict[str, int] = {}
     departments: dict[str, int] = {}
     for one in found:
-        block, slot = _numbers(cloud.zones[one.zone], one.cidr)
+        block, slot = _block_and_slot(cloud.zones[one.zone], one.cidr)
         sites.setdefault(one.site, block)
         if one.department:
             departments.setdefault(one.department, slot)
     try:
-        plan = addresses.plan(cloud, Ledger(sites, departments))
+        plan = addresses.plan_addresses(cloud, AddressLedger(sites, departments))
     except TopologyInvalid as invalid:
-        raise _unfit(invalid.findings[0].message) from invalid
-    refuse_misfits(plan, found)
+        raise _mismatch_error(invalid.findings[0].message) from invalid
+    require_matching_subnets(plan, found)
     return plan
 
 
-def _numbers(zone: Zone, cidr: IPv4Network) -> tuple[int, int]:
+def _block_and_slot(zone: Zone, cidr: IPv4Network) -> tuple[int, int]:
     """Return the site's block number and the slot within that block for a subnet of a zone."""
     place = int(cidr.network_address) - int(zone.addresses.network_address) >> 32 - zone.subnet_prefix
     bits = zone.subnet_prefix - zone.addresses.prefixlen - SITE_BITS
     return place >> bits, place & (1 << bits) - 1
 
 
-def refuse_misfits(plan: AddressPlan, found: Iterable[Standing]) -> None:
+def require_matching_subnets(plan: AddressPlan, found: Iterable[DeployedSubnet]) -> None:
     """Raise GateRefused if a deployed subnet differs from the plan, which indicates the wrong topology or ledger."""
     for one in found:
-        of = plan.subnet(one.zone, one.site, one.department) if one.department else plan.zone_subnet(one.zone, one.site)
-        if of != one.cidr:
-            raise _unfit(
+        planned = (
+            plan.subnet(one.zone, one.site, one.department) if one.department else plan.zone_subnet(one.zone, one.site)
+        )
+        if planned != one.cidr:
+            raise _mismatch_error(
                 Text(
-                    f"subnet {one.name} at {one.site} is {one.cidr} but is planned as {of}",
-                    f"{one.name} 在 {one.site} 为 {one.cidr}，而规划为 {of}",
+                    f"subnet {one.name} at {one.site} is {one.cidr} but is planned as {planned}",
+                    f"{one.name} 在 {one.site} 为 {one.cidr}，而规划为 {planned}",
                 )
             )
 
 
-def _unfit(why: Text) -> GateRefused:
+def _mismatch_error(why: Text) -> GateRefused:
     what = Text(
         f"the topology and its address ledger do not match the deployed cloud: {why.en}",
         f"拓扑及其地址台账与建设该云时所用的不一致：{why.zh}",

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from stacks.engine.provider import Found
-from stacks.engine.record import Broken
+from stacks.engine.provider import CloudObject
+from stacks.engine.record import ResourceError
 from stacks.names import PROJECT as MARK
 from stacks.names import owner_mark
 
@@ -20,26 +20,26 @@ FLOATING_ADDRESS = "openstack:networking/floatingIp:FloatingIp"
 """A floating IP has no name. Its description ends with its server's name; a legacy one holds only that name."""
 
 
-class Claim(StrEnum):
+class Ownership(StrEnum):
     """Who owns an object, from the point of view of one stack."""
 
     OWN = "own"
-    OLDER = "older"
+    LEGACY = "older"
     """Created by an earlier govcloud version. The next deploy adds the current mark in place."""
-    OTHERS = "others"
-    NOBODYS = "nobody's"
+    FOREIGN = "others"
+    UNOWNED = "nobody's"
 
     @property
     def is_ours(self) -> bool:
-        return self in {Claim.OWN, Claim.OLDER}
+        return self in {Ownership.OWN, Ownership.LEGACY}
 
 
 @dataclass(frozen=True)
-class Question:
+class OwnershipQuery:
     """The input of an ownership check: an object's mark split into words, and the stack resource it may belong to."""
 
     type: str
-    told: Sequence[str]
+    mark_words: Sequence[str]
     stack: str
     name: str = ""
 
@@ -49,70 +49,81 @@ class Question:
 
 
 @dataclass(frozen=True)
-class Row:
+class OwnershipRule:
     """A rule that determines ownership. The first matching rule applies; `id` and `reason` identify it in tests."""
 
     id: str
     reason: str
-    claim: Claim
-    holds: Callable[[Question], bool]
+    claim: Ownership
+    matches: Callable[[OwnershipQuery], bool]
 
 
-ROWS = (
-    Row("own", "its mark names the stack", Claim.OWN, lambda q: q.told[:2] == [MARK, q.stack]),
-    Row("older", "a legacy mark names the cloud", Claim.OLDER, lambda q: q.told[:2] == [MARK, q.cloud]),
-    Row("others", "its mark names another owner", Claim.OTHERS, lambda q: q.told[:1] == [MARK] and len(q.told) > 1),
-    Row(
+OWNERSHIP_RULES = (
+    OwnershipRule("own", "its mark names the stack", Ownership.OWN, lambda q: q.mark_words[:2] == [MARK, q.stack]),
+    OwnershipRule(
+        "older", "a legacy mark names the cloud", Ownership.LEGACY, lambda q: q.mark_words[:2] == [MARK, q.cloud]
+    ),
+    OwnershipRule(
+        "others",
+        "its mark names another owner",
+        Ownership.FOREIGN,
+        lambda q: q.mark_words[:1] == [MARK] and len(q.mark_words) > 1,
+    ),
+    OwnershipRule(
         "older-address",
         "a legacy floating IP is described by its server's name",
-        Claim.OLDER,
-        lambda q: q.type == FLOATING_ADDRESS and q.told == [q.name],
+        Ownership.LEGACY,
+        lambda q: q.type == FLOATING_ADDRESS and q.mark_words == [q.name],
     ),
-    Row(
+    OwnershipRule(
         "unmarked",
         "earlier versions did not mark this type",
-        Claim.OLDER,
-        lambda q: not q.told and q.type not in ALWAYS_MARKED,
+        Ownership.LEGACY,
+        lambda q: not q.mark_words and q.type not in ALWAYS_MARKED,
     ),
-    Row("nobodys", "it has no ownership mark", Claim.NOBODYS, lambda _: True),
+    OwnershipRule("nobodys", "it has no ownership mark", Ownership.UNOWNED, lambda _: True),
 )
 
 
-def claim(type_: str, told: str, stack: str, name: str = "") -> Claim:
+def determine_ownership(type_: str, mark_text: str, stack: str, name: str = "") -> Ownership:
     """Return who owns an object with this type and mark, from the point of view of the stack that would create it."""
-    question = Question(type_, told.split(), stack, name)
-    return next(row.claim for row in ROWS if row.holds(question))
+    question = OwnershipQuery(type_, mark_text.split(), stack, name)
+    return next(row.claim for row in OWNERSHIP_RULES if row.matches(question))
 
 
-def owner(told: str) -> str:
+def parse_owner(mark_text: str) -> str:
     """Return the stack or cloud that a mark names, or "" if the text is not a mark."""
-    mark, _, whose = told.partition(" ")
-    return whose.split()[0] if mark == MARK and whose.strip() else ""
+    mark, _, owner_name = mark_text.partition(" ")
+    return owner_name.split()[0] if mark == MARK and owner_name.strip() else ""
 
 
-def told_by(shown: Mapping[str, Any]) -> str:
+def read_mark(shown: Mapping[str, Any]) -> str:
     """Return an object's ownership mark from its metadata or description, or from its tags if both were edited."""
     description, tags = str(shown.get("description") or ""), shown.get("tags") or ()
     maps = (shown.get(key) for key in ("allMetadata", "metadata", "properties"))
     marks = [str(held[MARK]) for held in maps if isinstance(held, Mapping) and held.get(MARK)]
-    if not marks and not owner(description) and MARK in tags:
+    if not marks and not parse_owner(description) and MARK in tags:
         marks = [" ".join([MARK, *(tag for tag in tags if tag != MARK)])]
     return next(iter(marks), description)
 
 
-def choose(stack: str, type_: str, name: str, found: Sequence[Found]) -> Found | None:
+def select_owned_object(stack: str, type_: str, name: str, found: Sequence[CloudObject]) -> CloudObject | None:
     """Return the object in `found` that belongs to the stack's resource, or None if nothing was found.
 
     A current mark takes precedence over a legacy one. Raises Broken if several match or all belong to other owners.
     """
     if type_ == FLOATING_ADDRESS:
-        found = [one for one in found if told_by(one.outputs).split()[-1:] == [name]]
-    claims = [(claim(type_, told_by(one.outputs), stack, name), one) for one in found]
-    ours = [one for held, one in claims if held is Claim.OWN] or [one for held, one in claims if held is Claim.OLDER]
+        found = [one for one in found if read_mark(one.outputs).split()[-1:] == [name]]
+    claims = [(determine_ownership(type_, read_mark(one.outputs), stack, name), one) for one in found]
+    ours = [one for held, one in claims if held is Ownership.OWN] or [
+        one for held, one in claims if held is Ownership.LEGACY
+    ]
     if len(ours) > 1:
         ids = ", ".join(sorted(one.id for one in ours))
-        raise Broken(f"several objects match: {ids}; set the description of the right one to '{owner_mark(stack)}'")
+        raise ResourceError(
+            f"several objects match: {ids}; set the description of the right one to '{owner_mark(stack)}'"
+        )
     if found and not ours:
-        whose = owner(told_by(found[0].outputs))
-        raise Broken(f"{found[0].id} has the same name but belongs to {whose or 'an unknown owner'}")
+        owner_name = parse_owner(read_mark(found[0].outputs))
+        raise ResourceError(f"{found[0].id} has the same name but belongs to {owner_name or 'an unknown owner'}")
     return ours[0] if ours else None

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields
 from enum import StrEnum
 
-from stacks.inputs import DepartmentInputs, Quota
+from stacks.inputs import DepartmentInputs, QuotaInput
 from stacks.shards import Shard
 
 
-class Aspect(StrEnum):
+class ParityAspect(StrEnum):
     """The category of a difference between a site and the topology."""
 
     DEPARTMENT = "department"
@@ -43,14 +43,14 @@ class SiteSummary:
 
 
 @dataclass(frozen=True)
-class Difference:
+class ParityDifference:
     """A difference between a site and the topology.
 
     `expected` is empty for an undeclared item; `actual` is empty for a missing one.
     """
 
     site: str
-    aspect: Aspect
+    aspect: ParityAspect
     name: str
     expected: str
     actual: str
@@ -62,7 +62,7 @@ def expected_summary(shards: tuple[Shard, ...], site: str) -> SiteSummary:
     departments = [inputs for inputs in typed if isinstance(inputs, DepartmentInputs)]
     foundations = [inputs for inputs in typed if not isinstance(inputs, DepartmentInputs)]
     return SiteSummary(
-        departments={inputs.department: _summary(inputs) for inputs in departments},
+        departments={inputs.department: _summarize_department(inputs) for inputs in departments},
         groups=frozenset(group for f in foundations for group in f.groups)
         | frozenset(inputs.own_access.group for inputs in departments),
         flavors={v.name: (v.vcpus, v.ram_gb, v.disk_gb) for f in foundations for v in f.flavors},
@@ -70,48 +70,56 @@ def expected_summary(shards: tuple[Shard, ...], site: str) -> SiteSummary:
     )
 
 
-def compare(site: str, expected: SiteSummary, actual: SiteSummary) -> tuple[Difference, ...]:
+def compare_site(site: str, expected: SiteSummary, actual: SiteSummary) -> tuple[ParityDifference, ...]:
     """Return every difference at a site. Groups, flavors and images that govcloud does not manage are ignored."""
     return (
-        *_departments(site, expected, actual),
-        *_missing(site, Aspect.GROUP, expected.groups, actual.groups),
-        *_flavors(site, expected, actual),
-        *_missing(site, Aspect.IMAGE, expected.images, actual.images),
+        *_compare_departments(site, expected, actual),
+        *_find_missing(site, ParityAspect.GROUP, expected.groups, actual.groups),
+        *_compare_flavors(site, expected, actual),
+        *_find_missing(site, ParityAspect.IMAGE, expected.images, actual.images),
     )
 
 
-def _summary(inputs: DepartmentInputs) -> DepartmentSummary:
-    quota = {field.name: getattr(inputs.quota, field.name) for field in fields(Quota)}
+def _summarize_department(inputs: DepartmentInputs) -> DepartmentSummary:
+    quota = {field.name: getattr(inputs.quota, field.name) for field in fields(QuotaInput)}
     access = frozenset((a.group, a.role) for a in (*inputs.access, inputs.own_access))
     return DepartmentSummary(quota, access)
 
 
-def _departments(site: str, expected: SiteSummary, actual: SiteSummary) -> Iterator[Difference]:
-    yield from _missing(site, Aspect.DEPARTMENT, frozenset(expected.departments), frozenset(actual.departments))
+def _compare_departments(site: str, expected: SiteSummary, actual: SiteSummary) -> Iterator[ParityDifference]:
+    yield from _find_missing(
+        site, ParityAspect.DEPARTMENT, frozenset(expected.departments), frozenset(actual.departments)
+    )
     for name in sorted(set(expected.departments) & set(actual.departments)):
         wanted, found = expected.departments[name], actual.departments[name]
         for key, value in wanted.quota.items():
             if found.quota.get(key, value) != value:
-                yield Difference(site, Aspect.QUOTA, f"{name}.{key}", str(value), str(found.quota[key]))
-        yield from _access(site, name, wanted.access, found.access)
+                yield ParityDifference(site, ParityAspect.QUOTA, f"{name}.{key}", str(value), str(found.quota[key]))
+        yield from _compare_access(site, name, wanted.access, found.access)
 
 
-def _access(
+def _compare_access(
     site: str, department: str, wanted: frozenset[tuple[str, str]], found: frozenset[tuple[str, str]]
-) -> Iterator[Difference]:
+) -> Iterator[ParityDifference]:
     for group, role in sorted(wanted ^ found):
         absent = (group, role) in wanted
-        yield Difference(site, Aspect.ACCESS, f"{department}.{group}", role if absent else "", "" if absent else role)
+        yield ParityDifference(
+            site, ParityAspect.ACCESS, f"{department}.{group}", role if absent else "", "" if absent else role
+        )
 
 
-def _flavors(site: str, expected: SiteSummary, actual: SiteSummary) -> Iterator[Difference]:
-    yield from _missing(site, Aspect.FLAVOR, frozenset(expected.flavors), frozenset(actual.flavors))
+def _compare_flavors(site: str, expected: SiteSummary, actual: SiteSummary) -> Iterator[ParityDifference]:
+    yield from _find_missing(site, ParityAspect.FLAVOR, frozenset(expected.flavors), frozenset(actual.flavors))
     for name in sorted(set(expected.flavors) & set(actual.flavors)):
         wanted, found = expected.flavors[name], actual.flavors[name]
         if wanted != found:
-            yield Difference(site, Aspect.FLAVOR, name, "/".join(map(str, wanted)), "/".join(map(str, found)))
+            yield ParityDifference(
+                site, ParityAspect.FLAVOR, name, "/".join(map(str, wanted)), "/".join(map(str, found))
+            )
 
 
-def _missing(site: str, aspect: Aspect, wanted: frozenset[str], found: frozenset[str]) -> Iterator[Difference]:
+def _find_missing(
+    site: str, aspect: ParityAspect, wanted: frozenset[str], found: frozenset[str]
+) -> Iterator[ParityDifference]:
     for name in sorted(wanted - found):
-        yield Difference(site, aspect, name, name, "")
+        yield ParityDifference(site, aspect, name, name, "")

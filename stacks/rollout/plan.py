@@ -10,17 +10,17 @@ from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, StateMissing
 from govcloud.text import Text
-from stacks.engine.events import Change, Op
-from stacks.messages import distinct
-from stacks.rollout.effects import Effect, Touched
-from stacks.rollout.records import Record, Result
+from stacks.engine.events import Op, ResourceChange
+from stacks.messages import deduplicate_errors
+from stacks.rollout.effects import AffectedServers, ServerEffect
+from stacks.rollout.records import BuildRecord, BuildResult
 from stacks.shards import Shard
 
-ACTS = (Op.CREATE, Op.IMPORT, Op.ADOPT, Op.UPDATE, Op.REPLACE, Op.DELETE)
+MUTATING_OPS = (Op.CREATE, Op.IMPORT, Op.ADOPT, Op.UPDATE, Op.REPLACE, Op.DELETE)
 PROJECT_TYPE = "openstack:identity/project:Project"
 
 
-class Standing(StrEnum):
+class StackStatus(StrEnum):
     """The status of a stack relative to the topology, determined without querying any site."""
 
     UNCHANGED = "unchanged"
@@ -28,17 +28,17 @@ class Standing(StrEnum):
     CHANGED = "changed"
     UNFINISHED = "unfinished"
     """The last run of this stack was interrupted or failed."""
-    GONE = "gone"
+    REMOVED = "gone"
     """Deployed, but no longer in the topology."""
 
 
 @dataclass(frozen=True)
-class Loss:
+class PlannedLoss:
     """A resource that a plan would destroy. `required_option` allows it, and is empty if no option is needed."""
 
     stack: str
-    change: Change
-    ask: str = ""
+    change: ResourceChange
+    required_option: str = ""
     holds_data: bool = False
 
 
@@ -52,24 +52,24 @@ class StackPlan:
     stack: str
     site: str
     kind: str
-    standing: Standing
-    changes: tuple[Change, ...] = ()
-    trouble: GovcloudError | None = None
-    stillborn: frozenset[str] = frozenset()
+    status: StackStatus
+    changes: tuple[ResourceChange, ...] = ()
+    error: GovcloudError | None = None
+    unusable_urns: frozenset[str] = frozenset()
 
     @property
     def counts(self) -> Counter[Op]:
-        return Counter(change.op for change in self.changes if is_object(change.type))
+        return Counter(change.op for change in self.changes if is_cloud_resource(change.type))
 
     @property
-    def moves(self) -> bool:
+    def has_changes(self) -> bool:
         """Whether any OpenStack resource would be created, changed or destroyed."""
-        return any(self.counts[op] for op in ACTS)
+        return any(self.counts[op] for op in MUTATING_OPS)
 
     @property
-    def acts(self) -> bool:
+    def needs_run(self) -> bool:
         """Whether the stack must be run, because it is new, changed, unfinished or removed."""
-        return self.standing is not Standing.UNCHANGED
+        return self.status is not StackStatus.UNCHANGED
 
 
 @dataclass(frozen=True)
@@ -83,43 +83,43 @@ class PlanReport:
     digest: str
     sites: tuple[str, ...]
     stacks: tuple[StackPlan, ...]
-    losses: tuple[Loss, ...]
-    touched: tuple[Touched, ...] = ()
+    losses: tuple[PlannedLoss, ...]
+    affected_servers: tuple[AffectedServers, ...] = ()
 
     @property
-    def impossible(self) -> tuple[Touched, ...]:
+    def impossible_changes(self) -> tuple[AffectedServers, ...]:
         """The planned server changes that OpenStack cannot make."""
-        return tuple(one for one in self.touched if one.row.effect is Effect.REFUSED)
+        return tuple(one for one in self.affected_servers if one.rule.effect is ServerEffect.REFUSED)
 
     @property
-    def refused(self) -> tuple[Loss, ...]:
-        return tuple(loss for loss in self.losses if loss.ask)
+    def unapproved_losses(self) -> tuple[PlannedLoss, ...]:
+        return tuple(loss for loss in self.losses if loss.required_option)
 
     @property
-    def acting(self) -> tuple[StackPlan, ...]:
-        return tuple(stack for stack in self.stacks if stack.acts)
+    def stacks_to_run(self) -> tuple[StackPlan, ...]:
+        return tuple(stack for stack in self.stacks if stack.needs_run)
 
     @property
-    def troubles(self) -> tuple[StackPlan, ...]:
-        return tuple(stack for stack in self.stacks if stack.trouble)
+    def failed_stacks(self) -> tuple[StackPlan, ...]:
+        return tuple(stack for stack in self.stacks if stack.error)
 
     @property
-    def stateless(self) -> StateMissing | None:
+    def missing_state_error(self) -> StateMissing | None:
         """The error for deployed stacks that have no local state, if there are any."""
-        return next((s.trouble for s in self.stacks if isinstance(s.trouble, StateMissing)), None)
+        return next((s.error for s in self.stacks if isinstance(s.error, StateMissing)), None)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         """One error per site and cause, followed by the reasons for refusing the plan."""
-        told = tuple(distinct((stack.site, stack.trouble) for stack in self.stacks if stack.trouble))
-        return (*told, *refusals(self))
+        errors = tuple(deduplicate_errors((stack.site, stack.error) for stack in self.stacks if stack.error))
+        return (*errors, *plan_refusals(self))
 
     @property
     def exit_code(self) -> int:
         """4 for an impossible change, unapproved data loss or missing state; otherwise the highest error code."""
-        if self.impossible or self.refused or self.stateless:
+        if self.impossible_changes or self.unapproved_losses or self.missing_state_error:
             return GateRefused.exit_code
-        return max((stack.trouble.exit_code for stack in self.stacks if stack.trouble), default=0)
+        return max((stack.error.exit_code for stack in self.stacks if stack.error), default=0)
 
     def counts(self, site: str) -> Counter[Op]:
         """Return the number of operations of each kind on the OpenStack resources of a site."""
@@ -134,7 +134,7 @@ class PlanReport:
             "sites": {site: {str(op): n for op, n in self.counts(site).items()} for site in self.sites},
             "stacks": [_stack_document(stack) for stack in self.stacks],
             "destroys": [_loss_document(loss) for loss in self.losses],
-            "servers": [one.document() for one in self.touched],
+            "servers": [one.document() for one in self.affected_servers],
         }
 
 
@@ -143,66 +143,72 @@ def _stack_document(stack: StackPlan) -> dict[str, Any]:
         "stack": stack.stack,
         "site": stack.site,
         "kind": stack.kind,
-        "standing": str(stack.standing),
+        "standing": str(stack.status),
         "changes": [change_document(change) for change in stack.changes if change.op is not Op.SAME],
-        "error": stack.trouble.what.en if stack.trouble else None,
+        "error": stack.error.what.en if stack.error else None,
     }
 
 
-def change_document(change: Change) -> dict[str, Any]:
+def change_document(change: ResourceChange) -> dict[str, Any]:
     """Return a change as JSON values; `keys` are names of inputs, never values."""
     return {"op": str(change.op), "urn": change.urn, "type": change.type, "id": change.id, "keys": list(change.keys)}
 
 
-def _loss_document(loss: Loss) -> dict[str, Any]:
+def _loss_document(loss: PlannedLoss) -> dict[str, Any]:
     change = loss.change
-    return {"stack": loss.stack, "urn": change.urn, "op": str(change.op), "data": loss.holds_data, "needs": loss.ask}
+    return {
+        "stack": loss.stack,
+        "urn": change.urn,
+        "op": str(change.op),
+        "data": loss.holds_data,
+        "needs": loss.required_option,
+    }
 
 
-def is_object(type_: str) -> bool:
+def is_cloud_resource(type_: str) -> bool:
     """Return whether a resource type is an OpenStack object, as opposed to a Pulumi provider or component."""
     return type_.partition(":")[0] not in {"pulumi", "govcloud"}
 
 
-def standing(shard: Shard, record: Record | None, program: str, needs: str) -> Standing:
+def stack_status(shard: Shard, record: BuildRecord | None, program: str, needs: str) -> StackStatus:
     """Return the status of a shard's stack. `needs` is the hash of the outputs that it depends on."""
     if record is None:
-        return Standing.NEW
-    if record.result is not Result.DONE:
-        return Standing.UNFINISHED
+        return StackStatus.NEW
+    if record.result is not BuildResult.DONE:
+        return StackStatus.UNFINISHED
     same = (record.digest, record.program, record.needs) == (shard.digest, program, needs)
-    return Standing.UNCHANGED if same else Standing.CHANGED
+    return StackStatus.UNCHANGED if same else StackStatus.CHANGED
 
 
-def needs_hash(shard: Shard, records: Mapping[str, Record]) -> str:
+def dependency_hash(shard: Shard, records: Mapping[str, BuildRecord]) -> str:
     """Return a hash of the recorded outputs of the stacks that a shard depends on."""
     return "|".join(records[stack].outputs if stack in records else "" for stack in shard.needs)
 
 
-def losses(
+def find_losses(
     stack: StackPlan, stateful: Callable[[str], bool], replace: frozenset[str], delete: frozenset[str]
-) -> Iterable[Loss]:
+) -> Iterable[PlannedLoss]:
     """Yield every resource that a stack's plan destroys, with the option still required if it holds data."""
-    doomed = [c for c in stack.changes if c.op in {Op.DELETE, Op.REPLACE}]
-    projects = {c.urn for c in doomed if c.type == PROJECT_TYPE}
-    whole = stack.standing is Standing.GONE and (stack.stack in delete or bool(projects & delete))
-    for change in doomed:
+    destructive = [c for c in stack.changes if c.op in {Op.DELETE, Op.REPLACE}]
+    projects = {c.urn for c in destructive if c.type == PROJECT_TYPE}
+    whole = stack.status is StackStatus.REMOVED and (stack.stack in delete or bool(projects & delete))
+    for change in destructive:
         allowed = whole or change.urn in (replace if change.op is Op.REPLACE else delete)
-        holds = stateful(change.type) and change.urn not in stack.stillborn
+        holds = stateful(change.type) and change.urn not in stack.unusable_urns
         if allowed or not holds:
-            yield Loss(stack.stack, change, holds_data=holds)
-        elif stack.standing is Standing.GONE:
-            yield Loss(stack.stack, change, f"--delete {stack.stack}", holds_data=True)
+            yield PlannedLoss(stack.stack, change, holds_data=holds)
+        elif stack.status is StackStatus.REMOVED:
+            yield PlannedLoss(stack.stack, change, f"--delete {stack.stack}", holds_data=True)
         else:
-            yield Loss(stack.stack, change, f"--{change.op} '{change.urn}'", holds_data=True)
+            yield PlannedLoss(stack.stack, change, f"--{change.op} '{change.urn}'", holds_data=True)
 
 
-def refusals(report: PlanReport) -> Iterator[GateRefused]:
+def plan_refusals(report: PlanReport) -> Iterator[GateRefused]:
     """Yield the reasons why a plan must not be applied, impossible changes first."""
-    if moved := [one for one in report.impossible if one.row.field == "address"]:
-        yield _moved(moved)
-    for one in (one for one in report.impossible if one not in moved):
-        field, names = one.row.field, ", ".join(server.name for server in one.servers)
+    if moved := [one for one in report.impossible_changes if one.rule.field == "address"]:
+        yield _address_change_error(moved)
+    for one in (one for one in report.impossible_changes if one not in moved):
+        field, names = one.rule.field, ", ".join(server.name for server in one.servers)
         has, wanted = getattr(one.was, field), getattr(one.wanted, field)
         yield GateRefused(
             Text(
@@ -217,11 +223,11 @@ def refusals(report: PlanReport) -> Iterator[GateRefused]:
                 f"请写 {field}: {has} 或更大；如需更小，请用新服务部署服务器并迁移数据",
             ),
         )
-    if report.refused:
-        yield _unnamed(report)
+    if report.unapproved_losses:
+        yield _data_loss_error(report)
 
 
-def _moved(moved: list[Touched]) -> GateRefused:
+def _address_change_error(moved: list[AffectedServers]) -> GateRefused:
     listed = ", ".join(f"{one.servers[0].name} {one.was.address} -> {one.wanted.address}" for one in moved)
     return GateRefused(
         Text(
@@ -236,10 +242,10 @@ def _moved(moved: list[Touched]) -> GateRefused:
     )
 
 
-def _unnamed(report: PlanReport) -> GateRefused:
+def _data_loss_error(report: PlanReport) -> GateRefused:
     """Return the error for unapproved data loss, listing the exact options that allow it."""
-    options = list(dict.fromkeys(loss.ask for loss in report.refused))
-    count = len(report.refused)
+    options = list(dict.fromkeys(loss.required_option for loss in report.unapproved_losses))
+    count = len(report.unapproved_losses)
     listed = "\n     ".join(options)
     return GateRefused(
         Text(

@@ -6,14 +6,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from threading import Lock
 
-from stacks.engine.events import Listener, Op, Progress
-from stacks.rollout.plan import is_object
+from stacks.engine.events import Op, ProgressEvent, ProgressListener
+from stacks.rollout.plan import is_cloud_resource
 
-_QUIET = {Op.SAME, Op.READ}
+_UNCOUNTED_OPS = {Op.SAME, Op.READ}
 
 
 @dataclass(frozen=True)
-class Tally:
+class SiteProgress:
     """Operation counts at one site. `total` is 0 if unknown; `stacks` of `all_stacks` stacks have finished."""
 
     total: int = 0
@@ -34,22 +34,22 @@ class Tally:
         return left / rate if rate > 0 and self.total > 0 and left >= 0 else None
 
 
-class Board:
+class ProgressBoard:
     """Thread-safe progress counters for all sites."""
 
     def __init__(self, expected: Mapping[str, tuple[int, int]]) -> None:
         """`expected` gives operations and stacks per site."""
-        self._tallies = {site: Tally(total=ops, all_stacks=stacks) for site, (ops, stacks) in expected.items()}
+        self._tallies = {site: SiteProgress(total=ops, all_stacks=stacks) for site, (ops, stacks) in expected.items()}
         self._lock = Lock()
 
-    def listener(self, site: str) -> Listener:
+    def listener(self, site: str) -> ProgressListener:
         """Return a listener that counts for `site`; reads and unchanged resources do not count."""
 
-        def listen(event: Progress) -> None:
-            if event.change.op in _QUIET or not is_object(event.change.type):
+        def listen(event: ProgressEvent) -> None:
+            if event.change.op in _UNCOUNTED_OPS or not is_cloud_resource(event.change.type):
                 return
             with self._lock:
-                self._tallies[site] = _after(self._tallies[site], event)
+                self._tallies[site] = _count_event(self._tallies[site], event)
 
         return listen
 
@@ -58,12 +58,12 @@ class Board:
             tally = self._tallies[site]
             self._tallies[site] = replace(tally, stacks=tally.stacks + 1)
 
-    def snapshot(self) -> dict[str, Tally]:
+    def snapshot(self) -> dict[str, SiteProgress]:
         with self._lock:
             return dict(self._tallies)
 
 
-def _after(tally: Tally, event: Progress) -> Tally:
+def _count_event(tally: SiteProgress, event: ProgressEvent) -> SiteProgress:
     if event.phase == "start":
         return replace(tally, running=tally.running + 1)
     ended = replace(tally, running=max(0, tally.running - 1))

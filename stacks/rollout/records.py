@@ -9,19 +9,19 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Any
 
-from govcloud.files import write_durably
+from govcloud.files import write_atomically
 
 
-class Result(StrEnum):
+class BuildResult(StrEnum):
     DONE = "done"
-    ACTING = "acting"
+    IN_PROGRESS = "acting"
     """Written before the first change. It remains if the process is killed."""
     FAILED = "failed"
     UNKNOWN = "unknown"
 
 
 @dataclass(frozen=True)
-class Record:
+class BuildRecord:
     """The record of one stack's last build.
 
     `digest` is the shard's hash and `program` the version of the code that built it. `outputs` is a hash of its outputs
@@ -35,7 +35,7 @@ class Record:
     digest: str
     program: str
     engine: str
-    result: Result
+    result: BuildResult
     at: str
     needs: str = ""
     outputs: str = ""
@@ -43,24 +43,24 @@ class Record:
     generation: str = ""
 
 
-class Records:
+class BuildRecordStore:
     """Stores the build records of one cloud, one file per stack."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
-    def read(self) -> dict[str, Record]:
+    def read(self) -> dict[str, BuildRecord]:
         """Return the records by stack. An unreadable record is omitted, so that its stack is planned again."""
         if not self._folder.is_dir():
             return {}
-        found = (_parse(path) for path in sorted(self._folder.glob("*.json")))
+        found = (_read_record(path) for path in sorted(self._folder.glob("*.json")))
         return {record.stack: record for record in found if record}
 
-    def begin(self, record: Record) -> None:
+    def begin(self, record: BuildRecord) -> None:
         """Durably record that the stack is about to be changed."""
-        self._write(replace(record, result=Result.ACTING))
+        self._write(replace(record, result=BuildResult.IN_PROGRESS))
 
-    def finish(self, record: Record) -> None:
+    def finish(self, record: BuildRecord) -> None:
         self._write(record)
 
     def forget(self, stack: str) -> None:
@@ -69,13 +69,13 @@ class Records:
     def path(self, stack: str) -> Path:
         return self._folder / f"{stack}.json"
 
-    def _write(self, record: Record) -> None:
-        write_durably(self.path(record.stack), json.dumps(asdict(record), indent=1).encode())
+    def _write(self, record: BuildRecord) -> None:
+        write_atomically(self.path(record.stack), json.dumps(asdict(record), indent=1).encode())
 
 
-def _parse(path: Path) -> Record | None:
+def _read_record(path: Path) -> BuildRecord | None:
     try:
         data: Mapping[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-        return Record(**{**data, "result": Result(data["result"])})
+        return BuildRecord(**{**data, "result": BuildResult(data["result"])})
     except (OSError, ValueError, TypeError, KeyError):
         return None

@@ -13,36 +13,36 @@ from typing import TYPE_CHECKING, Any, cast
 
 from govcloud.errors import GateRefused, GovcloudError, StateMissing
 from govcloud.text import Text
-from stacks.engine.events import Op, Outcome
+from stacks.engine.events import Op, RunOutcome
 from stacks.image_files import require_images
-from stacks.rollout.act import outputs_hash
-from stacks.rollout.backends import backends_of
-from stacks.rollout.deploy import MakeBackends, refuse_stopped
-from stacks.rollout.drift import Drifted, Kind, extra_rows, held_ids
-from stacks.rollout.engines import EMBEDDED, Run
+from stacks.rollout.apply_stack import outputs_hash
+from stacks.rollout.backends import create_backends
+from stacks.rollout.deploy import BackendsFactory, raise_if_interrupted
+from stacks.rollout.drift import DriftItem, DriftKind, managed_ids, undeclared_drift
+from stacks.rollout.engines import EMBEDDED, EngineOptions
+from stacks.rollout.locking import lock_workspace
 from stacks.rollout.lost_ledger import ReadSubnets, check_addresses, read_subnets
 from stacks.rollout.options import RunOptions
-from stacks.rollout.ownership import Unrecorded, barred, find_unrecorded
-from stacks.rollout.plan import ACTS, StackPlan, Standing, is_object, needs_hash
-from stacks.rollout.preview import Backends, stage_of
-from stacks.rollout.private_keys import PrivateKey, lacks_key, recalling
-from stacks.rollout.progress import Board
-from stacks.rollout.records import Record, Result
-from stacks.rollout.recovered import RecoverReport
-from stacks.rollout.run import Ended, Job, run_jobs
+from stacks.rollout.plan import MUTATING_OPS, StackPlan, StackStatus, dependency_hash, is_cloud_resource
+from stacks.rollout.preview import DeployBackends, job_stage
+from stacks.rollout.private_keys import PrivateKey, lacks_private_key, make_key_restorer
+from stacks.rollout.progress import ProgressBoard
+from stacks.rollout.records import BuildRecord, BuildResult
+from stacks.rollout.recover_report import RecoverReport
+from stacks.rollout.run import JobResult, StackJob, run_jobs
 from stacks.rollout.stack_index import known_stacks
-from stacks.rollout.states import StackRow, row_of
-from stacks.rollout.stop import asking
+from stacks.rollout.states import StackSummary, summarize_stack
+from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
-from stacks.rollout.working import at_work
+from stacks.rollout.unrecorded import UnrecordedStacks, blocked_stacks, find_unrecorded
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.shards import Shard, count_resources
 from topology.addressing import ledger
 
 if TYPE_CHECKING:
-    from stacks.rollout.embedded import Embedded
+    from stacks.rollout.embedded import EmbeddedEngine
 
-Remember = Callable[[Mapping[str, str]], None]
+ServerIdRecorder = Callable[[Mapping[str, str]], None]
 """Called with a stack's service servers (name -> id) before its recovered state is stored."""
 _SERVER = "openstack:compute/instance:Instance"
 
@@ -51,9 +51,9 @@ _SERVER = "openstack:compute/instance:Instance"
 class RecoverInputs:
     """The inputs of a state recovery other than the topology. `keys` are private keys that an operator still has."""
 
-    remember: Remember
+    remember: ServerIdRecorder
     keys: Sequence[PrivateKey] = ()
-    make: MakeBackends = backends_of
+    make: BackendsFactory = create_backends
     subnets: ReadSubnets = read_subnets
 
 
@@ -69,40 +69,46 @@ def recover(source: Path, options: RunOptions, terminal: Terminal, given: Recove
     """
     workspace = open_workspace(source, os.environ, options.sites)
     require_images(workspace.cloud, workspace.images, workspace.folder)
-    with at_work(workspace, "govcloud state recover", terminal.note) as stop:
+    with lock_workspace(workspace, "govcloud state recover", terminal.note) as stop:
         backends = given.make(workspace, options, terminal)
         records = known_stacks(workspace.home)
-        dead = backends.reach(workspace.entries(workspace.sites))
-        new = find_unrecorded(workspace, records, set(workspace.sites) - dead.keys(), backends.claims)
-        lost = [*_lost(new), *(_keyless(workspace, records, backends) if given.keys else ())]
-        refuse_stopped(stop)
+        unreachable = backends.check_sites(workspace.entries(workspace.sites))
+        new = find_unrecorded(workspace, records, set(workspace.sites) - unreachable.keys(), backends.claims)
+        lost = [*_shards_without_state(new), *(_shards_without_key(workspace, records, backends) if given.keys else ())]
+        raise_if_interrupted(stop)
         if lost:
-            workspace = _agreed(workspace, lost, options, terminal, given)
-        ended = _Rebuilding(workspace, options, backends, given, stop).run(lost, terminal)
-        refused = [(workspace.shard(stack).site, why) for stack, why in barred(workspace, records, new).items()]
-        troubles = [(site, why) for site, why in refused if not isinstance(why, StateMissing)]
-        troubles += [(s.site, dead[s.site]) for s in workspace.shards if s.site in dead and s.stack not in records]
-        troubles += [(end.plan.site, end.error) for end in ended if end.error]
+            workspace = _confirm_recovery(workspace, lost, options, terminal, given)
+        ended = _StateRebuilder(workspace, options, backends, given, stop).run(lost, terminal)
+        refused = [(workspace.shard(stack).site, why) for stack, why in blocked_stacks(workspace, records, new).items()]
+        errors = [(site, why) for site, why in refused if not isinstance(why, StateMissing)]
+        errors += [
+            (s.site, unreachable[s.site]) for s in workspace.shards if s.site in unreachable and s.stack not in records
+        ]
+        errors += [(end.plan.site, end.error) for end in ended if end.error]
         known = known_stacks(workspace.home)
-        rows = tuple(_row(workspace, known[shard.stack], backends) for shard in lost if shard.stack in known)
-        left = _left(workspace, known, backends, {shard.site for shard in lost})
-        return RecoverReport(workspace.cloud.name, rows, tuple(left), tuple(troubles), stop.is_set())
+        rows = tuple(
+            _summarize_stack(workspace, known[shard.stack], backends) for shard in lost if shard.stack in known
+        )
+        left = _unmanaged_resources(workspace, known, backends, {shard.site for shard in lost})
+        return RecoverReport(workspace.cloud.name, rows, tuple(left), tuple(errors), stop.is_set())
 
 
-def _lost(new: Unrecorded) -> list[Shard]:
+def _shards_without_state(new: UnrecordedStacks) -> list[Shard]:
     """Return the deployed shards without local state, including the foundation of any site that has one."""
-    sites = {shard.site for shard in new.standing}
-    return [s for s in new.shards if s in new.standing or (s.kind == "foundation" and s.site in sites)]
+    sites = {shard.site for shard in new.deployed}
+    return [s for s in new.shards if s in new.deployed or (s.kind == "foundation" and s.site in sites)]
 
 
-def _keyless(workspace: Workspace, records: Mapping[str, Record], backends: Backends) -> list[Shard]:
+def _shards_without_key(
+    workspace: Workspace, records: Mapping[str, BuildRecord], backends: DeployBackends
+) -> list[Shard]:
     """Return the shards that have local state but no private key for their servers."""
     mine = [(shard, records[shard.stack]) for shard in workspace.shards if shard.stack in records]
     ours = [(shard, record) for shard, record in mine if shard.department and record.engine == EMBEDDED]
-    return [shard for shard, record in ours if lacks_key(backends.engines(record).resources(shard.stack))]
+    return [shard for shard, record in ours if lacks_private_key(backends.engines(record).resources(shard.stack))]
 
 
-def _agreed(
+def _confirm_recovery(
     workspace: Workspace, lost: Sequence[Shard], options: RunOptions, terminal: Terminal, given: RecoverInputs
 ) -> Workspace:
     """Ask for confirmation, restore a missing address ledger, and return the workspace with the deployed addresses."""
@@ -115,71 +121,71 @@ def _agreed(
         "仍持有旧状态的机器此后无法再部署。输入 yes 继续：",
     )
     if not options.yes:
-        with asking():
-            sure = terminal.confirm(question, "yes")
-        if not sure:
+        with interruptible_prompt():
+            confirmed = terminal.confirm(question, "yes")
+        if not confirmed:
             raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
     if found is None:
         return workspace
-    ledger.write(ledger.path_for(workspace.source), found)
+    ledger.write_ledger(ledger.ledger_path(workspace.source), found)
     return open_workspace(workspace.source, os.environ, options.sites)
 
 
-class _Rebuilding:
+class _StateRebuilder:
     """Rebuilds the states of stacks. Each state is stored only when it is complete."""
 
     def __init__(
-        self, workspace: Workspace, options: RunOptions, backends: Backends, given: RecoverInputs, stop: Event
+        self, workspace: Workspace, options: RunOptions, backends: DeployBackends, given: RecoverInputs, stop: Event
     ) -> None:
         self._workspace, self._options, self._backends, self._stop = workspace, options, backends, stop
-        self._given, self._recall = given, recalling(given.keys)
+        self._given, self._recall = given, make_key_restorer(given.keys)
         self._records = known_stacks(workspace.home)
         self._lock = Lock()
-        self._board = Board({})
+        self._board = ProgressBoard({})
 
-    def run(self, lost: Sequence[Shard], terminal: Terminal) -> list[Ended]:
+    def run(self, lost: Sequence[Shard], terminal: Terminal) -> list[JobResult]:
         if not lost:
             return []
-        plans = [StackPlan(shard.stack, shard.site, shard.kind, Standing.NEW) for shard in lost]
+        plans = [StackPlan(shard.stack, shard.site, shard.kind, StackStatus.NEW) for shard in lost]
         resources, stacks = Counter[str](), Counter(plan.site for plan in plans)
         for shard in lost:
             resources[shard.site] += count_resources(self._workspace.shard(shard.stack).typed)
-        self._board = Board({site: (resources[site], stacks[site]) for site in stacks})
-        alive = self._workspace.alive(self._backends.reach)
+        self._board = ProgressBoard({site: (resources[site], stacks[site]) for site in stacks})
+        alive = self._workspace.site_checker(self._backends.check_sites)
         with terminal.watch(self._board):
-            jobs = [Job(plan, stage_of(plan)) for plan in plans]
-            return run_jobs(jobs, self._act, self._options.parallel, self._stop, alive)
+            jobs = [StackJob(plan, job_stage(plan)) for plan in plans]
+            return run_jobs(jobs, self._recover_stack, self._options.parallel, self._stop, alive)
 
-    def _act(self, stack: StackPlan, stop: Event) -> Outcome:
-        engine, shard = cast("Embedded", self._backends.engines(None)), self._workspace.shard(stack.stack)
-        run = Run(listen=self._board.listener(stack.site), stop=stop)
-        outcome = engine.recover(shard, run, self._recall, self._remember)
+    def _recover_stack(self, stack: StackPlan, stop: Event) -> RunOutcome:
+        engine, shard = cast("EmbeddedEngine", self._backends.engines(None)), self._workspace.shard(stack.stack)
+        run = EngineOptions(listen=self._board.listener(stack.site), stop=stop)
+        outcome = engine.recover(shard, run, self._recall, self._record_server_ids)
         if outcome.ok and any(change.op is Op.ADOPT for change in outcome.changes):
-            self._record(shard, outcome, engine.preview(shard, Run(stop=stop)))
+            self._record(shard, outcome, engine.preview(shard, EngineOptions(stop=stop)))
         self._board.stack_done(stack.site)
         return outcome
 
-    def _remember(self, found: Iterable[Mapping[str, Any]]) -> None:
+    def _record_server_ids(self, found: Iterable[Mapping[str, Any]]) -> None:
         servers = [held for held in found if held["type"] == _SERVER]
         of_services = [held for held in servers if (held["inputs"].get("metadata") or {}).get("govcloud_service")]
         if of_services:
             with self._lock:
                 self._given.remember({held["inputs"]["name"]: held["id"] for held in of_services})
 
-    def _record(self, shard: Shard, outcome: Outcome, planned: Outcome) -> None:
+    def _record(self, shard: Shard, outcome: RunOutcome, planned: RunOutcome) -> None:
         """Record a rebuilt stack. If it differs from the topology, omit the digest so the next plan previews it."""
-        same = planned.ok and not any(c.op in ACTS and is_object(c.type) for c in planned.changes)
+        same = planned.ok and not any(c.op in MUTATING_OPS and is_cloud_resource(c.type) for c in planned.changes)
         with self._lock:
-            record = Record(
+            record = BuildRecord(
                 stack=shard.stack,
                 site=shard.site,
                 kind=shard.kind,
                 digest=shard.digest if same else "",
                 program=self._workspace.program,
                 engine=EMBEDDED,
-                result=Result.DONE,
+                result=BuildResult.DONE,
                 at=datetime.now().astimezone().isoformat(timespec="seconds"),
-                needs=needs_hash(shard, self._records),
+                needs=dependency_hash(shard, self._records),
                 outputs=outputs_hash(outcome.outputs),
                 generation=self._workspace.generations[shard.site],
             )
@@ -187,22 +193,24 @@ class _Rebuilding:
         self._workspace.records.finish(record)
 
 
-def _row(workspace: Workspace, record: Record, backends: Backends) -> StackRow:
+def _summarize_stack(workspace: Workspace, record: BuildRecord, backends: DeployBackends) -> StackSummary:
     """Return the summary of a recovered stack, including what could not be recovered."""
     resources = backends.engines(record).resources(record.stack)
     fix = f"govcloud state recover {workspace.source} --key FILE, with a private key that its servers accept"
-    lost = [f"the private key of its servers was lost with the state; run {fix}"] if lacks_key(resources) else []
-    return row_of(workspace.home, record, lost)
+    lost = (
+        [f"the private key of its servers was lost with the state; run {fix}"] if lacks_private_key(resources) else []
+    )
+    return summarize_stack(workspace.home, record, lost)
 
 
-def _left(
-    workspace: Workspace, known: Mapping[str, Record], backends: Backends, sites: Collection[str]
-) -> Iterator[Drifted]:
+def _unmanaged_resources(
+    workspace: Workspace, known: Mapping[str, BuildRecord], backends: DeployBackends, sites: Collection[str]
+) -> Iterator[DriftItem]:
     """Yield the resources at these sites that carry the cloud's mark but belong to no stack."""
-    worlds = backends.worlds(workspace.entries(sites), workspace.cloud.name) if sites else {}
-    for site, world in worlds.items():
-        if isinstance(world, GovcloudError):
-            yield Drifted(site, Kind.EXTRA, "?", world.what.en)
+    inventories = backends.inventories(workspace.entries(sites), workspace.cloud.name) if sites else {}
+    for site, inventory in inventories.items():
+        if isinstance(inventory, GovcloudError):
+            yield DriftItem(site, DriftKind.EXTRA, "?", inventory.what.en)
             continue
         unseen = {s.department or "" for s in workspace.shards if s.site == site and s.stack not in known}
-        yield from extra_rows(workspace, site, world, held_ids(site, known, backends), unseen)
+        yield from undeclared_drift(workspace, site, inventory, managed_ids(site, known, backends), unseen)

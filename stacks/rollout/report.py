@@ -10,13 +10,13 @@ from typing import Any
 from govcloud.errors import GovcloudError, Interrupted
 from govcloud.text import Text
 from stacks.engine.events import Op
-from stacks.messages import distinct
-from stacks.rollout.plan import change_document, is_object
-from stacks.rollout.run import Ended, Verdict
+from stacks.messages import deduplicate_errors
+from stacks.rollout.plan import change_document, is_cloud_resource
+from stacks.rollout.run import JobResult, JobVerdict
 
 
 @dataclass(frozen=True)
-class SiteSum:
+class SiteTotals:
     """The totals of a run at one site. `unchanged` stacks were skipped; `requests` includes planning requests."""
 
     site: str
@@ -39,7 +39,7 @@ class RunReport:
     cloud: str
     command: str
     sites: tuple[str, ...]
-    ended: tuple[Ended, ...]
+    ended: tuple[JobResult, ...]
     unchanged: tuple[tuple[str, str], ...]
     seconds: float
     interrupted: bool = False
@@ -52,13 +52,13 @@ class RunReport:
         if self.interrupted:
             return Interrupted.exit_code
         return max(
-            (e.error.exit_code if e.error else 5 for e in self.ended if e.verdict is not Verdict.DONE), default=0
+            (e.error.exit_code if e.error else 5 for e in self.ended if e.verdict is not JobVerdict.DONE), default=0
         )
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         """One error per unreachable site, one per other distinct failure, and one for an interruption."""
-        found = list(distinct((end.plan.site, end.error) for end in self.ended if end.error))
+        found = list(deduplicate_errors((end.plan.site, end.error) for end in self.ended if end.error))
         if self.interrupted:
             what = Text(
                 "interrupted; the state is consistent, run the command again to continue",
@@ -67,17 +67,19 @@ class RunReport:
             found.append(Interrupted(what, code="interrupted", where=self.cloud))
         return tuple(found)
 
-    def site(self, name: str) -> SiteSum:
+    def site(self, name: str) -> SiteTotals:
         mine = [end for end in self.ended if end.plan.site == name]
         verdicts = Counter(end.verdict for end in mine)
         outcomes = [end.outcome for end in mine if end.outcome]
-        return SiteSum(
+        return SiteTotals(
             site=name,
-            done=verdicts[Verdict.DONE],
+            done=verdicts[JobVerdict.DONE],
             unchanged=sum(1 for site, _ in self.unchanged if site == name),
-            failed=verdicts[Verdict.FAILED] + verdicts[Verdict.UNKNOWN],
-            skipped=verdicts[Verdict.SKIPPED],
-            ops=Counter(change.op for outcome in outcomes for change in outcome.changes if is_object(change.type)),
+            failed=verdicts[JobVerdict.FAILED] + verdicts[JobVerdict.UNKNOWN],
+            skipped=verdicts[JobVerdict.SKIPPED],
+            ops=Counter(
+                change.op for outcome in outcomes for change in outcome.changes if is_cloud_resource(change.type)
+            ),
             requests=self.requests.get(name, 0),
         )
 
@@ -95,7 +97,7 @@ class RunReport:
             "seconds": round(self.seconds, 2),
             "interrupted": self.interrupted,
             "sites": {site: _site_document(self.site(site)) for site in self.all_sites},
-            "stacks": [_end_document(end) for end in self.ended],
+            "stacks": [_job_result_document(end) for end in self.ended],
             "errors": [error_document(error) for error in self.messages],
             "waiting": sorted(self.waiting),
         }
@@ -105,7 +107,7 @@ def error_document(error: GovcloudError) -> dict[str, Any]:
     return {"where": error.where, "what": error.what.en, "exit_code": error.exit_code}
 
 
-def _site_document(total: SiteSum) -> dict[str, Any]:
+def _site_document(total: SiteTotals) -> dict[str, Any]:
     return {
         "stacks": {
             "done": total.done,
@@ -118,12 +120,12 @@ def _site_document(total: SiteSum) -> dict[str, Any]:
     }
 
 
-def _end_document(end: Ended) -> dict[str, Any]:
+def _job_result_document(end: JobResult) -> dict[str, Any]:
     outcome = end.outcome
     return {
         "stack": end.plan.stack,
         "site": end.plan.site,
-        "standing": str(end.plan.standing),
+        "standing": str(end.plan.status),
         "verdict": str(end.verdict),
         "changes": [change_document(c) for c in outcome.changes if c.op is not Op.SAME] if outcome else [],
         "failures": [{"urn": f.urn, "op": str(f.op), "error": f.error, "unknown": f.unknown} for f in outcome.failures]

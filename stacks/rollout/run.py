@@ -9,24 +9,31 @@ from enum import IntEnum, StrEnum
 from itertools import groupby
 from threading import Event
 
-from govcloud.errors import GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed, SiteUnreachable, of_system
+from govcloud.errors import (
+    GovcloudError,
+    InputInvalid,
+    OutcomeUnknown,
+    OutsideFailed,
+    SiteUnreachable,
+    convert_os_error,
+)
 from govcloud.text import NOTHING, Text
-from stacks.engine.events import Op, Outcome
-from stacks.rollout.plan import StackPlan, Standing
+from stacks.engine.events import Op, RunOutcome
+from stacks.rollout.plan import StackPlan, StackStatus
 
 
-class Stage(IntEnum):
+class JobStage(IntEnum):
     """The order of work at one site."""
 
     REMOVED = 0
     """Stacks of departments removed from the topology. They are deleted before their foundation changes."""
     FOUNDATION = 1
     DEPARTMENTS = 2
-    LAST = 3
+    DESTROY_FOUNDATION = 3
     """Foundations that are being destroyed."""
 
 
-class Verdict(StrEnum):
+class JobVerdict(StrEnum):
     DONE = "done"
     FAILED = "failed"
     UNKNOWN = "unknown"
@@ -35,36 +42,38 @@ class Verdict(StrEnum):
 
 
 @dataclass(frozen=True)
-class Job:
+class StackJob:
     plan: StackPlan
-    stage: Stage
+    stage: JobStage
 
 
 @dataclass(frozen=True)
-class Ended:
+class JobResult:
     """The result of one stack job. `error` says why it did not succeed."""
 
     plan: StackPlan
-    verdict: Verdict
-    outcome: Outcome | None = None
+    verdict: JobVerdict
+    outcome: RunOutcome | None = None
     error: GovcloudError | None = None
 
 
-Act = Callable[[StackPlan, Event], Outcome]
-Alive = Callable[[str], GovcloudError | None]
+StackAction = Callable[[StackPlan, Event], RunOutcome]
+SiteCheck = Callable[[str], GovcloudError | None]
 """Called after a failure. Returns the error that makes a site unusable, or None if the site is usable."""
 
 
-def _always(_: str) -> None:
+def _assume_reachable(_: str) -> None:
     return None
 
 
-def run_jobs(jobs: Sequence[Job], act: Act, workers: int, stop: Event, alive: Alive = _always) -> list[Ended]:
+def run_jobs(
+    jobs: Sequence[StackJob], act: StackAction, workers: int, stop: Event, alive: SiteCheck = _assume_reachable
+) -> list[JobResult]:
     """Run all jobs and return their results in job order.
 
     Each site has its own workers, so that a slow or unreachable site does not delay the others.
     """
-    by_site: dict[str, list[Job]] = {}
+    by_site: dict[str, list[StackJob]] = {}
     for job in jobs:
         by_site.setdefault(job.plan.site, []).append(job)
     if not by_site:
@@ -78,99 +87,99 @@ def run_jobs(jobs: Sequence[Job], act: Act, workers: int, stop: Event, alive: Al
 class _SiteRun:
     """Runs the jobs of one site, stage by stage."""
 
-    def __init__(self, act: Act, workers: int, stop: Event, alive: Alive) -> None:
+    def __init__(self, act: StackAction, workers: int, stop: Event, alive: SiteCheck) -> None:
         self._act, self._workers, self._stop, self._alive = act, workers, stop, alive
         self._blocked: GovcloudError | None = None
 
-    def run(self, jobs: Sequence[Job]) -> list[Ended]:
-        ended: list[Ended] = []
+    def run(self, jobs: Sequence[StackJob]) -> list[JobResult]:
+        ended: list[JobResult] = []
         for stage, group in groupby(sorted(jobs, key=lambda j: j.stage), key=lambda j: j.stage):
-            if stage is Stage.LAST and any(end.verdict is not Verdict.DONE for end in ended):
-                self._blocked = self._blocked or _still_used()
+            if stage is JobStage.DESTROY_FOUNDATION and any(end.verdict is not JobVerdict.DONE for end in ended):
+                self._blocked = self._blocked or _foundation_in_use_error()
             with ThreadPoolExecutor(self._workers, "stack") as pool:
-                done = list(pool.map(self._one, (job.plan for job in group)))
+                done = list(pool.map(self._run_job, (job.plan for job in group)))
             ended += done
-            if stage is Stage.FOUNDATION:
-                self._judge_foundation(done)
-        return [self._one(end.plan) if _only_kept(end) else end for end in ended]
+            if stage is JobStage.FOUNDATION:
+                self._check_foundation(done)
+        return [self._run_job(end.plan) if _only_deletions_failed(end) else end for end in ended]
 
-    def _judge_foundation(self, done: Iterable[Ended]) -> None:
+    def _check_foundation(self, done: Iterable[JobResult]) -> None:
         for end in done:
-            if end.verdict is not Verdict.DONE and self._blocked is None and not _only_kept(end):
-                self._blocked = _no_foundation(end)
+            if end.verdict is not JobVerdict.DONE and self._blocked is None and not _only_deletions_failed(end):
+                self._blocked = _foundation_failed_error(end)
 
-    def _one(self, plan: StackPlan) -> Ended:
+    def _run_job(self, plan: StackPlan) -> JobResult:
         if self._stop.is_set() or self._blocked:
-            return Ended(plan, Verdict.SKIPPED, error=self._blocked)
-        return self._examined(self._tried(plan))
+            return JobResult(plan, JobVerdict.SKIPPED, error=self._blocked)
+        return self._check_site_after_failure(self._attempt(plan))
 
-    def _tried(self, plan: StackPlan) -> Ended:
+    def _attempt(self, plan: StackPlan) -> JobResult:
         try:
-            return judged(plan, self._act(plan, self._stop))
+            return result_from_outcome(plan, self._act(plan, self._stop))
         except GovcloudError as error:
-            verdict = Verdict.UNKNOWN if isinstance(error, OutcomeUnknown) else Verdict.FAILED
-            return Ended(plan, verdict, error=error)
+            verdict = JobVerdict.UNKNOWN if isinstance(error, OutcomeUnknown) else JobVerdict.FAILED
+            return JobResult(plan, verdict, error=error)
         except OSError as error:
-            return Ended(plan, Verdict.FAILED, error=of_system(error))
+            return JobResult(plan, JobVerdict.FAILED, error=convert_os_error(error))
         except Exception as error:  # noqa: BLE001 - a fault in one stack must not hide what the others did
-            return Ended(plan, Verdict.UNKNOWN, error=_defect(plan, error))
+            return JobResult(plan, JobVerdict.UNKNOWN, error=_internal_error(plan, error))
 
-    def _examined(self, end: Ended) -> Ended:
+    def _check_site_after_failure(self, end: JobResult) -> JobResult:
         """After a failure, check that the site is still reachable. If it is not, its remaining stacks are skipped."""
-        if end.verdict not in {Verdict.FAILED, Verdict.UNKNOWN} or self._blocked:
+        if end.verdict not in {JobVerdict.FAILED, JobVerdict.UNKNOWN} or self._blocked:
             return end
-        dead = end.error if isinstance(end.error, SiteUnreachable) else self._alive(end.plan.site)
-        if dead is None:
+        site_error = end.error if isinstance(end.error, SiteUnreachable) else self._alive(end.plan.site)
+        if site_error is None:
             return end
-        self._blocked = dead
-        return end if end.verdict is Verdict.UNKNOWN else replace(end, error=dead)
+        self._blocked = site_error
+        return end if end.verdict is JobVerdict.UNKNOWN else replace(end, error=site_error)
 
 
-def _only_kept(end: Ended) -> bool:
+def _only_deletions_failed(end: JobResult) -> bool:
     """Return whether a foundation failed only because obsolete resources could not be deleted.
 
     Departments may still use those resources, so the departments are updated first and the foundation is then retried.
     """
     failed = end.outcome.failures if end.outcome else []
     refused = all(f.op is Op.DELETE and not f.unknown for f in failed)
-    return bool(failed) and refused and end.plan.kind == "foundation" and end.plan.standing is not Standing.GONE
+    return bool(failed) and refused and end.plan.kind == "foundation" and end.plan.status is not StackStatus.REMOVED
 
 
-def judged(plan: StackPlan, outcome: Outcome) -> Ended:
+def result_from_outcome(plan: StackPlan, outcome: RunOutcome) -> JobResult:
     """Convert an engine outcome into a job result."""
     if outcome.ok:
-        return Ended(plan, Verdict.DONE, outcome)
+        return JobResult(plan, JobVerdict.DONE, outcome)
     unknown = [failed for failed in outcome.failures if failed.unknown]
     if not outcome.failures:
-        return Ended(plan, Verdict.SKIPPED, outcome)
+        return JobResult(plan, JobVerdict.SKIPPED, outcome)
     first, more = (unknown or outcome.failures)[0], len(outcome.failures) - 1
     tail = Text(f" (and {more} more)", f"（另有 {more} 项）") if more else Text("", "")
     why, fix = (first.meaning.what, first.meaning.fix) if first.meaning else (Text(first.error, first.error), NOTHING)
     what = Text(
-        f"{first.op} {short(first.urn)}: {why.en}{tail.en}",
-        f"{first.op} {short(first.urn)}：{why.zh}{tail.zh}",
+        f"{first.op} {shorten_urn(first.urn)}: {why.en}{tail.en}",
+        f"{first.op} {shorten_urn(first.urn)}：{why.zh}{tail.zh}",
     )
     if unknown:
-        return Ended(
+        return JobResult(
             plan,
-            Verdict.UNKNOWN,
+            JobVerdict.UNKNOWN,
             outcome,
             OutcomeUnknown(what, code="resource-outcome-unknown", where=plan.stack, fix=fix),
         )
     if isinstance(first.meaning, InputInvalid):
         invalid = InputInvalid(what, code=first.meaning.code, where=plan.stack, fix=fix)
-        return Ended(plan, Verdict.FAILED, outcome, invalid)
+        return JobResult(plan, JobVerdict.FAILED, outcome, invalid)
     error = OutsideFailed(what, code="resource-operation-failed", where=plan.stack, fix=fix)
-    return Ended(plan, Verdict.FAILED, outcome, error)
+    return JobResult(plan, JobVerdict.FAILED, outcome, error)
 
 
-def short(urn: str) -> str:
+def shorten_urn(urn: str) -> str:
     """Return `Type name` of a URN."""
     parts = urn.split("::")
     return f"{parts[-2].rpartition(':')[2]} {parts[-1]}" if len(parts) >= 4 else urn
 
 
-def _defect(plan: StackPlan, error: Exception) -> GovcloudError:
+def _internal_error(plan: StackPlan, error: Exception) -> GovcloudError:
     detail = f"{type(error).__name__}: {error}"
     failure = OutcomeUnknown(
         Text(f"internal error (a bug in govcloud): {detail}", f"内部错误，这是程序缺陷：{detail}"),
@@ -181,7 +190,7 @@ def _defect(plan: StackPlan, error: Exception) -> GovcloudError:
     return failure
 
 
-def _no_foundation(end: Ended) -> GovcloudError:
+def _foundation_failed_error(end: JobResult) -> GovcloudError:
     why = end.error.what if end.error else Text("it was not run", "未执行")
     what = Text(
         f"skipped because the site's foundation stack failed: {why.en}", f"已跳过，该数据中心的基础堆栈失败：{why.zh}"
@@ -189,7 +198,7 @@ def _no_foundation(end: Ended) -> GovcloudError:
     return OutsideFailed(what, code="foundation-stack-failed", where=end.plan.site)
 
 
-def _still_used() -> GovcloudError:
+def _foundation_in_use_error() -> GovcloudError:
     return OutsideFailed(
         Text("skipped because departments still depend on this stack", "已跳过，仍有部门依赖该堆栈"),
         code="foundation-still-used",

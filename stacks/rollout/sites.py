@@ -16,16 +16,16 @@ from urllib3.exceptions import ProxyError
 
 from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
 from govcloud.text import Text
-from stacks.budget import REACH_SECONDS, budget
-from stacks.connections import proxy_of, shown
-from stacks.engine.openstack.answers import reason
-from stacks.engine.openstack.causes import cause, trouble
-from stacks.engine.openstack.login import plain_method
+from stacks.budget import SITE_CONNECT_TIMEOUT_S, start_budget
+from stacks.connections import proxy_for_url, redact_url
+from stacks.engine.openstack.causes import collect_failure, explain_failure
+from stacks.engine.openstack.login import choose_auth_plugin
+from stacks.engine.openstack.responses import extract_error_message
 
 T = TypeVar("T")
 Connection = Any
 """An openstack.connection.Connection."""
-_PORTS = {"http": 80, "https": 443}
+_DEFAULT_PORTS = {"http": 80, "https": 443}
 
 
 def connect(entry: str, seconds: float) -> Connection:
@@ -37,14 +37,14 @@ def connect(entry: str, seconds: float) -> Connection:
     from openstack.connection import Connection as SdkConnection  # noqa: PLC0415 - as above
 
     config = openstack.config.OpenStackConfig()
-    method = plain_method(config.get_one(cloud=entry).config)
+    method = choose_auth_plugin(config.get_one(cloud=entry).config)
     region = config.get_one(cloud=entry, api_timeout=seconds, auth_type=method)
-    reach(str(region.auth.get("auth_url") or ""))
+    require_reachable(str(region.auth.get("auth_url") or ""))
     return SdkConnection(config=region)
 
 
-def ask_all(
-    sites: Mapping[str, str], question: Callable[[str, Connection], T], seconds: Mapping[str, float]
+def query_sites(
+    sites: Mapping[str, str], query: Callable[[str, Connection], T], seconds: Mapping[str, float]
 ) -> dict[str, T | GovcloudError]:
     """Run a query at every site and return each result or error. `sites` maps names to clouds.yaml entries.
 
@@ -52,22 +52,22 @@ def ask_all(
     the connection but never responds counts as unreachable, and its thread is abandoned.
     """
     import_module("openstack.connection")  # takes half a second, so import it before the timeout starts
-    given = budget({site: seconds[site] for site in sites})
+    given = start_budget({site: seconds[site] for site in sites})
     answers: SimpleQueue[tuple[str, T | GovcloudError]] = SimpleQueue()
     for site, entry in sites.items():
-        asked = partial(_asked, site, entry, question, seconds[site])
-        Thread(target=_answer, args=(answers, site, asked), daemon=True).start()
+        asked = partial(_connect_and_query, site, entry, query, seconds[site])
+        Thread(target=_queue_result, args=(answers, site, asked), daemon=True).start()
     found: dict[str, T | GovcloudError] = {}
     while len(found) < len(sites):
         try:
-            site, answer = answers.get(timeout=given.left)
+            site, answer = answers.get(timeout=given.remaining)
         except Empty:
             break
         found[site] = answer
-    return {site: found.get(site) or _silent(site, seconds[site]) for site in sites}
+    return {site: found.get(site) or _timeout_error(site, seconds[site]) for site in sites}
 
 
-def _silent(site: str, seconds: float) -> SiteUnreachable:
+def _timeout_error(site: str, seconds: float) -> SiteUnreachable:
     what = Text(f"no response within {seconds:g} s", f"{seconds:g} 秒内没有响应")
     fix = Text(
         f"if the site is always slow, increase sites.{site}.limits.api in the topology",
@@ -76,9 +76,9 @@ def _silent(site: str, seconds: float) -> SiteUnreachable:
     return SiteUnreachable(what, code="site-api-timeout", where=site, fix=fix)
 
 
-def failures(sites: Mapping[str, str], seconds: Mapping[str, float]) -> dict[str, GovcloudError]:
+def check_site_logins(sites: Mapping[str, str], seconds: Mapping[str, float]) -> dict[str, GovcloudError]:
     """Log in to each site and return the errors of those that are unreachable or reject the credentials."""
-    answers = ask_all(sites, _log_in, seconds)
+    answers = query_sites(sites, _log_in, seconds)
     return {site: answer for site, answer in answers.items() if isinstance(answer, GovcloudError)}
 
 
@@ -87,34 +87,36 @@ def _log_in(_: str, connection: Connection) -> bool:
     return True
 
 
-def _answer(answers: SimpleQueue[tuple[str, T | GovcloudError]], site: str, call: Callable[[], T]) -> None:
+def _queue_result(answers: SimpleQueue[tuple[str, T | GovcloudError]], site: str, call: Callable[[], T]) -> None:
     try:
-        answers.put((site, understood(site, call)))
+        answers.put((site, call_catching_errors(site, call)))
     except Exception as error:  # noqa: BLE001 - otherwise the caller would wait for the full timeout
         detail = f"{type(error).__name__}: {error}"
         what = Text(f"cannot parse the site's response: {detail}", f"无法解析该数据中心的响应：{detail}")
         answers.put((site, OutsideFailed(what, code="site-response-invalid", where=site)))
 
 
-def _asked(site: str, entry: str, question: Callable[[str, Connection], T], seconds: float) -> T:
-    return question(site, connect(entry, seconds))
+def _connect_and_query(site: str, entry: str, query: Callable[[str, Connection], T], seconds: float) -> T:
+    return query(site, connect(entry, seconds))
 
 
-def reach(url: str, seconds: float = REACH_SECONDS) -> None:
+def require_reachable(url: str, seconds: float = SITE_CONNECT_TIMEOUT_S) -> None:
     """Check that the URL's host, or its proxy, accepts a TCP connection. Raises GovcloudError if it does not."""
-    proxy = proxy_of(url)
+    proxy = proxy_for_url(url)
     parts = urlsplit(proxy or url)
     try:
-        _look_up(parts.hostname or "", seconds)
-        socket.create_connection((parts.hostname or "", parts.port or _PORTS.get(parts.scheme, 80)), seconds).close()
+        _resolve_with_timeout(parts.hostname or "", seconds)
+        socket.create_connection(
+            (parts.hostname or "", parts.port or _DEFAULT_PORTS.get(parts.scheme, 80)), seconds
+        ).close()
     except OSError as error:
         host = parts.netloc.rpartition("@")[2]
-        raise cause(ProxyError(shown(proxy), error) if proxy else error, "", url) or _dark(
+        raise explain_failure(ProxyError(redact_url(proxy), error) if proxy else error, "", url) or _unreachable_error(
             host, seconds, error
         ) from error
 
 
-def _look_up(name: str, seconds: float) -> None:
+def _resolve_with_timeout(name: str, seconds: float) -> None:
     """Raise TimeoutError if DNS does not respond in time. `getaddrinfo` has no timeout of its own."""
     found: SimpleQueue[None] = SimpleQueue()
 
@@ -130,7 +132,7 @@ def _look_up(name: str, seconds: float) -> None:
         raise TimeoutError from None
 
 
-def _dark(host: str, seconds: float, error: OSError) -> SiteUnreachable:
+def _unreachable_error(host: str, seconds: float, error: OSError) -> SiteUnreachable:
     if error.strerror:
         return SiteUnreachable(
             Text(f"the site is unreachable: {host}: {error.strerror}", f"该数据中心不可达：{host}：{error.strerror}"),
@@ -145,16 +147,16 @@ def _dark(host: str, seconds: float, error: OSError) -> SiteUnreachable:
     )
 
 
-def answered(service: str, response: Any) -> Any:
+def response_json(service: str, response: Any) -> Any:
     """Return the JSON body of an API response. Raises an error for a status of 400 or higher."""
     if response.status_code >= 400:
-        raise refusal(service, response)
+        raise http_error(service, response)
     return response.json()
 
 
-def refusal(service: str, response: Any) -> OutsideFailed:
+def http_error(service: str, response: Any) -> OutsideFailed:
     """Return the error for an HTTP status of 400 or higher. A 5xx status counts as an unreachable site."""
-    status, why = response.status_code, reason(response.content) or response.reason or "-"
+    status, why = response.status_code, extract_error_message(response.content) or response.reason or "-"
     if status >= 500:
         return SiteUnreachable(
             Text(f"{service} returned HTTP {status}: {why}", f"{service} 返回 HTTP {status}：{why}"),
@@ -168,7 +170,7 @@ def refusal(service: str, response: Any) -> OutsideFailed:
     return OutsideFailed(what, code="site-query-rejected", fix=Text("use an administrator account", "请使用管理员账户"))
 
 
-def understood(site: str, call: Callable[[], T]) -> T | GovcloudError:
+def call_catching_errors(site: str, call: Callable[[], T]) -> T | GovcloudError:
     """Return the result of `call`, or the GovcloudError that corresponds to the exception it raises."""
     from keystoneauth1 import exceptions as k  # noqa: PLC0415 - slow import
     from openstack import exceptions as o  # noqa: PLC0415 - as above
@@ -179,12 +181,12 @@ def understood(site: str, call: Callable[[], T]) -> T | GovcloudError:
         error.where = error.where or site
         return error
     except (k.MissingRequiredOptions, o.ConfigException) as error:
-        return _no_entry(site, error)
+        return _missing_entry_error(site, error)
     except (k.ClientException, o.SDKException, OSError) as error:
-        return cause(error, site) or _unnamed(site, error)
+        return explain_failure(error, site) or _generic_api_error(site, error)
 
 
-def _no_entry(site: str, error: Exception) -> InputInvalid:
+def _missing_entry_error(site: str, error: Exception) -> InputInvalid:
     detail = "" if str(error).endswith("was not found.") else str(error)
     what = Text(
         "no usable entry in clouds.yaml" + f": {detail}" * bool(detail),
@@ -197,9 +199,9 @@ def _no_entry(site: str, error: Exception) -> InputInvalid:
     return InputInvalid(what, code="clouds-entry-unusable", where=site, fix=fix)
 
 
-def _unnamed(site: str, error: Exception) -> OutsideFailed:
+def _generic_api_error(site: str, error: Exception) -> OutsideFailed:
     first = str(error).partition("\n")[0]
-    if trouble(error).status:
+    if collect_failure(error).status:
         return OutsideFailed(
             Text(f"the site returned an error: {first}", f"该数据中心返回错误：{first}"),
             code="site-api-error",

@@ -12,26 +12,26 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, WrongUsage
-from govcloud.home import Home, clouds_at, home_of, root_folder
+from govcloud.home import StateDirectory, get_state_directory, get_state_root, list_local_clouds
 from govcloud.text import Text
-from stacks.engine.deployment import dependencies
-from stacks.engine.secrets import Secrets
+from stacks.engine.deployment import iter_dependencies
+from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
+from stacks.rollout.encryption import open_secrets
 from stacks.rollout.engines import EMBEDDED, PULUMI
-from stacks.rollout.plan import is_object
-from stacks.rollout.records import Record, Records, Result
-from stacks.rollout.sealing import open_secrets
-from stacks.rollout.stack_index import kind_of, known_stacks, site_of, stacks_with_state
+from stacks.rollout.locking import lock_cloud
+from stacks.rollout.plan import is_cloud_resource
+from stacks.rollout.records import BuildRecord, BuildRecordStore, BuildResult
+from stacks.rollout.stack_index import known_stacks, stack_kind, stack_site, stacks_with_state
 from stacks.rollout.terminal import Terminal
-from stacks.rollout.working import alone
 from topology.load import load_cloud
 
 _NAME = re.compile(r"[a-z][a-z0-9-]*(\.[a-z][a-z0-9-]*){2,3}")
-_CLOSED = Secrets("")
+_NO_PASSPHRASE = SecretsCipher("")
 
 
 @dataclass(frozen=True)
-class StackRow:
+class StackSummary:
     """The summary of one stack. `resources` counts its OpenStack objects; None if no local state is readable."""
 
     stack: str
@@ -46,7 +46,7 @@ class StackRow:
 class StatesReport:
     """The result of a `govcloud state` command. The exit code is 1 if any stack has problems."""
 
-    rows: tuple[StackRow, ...]
+    rows: tuple[StackSummary, ...]
     messages: tuple[GovcloudError, ...] = ()
 
     @property
@@ -68,55 +68,59 @@ class StatesReport:
         return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "stacks": stacks}
 
 
-def listing(source: Path | None) -> StatesReport:
+def list_states(source: Path | None) -> StatesReport:
     """Return the stacks of a topology's cloud, or of every cloud that has state here."""
-    return StatesReport(tuple(row_of(home, record) for home in _homes(source) for record in _records(home)))
+    return StatesReport(
+        tuple(summarize_stack(home, record) for home in _state_directories(source) for record in _records(home))
+    )
 
 
-def verify(source: Path | None) -> StatesReport:
+def verify_states(source: Path | None) -> StatesReport:
     """Return the stacks with their problems: unreadable state, unfinished work, dangling links, wrong passphrase."""
-    return StatesReport(tuple(_verified(home, record) for home in _homes(source) for record in _records(home)))
+    return StatesReport(
+        tuple(_verify_stack(home, record) for home in _state_directories(source) for record in _records(home))
+    )
 
 
-def export_text(stack: str) -> str:
+def export_state(stack: str) -> str:
     """Return one stack as the JSON text of a version 3 Pulumi deployment, with secrets encrypted."""
-    home = _home_of_stack(stack)
+    home = _state_directory_of(stack)
     record = known_stacks(home).get(stack)
     if record is None:
         fix = Text("list the stacks with: govcloud state list", "查看堆栈列表：govcloud state list")
         raise InputInvalid(Text("there is no such stack", "没有这个堆栈"), code="stack-not-found", where=stack, fix=fix)
     if record.engine == PULUMI:
-        from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
+        from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
-        return json.dumps(pulumi_engine(home).export(stack), ensure_ascii=False, indent=2)
-    return json.dumps(_open(home, stack).deployment(), ensure_ascii=False, indent=2)
+        return json.dumps(create_pulumi_engine(home).export(stack), ensure_ascii=False, indent=2)
+    return json.dumps(_open(home, stack).export_deployment(), ensure_ascii=False, indent=2)
 
 
-def import_file(stack: str, file: Path, terminal: Terminal, *, yes: bool, engine: str = EMBEDDED) -> StatesReport:
+def import_state(stack: str, file: Path, terminal: Terminal, *, yes: bool, engine: str = EMBEDDED) -> StatesReport:
     """Import the deployment in `file` (`-` for stdin) as a stack's state. The next deploy previews the stack again.
 
     Raises:
         InputInvalid: the file is not a deployment of this stack, or its secrets cannot be decrypted. Nothing changed.
         GateRefused: another command is running, or replacing the existing state was not confirmed.
     """
-    home = _home_of_stack(stack)
+    home = _state_directory_of(stack)
     where = "stdin" if str(file) == "-" else str(file)
-    data = _deployment(sys.stdin.read() if str(file) == "-" else file.read_text(encoding="utf-8"), stack, where)
-    with alone(home, "govcloud state import", terminal.note):
+    data = _parse_deployment(sys.stdin.read() if str(file) == "-" else file.read_text(encoding="utf-8"), stack, where)
+    with lock_cloud(home, "govcloud state import", terminal.note):
         _confirm(home, stack, terminal, yes=yes)
         if engine == PULUMI:
-            _give_pulumi(home, stack, data)
+            _move_to_pulumi(home, stack, data)
         else:
             state = StackState.open(home.states, stack, open_secrets(home, os.environ, terminal.note))
             state.import_deployment(data, where)
             state.close()
-            _leave_pulumi(home, stack)
-        record = Record(stack, site_of(stack), kind_of(stack), "", "", engine, Result.ACTING, "")
-        Records(home.records).begin(record)
-    return StatesReport((row_of(home, known_stacks(home)[stack]),))
+            _remove_pulumi_state(home, stack)
+        record = BuildRecord(stack, stack_site(stack), stack_kind(stack), "", "", engine, BuildResult.IN_PROGRESS, "")
+        BuildRecordStore(home.records).begin(record)
+    return StatesReport((summarize_stack(home, known_stacks(home)[stack]),))
 
 
-def _confirm(home: Home, stack: str, terminal: Terminal, *, yes: bool) -> None:
+def _confirm(home: StateDirectory, stack: str, terminal: Terminal, *, yes: bool) -> None:
     if yes or stack not in known_stacks(home):
         return
     question = Text(
@@ -126,24 +130,24 @@ def _confirm(home: Home, stack: str, terminal: Terminal, *, yes: bool) -> None:
         raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何更改"), code="not-confirmed")
 
 
-def _give_pulumi(home: Home, stack: str, data: Any) -> None:
+def _move_to_pulumi(home: StateDirectory, stack: str, data: Any) -> None:
     """Import the state into the Pulumi CLI and delete the embedded engine's state, so that a stack has only one."""
-    from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
     from stacks.rollout.embedded import remove_state  # noqa: PLC0415 - as above
+    from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
-    pulumi_engine(home).take(stack, data)
+    create_pulumi_engine(home).import_state(stack, data)
     remove_state(home.states, stack)
 
 
-def _leave_pulumi(home: Home, stack: str) -> None:
+def _remove_pulumi_state(home: StateDirectory, stack: str) -> None:
     record = known_stacks(home)[stack]
     if record.engine == PULUMI:
-        from stacks.rollout.automation import pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
+        from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
-        pulumi_engine(home).forget(stack)
+        create_pulumi_engine(home).remove_state(stack)
 
 
-def _deployment(text: str, stack: str, where: str) -> Any:
+def _parse_deployment(text: str, stack: str, where: str) -> Any:
     try:
         data = json.loads(text)
     except ValueError as error:
@@ -162,80 +166,89 @@ def _deployment(text: str, stack: str, where: str) -> Any:
     return data
 
 
-def _homes(source: Path | None) -> tuple[Home, ...]:
-    root = root_folder(os.environ)
-    names = clouds_at(root) if source is None else (load_cloud(source).name,)
-    return tuple(Home(root, name) for name in names)
+def _state_directories(source: Path | None) -> tuple[StateDirectory, ...]:
+    root = get_state_root(os.environ)
+    names = list_local_clouds(root) if source is None else (load_cloud(source).name,)
+    return tuple(StateDirectory(root, name) for name in names)
 
 
-def _home_of_stack(stack: str) -> Home:
+def _state_directory_of(stack: str) -> StateDirectory:
     if not _NAME.fullmatch(stack):
         what = Text(f"'{stack}' is not a valid stack name", f"“{stack}”不是有效的堆栈名")
         fix = Text("use <cloud>.<site>.<shard>; see: govcloud state list", "格式为 <云>.<数据中心>.<分片>")
         raise WrongUsage(what, code="stack-name-invalid", fix=fix)
-    return home_of(stack.partition(".")[0], os.environ)
+    return get_state_directory(stack.partition(".")[0], os.environ)
 
 
-def _records(home: Home) -> list[Record]:
+def _records(home: StateDirectory) -> list[BuildRecord]:
     return sorted(known_stacks(home).values(), key=lambda record: record.stack)
 
 
-def _open(home: Home, stack: str) -> StackState:
-    return StackState.open(home.states, stack, _CLOSED)
+def _open(home: StateDirectory, stack: str) -> StackState:
+    return StackState.open(home.states, stack, _NO_PASSPHRASE)
 
 
-def row_of(home: Home, record: Record, problems: Iterable[str] = ()) -> StackRow:
+def summarize_stack(home: StateDirectory, record: BuildRecord, problems: Iterable[str] = ()) -> StackSummary:
     """Return the summary of a stack from its build record and local state."""
     try:
-        count = _count(_open(home, record.stack)) if record.stack in stacks_with_state(home) else None
+        count = _count_resources(_open(home, record.stack)) if record.stack in stacks_with_state(home) else None
     except GovcloudError:
         count = None
-    return StackRow(record.stack, record.engine, str(record.result), record.at, count, tuple(problems))
+    return StackSummary(record.stack, record.engine, str(record.result), record.at, count, tuple(problems))
 
 
-def _count(state: StackState) -> int:
-    return sum(1 for r in (*state.live.values(), *state.doomed.values()) if r.get("id") and is_object(r["type"]))
+def _count_resources(state: StackState) -> int:
+    return sum(
+        1
+        for r in (*state.live.values(), *state.pending_deletes.values())
+        if r.get("id") and is_cloud_resource(r["type"])
+    )
 
 
-def _verified(home: Home, record: Record) -> StackRow:
+def _verify_stack(home: StateDirectory, record: BuildRecord) -> StackSummary:
     if record.engine == PULUMI:
-        return row_of(home, record)
+        return summarize_stack(home, record)
     try:
         state = StackState.open(home.states, record.stack, _secrets(home))
     except GovcloudError as error:
-        return row_of(home, record, [error.say("en")])
-    return row_of(home, record, [problem for check in _CHECKS for problem in check(state)])
+        return summarize_stack(home, record, [error.say("en")])
+    return summarize_stack(home, record, [problem for check in _CHECKS for problem in check(state)])
 
 
-def _secrets(home: Home) -> Secrets:
+def _secrets(home: StateDirectory) -> SecretsCipher:
     def quiet(_: Text) -> None:
         """Ignore the note: verification never creates a key."""
 
-    return open_secrets(home, os.environ, quiet) if (home.folder / "salt").exists() else _CLOSED
+    return open_secrets(home, os.environ, quiet) if (home.folder / "salt").exists() else _NO_PASSPHRASE
 
 
-def _open_intents(state: StackState) -> Iterable[str]:
+def _check_unfinished(state: StackState) -> Iterable[str]:
     for intent in state.intents.values():
         yield f"{intent.op} {intent.resource['urn']} started but did not finish; run deploy again"
 
 
-def _dangling(state: StackState) -> Iterable[str]:
-    for resource in (*state.live.values(), *state.doomed.values()):
-        for urn in sorted(set(dependencies(resource)) - state.live.keys()):
+def _check_dependencies(state: StackState) -> Iterable[str]:
+    for resource in (*state.live.values(), *state.pending_deletes.values()):
+        for urn in sorted(set(iter_dependencies(resource)) - state.live.keys()):
             yield f"{resource['urn']} depends on {urn}, which is not in the stack"
 
 
-def _waiting(state: StackState) -> Iterable[str]:
-    for urn, _ in state.doomed:
+def _check_pending_deletes(state: StackState) -> Iterable[str]:
+    for urn, _ in state.pending_deletes:
         yield f"{urn} was replaced but the old resource was not deleted; run deploy again"
 
 
-def _sealed(state: StackState) -> Iterable[str]:
+def _check_decryption(state: StackState) -> Iterable[str]:
     try:
         for resource in state.live.values():
-            state.secrets.open(resource)
+            state.secrets.decrypt(resource)
     except GovcloudError as error:
         yield error.say("en")
 
 
-_CHECKS: tuple[Callable[[StackState], Iterable[str]], ...] = (_open_intents, _dangling, _waiting, _sealed)
+_CHECKS: tuple[Callable[[StackState], Iterable[str]], ...] = (
+    _check_unfinished,
+    _check_dependencies,
+    _check_pending_deletes,
+    _check_decryption,
+)

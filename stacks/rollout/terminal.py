@@ -9,7 +9,7 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.plan import PlanReport
-    from stacks.rollout.progress import Board
+    from stacks.rollout.progress import ProgressBoard
 
 
 class Terminal(Protocol):
@@ -24,5 +24,5 @@ class Terminal(Protocol):
     def confirm(self, question: Text, expect: str) -> bool:
         """Return whether the user typed `expect`. Raises GateRefused in a non-interactive session."""
 
-    def watch(self, board: Board) -> AbstractContextManager[None]:
+    def watch(self, board: ProgressBoard) -> AbstractContextManager[None]:
         """Display the progress while the block runs."""

@@ -8,19 +8,19 @@ from functools import cached_property
 from pathlib import Path
 
 from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
-from govcloud.home import Home, home_of
+from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
 from stacks.access import read_generations
-from stacks.image_files import image_contents
-from stacks.rollout.records import Record, Records
+from stacks.image_files import image_hashes
+from stacks.rollout.records import BuildRecord, BuildRecordStore
 from stacks.shards import PROGRAM_VERSION, Shard, plan_shards
 from topology.addressing.addresses import AddressPlan
-from topology.addressing.ledger import plan_for
+from topology.addressing.ledger import load_address_plan
 from topology.diagnostics.findings import Severity
 from topology.load import read
 from topology.model import Cloud
 
-Reach = Callable[[Mapping[str, str]], Mapping[str, GovcloudError]]
+SitesCheck = Callable[[Mapping[str, str]], Mapping[str, GovcloudError]]
 """Checks sites (name -> clouds.yaml entry) and returns the error of each one that is unusable."""
 
 
@@ -39,12 +39,12 @@ class Workspace:
     addresses: AddressPlan
     shards: tuple[Shard, ...]
     sites: tuple[str, ...]
-    home: Home
+    home: StateDirectory
     program: str = PROGRAM_VERSION
 
     @property
-    def records(self) -> Records:
-        return Records(self.home.records)
+    def records(self) -> BuildRecordStore:
+        return BuildRecordStore(self.home.records)
 
     def shard(self, stack: str) -> Shard:
         return self._by_stack[stack]
@@ -61,9 +61,9 @@ class Workspace:
     @property
     def folder(self) -> Path:
         """The folder that paths in the topology are relative to."""
-        return folder_of(self.source)
+        return topology_folder(self.source)
 
-    def alive(self, reach: Reach) -> Callable[[str], GovcloudError | None]:
+    def site_checker(self, reach: SitesCheck) -> Callable[[str], GovcloudError | None]:
         """Return a function that checks one site and returns its error, or None if it is usable."""
         return lambda site: reach(self.entries([site])).get(site)
 
@@ -83,19 +83,21 @@ def open_workspace(source: Path, environ: Mapping[str, str], sites: tuple[str, .
     if reading.cloud is None:
         raise TopologyInvalid([f for f in reading.findings if f.severity is Severity.ERROR])
     cloud = reading.cloud
-    chosen = _chosen(cloud, sites)
-    addresses = plan_for(cloud, source)
-    images = image_contents(cloud, folder_of(source))
+    chosen = _select_sites(cloud, sites)
+    addresses = load_address_plan(cloud, source)
+    images = image_hashes(cloud, topology_folder(source))
     shards = tuple(shard for shard in plan_shards(cloud, addresses, images) if shard.site in chosen)
-    return Workspace(cloud, source, reading.digest, images, addresses, shards, chosen, home_of(cloud.name, environ))
+    return Workspace(
+        cloud, source, reading.digest, images, addresses, shards, chosen, get_state_directory(cloud.name, environ)
+    )
 
 
-def folder_of(source: Path) -> Path:
+def topology_folder(source: Path) -> Path:
     """Return the folder that paths in a topology are relative to."""
     return source if source.is_dir() else source.parent
 
 
-def _chosen(cloud: Cloud, sites: tuple[str, ...]) -> tuple[str, ...]:
+def _select_sites(cloud: Cloud, sites: tuple[str, ...]) -> tuple[str, ...]:
     for site in sites:
         if site not in cloud.sites:
             known = ", ".join(cloud.sites)
@@ -104,7 +106,7 @@ def _chosen(cloud: Cloud, sites: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(site for site in cloud.sites if not sites or site in sites)
 
 
-def gone(records: Mapping[str, Record], workspace: Workspace) -> tuple[Record, ...]:
+def removed_stacks(records: Mapping[str, BuildRecord], workspace: Workspace) -> tuple[BuildRecord, ...]:
     """Return the records of stacks that are no longer in the topology.
 
     This covers the selected sites and, if all sites are selected, sites that were removed from the topology.

@@ -8,91 +8,99 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from govcloud.files import write_durably
+from govcloud.files import write_atomically
 from stacks.engine.journal import STATE_SUFFIXES
-from stacks.store.history import TOGETHER
+from stacks.store.history import MAX_PARALLEL_TRANSFERS
 
-Files = Mapping[str, str]
+FileIndex = Mapping[str, str]
 """Maps each path in the state directory to the id of its content."""
-Stamp = tuple[int, int, int]
-OWN = frozenset({"lock", "shared.json", "replaced", "installed-packages.txt"})
+FileStamp = tuple[int, int, int]
+LOCAL_ONLY_NAMES = frozenset({"lock", "shared.json", "replaced", "installed-packages.txt"})
 """Names of files and folders that are never shared, at any depth of the state directory."""
-_UNFINISHED = (".new", ".tmp")
-_SEALED = ("salt", "secrets.json")
-_READS = 20
-_NONE: tuple[Stamp | None, str] = (None, "")
+_TEMPORARY_SUFFIXES = (".new", ".tmp")
+_SECRET_FILES = ("salt", "secrets.json")
+_MAX_READ_ATTEMPTS = 20
+_NONE: tuple[FileStamp | None, str] = (None, "")
 
 
 @dataclass(frozen=True)
-class Merged:
+class MergeResult:
     """The result of a three-way merge.
 
     `remote_changes` maps paths to new content ids, or None for a deletion. `conflicts` also changed locally.
     """
 
-    take: Mapping[str, str | None]
-    clash: tuple[str, ...] = ()
+    remote_changes: Mapping[str, str | None]
+    conflicts: tuple[str, ...] = ()
 
 
-def group_of(path: str) -> tuple[str, ...]:
+def consistency_group(path: str) -> tuple[str, ...]:
     """Return the group of files that must stay consistent with this one, including itself."""
     folder, _, name = path.partition("/")
-    if path in _SEALED:
-        return _SEALED
+    if path in _SECRET_FILES:
+        return _SECRET_FILES
     if folder in {"states", "records"} and name.endswith(STATE_SUFFIXES):
         stack = name.rpartition(".")[0]
         return (*(f"states/{stack}{suffix}" for suffix in STATE_SUFFIXES), f"records/{stack}.json")
     return (path,)
 
 
-def merge(base: Files, here: Files, there: Files) -> Merged:
+def merge_files(base: FileIndex, local: FileIndex, remote: FileIndex) -> MergeResult:
     """Merge local and remote files against the last synced version `base`. In a conflict, the remote side wins."""
     take: dict[str, str | None] = {}
-    clash: list[str] = []
-    for group in {group_of(path) for path in {*base, *here, *there}}:
-        was, mine, theirs = ([files.get(path) for path in group] for files in (base, here, there))
+    conflicts: list[str] = []
+    for group in {consistency_group(path) for path in {*base, *local, *remote}}:
+        was, mine, theirs = ([files.get(path) for path in group] for files in (base, local, remote))
         if theirs in (mine, was):
             continue
         take |= {path: new for path, old, new in zip(group, mine, theirs, strict=True) if new != old}
         if mine != was:
-            clash += [path for path, old in zip(group, mine, strict=True) if old]
-    return Merged(take, tuple(sorted(clash)))
+            conflicts += [path for path, old in zip(group, mine, strict=True) if old]
+    return MergeResult(take, tuple(sorted(conflicts)))
 
 
-class Folder:
+class SharedFolder:
     """The shared files of a state directory. A file is read again only if it has changed."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        self._known: dict[str, tuple[Stamp | None, str]] = {}
+        self._known: dict[str, tuple[FileStamp | None, str]] = {}
 
     def files(self, keep: Callable[[bytes], str]) -> dict[str, str]:
         """Return the current content id of each file, reading every group of related files as one snapshot.
 
         `keep` is called with each changed content, may upload it, and returns its id.
         """
-        stamps = {group: [self._stamp(path) for path in group] for group in {group_of(path) for path in self._paths()}}
+        stamps = {
+            group: [self._stamp(path) for path in group]
+            for group in {consistency_group(path) for path in self._paths()}
+        }
         changed = [group for group, now in stamps.items() if now != [self._known.get(path, _NONE)[0] for path in group]]
-        with ThreadPoolExecutor(TOGETHER) as pool:
+        with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
             for found in pool.map(lambda group: self._read(group, keep), changed):
                 self._known |= found
         known = {path: self._known.get(path, _NONE) for group in stamps for path in group}
         return {path: name for path, (stamp, name) in sorted(known.items()) if stamp}
 
-    def forget(self, stored: Container[str]) -> None:
+    def invalidate_missing(self, stored: Container[str]) -> None:
         """Drop the cache entries of files whose contents are not in `stored`, so that they are read again."""
         self._known = {path: known for path, known in self._known.items() if known[1] in stored}
 
     def _paths(self) -> Iterator[str]:
         for folder, folders, names in os.walk(self.root):
-            folders[:] = [name for name in folders if name not in OWN]
+            folders[:] = [name for name in folders if name not in LOCAL_ONLY_NAMES]
             for name in names:
                 path = Path(folder, name)
-                if name not in OWN and not name.endswith(_UNFINISHED) and path.is_file() and not path.is_symlink():
+                if (
+                    name not in LOCAL_ONLY_NAMES
+                    and not name.endswith(_TEMPORARY_SUFFIXES)
+                    and path.is_file()
+                    and not path.is_symlink()
+                ):
                     yield str(path.relative_to(self.root))
 
-    def _read(self, group: tuple[str, ...], keep: Callable[[bytes], str]) -> dict[str, tuple[Stamp | None, str]]:
-        for _ in range(_READS):
+    def _read(self, group: tuple[str, ...], keep: Callable[[bytes], str]) -> dict[str, tuple[FileStamp | None, str]]:
+        for _ in range(_MAX_READ_ATTEMPTS):
             stamps = [self._stamp(path) for path in group]
             data = [self._data(path) for path in group]
             if [self._stamp(path) for path in group] == stamps:
@@ -101,7 +109,7 @@ class Folder:
         # The files keep changing, so the last consistent snapshot stays in use for now.
         return {}
 
-    def _stamp(self, path: str) -> Stamp | None:
+    def _stamp(self, path: str) -> FileStamp | None:
         try:
             found = (self.root / path).stat()
         except FileNotFoundError:
@@ -114,12 +122,12 @@ class Folder:
         except FileNotFoundError:
             return None
 
-    def set_aside(self, paths: Iterable[str], to: Path) -> None:
+    def back_up(self, paths: Iterable[str], to: Path) -> None:
         """Copy files to a local backup folder."""
         for path in paths:
-            write_durably(to / path, (self.root / path).read_bytes())
+            write_atomically(to / path, (self.root / path).read_bytes())
 
-    def take(self, changes: Mapping[str, bytes | None]) -> None:
+    def apply_changes(self, changes: Mapping[str, bytes | None]) -> None:
         """Apply remote changes and deletions. A stack's checkpoint is written first and its record last.
 
         If this is interrupted, the stack is then detected as incomplete rather than mistaken for an older version.
@@ -129,4 +137,4 @@ class Folder:
             if data is None:
                 (self.root / path).unlink(missing_ok=True)
             else:
-                write_durably(self.root / path, data)
+                write_atomically(self.root / path, data)

@@ -7,16 +7,16 @@ from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass, field
 
-from stacks.store.seal import Seal
-from stacks.store.store import CONTENTS, Store, silent
+from stacks.store.backend import CONTENTS_PREFIX, StateBackend, backend_unavailable
+from stacks.store.cipher import BackendCipher
 
-TOGETHER = 8
+MAX_PARALLEL_TRANSFERS = 8
 _DIGITS = 12
-_LOOKS = 5
+_MAX_READ_ATTEMPTS = 5
 
 
 @dataclass(frozen=True)
-class Version:
+class StateVersion:
     """One version of a cloud's shared state. `files` maps paths in the state directory to content ids.
 
     `holder` describes the command that holds the lease, or is "" if none does. `turn` is the random id of that lease,
@@ -30,19 +30,19 @@ class Version:
     seat: str = ""
 
 
-NO_VERSION = Version()
+NO_VERSION = StateVersion()
 
 
-class History:
+class StateHistory:
     """The versions and file contents of one cloud in the state backend."""
 
-    def __init__(self, store: Store, seal: Seal, cloud: str) -> None:
+    def __init__(self, store: StateBackend, seal: BackendCipher, cloud: str) -> None:
         self._store, self._seal = store, seal
-        self._versions, self._contents = f"versions/{cloud}/", f"{CONTENTS}{cloud}/"
+        self._versions, self._contents = f"versions/{cloud}/", f"{CONTENTS_PREFIX}{cloud}/"
 
-    def last(self) -> Version:
+    def latest(self) -> StateVersion:
         """Return the newest version, or version 0 if there is none."""
-        for _ in range(_LOOKS):
+        for _ in range(_MAX_READ_ATTEMPTS):
             if not (number := max(self.numbers(), default=0)):
                 return NO_VERSION
             found = self.read(number)
@@ -51,51 +51,55 @@ class History:
                 found, number = later, later.number
             if found:
                 return found
-        raise silent(self._versions, "the versions change faster than they can be read")
+        raise backend_unavailable(self._versions, "the versions change faster than they can be read")
 
     def numbers(self) -> list[int]:
         return sorted(int(name.rpartition("/")[2]) for name in self._store.names(self._versions))
 
-    def read(self, number: int) -> Version | None:
+    def read(self, number: int) -> StateVersion | None:
         name = self._name(number)
-        sealed = self._store.read(name)
-        return Version(**json.loads(self._seal.open(name, sealed))) if sealed else None
+        encrypted = self._store.read(name)
+        return StateVersion(**json.loads(self._seal.decrypt(name, encrypted))) if encrypted else None
 
-    def add(self, version: Version) -> bool:
+    def add(self, version: StateVersion) -> bool:
         """Add the next version. Return False if another writer has already added that number."""
         name = self._name(version.number)
-        sealed = self._seal.close(name, json.dumps(asdict(version)).encode())
+        encrypted = self._seal.encrypt(name, json.dumps(asdict(version)).encode())
         # If a response is lost, the client library retries and finds our own write.
-        mine = self._store.create(name, sealed) or self._store.read(name) == sealed
+        mine = self._store.create(name, encrypted) or self._store.read(name) == encrypted
         # The number may have been free only because that version was pruned, so check for newer ones.
         return mine and max(self.numbers(), default=0) <= version.number
 
-    def age(self, version: Version) -> float:
+    def age(self, version: StateVersion) -> float:
         """Return the age of a version in seconds, or 0 if it has just been pruned."""
         return self._store.age(self._name(version.number)) or 0.0
 
-    def name_of(self, data: bytes) -> str:
+    def content_id(self, data: bytes) -> str:
         """Return the id under which this content is stored."""
-        return self._seal.name_of(data)
+        return self._seal.content_id(data)
 
-    def stored(self) -> frozenset[str]:
+    def stored_content_ids(self) -> frozenset[str]:
         """Return the ids of the contents that are already uploaded."""
         return frozenset(name.rpartition("/")[2] for name in self._store.names(self._contents))
 
-    def keep(self, name: str, data: bytes) -> None:
-        self._store.create(self._contents + name, self._seal.close(name, data))
+    def upload(self, name: str, data: bytes) -> None:
+        self._store.create(self._contents + name, self._seal.encrypt(name, data))
 
-    def contents(self, names: Iterable[str]) -> dict[str, bytes]:
+    def download(self, names: Iterable[str]) -> dict[str, bytes]:
         """Download contents by id. Contents that have been pruned are omitted."""
         wanted = sorted(set(names))
-        with ThreadPoolExecutor(TOGETHER) as pool:
+        with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
             found = pool.map(lambda name: self._store.read(self._contents + name), wanted)
-            return {name: self._seal.open(name, sealed) for name, sealed in zip(wanted, found, strict=True) if sealed}
+            return {
+                name: self._seal.decrypt(name, encrypted)
+                for name, encrypted in zip(wanted, found, strict=True)
+                if encrypted
+            }
 
-    def drop(self, numbers: Iterable[int]) -> None:
+    def prune(self, numbers: Iterable[int]) -> None:
         """Delete these versions and the contents that no other version uses."""
         gone = set(numbers)
-        with ThreadPoolExecutor(TOGETHER) as pool:
+        with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
             versions = [version for version in pool.map(self.read, self.numbers()) if version]
             kept = {name for version in versions if version.number not in gone for name in version.files.values()}
             lost = {name for version in versions if version.number in gone for name in version.files.values()} - kept

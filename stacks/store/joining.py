@@ -9,25 +9,25 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.errors import InputInvalid
-from govcloud.files import write_durably
-from govcloud.home import Home, root_folder
+from govcloud.files import write_atomically
+from govcloud.home import StateDirectory, get_state_root
 from govcloud.text import Text
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.workspace import Workspace
-from stacks.store.address import VARIABLE, open_store
-from stacks.store.seal import KEYS
-from stacks.store.sharing import bring, store_of
-from stacks.store.turn import Note
-from topology.addressing.ledger import path_for
-from topology.language.source import sources
+from stacks.store.address import STORE_VARIABLE, open_state_backend
+from stacks.store.cipher import KEYS_PREFIX
+from stacks.store.lease import Note
+from stacks.store.sharing import backend_url, pull_state
+from topology.addressing.ledger import ledger_path
+from topology.language.source import read_sources
 
-FOLDER = "topology"
-_LARGEST = 1024 * 1024
+TOPOLOGY_FOLDER = "topology"
+_MAX_FILE_BYTES = 1024 * 1024
 """The maximum size in bytes of a shared topology file. Image recipes fit; disk images do not."""
 
 
 @dataclass(frozen=True)
-class Joined:
+class JoinedCloud:
     """A cloud downloaded to this machine. `topology` is None if it has not been deployed since it was first shared."""
 
     cloud: str
@@ -37,7 +37,7 @@ class Joined:
 
 @dataclass(frozen=True)
 class JoinReport:
-    clouds: tuple[Joined, ...]
+    clouds: tuple[JoinedCloud, ...]
     exit_code: int = 0
     messages: tuple[()] = ()
 
@@ -46,57 +46,59 @@ class JoinReport:
         return {"ok": True, "exit_code": 0, "clouds": rows}
 
 
-def keep_topology(workspace: Workspace) -> None:
+def share_topology(workspace: Workspace) -> None:
     """Copy the topology being deployed into the shared state directory. Does nothing without a state backend."""
-    if not store_of(workspace.home):
+    if not backend_url(workspace.home):
         return
-    kept = workspace.home.folder / FOLDER
-    now = dict(_beside(workspace))
+    kept = workspace.home.folder / TOPOLOGY_FOLDER
+    now = dict(_topology_files(workspace))
     for path in kept.rglob("*"):
         if path.is_file() and str(path.relative_to(kept)) not in now:
             path.unlink()
     for name, data in now.items():
-        write_durably(kept / name, data)
+        write_atomically(kept / name, data)
 
 
-def _beside(workspace: Workspace) -> Iterator[tuple[str, bytes]]:
+def _topology_files(workspace: Workspace) -> Iterator[tuple[str, bytes]]:
     """Yield the relative path and content of each file that belongs to the topology."""
     source, folder = workspace.source, workspace.folder
     approvers = source / "approvers" if source.is_dir() else source.with_suffix(".approvers")
     images = [image.path_in(folder) for image in workspace.cloud.images.values()]
-    files = [file.path for file in sources(source)]
+    files = [file.path for file in read_sources(source)]
     signature = approvers.with_name(f"{approvers.name}.sig")
-    for path in (*files, path_for(source), approvers, signature, *(image for image in images if image)):
+    for path in (*files, ledger_path(source), approvers, signature, *(image for image in images if image)):
         name = os.path.relpath(path, folder)
-        if path.is_file() and path.stat().st_size <= _LARGEST and not name.startswith(".."):
+        if path.is_file() and path.stat().st_size <= _MAX_FILE_BYTES and not name.startswith(".."):
             yield name, path.read_bytes()
 
 
-def join(address: str, folder: Path, environ: Mapping[str, str], note: Note) -> JoinReport:
+def join_backend(address: str, folder: Path, environ: Mapping[str, str], note: Note) -> JoinReport:
     """Download the state of every cloud in a backend, and write each cloud's topology into `folder`.
 
     Raises:
         InputInvalid: the backend is empty, the passphrase is wrong, or a different file exists at a target path.
         GateRefused: this machine has no passphrase.
     """
-    address = address or environ.get(VARIABLE, "")
-    clouds = sorted(name.removeprefix(KEYS) for name in open_store(address, environ).names(KEYS))
+    address = address or environ.get(STORE_VARIABLE, "")
+    clouds = sorted(name.removeprefix(KEYS_PREFIX) for name in open_state_backend(address, environ).names(KEYS_PREFIX))
     if not clouds:
         raise InputInvalid(
             Text("the state backend holds no shared state yet", "该状态后端中尚无共享状态"),
             code="backend-empty",
             where=address,
             fix=Text(
-                f"set {VARIABLE} on the machine that has the state, then run govcloud plan there",
-                f"请在持有状态的机器上设置 {VARIABLE}，然后执行 govcloud plan",
+                f"set {STORE_VARIABLE} on the machine that has the state, then run govcloud plan there",
+                f"请在持有状态的机器上设置 {STORE_VARIABLE}，然后执行 govcloud plan",
             ),
         )
-    return JoinReport(tuple(_joined(Home(root_folder(environ), cloud), address, folder, note) for cloud in clouds))
+    return JoinReport(
+        tuple(_join_cloud(StateDirectory(get_state_root(environ), cloud), address, folder, note) for cloud in clouds)
+    )
 
 
-def _joined(home: Home, address: str, folder: Path, note: Note) -> Joined:
-    bring(home, address, note)
-    kept = home.folder / FOLDER
+def _join_cloud(home: StateDirectory, address: str, folder: Path, note: Note) -> JoinedCloud:
+    pull_state(home, address, note)
+    kept = home.folder / TOPOLOGY_FOLDER
     files = {path.relative_to(kept): path.read_bytes() for path in sorted(kept.rglob("*")) if path.is_file()}
     whole = Path("addresses.yaml") in files
     to = folder / home.cloud if whole else folder
@@ -112,7 +114,7 @@ def _joined(home: Home, address: str, folder: Path, note: Note) -> Joined:
                 fix=Text("choose another folder with --to", "请用 --to 选择其他目录"),
             )
     for name, data in files.items():
-        write_durably(to / name, data)
+        write_atomically(to / name, data)
     ledgers = [name for name in files if name.name.endswith(".addresses.yaml")]
     topology = to if whole else to / ledgers[0].name.replace(".addresses", "") if ledgers else None
-    return Joined(home.cloud, len(known_stacks(home)), topology)
+    return JoinedCloud(home.cloud, len(known_stacks(home)), topology)

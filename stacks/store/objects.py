@@ -17,24 +17,24 @@ from obstore.store import LocalStore, S3Store
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from stacks.store.store import silent
-from stacks.store.versions import Bucket
+from stacks.store.backend import backend_unavailable
+from stacks.store.bucket_versions import VersionedBucket
 
 if TYPE_CHECKING:
     from obstore.store import ClientConfig, RetryConfig
 
-CLOCK = "clock"
+CLOCK_OBJECT = "clock"
 """The object that is written to read the backend's clock from its modification time."""
 CHECKSUM = "SHA256"
 """The only value of `?checksum=`. Buckets with object lock reject uploads without a checksum."""
-_SECONDS = timedelta(seconds=10)
-_RETRY: RetryConfig = {"max_retries": 2, "retry_timeout": _SECONDS}
+_REQUEST_TIMEOUT = timedelta(seconds=10)
+_RETRY: RetryConfig = {"max_retries": 2, "retry_timeout": _REQUEST_TIMEOUT}
 
 
-class Objects:
+class ObjectBackend:
     """A state backend in a folder or S3 bucket. `bucket` lists object versions, and is None for a folder."""
 
-    def __init__(self, where: str, store: LocalStore | S3Store, bucket: Bucket | None = None) -> None:
+    def __init__(self, where: str, store: LocalStore | S3Store, bucket: VersionedBucket | None = None) -> None:
         self._where, self._store, self._bucket = where, store, bucket
 
     def create(self, name: str, data: bytes) -> bool:
@@ -43,7 +43,7 @@ class Objects:
         except AlreadyExistsError:
             return False
         except BaseError as error:
-            raise silent(self._where, error) from error
+            raise backend_unavailable(self._where, error) from error
         return True
 
     def read(self, name: str) -> bytes | None:
@@ -52,34 +52,34 @@ class Objects:
         except (NotFoundError, FileNotFoundError):
             return None
         except BaseError as error:
-            raise silent(self._where, error) from error
+            raise backend_unavailable(self._where, error) from error
 
     def names(self, prefix: str) -> Sequence[str]:
         try:
             return [found["path"] for page in listing(self._store, prefix) for found in page]
         except BaseError as error:
-            raise silent(self._where, error) from error
+            raise backend_unavailable(self._where, error) from error
 
     def ever(self, prefix: str) -> Sequence[str]:
         """Return the names under a prefix, including deleted ones if the bucket is versioned."""
         if self._bucket is None:
             return self.names(prefix)
         try:
-            return list(self._bucket.ever(prefix))
+            return list(self._bucket.list_all_names(prefix))
         except requests.HTTPError:
             return self.names(prefix)  # a service without versioning may not support this request
         except requests.RequestException as error:
-            raise silent(self._where, type(error).__name__) from error
+            raise backend_unavailable(self._where, type(error).__name__) from error
 
     def age(self, name: str) -> float | None:
         try:
             then = head(self._store, name)["last_modified"]
-            put(self._store, CLOCK, b"")
-            return (head(self._store, CLOCK)["last_modified"] - then).total_seconds()
+            put(self._store, CLOCK_OBJECT, b"")
+            return (head(self._store, CLOCK_OBJECT)["last_modified"] - then).total_seconds()
         except (NotFoundError, FileNotFoundError):
             return None
         except BaseError as error:
-            raise silent(self._where, error) from error
+            raise backend_unavailable(self._where, error) from error
 
     def delete(self, name: str) -> None:
         try:
@@ -87,24 +87,24 @@ class Objects:
         except (NotFoundError, FileNotFoundError):
             return
         except BaseError as error:
-            raise silent(self._where, error) from error
+            raise backend_unavailable(self._where, error) from error
 
 
-def in_folder(where: str, url: SplitResult) -> Objects:
+def open_folder_backend(where: str, url: SplitResult) -> ObjectBackend:
     """Return the backend in an existing folder. It is never created, as it may be an unmounted network share."""
     folder = Path(unquote(url.path))
     if not folder.is_dir():
-        raise silent(where, Text("no such folder; is it mounted?", "没有该目录；是否已挂载？").en)
-    return Objects(where, LocalStore(folder))
+        raise backend_unavailable(where, Text("no such folder; is it mounted?", "没有该目录；是否已挂载？").en)
+    return ObjectBackend(where, LocalStore(folder))
 
 
-def in_bucket(where: str, url: SplitResult, environ: Mapping[str, str]) -> Objects:
+def open_bucket_backend(where: str, url: SplitResult, environ: Mapping[str, str]) -> ObjectBackend:
     """Return the backend in a bucket: `s3://BUCKET/PREFIX?endpoint=URL&profile=NAME`.
 
     Raises InputInvalid if no endpoint or credentials are configured. There is no fallback to AWS defaults.
     """
-    given = {name: values[-1] for name, values in parse_qs(url.query).items()}
-    endpoint = given.get("endpoint") or environ.get("AWS_ENDPOINT_URL_S3") or environ.get("AWS_ENDPOINT_URL")
+    params = {name: values[-1] for name, values in parse_qs(url.query).items()}
+    endpoint = params.get("endpoint") or environ.get("AWS_ENDPOINT_URL_S3") or environ.get("AWS_ENDPOINT_URL")
     if not endpoint:
         raise InputInvalid(
             Text("no S3 endpoint is configured for this bucket", "未配置该存储桶的 S3 端点"),
@@ -115,20 +115,20 @@ def in_bucket(where: str, url: SplitResult, environ: Mapping[str, str]) -> Objec
                 "请设置 AWS_ENDPOINT_URL，或加上 ?endpoint=https://...",
             ),
         )
-    keys = _keys(where, given.get("profile") or environ.get("AWS_PROFILE") or "", environ)
+    keys = _read_s3_credentials(where, params.get("profile") or environ.get("AWS_PROFILE") or "", environ)
     options: ClientConfig = {
         "allow_http": endpoint.startswith("http://"),
         "connect_timeout": timedelta(seconds=3),
-        "timeout": _SECONDS,
+        "timeout": _REQUEST_TIMEOUT,
     }
-    if given.get("checksum", CHECKSUM) != CHECKSUM:
+    if params.get("checksum", CHECKSUM) != CHECKSUM:
         raise InputInvalid(
             Text(f"the only supported checksum is {CHECKSUM}", f"校验算法只能是 {CHECKSUM}"),
             code="backend-checksum-unsupported",
             where=where,
         )
     prefix = unquote(url.path).strip("/")
-    region = given.get("region") or environ.get("AWS_REGION") or "us-east-1"
+    region = params.get("region") or environ.get("AWS_REGION") or "us-east-1"
     store = S3Store(
         url.netloc,
         prefix=prefix or None,
@@ -137,13 +137,13 @@ def in_bucket(where: str, url: SplitResult, environ: Mapping[str, str]) -> Objec
         access_key_id=keys[0],
         secret_access_key=keys[1],
         client_options=options,
-        config={"checksum_algorithm": CHECKSUM} if "checksum" in given else None,
+        config={"checksum_algorithm": CHECKSUM} if "checksum" in params else None,
         retry_config=_RETRY,
     )
-    return Objects(where, store, Bucket(f"{endpoint.rstrip('/')}/{url.netloc}", region, keys, prefix))
+    return ObjectBackend(where, store, VersionedBucket(f"{endpoint.rstrip('/')}/{url.netloc}", region, keys, prefix))
 
 
-def _keys(where: str, profile: str, environ: Mapping[str, str]) -> tuple[str, str]:
+def _read_s3_credentials(where: str, profile: str, environ: Mapping[str, str]) -> tuple[str, str]:
     """Return the access key id and secret from the named AWS profile, else the environment, else `default`."""
     names = ("aws_access_key_id", "aws_secret_access_key")
     found: Mapping[str, str] = {name: environ.get(name.upper(), "") for name in names}

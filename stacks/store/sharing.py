@@ -13,120 +13,125 @@ from queue import Empty, SimpleQueue
 from threading import Event, Thread
 
 from govcloud.errors import GateRefused, GovcloudError
-from govcloud.home import Home
-from govcloud.locks import LOOKING, hold, myself
+from govcloud.home import StateDirectory
+from govcloud.locks import BACKEND_READ_COMMAND, describe_this_process, hold_cloud_lock
 from govcloud.text import Text
-from stacks.store.address import LOCAL, VARIABLE, open_store
-from stacks.store.history import History
-from stacks.store.memory import memory_of
-from stacks.store.seal import open_seal
-from stacks.store.store import StoreSilent, silent
-from stacks.store.turn import Copy, Note, Turn
+from stacks.store.address import LOCAL_ONLY, STORE_VARIABLE, open_state_backend
+from stacks.store.backend import StoreSilent, backend_unavailable
+from stacks.store.cipher import open_backend_cipher
+from stacks.store.history import StateHistory
+from stacks.store.lease import Note, StateLease, WorkingCopy
+from stacks.store.sync_record import read_sync_record
 
-LOOK_SECONDS = 3.0
+PULL_TIMEOUT_S = 3.0
 """How long a read-only command waits for the state backend."""
-AGAIN_SECONDS, SILENT_SECONDS = 4.0, 60.0
+PULL_INTERVAL_S, PULL_BACKOFF_S = 4.0, 60.0
 """How long to wait before polling the backend again: after any attempt, and additionally after a failure."""
-_LOOKED: dict[Path, float] = {}
+_NEXT_PULL_AT: dict[Path, float] = {}
 
-Share = Callable[[], None]
+PushState = Callable[[], None]
 """Uploads the current contents of the state directory immediately."""
 
 
-def store_of(home: Home) -> str:
+def backend_url(home: StateDirectory) -> str:
     """Return a cloud's state backend URL: from GOVCLOUD_STORE, else the one last used, else ""."""
-    named, known = os.environ.get(VARIABLE, "").strip(), memory_of(home.folder).store
-    return "" if LOCAL in {named, known} else named or known
+    named, known = os.environ.get(STORE_VARIABLE, "").strip(), read_sync_record(home.folder).store
+    return "" if LOCAL_ONLY in {named, known} else named or known
 
 
 @contextmanager
-def shared(home: Home, command: str, note: Note, stop: Event, *, needed: bool = True) -> Iterator[Share]:
+def hold_shared_state(
+    home: StateDirectory, command: str, note: Note, stop: Event, *, needed: bool = True
+) -> Iterator[PushState]:
     """Hold the cloud's lease in the state backend during the block, keeping local and remote state in sync.
 
     Raises:
         GateRefused: another machine holds the lease, or the backend is unavailable and `needed` is true.
     """
-    if not (address := store_of(home)):
-        yield _nothing
+    if not (address := backend_url(home)):
+        yield _no_op
         return
     try:
-        turn = Turn(_copy(home, address, note), str(myself(command)), stop)
-        turn.begin()
+        lease = StateLease(_open_working_copy(home, address, note), str(describe_this_process(command)), stop)
+        lease.acquire()
     except StoreSilent as error:
         if needed:
-            raise _refusal(error) from error
-        note(_goes_on(error))
-        yield _nothing
+            raise _lock_unavailable_error(error) from error
+        note(_local_fallback_warning(error))
+        yield _no_op
         return
     try:
-        yield turn.share
+        yield lease.push
     finally:
-        turn.end()
+        lease.release()
 
 
-def bring(home: Home, address: str, note: Note) -> None:
+def pull_state(home: StateDirectory, address: str, note: Note) -> None:
     """Download remote changes from a state backend and remember its URL."""
     home.make()
-    with hold(home.lock, LOOKING):
-        _looked(home, address, note)()
-        if (memory := memory_of(home.folder)).store != address:
+    with hold_cloud_lock(home.lock, BACKEND_READ_COMMAND):
+        _fetch_changes(home, address, note)()
+        if (memory := read_sync_record(home.folder)).store != address:
             replace(memory, store=address).save(home.folder)
 
 
-def look(home: Home, note: Note) -> None:
+def try_pull_state(home: StateDirectory, note: Note) -> None:
     """Download remote changes for a read-only command. An unavailable backend causes only a short delay."""
-    if _LOOKED.get(home.folder, 0.0) > time.monotonic() or not (address := store_of(home)):
+    if _NEXT_PULL_AT.get(home.folder, 0.0) > time.monotonic() or not (address := backend_url(home)):
         return
     home.make()
-    with suppress(GateRefused), hold(home.lock, LOOKING):  # a local command that holds the lock syncs already
-        _LOOKED[home.folder] = time.monotonic() + AGAIN_SECONDS
+    with (
+        suppress(GateRefused),
+        hold_cloud_lock(home.lock, BACKEND_READ_COMMAND),
+    ):  # a local command that holds the lock syncs already
+        _NEXT_PULL_AT[home.folder] = time.monotonic() + PULL_INTERVAL_S
         try:
-            _in_time(partial(_looked, home, address, note))()
+            _call_with_timeout(partial(_fetch_changes, home, address, note))()
         except StoreSilent as error:
-            _LOOKED[home.folder] += SILENT_SECONDS
-            note(_goes_on(error))
+            _NEXT_PULL_AT[home.folder] += PULL_BACKOFF_S
+            note(_local_fallback_warning(error))
 
 
-def _in_time(question: Callable[[], Callable[[], None]]) -> Callable[[], None]:
+def _call_with_timeout(call: Callable[[], Callable[[], None]]) -> Callable[[], None]:
     """Return the result of a call. Raises StoreSilent if it does not finish in time."""
     answers: SimpleQueue[Callable[[], None]] = SimpleQueue()
 
     def ask() -> None:
         try:
-            answers.put(question())
+            answers.put(call())
         except (GovcloudError, OSError) as error:
             answers.put(partial(_fail, error))
 
     Thread(target=ask, daemon=True).start()
     try:
-        return answers.get(timeout=LOOK_SECONDS)
+        return answers.get(timeout=PULL_TIMEOUT_S)
     except Empty:
-        raise silent("", f"timed out after {LOOK_SECONDS:.0f} s") from None
+        raise backend_unavailable("", f"timed out after {PULL_TIMEOUT_S:.0f} s") from None
 
 
-def _looked(home: Home, address: str, note: Note) -> Callable[[], None]:
+def _fetch_changes(home: StateDirectory, address: str, note: Note) -> Callable[[], None]:
     """Fetch remote changes and return a function that writes them to the state directory."""
-    copy = _copy(home, address, note)
-    last = copy.history.last()
-    known = {(version.number, version.turn) for version in (copy.memory.shared, copy.memory.next)}
-    if last.number < copy.memory.shared.number or (last.number, last.turn) in known:
-        return _nothing
-    news = copy.news(last)
+    copy = _open_working_copy(home, address, note)
+    last = copy.history.latest()
+    known = {(version.number, version.turn) for version in (copy.sync_record.shared, copy.sync_record.next)}
+    if last.number < copy.sync_record.shared.number or (last.number, last.turn) in known:
+        return _no_op
+    changes = copy.fetch_changes(last)
 
     def write() -> None:
-        copy.take(news)
-        copy.remember(copy.memory.having(last))
+        copy.apply_changes(changes)
+        copy.save_sync_record(copy.sync_record.synced_to(last))
 
     return write
 
 
-def _copy(home: Home, address: str, note: Note) -> Copy:
-    store = open_store(address, os.environ)
-    history = History(store, open_seal(store, home, os.environ, note), home.cloud)
-    return Copy(history, home.folder, replace(memory_of(home.folder), store=address), note)
+def _open_working_copy(home: StateDirectory, address: str, note: Note) -> WorkingCopy:
+    store = open_state_backend(address, os.environ)
+    history = StateHistory(store, open_backend_cipher(store, home, os.environ, note), home.cloud)
+    return WorkingCopy(history, home.folder, replace(read_sync_record(home.folder), store=address), note)
 
 
-def _nothing() -> None:
+def _no_op() -> None:
     """Do nothing: there is no backend, or nothing to sync."""
 
 
@@ -134,17 +139,17 @@ def _fail(error: Exception) -> None:
     raise error
 
 
-def _goes_on(error: StoreSilent) -> Text:
+def _local_fallback_warning(error: StoreSilent) -> Text:
     return Text(f"{error.say('en')}; continuing with the local state", f"{error.say('zh')}；使用本机状态继续")
 
 
-def _refusal(error: StoreSilent) -> GateRefused:
+def _lock_unavailable_error(error: StoreSilent) -> GateRefused:
     return GateRefused(
         Text(f"{error.what.en}; another operator may be changing this cloud", f"{error.what.zh}；他人可能正在操作该云"),
         code="backend-lock-unavailable",
         where=error.where,
         fix=Text(
-            f"retry when the backend is available, or make sure that nobody else is working and set {VARIABLE}={LOCAL}",
-            f"请待状态后端恢复后重试；或确认无人操作后设置 {VARIABLE}={LOCAL}",
+            f"retry when the backend is available, or make sure that nobody else is working and set {STORE_VARIABLE}={LOCAL_ONLY}",
+            f"请待状态后端恢复后重试；或确认无人操作后设置 {STORE_VARIABLE}={LOCAL_ONLY}",
         ),
     )

@@ -11,8 +11,8 @@ import pytest
 from tests.topology.assess.random_clouds import random_cloud
 from tests.topology.assess.test_quanzhou import quanzhou
 from tests.topology.assess.test_simulator import played
-from topology.assess.assessment import assess
-from topology.assess.document import document
+from topology.assess.assessment import assess_cloud
+from topology.assess.document import serialize_assessment
 from topology.model import Cloud
 
 pytestmark = [pytest.mark.slow, pytest.mark.bench]
@@ -38,7 +38,7 @@ def spent(cloud: Cloud) -> float:
     times = []
     for _ in range(ROUNDS):
         start = time.process_time()
-        document(assess(cloud))
+        serialize_assessment(assess_cloud(cloud))
         times.append(time.process_time() - start)
     return min(times)
 
@@ -65,7 +65,7 @@ def test_a_thousand_random_clouds_do_what_was_said(first: int) -> None:
     """Each single and each double failure has the grade that playing it gives."""
     wrong = []
     for seed in range(first, first + AT_ONCE):
-        found, cloud = assess(random_cloud(seed)), random_cloud(seed)
+        found, cloud = assess_cloud(random_cloud(seed)), random_cloud(seed)
         if (+found.singles, +found.doubles) != played(cloud):
             wrong.append(seed)
 

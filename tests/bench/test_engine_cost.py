@@ -11,9 +11,9 @@ import pytest
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import resource_pb2
 
-from stacks.engine.host import RunRequest
-from stacks.engine.monitor import Monitor
+from stacks.engine.monitor import ResourceMonitor
 from stacks.engine.record import RunRecord
+from stacks.engine.runner import RunRequest
 from stacks.engine.sdk import run_program
 from tests.stacks.engine.conftest import Bench, bench, cloud
 from tests.stacks.engine.programs import tenants
@@ -52,7 +52,7 @@ class _Inserts:
 
 def _floor(inserts: _Inserts, bench: Bench) -> None:
     request = RunRequest(project="floor", connect=bench.connect, mode="update", parallel=4)
-    run_program(partial(tenants, *_TENANTS), RunRecord(bench.state(), request), cast("Monitor", inserts))
+    run_program(partial(tenants, *_TENANTS), RunRecord(bench.state(), request), cast("ResourceMonitor", inserts))
 
 
 def _cpu(work: Callable[[], object]) -> float:

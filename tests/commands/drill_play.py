@@ -6,10 +6,10 @@ import io
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from commands.drill_live import LOOK_S, Timeline
+from commands.drill_live import POLL_S, DrillProgressPrinter
 from dr_drills.evidence.journal.event import Event
-from dr_drills.workloads.attempts import Attempt, Kind
-from govcloud.console import Voice
+from dr_drills.workloads.attempts import Attempt, ClientKind
+from govcloud.console import Console
 from tests.dr_drills.evidence.report.runs import CLIENTS, CLOCK_S
 
 
@@ -19,7 +19,7 @@ class Somebody:
 
     name: str
     service: str
-    kind: Kind
+    kind: ClientKind
 
     def attempt(self, marker: str) -> Attempt:
         raise AssertionError(f"nobody tries: {marker}")
@@ -47,18 +47,18 @@ class Terminal(io.StringIO):
 
 
 def people() -> tuple[Somebody, ...]:
-    return tuple(Somebody(name, service, Kind(kind)) for name, service, kind, _ in CLIENTS)
+    return tuple(Somebody(name, service, ClientKind(kind)) for name, service, kind, _ in CLIENTS)
 
 
 def play(events: Iterable[Event], seen: Seen, lang: str, until_t: float, err: io.StringIO) -> list[str]:
     """Return the lines of a run's timeline, its clients being watched until `until_t` seconds after its begin."""
     left = list(events)
-    timeline = Timeline(
-        Voice(lang, err=err), lambda: seen if seen.now_s < CLOCK_S + until_t else None, lambda: seen.now_s
+    timeline = DrillProgressPrinter(
+        Console(lang, err=err), lambda: seen if seen.now_s < CLOCK_S + until_t else None, lambda: seen.now_s
     )
     while left:
-        seen.now_s += LOOK_S
+        seen.now_s += POLL_S
         while left and left[0].clock_s <= seen.now_s:
-            timeline.tell(left.pop(0))
-        timeline.look()
+            timeline.print_event(left.pop(0))
+        timeline.print_client_status()
     return err.getvalue().splitlines()

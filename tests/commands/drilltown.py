@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from govcloud.console import Voice
+from govcloud.console import Console
 from tests.dr_drills import city
 
 NAME = "drilltown"
@@ -28,5 +28,5 @@ def topology(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "city.yaml"
 
 
-def voice() -> Voice:
-    return Voice("en", as_json=True, out=io.StringIO(), err=io.StringIO())
+def console() -> Console:
+    return Console("en", as_json=True, out=io.StringIO(), err=io.StringIO())

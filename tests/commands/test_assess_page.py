@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 import cli
-from commands.answers import assessed
-from commands.assess_page import page
-from commands.frame import start
+from commands.assess_page import render_page
+from commands.registration import run_cli
+from commands.validate_assess import build_assessment_report
 from tests.dr_drills.evidence.report.test_page import BROWSERS, NASTY, Elements, drawn_by_a_browser
 from tests.topology.town import ROOT, town
 from topology.load import load_cloud
@@ -52,7 +52,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def shown(path: Path, lang: str = "en") -> str:
-    return page(assessed(load_cloud(path), "0" * 64), lang)
+    return render_page(build_assessment_report(load_cloud(path), "0" * 64), lang)
 
 
 def test_page_of_an_assessment_loads_nothing_from_anywhere() -> None:
@@ -96,11 +96,11 @@ def test_assess_with_open_writes_the_page_and_shows_it(
     monkeypatch.setattr(webbrowser, "open", lambda address: bool(opened.append(address)))
     path, file = str(town(tmp_path)), tmp_path / "page.html"
 
-    start(cli.app, ["assess", path, "--open"])
+    run_cli(cli.app, ["assess", path, "--open"])
     assert opened == [(home / "pages" / "smalltown.html").as_uri()]
     assert "no browser" in capsys.readouterr().err
 
-    start(cli.app, ["assess", path, "--html", str(file), "--lang", "zh"])
+    run_cli(cli.app, ["assess", path, "--html", str(file), "--lang", "zh"])
     assert '<html lang="zh">' in file.read_text(encoding="utf-8")
     assert len(opened) == 1
 

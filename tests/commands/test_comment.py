@@ -6,20 +6,20 @@ import re
 
 import pytest
 
-from commands.answers import checked_answer
-from commands.comment import MOST_CHARACTERS, MOST_ROWS, comment, escaped
-from commands.formats import Answer
+from commands.comment import MAX_CHARACTERS, MAX_ROWS, escape_markdown, render_comment
+from commands.formats import AnalysisResult
+from commands.validate_assess import build_validation_result
 from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE, checked
 from topology.diagnostics.findings import Finding
 
 
 def said(*findings: Finding, subject: str = "", lang: str = "en") -> str:
-    return comment(answer(*findings, subject=subject), lang)
+    return render_comment(answer(*findings, subject=subject), lang)
 
 
-def answer(*findings: Finding, subject: str = "") -> Answer:
-    return checked_answer("validate", checked(*findings), subject)
+def answer(*findings: Finding, subject: str = "") -> AnalysisResult:
+    return build_validation_result("validate", checked(*findings), subject)
 
 
 def test_comment_begins_with_the_same_hidden_line_and_the_answer() -> None:
@@ -50,13 +50,13 @@ def test_hidden_line_of_a_hostile_path_is_one_comment() -> None:
 )
 def test_text_in_a_comment_has_no_markup(text: str, shown: str) -> None:
     """It is read as it was written, and is one line."""
-    assert escaped(text) == shown
+    assert escape_markdown(text) == shown
 
 
 @pytest.mark.parametrize("text", ["@team", "#12", "!7", "https://example.org", "www.example.org", ":tada:", "a@b.org"])
 def test_text_in_a_comment_calls_nobody_and_links_nowhere(text: str) -> None:
     """Code hosts look for such words after they have read the Markdown."""
-    plain = escaped(text).replace("\\", "")
+    plain = escape_markdown(text).replace("\\", "")
 
     assert plain != text
     assert plain.replace("\N{ZERO WIDTH SPACE}", "") == text
@@ -64,10 +64,10 @@ def test_text_in_a_comment_calls_nobody_and_links_nowhere(text: str) -> None:
 
 def test_long_comment_is_cut_before_a_code_host_refuses_it() -> None:
     """Rows beyond the first are counted; details that do not fit are left out, and that is said."""
-    many = said(*[HOSTILE] * (MOST_ROWS + 2))
+    many = said(*[HOSTILE] * (MAX_ROWS + 2))
     long = Finding("T001", HOSTILE.severity, Text("x" * 3000, "x"), HOSTILE.place)
 
     assert "… and 2 more rows" in many
-    assert len(said(*[long] * MOST_ROWS)) < MOST_CHARACTERS + 100
-    assert "too long for a comment" in said(*[long] * MOST_ROWS)
+    assert len(said(*[long] * MAX_ROWS)) < MAX_CHARACTERS + 100
+    assert "too long for a comment" in said(*[long] * MAX_ROWS)
     assert "too long for a comment" not in said(NOTE)

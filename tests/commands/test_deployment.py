@@ -11,21 +11,20 @@ import pytest
 from commands import deployment
 from commands.deployment import DeployReport, HostOptions, deploy
 from commands.plays import PlayTerminal
-from govcloud.console import Voice
+from govcloud.console import Console
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
-from operations.maintenance.rollout import Rollout
-from playbooks.controller.report import ConfigureReport, HostEnd, Verdict
+from operations.maintenance.rollout import HostRollout
+from playbooks.controller.report import ConfigureReport, HostResult, HostVerdict
 from stacks.rollout.options import RunOptions
-from stacks.rollout.plan import StackPlan, Standing
+from stacks.rollout.plan import StackPlan, StackStatus
 from stacks.rollout.report import RunReport
-from stacks.rollout.run import Ended
-from stacks.rollout.run import Verdict as RunVerdict
+from stacks.rollout.run import JobResult, JobVerdict
 
 BUILT = RunReport("city", "deploy", ("east",), (), (), 1.0)
-DONE = ConfigureReport("city", (HostEnd("a", "east", Verdict.CONFIGURED),), (), 1.0)
+DONE = ConfigureReport("city", (HostResult("a", "east", HostVerdict.CONFIGURED),), (), 1.0)
 FAILED = ConfigureReport(
-    "city", (HostEnd("a", "east", Verdict.FAILED, error=OutsideFailed(Text("no room", "没有空间"))),), (), 1.0
+    "city", (HostResult("a", "east", HostVerdict.FAILED, error=OutsideFailed(Text("no room", "没有空间"))),), (), 1.0
 )
 EMPTY = ConfigureReport("city", (), (), 0.0)
 
@@ -44,7 +43,7 @@ def phases(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
 
     monkeypatch.setattr("stacks.rollout.deploy.deploy", answer("build"))
     monkeypatch.setattr("playbooks.controller.configure.configure", answer("configure"))
-    monkeypatch.setattr(deployment, "prove", answer("verify"))
+    monkeypatch.setattr(deployment, "run_smoke_tests", answer("verify"))
     monkeypatch.setattr(deployment.Maintenance, "patch", answer("patch"))
     return answers
 
@@ -61,8 +60,8 @@ def test_deploy_whose_configuring_cannot_begin_says_what_building_met_too(
     with pytest.raises(InputInvalid):
         go()
     busy = OutsideFailed(Text("network answers 503", "network 应答 503"))
-    stack = StackPlan("city.east.foundation", "east", "foundation", Standing.NEW)
-    phases["build"] = replace(BUILT, ended=(Ended(stack, RunVerdict.FAILED, error=busy),))
+    stack = StackPlan("city.east.foundation", "east", "foundation", StackStatus.NEW)
+    phases["build"] = replace(BUILT, ended=(JobResult(stack, JobVerdict.FAILED, error=busy),))
     found = go()
     assert [message.what.en for message in found.messages] == ["network answers 503", "no line between them"]
     assert found.exit_code == 5
@@ -70,7 +69,7 @@ def test_deploy_whose_configuring_cannot_begin_says_what_building_met_too(
 
 
 def go(until: str = "verify") -> DeployReport:
-    return deploy(Path("city.yaml"), RunOptions(until=until, yes=True), HostOptions(), PlayTerminal(Voice()))
+    return deploy(Path("city.yaml"), RunOptions(until=until, yes=True), HostOptions(), PlayTerminal(Console()))
 
 
 @pytest.mark.parametrize(
@@ -120,8 +119,8 @@ def test_deploy_tells_of_the_sites_while_it_configures(
     go()
     assert capsys.readouterr() == ("", "")
 
-    stack = StackPlan("city.east.parks", "east", "department", Standing.NEW)
-    phases["build"] = RunReport("city", "deploy", ("east",), (Ended(stack, RunVerdict.DONE),), (), 1.0)
+    stack = StackPlan("city.east.parks", "east", "department", StackStatus.NEW)
+    phases["build"] = RunReport("city", "deploy", ("east",), (JobResult(stack, JobVerdict.DONE),), (), 1.0)
     go()
     out, err = capsys.readouterr()
     assert out == ""
@@ -130,7 +129,7 @@ def test_deploy_tells_of_the_sites_while_it_configures(
 
 def test_deploy_after_a_failed_patch_names_who_waits(phases: dict[str, Any]) -> None:
     """And proves nothing."""
-    phases["patch"] = Rollout(["a"], messages=(OutsideFailed(Text("undone", "已回退")),))
+    phases["patch"] = HostRollout(["a"], messages=(OutsideFailed(Text("undone", "已回退")),))
 
     found = go().document()
     assert (found["exit_code"], found["patch"]["waiting"], phases["asked"][-1]) == (5, ["a"], "patch")

@@ -10,10 +10,17 @@ from pathlib import Path
 import pytest
 from rich.cells import cell_len
 
-from commands.drill_live import LIVE_S, LOOK_S, PLAIN_S, Pace, Timeline, clipped
-from commands.drill_states import WIDTH
-from dr_drills.workloads.attempts import Kind
-from govcloud.console import Voice
+from commands.drill_client_status import WIDTH
+from commands.drill_live import (
+    LIVE_INTERVAL_S,
+    PLAIN_INTERVAL_S,
+    POLL_S,
+    DrillProgressPrinter,
+    StatusThrottle,
+    truncate_line,
+)
+from dr_drills.workloads.attempts import ClientKind
+from govcloud.console import Console
 from tests.commands.drill_play import Seen, Somebody, Terminal, people, play
 from tests.dr_drills.evidence.report.runs import attempts, site_lost
 from tests.dr_drills.workloads.attempting import paced
@@ -50,24 +57,24 @@ def test_timeline_on_a_terminal_tells_of_the_clients_more_often() -> None:
 
 def test_pace_of_a_kind_that_fails_and_comes_back_tells_at_once() -> None:
     """A change is never held back, no change never comes before its time."""
-    pace = Pace(PLAIN_S, 0.0)
+    pace = StatusThrottle(PLAIN_INTERVAL_S, 0.0)
 
-    assert not pace.due(frozenset(), 5.0)
-    assert pace.due(WRITES, 5.2)
-    assert not pace.due(WRITES, 15.0)
-    assert pace.due(WRITES, 15.3)
-    assert pace.due(frozenset(), 15.4)
-    assert not pace.due(frozenset(), 15.6)
-    assert pace.due(frozenset(), 15.5 + PLAIN_S)
-    assert LOOK_S < LIVE_S < PLAIN_S
+    assert not pace.is_due(frozenset(), 5.0)
+    assert pace.is_due(WRITES, 5.2)
+    assert not pace.is_due(WRITES, 15.0)
+    assert pace.is_due(WRITES, 15.3)
+    assert pace.is_due(frozenset(), 15.4)
+    assert not pace.is_due(frozenset(), 15.6)
+    assert pace.is_due(frozenset(), 15.5 + PLAIN_INTERVAL_S)
+    assert POLL_S < LIVE_INTERVAL_S < PLAIN_INTERVAL_S
 
 
 def test_timeline_with_clients_that_fail_prints_from_its_own_thread() -> None:
     """It looks by itself for as long as the block lasts, and no longer."""
     now = time.monotonic()
-    seen = Seen([Somebody("c", "permits", Kind.WRITER)], paced(now, [(now - 5, now)], began_s=now - 10), now)
+    seen = Seen([Somebody("c", "permits", ClientKind.WRITER)], paced(now, [(now - 5, now)], began_s=now - 10), now)
     err = io.StringIO()
-    with Timeline(Voice("en", err=err), lambda: seen):
+    with DrillProgressPrinter(Console("en", err=err), lambda: seen):
         until = time.monotonic() + 5
         while not err.getvalue() and time.monotonic() < until:
             time.sleep(0.02)
@@ -79,7 +86,7 @@ def test_timeline_with_clients_that_fail_prints_from_its_own_thread() -> None:
 
 def test_text_too_wide_is_cut_to_the_columns_it_may_have() -> None:
     """Chinese takes two columns a character; a line break is none."""
-    assert clipped("a\nb", 10) == "a b"
-    assert cell_len(clipped("演练" * 40, 30)) <= 30
-    assert clipped("x" * 30, 30) == "x" * 30
-    assert clipped("x" * 31, 30).endswith(" …")
+    assert truncate_line("a\nb", 10) == "a b"
+    assert cell_len(truncate_line("演练" * 40, 30)) <= 30
+    assert truncate_line("x" * 30, 30) == "x" * 30
+    assert truncate_line("x" * 31, 30).endswith(" …")

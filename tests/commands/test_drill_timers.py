@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from commands import drill_timers, timers
-from govcloud.console import Voice
+from govcloud.console import Console
 from govcloud.errors import TopologyInvalid
-from tests.commands.drilltown import NAME, voice
+from tests.commands.drilltown import NAME, console
 from tests.dr_drills import city
 from topology.load import load_cloud
 
@@ -22,11 +22,11 @@ LOSING = "  quarterly: {scenario: both-active-lost, level: full, schedule: 'Sun 
 @pytest.fixture(autouse=True)
 def no_places(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nothing of who runs the tests; the town's own home is set after this."""
-    for name in timers.PLACES:
+    for name in timers.PATH_VARIABLES:
         monkeypatch.delenv(name, raising=False)
 
 
-def told(spoken: Voice) -> str:
+def told(spoken: Console) -> str:
     assert isinstance(spoken.err, io.StringIO)
     return spoken.err.getvalue()
 
@@ -34,7 +34,7 @@ def told(spoken: Voice) -> str:
 def units_of(topology: Path) -> dict[str, str]:
     """Return what is written for a topology, by the name of its drill and the kind of unit."""
     folder = topology.parent / "timers"
-    assert drill_timers.schedule(voice(), topology, folder) == 0
+    assert drill_timers.schedule_drills(console(), topology, folder) == 0
     mark = f"govcloud-drill-{NAME}-"
     return {path.name.removeprefix(mark): path.read_text(encoding="utf-8") for path in folder.iterdir()}
 
@@ -65,8 +65,8 @@ def test_drill_service_has_the_places_of_who_wrote_it_and_no_secret(
     """A timer finds the same state and clouds; a passphrase in the environment is told about, never written."""
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", "clouds 100%.yaml")
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "canary-7f3a")
-    spoken = voice()
-    drill_timers.schedule(spoken, topology, topology.parent / "timers")
+    spoken = console()
+    drill_timers.schedule_drills(spoken, topology, topology.parent / "timers")
     service = units_of(topology)["weekly.service"]
 
     assert f"Environment=GOVCLOUD_HOME={topology.parent}/home\n" in service
@@ -79,8 +79,8 @@ def test_drill_that_may_lose_rows_looks_for_a_signature_where_it_says(topology: 
     """The others have neither flag; the folder is there and nobody else reads it."""
     topology.write_text(topology.read_text(encoding="utf-8") + LOSING, encoding="utf-8")
     folder = topology.parent / "home" / "stacks" / NAME / "approvals"
-    spoken = voice()
-    drill_timers.schedule(spoken, topology, topology.parent / "timers")
+    spoken = console()
+    drill_timers.schedule_drills(spoken, topology, topology.parent / "timers")
     written = units_of(topology)
 
     assert f"--approval {folder} --allow-data-loss" in written["quarterly.service"]
@@ -93,9 +93,9 @@ def test_drill_that_may_lose_rows_looks_for_a_signature_where_it_says(topology: 
 
 def test_drill_schedule_says_a_command_that_systemd_takes(topology: Path) -> None:
     """It is run here on an empty root folder."""
-    root, spoken = topology.parent / "root", voice()
+    root, spoken = topology.parent / "root", console()
     (root / "etc/systemd/system").mkdir(parents=True)
-    drill_timers.schedule(spoken, topology, topology.parent / "my timers")
+    drill_timers.schedule_drills(spoken, topology, topology.parent / "my timers")
     line = told(spoken).partition("as root: ")[2].replace(" /etc", f" {root}/etc").replace("--now", f"--root={root}")
     subprocess.run(["bash", "-c", line], timeout=30, check=True)
 
@@ -106,7 +106,7 @@ def test_drill_schedule_of_the_shipped_topology_writes_a_timer_for_each_of_its_d
     """What stands under `drills` can be run as it stands."""
     folder, quanzhou = topology.parent / "timers", load_cloud(city.QUANZHOU)
 
-    assert drill_timers.schedule(voice(), city.QUANZHOU, folder) == 0
+    assert drill_timers.schedule_drills(console(), city.QUANZHOU, folder) == 0
     assert len(list(folder.glob("*.timer"))) == len(quanzhou.drills) == 6
 
 
@@ -114,7 +114,7 @@ def test_drill_schedule_of_the_shipped_topology_writes_a_timer_for_each_of_its_d
 def test_drill_units_of_the_shipped_topology_are_what_systemd_takes(topology: Path) -> None:
     """Systemd's own check has nothing to say, and has to a unit with a slip."""
     folder = topology.parent / "timers"
-    drill_timers.schedule(voice(), city.QUANZHOU, folder)
+    drill_timers.schedule_drills(console(), city.QUANZHOU, folder)
     wrong = topology.parent / "wrong.timer"
     wrong.write_text("[Timer]\nOnCalendar=Sat 25:00\nUnit=govcloud-drill-quanzhou-monthly-switchover.service\n")
 
@@ -136,7 +136,7 @@ def test_drill_schedule_with_an_unknown_scenario_says_where_and_what_is_near(top
     topology.write_text(text, encoding="utf-8")
     line = next(number for number, row in enumerate(text.splitlines(), 1) if "both-activ-lost" in row)
     with pytest.raises(TopologyInvalid) as refused:
-        drill_timers.schedule(voice(), topology, topology.parent / "timers")
+        drill_timers.schedule_drills(console(), topology, topology.parent / "timers")
 
     (finding,) = refused.value.findings
     assert (finding.place.file, finding.place.line) == (str(topology), line)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from commands.durations import span
+from commands.durations import format_duration
 
 
 @pytest.mark.parametrize(
@@ -12,4 +12,4 @@ from commands.durations import span
 )
 def test_span_given_seconds_is_written_short(seconds: float, text: str) -> None:
     """Below a minute seconds stand alone, above they have two digits."""
-    assert span(seconds) == text
+    assert format_duration(seconds) == text

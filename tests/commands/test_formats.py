@@ -9,9 +9,9 @@ from xml.etree import ElementTree as ET
 import pytest
 
 import cli
-from commands.formats import ENDINGS, FORMATS
-from commands.frame import start
+from commands.formats import FORMAT_BY_EXTENSION, FORMATS
 from commands.options import Format
+from commands.registration import run_cli
 from tests.topology.town import BAD, town
 
 PORTAL = "portal: {template: small, tier: standard, count: 2}"
@@ -28,7 +28,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def severe(file: Path) -> int:
     """Return how many errors a file of any format tells of."""
     text = file.read_text(encoding="utf-8")
-    match ENDINGS[file.suffix]:
+    match FORMAT_BY_EXTENSION[file.suffix]:
         case Format.SARIF:
             return sum(result["level"] == "error" for result in json.loads(text)["runs"][0]["results"])
         case Format.JUNIT:
@@ -45,9 +45,9 @@ def test_files_say_what_the_exit_code_says(tmp_path: Path, command: str, code: i
     """One run leaves every format; each is good or bad as the whole is."""
     wrong = {"validate": ("role: dr", "role: rd"), "assess": (PORTAL, PORTAL)}[command]
     path = town(tmp_path, wrong if code else (PORTAL, SAFE))
-    files = [tmp_path / f"answer{ending}" for ending in ENDINGS]
+    files = [tmp_path / f"answer{ending}" for ending in FORMAT_BY_EXTENSION]
 
-    assert start(cli.app, [command, str(path), *[word for file in files for word in ("--to", str(file))]]) == code
+    assert run_cli(cli.app, [command, str(path), *[word for file in files for word in ("--to", str(file))]]) == code
     assert [bool(severe(file)) for file in files] == [bool(code)] * len(files)
 
 
@@ -58,7 +58,7 @@ def test_assess_of_a_topology_with_errors_gives_them_in_the_format(
     """A pipeline shows them like any other answer; the exit code says that the input is invalid."""
     bad = BAD / "duplicate-key.yaml"
 
-    assert start(cli.app, ["assess", str(bad), "--format", shape, "--to", "errors.sarif"]) == 3
+    assert run_cli(cli.app, ["assess", str(bad), "--format", shape, "--to", "errors.sarif"]) == 3
     told = capsys.readouterr()
     assert "T012" in told.out
     assert "T012" in told.err
@@ -70,7 +70,7 @@ def test_format_json_is_the_document_of_the_json_option(tmp_path: Path, capsys: 
     path, told = str(town(tmp_path)), []
     for command in ("validate", "assess"):
         for words in (["--json"], ["--format", "json"]):
-            start(cli.app, [command, path, *words])
+            run_cli(cli.app, [command, path, *words])
             told.append(json.loads(capsys.readouterr().out))
 
     assert told[0] == told[1]
@@ -79,5 +79,5 @@ def test_format_json_is_the_document_of_the_json_option(tmp_path: Path, capsys: 
 
 def test_file_whose_ending_names_no_format_is_wrong_usage(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """It is said which endings there are, before anything is looked at."""
-    assert start(cli.app, ["validate", "nowhere.yaml", "--to", "answer.doc"]) == 2
+    assert run_cli(cli.app, ["validate", "nowhere.yaml", "--to", "answer.doc"]) == 2
     assert ".sarif" in capsys.readouterr().err

@@ -5,28 +5,28 @@ from __future__ import annotations
 import io
 
 from commands.plays import PlayTerminal, configure_tables, plays_table
-from govcloud.console import Voice
+from govcloud.console import Console
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from playbooks.controller.events import PlayBegan
-from playbooks.controller.progress import PlayBoard, PlayTally
-from playbooks.controller.report import ConfigureReport, HostEnd, Verdict
+from playbooks.controller.events import PlayStarted
+from playbooks.controller.progress import PlayBoard, PlayProgress
+from playbooks.controller.report import ConfigureReport, HostResult, HostVerdict
 
 
-def report(*ends: HostEnd) -> ConfigureReport:
-    return ConfigureReport("city", ends, (PlayTally("Base", 2, "done", ok=3, changed=1, failed=("b",)),), 61.0)
+def report(*ends: HostResult) -> ConfigureReport:
+    return ConfigureReport("city", ends, (PlayProgress("Base", 2, "done", ok=3, changed=1, failed=("b",)),), 61.0)
 
 
 def printed(found: ConfigureReport, lang: str = "en") -> str:
     out = io.StringIO()
-    voice = Voice(lang, out=out, err=io.StringIO())
-    voice.report(found, configure_tables)
+    console = Console(lang, out=out, err=io.StringIO())
+    console.print_report(found, configure_tables)
     return out.getvalue()
 
 
-FAILED = HostEnd("b", "east", Verdict.FAILED, 1, OutsideFailed(Text("no room", "没有空间"), where="b"))
-DONE = HostEnd("a", "east", Verdict.CONFIGURED, 2)
-SAME = HostEnd("c", "west", Verdict.UNCHANGED)
+FAILED = HostResult("b", "east", HostVerdict.FAILED, 1, OutsideFailed(Text("no room", "没有空间"), where="b"))
+DONE = HostResult("a", "east", HostVerdict.CONFIGURED, 2)
+SAME = HostResult("c", "west", HostVerdict.UNCHANGED)
 
 
 def test_configure_tables_name_every_host_that_was_not_left_alone() -> None:
@@ -56,7 +56,7 @@ def test_configure_report_of_a_failure_exits_with_five() -> None:
 
 def test_plays_table_shows_failed_hosts_by_name() -> None:
     """A row per play."""
-    table = plays_table((PlayTally("Base", 2, "running", "Install", 3, 1, ("b",)),))
+    table = plays_table((PlayProgress("Base", 2, "running", "Install", 3, 1, ("b",)),))
 
     assert table.rows[0][0] == "Base"
     assert table.rows[0][-2:] == ("b", "Install")
@@ -67,16 +67,16 @@ def test_watch_plays_ends_with_its_block() -> None:
     err = io.StringIO()
     board = PlayBoard([("Base", 1)], ["a"])
 
-    with PlayTerminal(Voice(err=err)).watch_plays(board):
-        board.hear(PlayBegan("Base"))
+    with PlayTerminal(Console(err=err)).watch_plays(board):
+        board.handle_event(PlayStarted("Base"))
 
     assert err.getvalue() == ""
 
 
 def test_configure_report_tells_a_failure_that_hosts_share_once() -> None:
     """Three silent hosts are one line, not three."""
-    other = HostEnd("d", "west", Verdict.FAILED, 0, OutsideFailed(Text("no room", "没有空间"), where="d"))
-    third = HostEnd("e", "west", Verdict.FAILED, 0, OutsideFailed(Text("too old", "过旧"), where="e"))
+    other = HostResult("d", "west", HostVerdict.FAILED, 0, OutsideFailed(Text("no room", "没有空间"), where="d"))
+    third = HostResult("e", "west", HostVerdict.FAILED, 0, OutsideFailed(Text("too old", "过旧"), where="e"))
 
     assert [(m.where, m.what.en) for m in report(FAILED, other, third).messages] == [
         ("b, d", "no room"),

@@ -15,23 +15,23 @@ from typing import Any, cast
 import pytest
 
 from commands import recover
-from commands.recover import Wanted
+from commands.recover import RecoverOptions
 from dr_drills.drills import recovery
-from dr_drills.drills.forecast import foresee
-from dr_drills.drills.planning import Asked, Planned
-from dr_drills.drills.script import Move
-from dr_drills.failover.observe.loss import Loss
+from dr_drills.drills.forecast import predict_steps
+from dr_drills.drills.planning import DrillOptions, PlannedDrill
+from dr_drills.drills.resolution import PlanRequest
+from dr_drills.failover.observe.loss import DataLossEstimate
 from dr_drills.failover.repair import observe
 from dr_drills.failover.repair.state import ClientImpact, CloudState
-from govcloud.console import Voice
+from govcloud.console import Console
 from govcloud.errors import GateRefused, WrongUsage
-from govcloud.home import home_of
-from health.verdicts import Row, Verdict
+from govcloud.home import get_state_directory
+from health.verdicts import CheckResult, Verdict
 from tests.dr_drills.drills.stand import script
 from tests.dr_drills.failover.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host
 from tests.topology.planning.sites import SITES
 from tests.topology.planning.test_recovery import STATES
-from topology.planning.world import Seen, World, seen
+from topology.planning.cluster_state import ClusterState, Tristate, to_tristate
 
 LOCK = Lock()
 PATH = Path("city.yaml")
@@ -44,19 +44,19 @@ class FakeInspector:
     def __init__(self, model: ModelCloud, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.model, self.now, self.repairs_work = model, 0.0, True
         self.orders: list[Failure] = []
-        self.checks: tuple[Row, ...] = ()
-        self.served: Seen | None = None
-        self.opened = SimpleNamespace(home=home_of("city", {"GOVCLOUD_HOME": str(home)}))
+        self.checks: tuple[CheckResult, ...] = ()
+        self.served: Tristate | None = None
+        self.opened = SimpleNamespace(home=get_state_directory("city", {"GOVCLOUD_HOME": str(home)}))
         self.hosts = self.nova = self
         monkeypatch.setattr(observe, "CloudInspector", lambda *_: self)
         monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
-        monkeypatch.setattr(recovery, "_planned", build_plan)
-        monkeypatch.setattr(recovery, "_loss", lambda *_: Loss(NEWEST, 10.0))
-        monkeypatch.setattr(recovery, "_approvers", lambda _: ("li.na",))
+        monkeypatch.setattr(recovery, "_plan_request", build_plan)
+        monkeypatch.setattr(recovery, "_estimate_data_loss", lambda *_: DataLossEstimate(NEWEST, 10.0))
+        monkeypatch.setattr(recovery, "_list_approvers", lambda _: ("li.na",))
 
     def observe(self) -> CloudState:
         state = self.model.observe()
-        served = self.served or seen(any(map(self.model.truth.acknowledges, set(SITES) - self.model.truth.cut)))
+        served = self.served or to_tristate(any(map(self.model.truth.acknowledges, set(SITES) - self.model.truth.cut)))
         clients = (ClientImpact("permits", "app", served, SILENT, SERVICE),)
         return replace(state, clients=clients, checks=state.checks + self.checks)
 
@@ -74,17 +74,19 @@ class FakeInspector:
                 self.model = self.model.repair({self.orders[-1].repair})
 
     def recover(self, *, as_json: bool = False, lang: str = "en", **wanted: Any) -> tuple[int, str]:
-        voice = Voice(lang, as_json=as_json, out=io.StringIO(), err=io.StringIO())
-        code = recover.recover(voice, PATH, replace(Wanted(Asked()), **wanted))
-        return code, cast("io.StringIO", voice.out).getvalue()
+        console = Console(lang, as_json=as_json, out=io.StringIO(), err=io.StringIO())
+        code = recover.recover(console, PATH, replace(RecoverOptions(DrillOptions()), **wanted))
+        return code, cast("io.StringIO", console.out).getvalue()
 
 
 Cloud = Callable[..., FakeInspector]
 
 
-def build_plan(_opened: object, worlds: Mapping[str, World], _services: object, move: Move) -> Planned:
+def build_plan(
+    _opened: object, worlds: Mapping[str, ClusterState], _services: object, move: PlanRequest
+) -> PlannedDrill:
     way = replace(script(str(move.kind), (), [move]), services=(SERVICE,))
-    return Planned(cast("Any", None), way, foresee(way, worlds), "0" * 64)
+    return PlannedDrill(cast("Any", None), way, predict_steps(way, worlds), "0" * 64)
 
 
 @pytest.fixture
@@ -134,8 +136,8 @@ def test_takeover_while_the_question_is_open_cancels_the_repair(cloud: Cloud, mo
     failure = Failure(get_host("postgresql", "a"))
     city = cloud("well", failure)
     taken_over = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(failure)
-    monkeypatch.setattr(recover, "_ask", lambda *_: setattr(city, "model", taken_over))
-    monkeypatch.setattr(recover, "_rehearsed", lambda *_: 6)
+    monkeypatch.setattr(recover, "_require_confirmation", lambda *_: setattr(city, "model", taken_over))
+    monkeypatch.setattr(recover, "_execute_run", lambda *_: 6)
 
     assert city.recover()[0] == 6
     assert not city.orders
@@ -153,8 +155,8 @@ def test_repair_without_effect_is_given_up(cloud: Cloud) -> None:
     assert "journalctl -u pdns.service" in output
 
 
-@pytest.mark.parametrize("served", [Seen.NO, Seen.UNKNOWN])
-def test_clients_that_are_not_known_to_be_served_never_give_success(cloud: Cloud, served: Seen) -> None:
+@pytest.mark.parametrize("served", [Tristate.NO, Tristate.UNKNOWN])
+def test_clients_that_are_not_known_to_be_served_never_give_success(cloud: Cloud, served: Tristate) -> None:
     """Even when the database has its primary and every check passes."""
     city = cloud("well")
     city.served = served
@@ -167,7 +169,7 @@ def test_clients_that_are_not_known_to_be_served_never_give_success(cloud: Cloud
 def test_finding_that_needs_an_operator_ends_at_once(cloud: Cloud) -> None:
     """The command is ready to paste."""
     city = cloud("well")
-    city.checks = (Row("S73", Verdict.FAIL, "upkeep", get_host("dns", "a"), SILENT),)
+    city.checks = (CheckResult("S73", Verdict.FAIL, "upkeep", get_host("dns", "a"), SILENT),)
 
     code, output = city.recover(yes=True)
 
@@ -245,7 +247,7 @@ def test_what_counts_is_what_is_left_to_do(
         city.model = ModelCloud.from_truth(STATES[then[1]][0])
         return 6
 
-    monkeypatch.setattr(recover, "_rehearsed", run_plan)
+    monkeypatch.setattr(recover, "_execute_run", run_plan)
 
     assert city.recover(yes=True)[0] == code
     assert (len(ran), city.now) == (1, 0)

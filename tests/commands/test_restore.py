@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cli import app
-from commands.frame import start
+from commands.registration import run_cli
 
 
 @pytest.mark.parametrize(
@@ -21,5 +21,5 @@ from commands.frame import start
 )
 def test_restore_with_unfitting_options_is_wrong_usage(words, why, capsys) -> None:
     """An unset shell variable must not turn one table into the whole cluster."""
-    assert start(app, ["restore", "nowhere.yaml", "--lang", "en", *words]) == 2
+    assert run_cli(app, ["restore", "nowhere.yaml", "--lang", "en", *words]) == 2
     assert why in capsys.readouterr().err

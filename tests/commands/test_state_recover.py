@@ -8,15 +8,15 @@ import pytest
 
 from commands import state_recover
 from govcloud.errors import GateRefused
-from govcloud.home import Home
-from inventories.keys import SECRETS
+from govcloud.home import StateDirectory
+from inventories.operator_credentials import SECRETS_FILE
 from inventories.vault import Vault
-from playbooks.controller.configured import CONFIGURED, ConfiguredHosts, Entry, Standing
-from stacks.engine.secrets import Secrets
+from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts, HostConfigRecord, HostConfigStatus
+from stacks.engine.secrets import SecretsCipher
 from stacks.rollout.options import RunOptions
 from stacks.rollout.recover import RecoverInputs
-from stacks.rollout.recovered import RecoverReport
-from stacks.rollout.states import StackRow
+from stacks.rollout.recover_report import RecoverReport
+from stacks.rollout.states import StackSummary
 from tests.stacks.city import FakeTerminal, write_city
 
 
@@ -26,27 +26,34 @@ def recovered(
     def rebuild(_: Path, __: RunOptions, ___: FakeTerminal, given: RecoverInputs) -> RecoverReport:
         if servers:
             given.remember(servers)
-        rows = [StackRow("smalltown.east.health", "embedded", "done", "now", 5)] if servers else []
+        rows = [StackSummary("smalltown.east.health", "embedded", "done", "now", 5)] if servers else []
         return RecoverReport("smalltown", tuple(rows))
 
     monkeypatch.setenv("GOVCLOUD_HOME", str(path.parent / "home"))
     monkeypatch.setattr("stacks.rollout.recover.recover", rebuild)
-    return state_recover.recover(path, RunOptions(), [], terminal)
+    return state_recover.recover_state(path, RunOptions(), [], terminal)
 
 
 def test_hosts_of_a_rebuilt_state_get_no_new_secrets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """They run with some that are not here; hosts that are known keep what is known of them."""
-    home, path, terminal = Home(tmp_path / "home", "smalltown"), write_city(tmp_path, {"health": 1}), FakeTerminal()
+    home, path, terminal = (
+        StateDirectory(tmp_path / "home", "smalltown"),
+        write_city(tmp_path, {"health": 1}),
+        FakeTerminal(),
+    )
     home.make()
-    hosts, vault = ConfiguredHosts(home.folder / CONFIGURED), Vault(home.folder / SECRETS, Secrets("a phrase"))
-    hosts.put([Entry("db-1", "7", "digest", Standing.DONE, "then")])
+    hosts, vault = (
+        ConfiguredHosts(home.folder / CONFIGURED_HOSTS_FILE),
+        Vault(home.folder / SECRETS_FILE, SecretsCipher("a phrase")),
+    )
+    hosts.put([HostConfigRecord("db-1", "7", "digest", HostConfigStatus.DONE, "then")])
     recovered(path, monkeypatch, {"db-1": "7", "db-2": "8"}, terminal)
 
     assert {name: (e.server, e.standing) for name, e in hosts.read().items()} == {
-        "db-1": ("7", Standing.DONE),
-        "db-2": ("8", Standing.FAILED),
+        "db-1": ("7", HostConfigStatus.DONE),
+        "db-2": ("8", HostConfigStatus.FAILED),
     }
-    assert str(home.folder / SECRETS) in terminal.notes[0]
+    assert str(home.folder / SECRETS_FILE) in terminal.notes[0]
     with pytest.raises(GateRefused, match="2 host"):
         vault.read(hosts.read())
 

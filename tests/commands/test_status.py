@@ -13,24 +13,24 @@ import pytest
 
 import health.status.report
 import stacks.rollout.status
-from commands.status import CloudStatus, cloud_tables, look
-from govcloud.console import Voice
+from commands.status import CloudStatus, cloud_tables, collect_status
+from govcloud.console import Console
 from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from govcloud.text import Text
 from health.probes.patroni import read_patroni
 from health.status.readings import Readings
-from health.status.report import assess
-from inventories.credentials import renewed
-from inventories.hosts import register
-from inventories.keys import SECRETS
+from health.status.report import evaluate_health
+from inventories.credentials import refresh_secrets
+from inventories.hosts import build_host_registry
+from inventories.operator_credentials import SECRETS_FILE
 from inventories.vault import Vault
-from stacks.rollout.sealing import open_secrets
-from stacks.rollout.status import Seen, SiteStatus, StatusReport, status_of
+from stacks.rollout.encryption import open_secrets
+from stacks.rollout.status import SiteObservation, SiteStatus, StatusReport, workspace_status
 from tests.dr_drills import city
 from tests.dr_drills.city import NAME
 from tests.dr_drills.pretence import NOW
-from topology.addressing.ledger import plan_for
+from topology.addressing.ledger import load_address_plan
 from topology.derived.links import link_names
 
 PHRASE = "a phrase of the tests"
@@ -41,8 +41,8 @@ def sites(*dark: str) -> StatusReport:
         SiteStatus(
             site=site,
             role="active",
-            seen=Seen(),
-            trouble=SiteUnreachable(Text("silent", "无应答"), where=site) if site in dark else None,
+            observation=SiteObservation(),
+            error=SiteUnreachable(Text("silent", "无应答"), where=site) if site in dark else None,
             stacks=Counter(),
             departments=0,
             deployed="",
@@ -53,12 +53,12 @@ def sites(*dark: str) -> StatusReport:
 
 
 def seen(readings: Readings, *dark: str) -> CloudStatus:
-    return CloudStatus(sites(*dark), assess(city.everyone(), readings, link_names(city.cloud())))
+    return CloudStatus(sites(*dark), evaluate_health(city.everyone(), readings, link_names(city.cloud())))
 
 
 def printed(report: CloudStatus, lang: str) -> str:
     out = io.StringIO()
-    Voice(lang, out=out, err=io.StringIO()).report(report, cloud_tables)
+    Console(lang, out=out, err=io.StringIO()).print_report(report, cloud_tables)
     return " ".join(out.getvalue().split())
 
 
@@ -111,14 +111,14 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     def silent(asked: Mapping[str, str], *_: Any) -> Mapping[str, bool | GovcloudError]:
         return {site: SiteUnreachable(Text("silent", "无应答"), where=site) for site in asked}
 
-    monkeypatch.setattr(stacks.rollout.status, "status_of", lambda space: status_of(space, silent))
-    monkeypatch.setattr(health.status.report, "read_all", lambda *_: city.well())
+    monkeypatch.setattr(stacks.rollout.status, "workspace_status", lambda space: workspace_status(space, silent))
+    monkeypatch.setattr(health.status.report, "probe_fleet", lambda *_: city.well())
     return tmp_path
 
 
 def test_look_before_the_first_configuration_says_nothing_of_services(home: Path) -> None:
     """Without credentials no host was ever configured; sites are told as ever."""
-    report = look(city.QUANZHOU)
+    report = collect_status(city.QUANZHOU)
 
     assert report.services is None
     assert report.document()["things"] is None
@@ -130,20 +130,22 @@ def test_look_after_configuring_reads_services_with_the_kept_keys(home: Path, mo
     """The authority and passwords come from the sealed file; a wrong passphrase is told, and passes nothing."""
     keys: list[Any] = []
     environ = {"GOVCLOUD_HOME": str(home), "PULUMI_CONFIG_PASSPHRASE": PHRASE}
-    place = home_of("quanzhou", environ)
-    vault = Vault(place.folder / SECRETS, open_secrets(place, environ, lambda _: None))
-    vault.write(renewed(register(city.cloud(), plan_for(city.cloud(), city.QUANZHOU)), None, NOW))
-    monkeypatch.setattr(health.status.report, "Web", lambda found, *_: keys.append(found))
+    place = get_state_directory("quanzhou", environ)
+    vault = Vault(place.folder / SECRETS_FILE, open_secrets(place, environ, lambda _: None))
+    vault.write(
+        refresh_secrets(build_host_registry(city.cloud(), load_address_plan(city.cloud(), city.QUANZHOU)), None, NOW)
+    )
+    monkeypatch.setattr(health.status.report, "ProbeClient", lambda found, *_: keys.append(found))
 
-    report = look(city.QUANZHOU)
+    report = collect_status(city.QUANZHOU)
 
     assert report.services
-    assert report.services.remarks == ()
+    assert report.services.findings == ()
     assert keys[0].authority.startswith("-----BEGIN CERTIFICATE")
     assert keys[0].passwords["certificates"]
 
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "another phrase")
-    wrong = look(city.QUANZHOU)
+    wrong = collect_status(city.QUANZHOU)
 
     assert wrong.trouble
     assert keys[1] is None

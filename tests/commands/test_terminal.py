@@ -9,10 +9,10 @@ import pytest
 
 from commands.plays import PlayTerminal
 from commands.terminal import ConsoleTerminal
-from govcloud.console import Voice
-from playbooks.controller.events import PlayBegan, TaskBegan
+from govcloud.console import Console
+from playbooks.controller.events import PlayStarted, TaskStarted
 from playbooks.controller.progress import PlayBoard
-from stacks.rollout.progress import Board
+from stacks.rollout.progress import ProgressBoard
 from tests.commands.drill_play import Terminal
 
 TICK_S = 0.01
@@ -36,7 +36,7 @@ def shown(err: io.StringIO, words: str) -> bool:
 def test_watch_without_a_terminal_is_a_line_for_each_site() -> None:
     """Now and then, and no more after the block."""
     err = io.StringIO()
-    with ConsoleTerminal(Voice("en", err=err)).watch(Board({"anxi": (3, 1), "donghai": (2, 1)})):
+    with ConsoleTerminal(Console("en", err=err)).watch(ProgressBoard({"anxi": (3, 1), "donghai": (2, 1)})):
         assert shown(err, "donghai: 0/2 done")
     told = err.getvalue()
     time.sleep(5 * TICK_S)
@@ -49,8 +49,8 @@ def test_watch_without_a_terminal_is_a_line_for_each_site() -> None:
 def test_watch_on_a_terminal_is_a_table_that_is_drawn_again() -> None:
     """In place, as the sites go on."""
     err = Terminal()
-    board = Board({"anxi": (3, 1)})
-    with ConsoleTerminal(Voice("en", err=err)).watch(board):
+    board = ProgressBoard({"anxi": (3, 1)})
+    with ConsoleTerminal(Console("en", err=err)).watch(board):
         assert shown(err, "0/1")
         board.stack_done("anxi")
         assert shown(err, "1/1")
@@ -62,11 +62,11 @@ def test_watch_plays_without_a_terminal_tells_the_same_once() -> None:
     """A line when there is news, and none when there is not."""
     err = io.StringIO()
     board = PlayBoard([("Base", 1), ("Later", 1)], ["a"])
-    with PlayTerminal(Voice("en", err=err)).watch_plays(board):
-        board.hear(PlayBegan("Base"))
+    with PlayTerminal(Console("en", err=err)).watch_plays(board):
+        board.handle_event(PlayStarted("Base"))
         assert shown(err, "Base: 1 hosts")
         time.sleep(5 * TICK_S)
-        board.hear(TaskBegan("Install"))
+        board.handle_event(TaskStarted("Install"))
         assert shown(err, "Install")
 
     assert err.getvalue().count("Base: 1 hosts") == 2
@@ -76,5 +76,5 @@ def test_watch_plays_without_a_terminal_tells_the_same_once() -> None:
 def test_watch_plays_on_a_terminal_draws_every_play() -> None:
     """Also those that wait."""
     err = Terminal()
-    with PlayTerminal(Voice("en", err=err)).watch_plays(PlayBoard([("Base", 1), ("Later", 1)], ["a"])):
+    with PlayTerminal(Console("en", err=err)).watch_plays(PlayBoard([("Base", 1), ("Later", 1)], ["a"])):
         assert shown(err, "Later")

@@ -7,21 +7,21 @@ from pathlib import Path
 from typing import NamedTuple
 
 from dr_drills.drills.forecast import DETECT_PREDICTED_S
-from dr_drills.drills.scenarios.catalogue import named
+from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from tests.docs.drills import table
 from tests.house.sources import ROOT
-from topology.assess.damage import Post
-from topology.assess.judge import Judged
-from topology.assess.parts import Effect
-from topology.assess.search import Search
-from topology.assess.subjects import subjects_of
-from topology.assess.terms import by_plan
+from topology.assess.components import FailureEffect
+from topology.assess.failure_state import ServerSlot
+from topology.assess.grading import GradedOutcome
+from topology.assess.outage_phases import list_plan_phases
+from topology.assess.search import FailureSearch
+from topology.assess.subjects import list_subjects
 from topology.derived.links import link_names
-from topology.language.drill_requirements import REHEARSALS
+from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.load import load_cloud
-from topology.planning.plan import plan
-from topology.planning.steps import Case, Kind, Plan
-from topology.planning.world import NodeView, SiteView, World, seen
+from topology.planning.cluster_state import ClusterState, ObservedNode, ObservedSite, to_tristate
+from topology.planning.plan import build_plan
+from topology.planning.steps import Plan, PlanContext, PlanKind
 
 PAGE = ROOT / "docs" / "assess.md"
 PART = re.compile(r"<!-- made: measured -->\n.*?<!-- /made -->", re.DOTALL)
@@ -74,28 +74,28 @@ OUTSIDE = {
 """Scenarios that are no loss of parts; those without any fault are left out."""
 
 
-def predicted(scenario: str) -> Judged:
+def predicted(scenario: str) -> GradedOutcome:
     """Return what the assessment says of the citizens' database in a scenario that strikes donghai."""
     cloud = load_cloud(FILE)
     lines = {name: frozenset(line.between) for name, line in link_names(cloud).items()}
     active = frozenset({"donghai", "anxi"})
     effects = {
-        "site": Effect(frozenset({"donghai"}), frozenset()),
-        "dr-site": Effect(frozenset({"changle"}), frozenset()),
-        "active-sites": Effect(active, frozenset()),
-        "link": Effect(frozenset(), frozenset({"donghai-anxi-unicom"})),
-        "carrier": Effect(frozenset(), frozenset(n for n in lines if n.endswith("telecom"))),
-        "direct-links": Effect(frozenset(), frozenset(n for n, ends in lines.items() if ends == active)),
-        "dr-links": Effect(frozenset(), frozenset(n for n, ends in lines.items() if ends != active)),
+        "site": FailureEffect(frozenset({"donghai"}), frozenset()),
+        "dr-site": FailureEffect(frozenset({"changle"}), frozenset()),
+        "active-sites": FailureEffect(active, frozenset()),
+        "link": FailureEffect(frozenset(), frozenset({"donghai-anxi-unicom"})),
+        "carrier": FailureEffect(frozenset(), frozenset(n for n in lines if n.endswith("telecom"))),
+        "direct-links": FailureEffect(frozenset(), frozenset(n for n, ends in lines.items() if ends == active)),
+        "dr-links": FailureEffect(frozenset(), frozenset(n for n, ends in lines.items() if ends != active)),
     }
     known = DRILLS[scenario].as_if
-    gone = REHEARSALS[scenario].gone if known is None else known
-    hits = [Post("database", "donghai")] if PRIMARY in gone else []
+    gone = SCENARIO_REQUIREMENTS[scenario].gone if known is None else known
+    hits = [ServerSlot("database", "donghai")] if PRIMARY in gone else []
     struck = [effects[aim] for aim in gone if aim != PRIMARY]
     dark = frozenset[str]().union(*(effect.sites for effect in struck))
     cut = frozenset[str]().union(*(effect.lines for effect in struck))
-    subject = next(one for one in subjects_of(cloud) if one.name == "citizen-db")
-    return Search(cloud, (), {}).after(subject, Effect(dark, cut), hits)
+    subject = next(one for one in list_subjects(cloud) if one.name == "citizen-db")
+    return FailureSearch(cloud, (), {}).grade_failure(subject, FailureEffect(dark, cut), hits)
 
 
 def outage(scenario: str) -> tuple[float, float]:
@@ -103,24 +103,24 @@ def outage(scenario: str) -> tuple[float, float]:
 
     Where the drill acts, they are the planner's for its plan, after the second in which the drill notices the fault.
     """
-    recovery = named(scenario).recovery
+    recovery = load_named_scenario(scenario).recovery
     if recovery.by != "plan":
         judged = predicted(scenario)
         return judged.usual or 0, judged.seconds or 0
     course = recovery.courses[0]
     lost = tuple(site for aim in course.lost for site in SITES[aim])
-    world = World(
-        sites={site: SiteView(reached=seen(site not in lost)) for site in (*CITY, DR)},
-        nodes={site: NodeView() for site in (*CITY, DR)},
+    world = ClusterState(
+        sites={site: ObservedSite(reached=to_tristate(site not in lost)) for site in (*CITY, DR)},
+        nodes={site: ObservedNode() for site in (*CITY, DR)},
         city=CITY,
         dr=DR,
         holder=CITY[0],
         copies=frozenset(CITY[1:]),
-        quorum=seen(len(lost) < len(CITY)),
+        quorum=to_tristate(len(lost) < len(CITY)),
     )
-    made = plan(Kind(course.plan), world, Case(lost, *SITES[course.to]))
+    made = build_plan(PlanKind(course.plan), world, PlanContext(lost, *SITES[course.to]))
     assert isinstance(made, Plan)
-    steps = by_plan(made)
+    steps = list_plan_phases(made)
     return DETECT_PREDICTED_S + sum(term.usual for term in steps), DETECT_PREDICTED_S + sum(
         one.seconds for one in steps
     )

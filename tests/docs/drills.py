@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable
 
-from dr_drills.drills.scenarios.catalogue import named, names
+from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named_scenario
 from dr_drills.drills.scenarios.faults import FAULTS
 from dr_drills.drills.scenarios.scenario import Scenario
 from dr_drills.evidence.phases import PHASES
@@ -14,9 +14,9 @@ from tests.docs.by_hand import WAYS, link
 from tests.docs.plans import diagram, edges
 from tests.house.sources import ROOT
 from topology.language.values import duration
-from topology.planning.plan import TABLE
-from topology.planning.recovery import SITUATIONS
-from topology.planning.steps import Consent
+from topology.planning.plan import RULES_BY_PLAN_KIND
+from topology.planning.recovery import DIAGNOSIS_RULES
+from topology.planning.steps import RequiredApproval
 
 PAGE = ROOT / "docs" / "drills.md"
 PAGES = (PAGE, ROOT / "docs" / "recover.md", BY_HAND)
@@ -42,7 +42,7 @@ def scenarios() -> str:
         "noticed 感知",
         "rows lost 丢失",
     )
-    return table(heads, (_scenario(named(name)) for name in names()))
+    return table(heads, (_scenario(load_named_scenario(name)) for name in list_scenario_names()))
 
 
 def _scenario(one: Scenario) -> tuple[str, ...]:
@@ -91,8 +91,8 @@ def plans() -> str:
 
 
 def steps() -> str:
-    rules = {rule.id: rule for rows in TABLE.values() for rule in rows}
-    second = {Consent.SECOND_PERSON: "yes 是", Consent.START: ""}
+    rules = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
+    second = {RequiredApproval.SECOND_PERSON: "yes 是", RequiredApproval.START: ""}
     return table(
         ("step 步骤", "predicted 预计", "limit without progress 无进展时限", "second person 第二人", "why 原因"),
         (
@@ -113,11 +113,11 @@ def situations() -> str:
         ("what is the matter 问题", "citizens 市民", "plans that may lead out 可用方案"),
         (
             (
-                f"{_named(row.matter.en)} {_named(row.matter.zh)}",
-                f"{row.notice.text.en} {row.notice.text.zh}",
-                ", else ".join(f"`{kind}`" for kind, _ in row.ways),
+                f"{_named(row.problem.en)} {_named(row.problem.zh)}",
+                f"{row.impact.text.en} {row.impact.text.zh}",
+                ", else ".join(f"`{kind}`" for kind, _ in row.candidate_plans),
             )
-            for row in SITUATIONS
+            for row in DIAGNOSIS_RULES
         ),
     )
 
@@ -126,8 +126,8 @@ def sections() -> str:
     return table(
         ("what is the matter 问题", "what to do 处置"),
         (
-            (f"{_named(row.matter.en)} {_named(row.matter.zh)}", ", or ".join(map(link, WAYS[row.id])))
-            for row in SITUATIONS
+            (f"{_named(row.problem.en)} {_named(row.problem.zh)}", ", or ".join(map(link, WAYS[row.id])))
+            for row in DIAGNOSIS_RULES
         ),
     )
 

@@ -7,11 +7,11 @@ from typing import Any
 
 from tests.docs.drills import table
 from tests.house.sources import ROOT
-from topology.assess.assessment import assess
-from topology.assess.document import document
+from topology.assess.assessment import assess_cloud
+from topology.assess.document import serialize_assessment
 from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
-from topology.review.context import Situation
+from topology.review.context import ReviewContext
 
 PAGE = ROOT / "docs" / "examples.md"
 PART = re.compile(r"<!-- made: clouds -->\n.*?<!-- /made -->", re.DOTALL)
@@ -38,7 +38,7 @@ def clouds() -> str:
 def _row(name: str, shows: str) -> tuple[str, ...]:
     cloud = load_cloud(ROOT / "topology" / name)
     active = sum(site.role is SiteRole.ACTIVE for site in cloud.sites.values())
-    servers = sum(one.servers for one in Situation(cloud).server_sets)
+    servers = sum(one.servers for one in ReviewContext(cloud).server_sets)
     sites = f"{active} + {len(cloud.sites) - active}"
     return (
         f"[{cloud.name}](../topology/{name})",
@@ -51,7 +51,7 @@ def _row(name: str, shows: str) -> tuple[str, ...]:
 
 
 def _survives(cloud: Cloud) -> str:
-    found = document(assess(cloud, {}))
+    found = serialize_assessment(assess_cloud(cloud, {}))
     singles = found["singles"]
     ends = [row["parts"] for row in found["failures"] if row["grade"] != "kept"]
     lost = [f"the {parts[0]['kind']} {parts[0]['name']}" for parts in ends if parts[0]["kind"] != "host"]

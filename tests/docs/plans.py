@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from dr_drills.drills.forecast import mended, struck
-from dr_drills.drills.script import PlannedFault
-from topology.planning.plan import plan
-from topology.planning.steps import Case, Kind, Plan
-from topology.planning.world import NodeView, Role, Seen, Side, SiteView, World
+from dr_drills.drills.forecast import simulate_faults, simulate_healing
+from dr_drills.drills.resolution import PlannedFault
+from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, ObservedNode, ObservedSite, Tristate
+from topology.planning.plan import build_plan
+from topology.planning.steps import Plan, PlanContext, PlanKind
 
 A, B, DR = "A", "B", "DR"
 CITY = (A, B)
@@ -30,28 +30,28 @@ class Story:
     """Sites are lost, a plan answers, they come back, another plan makes all well; `then` None: all is well already."""
 
     losses: tuple[str, ...]
-    kind: Kind
-    case: Case
-    then: Kind | None = None
+    kind: PlanKind
+    case: PlanContext
+    then: PlanKind | None = None
     back_to: str = ""
 
 
 STORIES = (
-    Story((), Kind.SWITCHOVER, Case((), B)),
-    Story((A,), Kind.FAILOVER_BY_LEASE, Case((A,), B), Kind.REPROTECT, B),
-    Story((A,), Kind.FAILOVER, Case((A,), B), Kind.REPROTECT, B),
-    Story((A, DR), Kind.TAKEOVER, Case((A, DR), B), Kind.TAKE_BACK, B),
-    Story(CITY, Kind.CITY_FAILOVER, Case(CITY, DR), Kind.FAILBACK, A),
-    Story((), Kind.CITY_SWITCHOVER, Case((), DR), Kind.FAILBACK, A),
+    Story((), PlanKind.SWITCHOVER, PlanContext((), B)),
+    Story((A,), PlanKind.FAILOVER_BY_LEASE, PlanContext((A,), B), PlanKind.REPROTECT, B),
+    Story((A,), PlanKind.FAILOVER, PlanContext((A,), B), PlanKind.REPROTECT, B),
+    Story((A, DR), PlanKind.TAKEOVER, PlanContext((A, DR), B), PlanKind.TAKE_BACK, B),
+    Story(CITY, PlanKind.CITY_FAILOVER, PlanContext(CITY, DR), PlanKind.FAILBACK, A),
+    Story((), PlanKind.CITY_SWITCHOVER, PlanContext((), DR), PlanKind.FAILBACK, A),
 )
 
 
-def healthy() -> World:
+def healthy() -> ClusterState:
     """Return the world in which A leads, B has every write, and the DR site follows."""
-    roles = {A: Role.PRIMARY, B: Role.STANDBY, DR: Role.STANDBY_LEADER}
-    return World(
-        sites={site: SiteView() for site in roles},
-        nodes={site: NodeView(role) for site, role in roles.items()},
+    roles = {A: NodeRole.PRIMARY, B: NodeRole.STANDBY, DR: NodeRole.STANDBY_LEADER}
+    return ClusterState(
+        sites={site: ObservedSite() for site in roles},
+        nodes={site: ObservedNode(role) for site, role in roles.items()},
         city=CITY,
         dr=DR,
         holder=A,
@@ -59,31 +59,33 @@ def healthy() -> World:
     )
 
 
-def lost(world: World, *sites: str) -> World:
+def lost(world: ClusterState, *sites: str) -> ClusterState:
     """Return the world in which sites are cut off; what a person proved of them stays so."""
-    return struck(world, [PlannedFault("cut", "site", site, 0.0, None) for site in sites])
+    return simulate_faults(world, [PlannedFault("cut", "site", site, 0.0, None) for site in sites])
 
 
-def done(kind: Kind, world: World, case: Case) -> tuple[World, tuple[str, ...]]:
+def done(kind: PlanKind, world: ClusterState, case: PlanContext) -> tuple[ClusterState, tuple[str, ...]]:
     """Return the world that a plan is expected to leave, and the rows that it took; an assertion fails on a refusal."""
-    made = plan(kind, world, case)
+    made = build_plan(kind, world, case)
     assert isinstance(made, Plan), (kind, made)
     for step in made.steps:
         world = step.rule.expect(world, case, step.target)
     return world, tuple(dict.fromkeys(step.rule.id for step in made.steps))
 
 
-def state(world: World) -> str:
+def state(world: ClusterState) -> str:
     """Return what a world is like: who leads or led, who has every write, who follows, who is lost or stopped."""
-    leader = DR if world.nodes[DR].role is Role.PRIMARY else world.holder
-    dark = [site for site, view in world.sites.items() if view.reached is not Seen.YES]
-    off = [site for site, view in world.sites.items() if view.off is Seen.YES and site not in dark]
+    leader = DR if world.nodes[DR].role is NodeRole.PRIMARY else world.holder
+    dark = [site for site, view in world.sites.items() if view.reached is not Tristate.YES]
+    off = [site for site, view in world.sites.items() if view.off is Tristate.YES and site not in dark]
     out = {*dark, *off}
     copies = sorted(set(world.copies or ()) - out) if leader in CITY else []
     parts = [f"{leader} led" if leader in out else f"{leader} leads"]
     parts += [f"{' and '.join(copies)} synchronous"] if copies else []
-    parts += ["the city follows"] if world.following(Side.CITY) is Seen.YES else []
-    parts += ["DR follows"] if leader in CITY and world.following(Side.DR) is Seen.YES and DR not in out else []
+    parts += ["the city follows"] if world.following(ClusterSide.CITY) is Tristate.YES else []
+    parts += (
+        ["DR follows"] if leader in CITY and world.following(ClusterSide.DR) is Tristate.YES and DR not in out else []
+    )
     parts += [f"{' and '.join(dark)} lost"] if dark else []
     parts += [f"{' and '.join(off)} stopped"] if off else []
     return ", ".join(parts)
@@ -97,11 +99,11 @@ def edges() -> tuple[Edge, ...]:
 
 def _stopped_for_nothing() -> Iterator[Edge]:
     """Yield how the city is stopped for a take-over that never comes, and started again."""
-    well, case = healthy(), Case(CITY, A)
-    stopped = well.with_site(A, off=Seen.YES).with_site(B, off=Seen.YES)
+    well, case = healthy(), PlanContext(CITY, A)
+    stopped = well.with_site(A, off=Tristate.YES).with_site(B, off=Tristate.YES)
     yield Edge(state(well), state(stopped), "A and B stopped")
-    after, steps = done(Kind.RESTART, stopped, case)
-    yield Edge(state(stopped), state(after), str(Kind.RESTART), steps)
+    after, steps = done(PlanKind.RESTART, stopped, case)
+    yield Edge(state(stopped), state(after), str(PlanKind.RESTART), steps)
 
 
 def _told(story: Story) -> Iterator[Edge]:
@@ -112,7 +114,7 @@ def _told(story: Story) -> Iterator[Edge]:
     after, steps = done(story.kind, world, story.case)
     yield Edge(state(world), state(after), str(story.kind), steps)
     if story.then:
-        back = mended(after)
+        back = simulate_healing(after)
         if story.losses:
             yield Edge(state(after), state(back), "the lost are back")
         end, steps = done(story.then, back, replace(story.case, to=story.back_to))

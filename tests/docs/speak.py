@@ -8,13 +8,13 @@ import json
 import sys
 
 import cli
-from commands.frame import start
+from commands.registration import run_cli
 
 
 def speak(line: str) -> str:
     """Run one command line and return its output without trailing blanks."""
     with contextlib.redirect_stdout(io.StringIO()) as output:
-        start(cli.app, line.split()[1:])
+        run_cli(cli.app, line.split()[1:])
     return "\n".join(part.rstrip() for part in output.getvalue().strip("\n").splitlines()) + "\n"
 
 

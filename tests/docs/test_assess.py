@@ -6,7 +6,7 @@ from statistics import median
 
 import pytest
 
-from dr_drills.drills.scenarios.catalogue import named, names
+from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named_scenario
 from tests.docs.assess import DRILLS, OUTSIDE, PAGE, outage, predicted, refreshed
 
 
@@ -39,5 +39,5 @@ def test_usual_outage_of_a_scenario_is_near_what_drills_measured(scenario: str) 
 
 def test_every_scenario_with_faults_is_predicted_or_named_as_outside() -> None:
     """No drill that the lab can inject is passed over."""
-    assert {name for name in names() if named(name).faults} == set(DRILLS) | set(OUTSIDE)
+    assert {name for name in list_scenario_names() if load_named_scenario(name).faults} == set(DRILLS) | set(OUTSIDE)
     assert all(name in PAGE.read_text(encoding="utf-8") for name in OUTSIDE)

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from tests.docs.by_hand import BEGIN, NAME, WAYS, begun, blocks, headings
-from topology.planning.recovery import SITUATIONS
+from topology.planning.recovery import DIAGNOSIS_RULES
 
 NAMES = {"a": "north", "b": "south", "dr": "away"}
 
@@ -20,7 +20,7 @@ def parsed(script: str) -> str:
 
 def test_page_knows_the_situations_by_the_names_of_the_planner() -> None:
     """Each of them has a section that leads out."""
-    assert set(WAYS) == {row.id for row in SITUATIONS}
+    assert set(WAYS) == {row.id for row in DIAGNOSIS_RULES}
     assert {section for ways in WAYS.values() for section in ways} <= set(headings())
 
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dr_drills.drills.scenarios.catalogue import names
+from dr_drills.drills.scenarios.catalogue import list_scenario_names
 from tests.docs.drills import PAGE, PAGES, PART, PARTS, refreshed
 from tests.docs.plans import diagram, edges
-from topology.planning.plan import TABLE
+from topology.planning.plan import RULES_BY_PLAN_KIND
 
 
 def test_pages_have_their_made_parts_as_the_tables_are_now() -> None:
@@ -29,8 +29,8 @@ def test_drill_page_shows_every_scenario_and_every_plan() -> None:
     """Nothing that the tables hold is left out of what is made of them."""
     text = PAGE.read_text(encoding="utf-8")
 
-    assert all(f"| `{name}` |" in text for name in names())
-    assert set(map(str, TABLE)) <= {edge.what for edge in edges()}
+    assert all(f"| `{name}` |" in text for name in list_scenario_names())
+    assert set(map(str, RULES_BY_PLAN_KIND)) <= {edge.what for edge in edges()}
 
 
 def test_plan_diagram_has_a_way_back_from_every_state_to_one_with_a_copy() -> None:

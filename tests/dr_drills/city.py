@@ -12,20 +12,20 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.application import HealthReading, read_health
-from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
-from health.probes.exporter import Backup, HostReading, RoundTrip, read_host
+from health.probes.exporter import BackupAges, HostReading, RoundTrip, read_host
 from health.probes.failover import AgentReading
 from health.probes.fleet import Fleet
-from health.probes.patroni import Follower, PatroniReading, read_patroni
-from health.probes.postgresql import Commits, ServerReading, Slot, read_server
+from health.probes.gslb import DnsReading, resolve_name
+from health.probes.patroni import PatroniReading, StreamingStandby, read_patroni
+from health.probes.postgresql import CommitSetting, PostgresReading, ReplicationSlot, read_postgres
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
 from health.status.readings import Readings
-from inventories.derive import derive
-from inventories.hosts import Register, register
+from inventories.derive import derive_inventory
+from inventories.hosts import HostRegistry, build_host_registry
 from inventories.settings.backup import ARCHIVE_COMMAND
-from topology.addressing.ledger import plan_for
+from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 from topology.model import Cloud
 
@@ -33,17 +33,17 @@ Reader = Callable[..., Any]
 QUANZHOU = Path(__file__).parents[2] / "topology" / "quanzhou.yaml"
 NAME = "certificates.quanzhou.internal"
 SILENT = Unknown(Text("no answer", "没有应答"))
-SHUT = Unknown(Text("refused", "被拒绝"), shut=True)
+SHUT = Unknown(Text("refused", "被拒绝"), is_refused=True)
 AT = datetime(2026, 11, 22, 21, 0, tzinfo=UTC)
 PRIMARY, STANDBY, REMOTE = "citizen-db-donghai-1", "citizen-db-anxi-1", "citizen-db-changle-1"
-SERVER = ServerReading(
-    (Commits("SYSTEM", "on"),),
+SERVER = PostgresReading(
+    (CommitSetting("SYSTEM", "on"),),
     STANDBY,
     True,
     30.0,
     0,
     20 << 20,
-    (Slot("citizen_db_changle", "reserved", 1000),),
+    (ReplicationSlot("citizen_db_changle", "reserved", 1000),),
     True,
     ARCHIVE_COMMAND,
 )
@@ -56,35 +56,37 @@ def cloud() -> Cloud:
 
 
 @cache
-def hosts() -> Register:
-    return register(cloud(), plan_for(cloud(), QUANZHOU))
+def hosts() -> HostRegistry:
+    return build_host_registry(cloud(), load_address_plan(cloud(), QUANZHOU))
 
 
 @cache
 def variables() -> Mapping[str, Mapping[str, Any]]:
-    return derive(hosts()).variables
+    return derive_inventory(hosts()).variables
 
 
 @cache
 def everyone() -> Fleet:
-    return Fleet.of(variables())
+    return Fleet.from_variables(variables())
 
 
 def well() -> Readings:
     """Return readings of a city in which nothing is wrong."""
-    places = everyone().places
+    places = everyone().hosts
     apps = everyone().of_kind("app")
     active = tuple(sorted(app.address for app in apps if app.active))
     told: dict[Reader, Mapping[Any, Any]] = {
         read_patroni: _databases(),
-        read_server: dict.fromkeys((PRIMARY, STANDBY, REMOTE), SERVER),
-        read_quota: {p.host: 2.0**31 for p in everyone().running("etcd_cluster")},
-        read_etcd: {p.host: _member(p.host, p.own["etcd_members"]) for p in everyone().running("etcd_cluster")},
-        resolve: {(p.host, NAME): EntranceReading(active, 5) for p in everyone().of_kind("dns")},
+        read_postgres: dict.fromkeys((PRIMARY, STANDBY, REMOTE), SERVER),
+        read_quota: {p.host: 2.0**31 for p in everyone().hosts_with("etcd_cluster")},
+        read_etcd: {
+            p.host: _member(p.host, p.variables["etcd_members"]) for p in everyone().hosts_with("etcd_cluster")
+        },
+        resolve_name: {(p.host, NAME): DnsReading(active, 5) for p in everyone().of_kind("dns")},
         read_health: {p.host: HealthReading("ready" if p.active else "standby", p.site, "10.64.0.9") for p in apps},
         read_proxy: {p.host: ProxyReading({"citizen-db-write": (PRIMARY,)}) for p in everyone().of_kind("dns")},
         read_repository: {p.host: RepositoryReading(31) for p in everyone().of_kind("repository")},
-        read_host: {p.host: _host(p.site, p.own.get("backup_stanzas", [])) for p in places},
+        read_host: {p.host: _host(p.site, p.variables.get("backup_stanzas", [])) for p in places},
     }
     return Readings(told)
 
@@ -97,17 +99,17 @@ def changed(reader: Reader, **rows: Any) -> Readings:
 def swapped(reader: Reader, rows: Mapping[Any, Any], base: Readings | None = None) -> Readings:
     """Return readings with these rows of a reader replaced."""
     readings = base or well()
-    return replace(readings, told={**readings.told, reader: {**readings.of(reader), **rows}})
+    return replace(readings, responses={**readings.responses, reader: {**readings.of(reader), **rows}})
 
 
 def dark(*sites: str) -> Readings:
     """Return what is read while sites say nothing."""
-    lost = {place.host for place in everyone().places if place.site in sites}
+    lost = {place.host for place in everyone().hosts if place.site in sites}
 
     def heard(key: Any, told: Any) -> Any:
         return SILENT if (key if isinstance(key, str) else key[0]) in lost else told
 
-    readings = well().told.items()
+    readings = well().responses.items()
     return Readings({reader: {key: heard(key, told) for key, told in rows.items()} for reader, rows in readings})
 
 
@@ -120,7 +122,7 @@ def _databases() -> dict[str, PatroniReading]:
     base = PatroniReading(
         "citizen-db", "primary", "running", 1, "4.1.5", 150020, 1000, None, None, None, False, False, (), AT
     )
-    followers = (Follower(STANDBY, "streaming", "sync"), Follower(REMOTE, "streaming", "async"))
+    followers = (StreamingStandby(STANDBY, "streaming", "sync"), StreamingStandby(REMOTE, "streaming", "async"))
     copy = replace(base, role="replica", state="streaming", written=None, received=1000, replayed=1000)
     copy = replace(copy, replayed_at=AT - timedelta(seconds=90))
     return {
@@ -139,5 +141,5 @@ def _host(site: str, stanzas: list[dict[str, str]]) -> HostReading:
     for pair, milliseconds in MS.items():
         if site in pair:
             trips[pair[0] if pair[1] == site else pair[1]] = RoundTrip(milliseconds / 1000, 5.0)
-    backups = {stanza["name"]: Backup(full=86_400, incremental=1200, archived=30) for stanza in stanzas}
+    backups = {stanza["name"]: BackupAges(full=86_400, incremental=1200, archived=30) for stanza in stanzas}
     return HostReading(0.1, "1.5.0", trips, backups, {"/": 9e9}, failover=AgentReading(2.0))

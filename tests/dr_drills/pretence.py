@@ -16,13 +16,13 @@ import dns.flags
 import dns.message
 import dns.rrset
 
-from health.probes.trust import Keys, in_memory
-from inventories.authority import Pair, new_authority, new_certificate
+from health.probes.credentials import ProbeCredentials, memory_file
+from inventories.certificates import CertificatePair, create_ca, issue_certificate
 
 NOW = datetime.now(UTC)
-AUTHORITY = new_authority("testcity", NOW)
-OPERATOR = new_certificate(AUTHORITY, "operator", ("operator",), NOW)
-KEYS = Keys(AUTHORITY.certificate, OPERATOR.certificate, OPERATOR.key)
+AUTHORITY = create_ca("testcity", NOW)
+OPERATOR = issue_certificate(AUTHORITY, "operator", ("operator",), NOW)
+KEYS = ProbeCredentials(AUTHORITY.certificate, OPERATOR.certificate, OPERATOR.key)
 Answer = tuple[int, Any]
 """A status, and a document or the text of a page."""
 Handle = Callable[[str, str, Any], Answer]
@@ -31,7 +31,12 @@ Handle = Callable[[str, str, Any], Answer]
 
 @contextmanager
 def serving(
-    handle: Handle, pair: Pair | None = None, *, client: bool = False, address: str = "127.0.0.1", port: int = 0
+    handle: Handle,
+    pair: CertificatePair | None = None,
+    *,
+    client: bool = False,
+    address: str = "127.0.0.1",
+    port: int = 0,
 ) -> Iterator[int]:
     """Serve on a port (0: a free one), over TLS when there is a pair; `client` demands a certificate of callers."""
 
@@ -83,9 +88,9 @@ def unreachable(address: str = "127.0.0.1", port: int = 0) -> Iterator[int]:
         yield door.getsockname()[1]
 
 
-def certified(*names: str, below: Pair = AUTHORITY) -> Pair:
+def certified(*names: str, below: CertificatePair = AUTHORITY) -> CertificatePair:
     """Return a certificate for these names or addresses."""
-    return new_certificate(below, names[0], names, NOW)
+    return issue_certificate(below, names[0], names, NOW)
 
 
 @contextmanager
@@ -129,9 +134,9 @@ def _reply(question: dns.message.Message, addresses: dict[str, list[str]], ttl: 
     return reply.to_wire()
 
 
-def _guarded(plain: socket.socket, pair: Pair, *, client: bool) -> socket.socket:
+def _guarded(plain: socket.socket, pair: CertificatePair, *, client: bool) -> socket.socket:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    with in_memory(pair.certificate + "\n" + pair.key) as path:
+    with memory_file(pair.certificate + "\n" + pair.key) as path:
         context.load_cert_chain(path)
     if client:
         context.load_verify_locations(cadata=AUTHORITY.certificate)

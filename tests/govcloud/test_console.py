@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from govcloud.console import Voice, language
+from govcloud.console import Console, choose_language
 from govcloud.text import Text
 
 WORDS = Text("a city", "泉州🌐")
@@ -26,7 +26,7 @@ def test_words_for_a_terminal_without_them_are_escaped(encoding: str, shown: str
     """No command ends for want of a character."""
     out = terminal(encoding)
 
-    Voice("zh", out=out, err=terminal(encoding)).say(WORDS)
+    Console("zh", out=out, err=terminal(encoding)).say(WORDS)
 
     assert written(out).decode(encoding) == f"{shown}\n"
 
@@ -36,7 +36,7 @@ def test_document_for_any_terminal_is_sound_json(encoding: str) -> None:
     """JSON is UTF-8, whatever the terminal speaks."""
     out = terminal(encoding)
 
-    Voice("zh", as_json=True, out=out, err=terminal(encoding)).document({"title": WORDS.zh})
+    Console("zh", as_json=True, out=out, err=terminal(encoding)).print_document({"title": WORDS.zh})
 
     assert json.loads(written(out).decode("utf-8")) == {"title": WORDS.zh}
 
@@ -45,6 +45,6 @@ def test_terminal_without_chinese_is_spoken_to_in_english() -> None:
     """Unless Chinese is asked for."""
     chinese = {"LANG": "zh_CN.UTF-8"}
 
-    assert language(chinese, terminal=terminal("latin-1")) == "en"
-    assert language(chinese, terminal=terminal("gbk")) == "zh"
-    assert language(chinese, "zh", terminal("ascii")) == "zh"
+    assert choose_language(chinese, terminal=terminal("latin-1")) == "en"
+    assert choose_language(chinese, terminal=terminal("gbk")) == "zh"
+    assert choose_language(chinese, "zh", terminal("ascii")) == "zh"

@@ -10,15 +10,15 @@ from typing import Any
 import pytest
 
 from govcloud.errors import Interrupted
-from govcloud.interrupts import SIGNALS, act_or_undo, interruptions, listen
-from stacks.rollout.stop import stoppable
+from govcloud.interrupts import SIGNALS, act_or_undo, allow_interrupts, install_signal_handlers
+from stacks.rollout.stop import graceful_stop
 
 
 @pytest.fixture(autouse=True)
 def heard() -> Iterator[None]:
     """Listen as the command line does, whatever whoever runs the tests ignores."""
     before: dict[signal.Signals, Any] = {number: signal.signal(number, signal.SIG_DFL) for number in SIGNALS}
-    listen()
+    install_signal_handlers()
     yield
     for number, handler in before.items():
         signal.signal(number, handler)
@@ -47,8 +47,8 @@ def test_signal_that_ends_a_process_interrupts_it_as_ctrl_c_does(number: signal.
 def test_signal_that_is_ignored_when_a_command_begins_stays_ignored() -> None:
     """Who was started by nohup goes on without a terminal."""
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    listen()
-    with stoppable(lambda _: None) as asked:
+    install_signal_handlers()
+    with graceful_stop(lambda _: None) as asked:
         signal.raise_signal(signal.SIGHUP)
 
     assert not asked.is_set()
@@ -59,7 +59,7 @@ def test_signal_amid_what_must_be_whole_interrupts_after_it() -> None:
     done = []
 
     def work() -> None:
-        with interruptions(0):
+        with allow_interrupts(0):
             signal.raise_signal(signal.SIGTERM)
             done.append("rest")
 
@@ -103,7 +103,7 @@ def test_deployment_told_to_stop_twice_ends_at_once_unless_its_terminal_went(
     """Kernel and shell both tell of a lost terminal: what runs is finished all the same."""
 
     def work() -> None:
-        with stoppable(lambda _: None) as asked:
+        with graceful_stop(lambda _: None) as asked:
             for number in numbers:
                 signal.raise_signal(number)
             assert asked.is_set()

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GateRefused
-from govcloud.locks import hold, holder
+from govcloud.locks import hold_cloud_lock, read_lock_holder
 
 HOLDER = """
 import sys, time
@@ -39,7 +39,10 @@ def test_hold_while_another_process_holds_names_the_holder(tmp_path: Path) -> No
     """The second one is refused and told who is at work."""
     process = start_holder(tmp_path / "lock")
     try:
-        with pytest.raises(GateRefused, match=rf"govcloud deploy \(pid {process.pid}, "), hold(tmp_path / "lock", "me"):
+        with (
+            pytest.raises(GateRefused, match=rf"govcloud deploy \(pid {process.pid}, "),
+            hold_cloud_lock(tmp_path / "lock", "me"),
+        ):
             pass
     finally:
         end(process)
@@ -48,22 +51,22 @@ def test_hold_while_another_process_holds_names_the_holder(tmp_path: Path) -> No
 def test_hold_after_the_holder_was_killed_succeeds(tmp_path: Path) -> None:
     """A lock dies with its process: nothing is left to clean."""
     end(start_holder(tmp_path / "lock"))
-    with hold(tmp_path / "lock", "me"):
-        found = holder(tmp_path / "lock")
+    with hold_cloud_lock(tmp_path / "lock", "me"):
+        found = read_lock_holder(tmp_path / "lock")
     assert found
     assert (found.pid, found.command) == (os.getpid(), "me")
 
 
 def test_hold_ended_leaves_no_holder(tmp_path: Path) -> None:
     """After the work nobody is named."""
-    with hold(tmp_path / "lock", "me"):
+    with hold_cloud_lock(tmp_path / "lock", "me"):
         pass
-    assert holder(tmp_path / "lock") is None
+    assert read_lock_holder(tmp_path / "lock") is None
 
 
 def test_hold_after_a_failure_inside_can_be_taken_again(tmp_path: Path) -> None:
     """An error in the work frees the lock."""
-    with pytest.raises(RuntimeError), hold(tmp_path / "lock", "me"):
+    with pytest.raises(RuntimeError), hold_cloud_lock(tmp_path / "lock", "me"):
         raise RuntimeError
-    with hold(tmp_path / "lock", "me"):
+    with hold_cloud_lock(tmp_path / "lock", "me"):
         pass

@@ -8,7 +8,7 @@ from threading import Event
 import pytest
 
 from govcloud.errors import OutsideFailed
-from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 
 
@@ -17,7 +17,7 @@ def test_ask_with_one_that_hangs_keeps_the_others() -> None:
     """The limit holds for all together; what is still open is unknown, and says for how long it was asked."""
     hold = Event()
     began = time.monotonic()
-    answers = ask({"quick": lambda: 1, "slow": lambda: hold.wait(20)}, 0.3)
+    answers = call_parallel({"quick": lambda: 1, "slow": lambda: hold.wait(20)}, 0.3)
     took = time.monotonic() - began
     hold.set()
 
@@ -30,7 +30,7 @@ def test_ask_of_a_failure_is_unknown_with_its_reason() -> None:
     """Neither a failure of the world nor an odd answer hides what the others told."""
 
     def refused() -> int:
-        raise NoAnswer(Text("shut", "关闭"), shut=True)
+        raise NoAnswer(Text("shut", "关闭"), is_refused=True)
 
     def failed() -> int:
         raise OutsideFailed(Text("gone", "不在"))
@@ -38,9 +38,9 @@ def test_ask_of_a_failure_is_unknown_with_its_reason() -> None:
     def odd() -> int:
         raise KeyError("member")
 
-    answers = ask({"refused": refused, "failed": failed, "odd": odd, "well": lambda: 7}, 5)
+    answers = call_parallel({"refused": refused, "failed": failed, "odd": odd, "well": lambda: 7}, 5)
 
-    assert answers["refused"] == Unknown(Text("shut", "关闭"), shut=True)
+    assert answers["refused"] == Unknown(Text("shut", "关闭"), is_refused=True)
     assert answers["failed"] == Unknown(Text("gone", "不在"))
     assert isinstance(answers["odd"], Unknown)
     assert "KeyError: 'member'" in answers["odd"].reason.en
@@ -49,7 +49,7 @@ def test_ask_of_a_failure_is_unknown_with_its_reason() -> None:
 
 def test_ask_nothing_answers_nothing() -> None:
     """No questions, no wait."""
-    assert ask(dict[str, type[int]](), 5) == {}
+    assert call_parallel(dict[str, type[int]](), 5) == {}
 
 
 @pytest.mark.slow
@@ -57,7 +57,7 @@ def test_ask_nothing_answers_nothing() -> None:
 def test_ask_many_takes_as_long_as_one(count: int) -> None:
     """Questions are asked side by side."""
     began = time.monotonic()
-    answers = ask({n: lambda: time.sleep(0.2) for n in range(count)}, 20)
+    answers = call_parallel({n: lambda: time.sleep(0.2) for n in range(count)}, 20)
 
     assert not [told for told in answers.values() if isinstance(told, Unknown)]
     assert time.monotonic() - began < count * 0.2 / 4

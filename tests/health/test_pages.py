@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from health.proofs.verify import PROOFS
+from health.smoke_tests.verify import SMOKE_TESTS
 from health.status.report import RULES
 
 PAGE = Path(__file__).parents[2] / "docs" / "status.md"
@@ -14,6 +14,6 @@ def test_status_page_lists_every_rule_and_proof() -> None:
     """What a user can meet has its line, in both languages."""
     page = PAGE.read_text(encoding="utf-8")
 
-    rows = [*((rule.id, rule.reason) for rule in RULES), *((proof.id, proof.reason) for proof in PROOFS)]
+    rows = [*((rule.id, rule.reason) for rule in RULES), *((proof.id, proof.reason) for proof in SMOKE_TESTS)]
     for number, reason in rows:
         assert f"| {number} | {reason.en} {reason.zh} |" in page

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from playbooks.controller.order import read_plays
+from playbooks.controller.plays import read_plays
 from tests.house.sources import ROOT
-from topology.kinds import NAMES
+from topology.kinds import SERVICE_KIND_NAMES
 
 
 def roles_of(settings: Path) -> tuple[str, ...]:
@@ -37,7 +37,7 @@ def missing(kind: str) -> Iterator[str]:
             yield f"playbooks/site.yml: a play for runs_{role}"
 
 
-@pytest.mark.parametrize("kind", NAMES)
+@pytest.mark.parametrize("kind", SERVICE_KIND_NAMES)
 def test_kind_of_service_has_all_its_files(kind: str) -> None:
     """What the language offers can be configured."""
     assert list(missing(kind)) == []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.hosts import Register, register
+from inventories.hosts import HostRegistry, build_host_registry
 from tests.stacks import small
 
 
@@ -41,6 +41,6 @@ def topology(**changed: Any) -> dict[str, Any]:
     return data
 
 
-def hosts(data: dict[str, Any] | None = None, **changed: Any) -> Register:
+def hosts(data: dict[str, Any] | None = None, **changed: Any) -> HostRegistry:
     """Return the hosts of a topology, or of the usual one with some services changed."""
-    return register(*small.planned(topology(**changed) if data is None else data))
+    return build_host_registry(*small.planned(topology(**changed) if data is None else data))

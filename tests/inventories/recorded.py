@@ -5,34 +5,34 @@ from __future__ import annotations
 import hashlib
 from pathlib import Path
 
-from govcloud.home import Home
-from inventories.hosts import Host, Register, register
+from govcloud.home import StateDirectory
+from inventories.hosts import HostRegistry, PlannedHost, build_host_registry
 from stacks import names
-from stacks.engine.secrets import Secrets
+from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
 from stacks.engine.urns import STACK_TYPE
-from stacks.engine.values import wrap
-from stacks.rollout.sealing import open_secrets
-from topology.addressing.ledger import plan_for
+from stacks.engine.values import mark_secret
+from stacks.rollout.encryption import open_secrets
+from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 
 ROOT = Path(__file__).parents[2]
 QUANZHOU = ROOT / "topology" / "quanzhou.yaml"
 
 
-def quanzhou() -> Register:
+def quanzhou() -> HostRegistry:
     """Return the hosts of the shipped city."""
     cloud = load_cloud(QUANZHOU)
-    return register(cloud, plan_for(cloud, QUANZHOU))
+    return build_host_registry(cloud, load_address_plan(cloud, QUANZHOU))
 
 
-def server_of(host: Host) -> str:
+def server_of(host: PlannedHost) -> str:
     """Return the id that the host's server has in recorded outputs."""
     digits = hashlib.sha256(host.name.encode()).hexdigest()
     return f"{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:32]}"
 
 
-def record(home: Home, hosts: Register, key: str, *, only: tuple[str, ...] = ()) -> None:
+def record(home: StateDirectory, hosts: HostRegistry, key: str, *, only: tuple[str, ...] = ()) -> None:
     """Write the outputs of every department that has hosts, at the sites in `only` or all; `key` opens all hosts."""
     secrets = open_secrets(home, {"PULUMI_CONFIG_PASSPHRASE": "for tests"}, lambda _: None)
     for site, department in dict.fromkeys((host.site, host.department) for host in hosts.hosts):
@@ -41,12 +41,12 @@ def record(home: Home, hosts: Register, key: str, *, only: tuple[str, ...] = ())
             _write(home, secrets, names.stack_name(hosts.cloud.name, site, department), mine, key)
 
 
-def _write(home: Home, secrets: Secrets, stack: str, hosts: list[Host], key: str) -> None:
+def _write(home: StateDirectory, secrets: SecretsCipher, stack: str, hosts: list[PlannedHost], key: str) -> None:
     state = StackState.open(home.states, stack, secrets)
     outputs = {
         "project": "0123",
         "servers": [{"name": host.name, "id": server_of(host), "address": host.address} for host in hosts],
-        "private_key": wrap(key),
+        "private_key": mark_secret(key),
     }
     urn = f"urn:pulumi:{stack}::govcloud::{STACK_TYPE}::govcloud-{stack}"
     state.put({"urn": urn, "type": STACK_TYPE, "custom": False, "outputs": outputs})

@@ -11,10 +11,18 @@ from typing import Any
 
 import pytest
 
-from inventories.ansible import UNSAFE, Door, connection, document, host_document, playbook_document, unsafe
-from inventories.derive import Inventory, derive
-from inventories.dialling import Way
-from inventories.jumps import Jump
+from inventories.ansible import (
+    UNSAFE,
+    SshTarget,
+    connection_variables,
+    mark_unsafe,
+    render_host_variables,
+    render_script_inventory,
+    render_static_inventory,
+)
+from inventories.connections import HostRoute
+from inventories.derive import Inventory, derive_inventory
+from inventories.jumps import JumpChain
 from tests.inventories import clouds
 
 BIN = Path(sys.executable).parent
@@ -32,15 +40,15 @@ PLAY = """\
 """
 
 
-def doors(inventory: Inventory) -> dict[str, Door]:
+def doors(inventory: Inventory) -> dict[str, SshTarget]:
     """Return the same door for every host."""
-    return dict.fromkeys(inventory.variables, Door(Path("/run/k"), Path("/home/u/known_hosts"), "id-1"))
+    return dict.fromkeys(inventory.variables, SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1"))
 
 
 def test_document_marks_every_string_of_every_host() -> None:
     """No string of a variable goes out bare, however deep it lies."""
-    inventory = derive(clouds.hosts())
-    told = document(inventory, doors(inventory))["_meta"]["hostvars"]
+    inventory = derive_inventory(clouds.hosts())
+    told = render_script_inventory(inventory, doors(inventory))["_meta"]["hostvars"]
 
     assert not [bare for variables in told.values() for bare in strings(variables)]
     assert strings({"rows": [{"name": "bare"}]}) == ["bare"]
@@ -48,17 +56,17 @@ def test_document_marks_every_string_of_every_host() -> None:
 
 def test_document_for_a_host_is_its_part_of_the_list() -> None:
     """`--host` and `--list` never differ."""
-    inventory = derive(clouds.hosts())
+    inventory = derive_inventory(clouds.hosts())
 
-    listed = document(inventory, doors(inventory))["_meta"]["hostvars"]["quorum-far-1"]
-    assert host_document(inventory, doors(inventory), "quorum-far-1") == listed
+    listed = render_script_inventory(inventory, doors(inventory))["_meta"]["hostvars"]["quorum-far-1"]
+    assert render_host_variables(inventory, doors(inventory), "quorum-far-1") == listed
 
 
 def test_document_asks_for_known_host_keys_everywhere() -> None:
     """No host is talked to whose key is not known."""
-    inventory = derive(clouds.hosts())
+    inventory = derive_inventory(clouds.hosts())
 
-    for variables in document(inventory, doors(inventory))["_meta"]["hostvars"].values():
+    for variables in render_script_inventory(inventory, doors(inventory))["_meta"]["hostvars"].values():
         options = variables["ansible_ssh_common_args"][UNSAFE]
         assert "-o StrictHostKeyChecking=yes" in options
         assert 'UserKnownHostsFile="/home/u/known_hosts"' in options
@@ -66,10 +74,10 @@ def test_document_asks_for_known_host_keys_everywhere() -> None:
 
 def test_connection_without_any_access_is_the_one_on_record() -> None:
     """What a topology says nothing of is as it ever was, to the letter."""
-    inventory = derive(clouds.hosts())
-    door = Door(Path("/run/k"), Path("/home/u/known_hosts"), "id-1")
+    inventory = derive_inventory(clouds.hosts())
+    door = SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1")
 
-    assert connection(inventory, door, "quorum-far-1") == {
+    assert connection_variables(inventory, door, "quorum-far-1") == {
         "ansible_host": inventory.variables["quorum-far-1"]["govcloud_address"],
         "ansible_user": "debian",
         "ansible_ssh_private_key_file": "/run/k",
@@ -81,12 +89,12 @@ def test_connection_without_any_access_is_the_one_on_record() -> None:
 
 def test_connection_to_a_floating_address_knows_the_host_by_its_own() -> None:
     """Its keys are kept under the planned address, whatever it is entered at."""
-    inventory = derive(clouds.hosts())
+    inventory = derive_inventory(clouds.hosts())
     own = str(inventory.variables["quorum-far-1"]["govcloud_address"])
-    jump = Jump(("ops@a.example", "ops@b.example:2222"), Path("/run/ssh_config"))
-    door = Door(Path("/run/k"), Path("/home/u/known_hosts"), "id-1", "ubuntu", Way("198.51.100.7", jump))
+    jump = JumpChain(("ops@a.example", "ops@b.example:2222"), Path("/run/ssh_config"))
+    door = SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1", "ubuntu", HostRoute("198.51.100.7", jump))
 
-    found = connection(inventory, door, "quorum-far-1")
+    found = connection_variables(inventory, door, "quorum-far-1")
     assert (found["ansible_host"], found["ansible_user"]) == ("198.51.100.7", "ubuntu")
     assert f"-o HostKeyAlias={own}" in found["ansible_ssh_common_args"]
     assert "-F /run/ssh_config -J ops@a.example,ops@b.example:2222 " in found["ansible_ssh_common_args"]
@@ -127,7 +135,7 @@ def test_payload_through_the_script_protocol_is_not_executed(payload: tuple[Inve
     """Live templates in every variable reach the play as text."""
     inventory, trap = payload
 
-    printed = play(tmp_path, "-i", script(tmp_path, document(inventory, doors(inventory))))
+    printed = play(tmp_path, "-i", script(tmp_path, render_script_inventory(inventory, doors(inventory))))
 
     assert "lookup(" in printed
     assert not trap.exists()
@@ -138,7 +146,7 @@ def test_payload_through_our_own_file_is_not_executed(payload: tuple[Inventory, 
     """The file that `deploy` gives to Ansible is as safe as the script."""
     inventory, trap = payload
     file = tmp_path / "inventory.json"
-    file.write_text(json.dumps(playbook_document(inventory, doors(inventory))), encoding="utf-8")
+    file.write_text(json.dumps(render_static_inventory(inventory, doors(inventory))), encoding="utf-8")
 
     printed = play(tmp_path, "-i", str(file))
 
@@ -159,7 +167,7 @@ def test_payload_without_the_mark_is_executed(payload: tuple[Inventory, Path], t
 
 def test_unsafe_leaves_numbers_and_truth_as_they_are() -> None:
     """Only strings can be templates."""
-    assert unsafe({"a": 1, "b": True, "c": None, "d": ("x",)}) == {
+    assert mark_unsafe({"a": 1, "b": True, "c": None, "d": ("x",)}) == {
         "a": 1,
         "b": True,
         "c": None,

@@ -13,13 +13,13 @@ import pytest
 import yaml
 
 from govcloud.errors import GovcloudError
-from inventories.derive import Inventory, derive
-from inventories.hosts import Register, register
-from stacks.slices import department_inputs
+from inventories.derive import Inventory, derive_inventory
+from inventories.hosts import HostRegistry, build_host_registry
+from stacks.shard_inputs import department_inputs
 from tests.house.sources import ROOT
 from tests.topology.assess.random_clouds import random_city
-from topology.addressing.ledger import plan_for
-from topology.derived.service_kind import accepted
+from topology.addressing.ledger import load_address_plan
+from topology.derived.service_kind import list_ingress_rules
 from topology.diagnostics.findings import Severity
 from topology.load import load_cloud
 from topology.validate import validate
@@ -37,17 +37,17 @@ def refused(path: Path) -> bool:
     return any(finding.severity is Severity.ERROR for finding in validate([path]).findings)
 
 
-def made(path: Path) -> tuple[Register, Inventory, dict[str, set[int | None]]]:
+def made(path: Path) -> tuple[HostRegistry, Inventory, dict[str, set[int | None]]]:
     """Return the hosts and the inventory of a topology, and the ports that the group of each service opens."""
     cloud = load_cloud(path)
-    addresses = plan_for(cloud, path)
-    hosts = register(cloud, addresses)
+    addresses = load_address_plan(cloud, path)
+    hosts = build_host_registry(cloud, addresses)
     opened: dict[str, set[int | None]] = {}
     for department in cloud.departments:
         for site in cloud.sites_of(department):
             for group in department_inputs(cloud, addresses, site, department).security_groups:
                 opened[group.name.removeprefix("service.")] = {opening.port for opening in group.openings}
-    return hosts, derive(hosts), opened
+    return hosts, derive_inventory(hosts), opened
 
 
 def check(path: Path) -> int:
@@ -60,7 +60,7 @@ def check(path: Path) -> int:
         assert set(ports) <= opened.get(host.service, set())
         for way in own.get("app_entrances", ()):
             led = {row["write_port"]: row["service"] for row in inventory.variables[way["name"]]["haproxy_clusters"]}
-            keeper = hosts.of(led[way["port"]])[0]
+            keeper = hosts.of_service(led[way["port"]])[0]
             kept = inventory.variables[keeper.name]["patroni_databases"]
             assert own["app_database"] in {row["name"] for row in kept}
     return len(hosts.cloud.of_kind("postgresql"))
@@ -117,7 +117,7 @@ def test_opening_that_is_missing_is_noticed(tmp_path: Path, monkeypatch: pytest.
     """The check above fails for a second database whose ports no group opens."""
     seeds = (written(tmp_path, random_city(seed)) for seed in range(CITIES))
     several = next(path for path in seeds if not refused(path) and check(path) > 1)
-    monkeypatch.setattr("stacks.openings.accepted", lambda _cloud, _service: ())
+    monkeypatch.setattr("stacks.ingress_rules.list_ingress_rules", lambda _cloud, _service: ())
 
     with pytest.raises(AssertionError):
         check(several)
@@ -129,7 +129,9 @@ def test_monitoring_reaches_all_its_targets_and_is_opt_in() -> None:
     for target in inventory.variables["watch-north-1"]["monitoring_targets"]:
         labels = target["labels"]
         if port := re.search(r":(\d+)", labels.get("__param_target", target["targets"][0])):
-            sources = {row.source for row in accepted(hosts.cloud, labels["service"]) if row.port == int(port[1])}
+            sources = {
+                row.source for row in list_ingress_rules(hosts.cloud, labels["service"]) if row.port == int(port[1])
+            }
             assert "service:watch" in sources, target
     assert 9187 in opened["records"]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from inventories.boot import stopped
+from inventories.boot import diagnose_boot
 
 INIT = "cloud-init[151]: Cloud-init v. 22.4.2 running 'init-local' at Mon, 21 Dec 2026 19:45:49 +0000. Up 81.93 seconds.\r\n"
 NO_LEASE = (
@@ -45,4 +45,4 @@ CONSOLES = {
 @pytest.mark.parametrize(("where", "console"), [(where, text) for where, texts in CONSOLES.items() for text in texts])
 def test_stopped_finds_where_a_boot_stopped(where: str, console: str) -> None:
     """A late lease counts: then it is not DHCP that failed."""
-    assert stopped(console).id == where
+    assert diagnose_boot(console).id == where

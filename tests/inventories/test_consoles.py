@@ -10,7 +10,7 @@ from openstack.exceptions import HttpException
 from requests import Response
 
 from inventories import consoles
-from inventories.consoles import Shown, collect
+from inventories.consoles import ConsoleTarget, collect_host_keys
 from tests.inventories.test_hostkeys import block, key
 
 WHOLE = {"east": 5.0}
@@ -20,12 +20,12 @@ WHOLE = {"east": 5.0}
 @pytest.fixture(autouse=True)
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     """Ask again at once."""
-    monkeypatch.setattr(consoles, "PAUSE_SECONDS", 0.01)
+    monkeypatch.setattr(consoles, "POLL_INTERVAL_S", 0.01)
 
 
-def wanted(*hosts: str) -> dict[str, list[Shown]]:
+def wanted(*hosts: str) -> dict[str, list[ConsoleTarget]]:
     """Return servers at one site, ids as the hosts' names with `id-` before."""
-    return {"east": [Shown(host, f"10.0.0.{n}", f"id-{host}") for n, host in enumerate(hosts, 2)]}
+    return {"east": [ConsoleTarget(host, f"10.0.0.{n}", f"id-{host}") for n, host in enumerate(hosts, 2)]}
 
 
 def test_collect_waits_until_a_server_has_booted() -> None:
@@ -36,7 +36,7 @@ def test_collect_waits_until_a_server_has_booted() -> None:
         looks.append(server)
         return block(key(1)) if len(looks) >= 3 else "booting"
 
-    found = collect(wanted("db-1"), WHOLE, threading.Event(), lambda _: read)
+    found = collect_host_keys(wanted("db-1"), WHOLE, threading.Event(), lambda _: read)
 
     assert [(k.host, k.address, k.server, k.keys) for k in found.keys] == [("db-1", "10.0.0.2", "id-db-1", (key(1),))]
     assert found.failures == {}
@@ -46,7 +46,7 @@ def test_collect_of_a_server_that_never_shows_keys_names_it() -> None:
     """The others' keys are there nevertheless."""
     texts = {"id-db-1": "kernel panic", "id-db-2": block(key(2))}
 
-    found = collect(wanted("db-1", "db-2"), {"east": 0.05}, threading.Event(), lambda _: texts.__getitem__)
+    found = collect_host_keys(wanted("db-1", "db-2"), {"east": 0.05}, threading.Event(), lambda _: texts.__getitem__)
 
     assert [k.host for k in found.keys] == ["db-2"]
     assert "id-db-1 has not shown its host keys" in found.failures["db-1"].what.en
@@ -60,8 +60,8 @@ def test_collect_from_a_dead_site_says_so_for_its_hosts_only() -> None:
             raise OSError("connection refused")
         return lambda _: block(key(1))
 
-    both = {**wanted("db-1"), "west": [Shown("db-9", "10.0.1.2", "id-db-9")]}
-    found = collect(both, WHOLE, threading.Event(), connect)
+    both = {**wanted("db-1"), "west": [ConsoleTarget("db-9", "10.0.1.2", "id-db-9")]}
+    found = collect_host_keys(both, WHOLE, threading.Event(), connect)
 
     assert [k.host for k in found.keys] == ["db-1"]
     assert "does not answer" in found.failures["db-9"].what.en
@@ -72,7 +72,7 @@ def test_collect_when_stopped_ends_at_once() -> None:
     stop = threading.Event()
     stop.set()
 
-    found = collect(wanted("db-1"), {}, stop, lambda _: lambda _: "booting")
+    found = collect_host_keys(wanted("db-1"), {}, stop, lambda _: lambda _: "booting")
 
     assert list(found.failures) == ["db-1"]
 
@@ -85,7 +85,7 @@ def test_collect_from_a_site_that_stays_dead_gives_up_early() -> None:
         asked.append(server)
         raise OSError("no route to host")
 
-    found = collect(wanted("db-1", "db-2"), {}, threading.Event(), lambda _: read)
+    found = collect_host_keys(wanted("db-1", "db-2"), {}, threading.Event(), lambda _: read)
 
     assert asked == ["id-db-1", "id-db-2", "id-db-1"]
     assert {failure.where for failure in found.failures.values()} == {"db-1", "db-2"}
@@ -102,7 +102,7 @@ def test_collect_with_a_console_that_is_refused_has_the_keys_of_the_others(statu
             raise HttpException("there is none", answer)
         return block(key(2))
 
-    found = collect(wanted("db-1", "db-2"), {"east": 0.05}, threading.Event(), lambda _: read)
+    found = collect_host_keys(wanted("db-1", "db-2"), {"east": 0.05}, threading.Event(), lambda _: read)
 
     assert [k.host for k in found.keys] == ["db-2"]
     assert "its console cannot be read: " in found.failures["db-1"].what.en
@@ -117,7 +117,7 @@ def test_collect_with_a_console_that_hangs_has_the_keys_of_the_others() -> None:
             raise OSError("timed out")
         return block(key(2))
 
-    found = collect(wanted("db-1", "db-2", "db-3"), {}, threading.Event(), lambda _: read)
+    found = collect_host_keys(wanted("db-1", "db-2", "db-3"), {}, threading.Event(), lambda _: read)
 
     assert {k.host for k in found.keys} == {"db-2", "db-3"}
     assert "does not answer" in found.failures["db-1"].what.en
@@ -125,23 +125,25 @@ def test_collect_with_a_console_that_hangs_has_the_keys_of_the_others() -> None:
 
 def test_collect_waits_as_long_as_a_console_goes_on(monkeypatch: pytest.MonkeyPatch) -> None:
     """A slow machine boots for many times the silence that ends a wait."""
-    monkeypatch.setattr(consoles, "QUIET_SECONDS", 0.1)
+    monkeypatch.setattr(consoles, "CONSOLE_IDLE_TIMEOUT_S", 0.1)
     looks: list[str] = []
 
     def read(server: str) -> str:
         looks.append(server)
         return block(key(1)) if len(looks) >= 40 else f"booting {len(looks)}"
 
-    assert collect(wanted("db-1"), {}, threading.Event(), lambda _: read).failures == {}
+    assert collect_host_keys(wanted("db-1"), {}, threading.Event(), lambda _: read).failures == {}
     looks.clear()
-    assert list(collect(wanted("db-1"), {}, threading.Event(), lambda _: lambda _: "stuck").failures) == ["db-1"]
+    assert list(collect_host_keys(wanted("db-1"), {}, threading.Event(), lambda _: lambda _: "stuck").failures) == [
+        "db-1"
+    ]
 
 
 def test_collect_of_known_servers_looks_once_and_blames_none() -> None:
     """One that was started again shows no keys any more."""
     looks: list[str] = []
-    again = {"east": [Shown("db-1", "10.0.0.2", "id-db-1", known=True)]}
+    again = {"east": [ConsoleTarget("db-1", "10.0.0.2", "id-db-1", known=True)]}
 
-    found = collect(again, {}, threading.Event(), lambda _: lambda server: looks.append(server) or "")
+    found = collect_host_keys(again, {}, threading.Event(), lambda _: lambda server: looks.append(server) or "")
 
     assert (found.keys, found.failures, looks) == ((), {}, ["id-db-1"])

@@ -8,17 +8,17 @@ from pathlib import Path
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from inventories.derive import derive, settings_of
+from inventories.derive import derive_inventory, load_kind_settings
 from tests.inventories import clouds
 from tests.inventories.recorded import ROOT, quanzhou
-from topology.kinds import NAMES
+from topology.kinds import SERVICE_KIND_NAMES
 
 GOLDEN = ROOT / "tests" / "golden" / "inventories" / "quanzhou.json"
 
 
 def test_derive_for_quanzhou_gives_the_golden_inventory() -> None:
     """Every variable and group of the shipped city is the one on record."""
-    found = derive(quanzhou(), Path("/cache/bundle"))
+    found = derive_inventory(quanzhou(), Path("/cache/bundle"))
 
     plain = json.loads(json.dumps({"groups": found.groups, "variables": found.variables}))
     assert plain == json.loads(GOLDEN.read_text(encoding="utf-8"))
@@ -26,19 +26,19 @@ def test_derive_for_quanzhou_gives_the_golden_inventory() -> None:
 
 def test_derive_twice_gives_the_same_inventory() -> None:
     """Nothing but the topology enters."""
-    assert derive(clouds.hosts()) == derive(clouds.hosts())
+    assert derive_inventory(clouds.hosts()) == derive_inventory(clouds.hosts())
 
 
 def test_derive_without_a_bundle_leaves_its_path_out() -> None:
     """A repository is not told of a folder that is not there."""
-    found = derive(clouds.hosts())
+    found = derive_inventory(clouds.hosts())
 
     assert not [v for v in found.variables.values() if "repository_bundle" in v]
 
 
 def test_derive_groups_hosts_by_what_they_run() -> None:
     """A DR database runs a store of its own, an entrance runs the proxy as well."""
-    groups = derive(clouds.hosts()).groups
+    groups = derive_inventory(clouds.hosts()).groups
 
     assert groups["runs_etcd"] == ("citizen-db-far-1", "quorum-east-1", "quorum-west-1", "quorum-far-1")
     assert groups["runs_haproxy"] == groups["runs_dns"] == ("entrance-east-1", "entrance-west-1", "entrance-far-1")
@@ -55,7 +55,7 @@ def test_derive_for_any_placement_names_only_hosts_that_are_there(databases: lis
     """Whoever is named in a variable is a host of the cloud, under its own address."""
     kept = {"citizen_db": clouds.service("postgresql", *databases), "quorum": clouds.service("etcd", *stores)}
     register = clouds.hosts(**kept)
-    found = derive(register)
+    found = derive_inventory(register)
 
     addresses = {host.name: host.address for host in register.hosts}
     for variables in found.variables.values():
@@ -67,7 +67,7 @@ def test_derive_for_any_placement_names_only_hosts_that_are_there(databases: lis
 @given(st.lists(counts, min_size=3, max_size=3))
 def test_derive_for_any_placement_tells_members_of_a_cluster_the_same(databases: list[int]) -> None:
     """Members of one cluster agree on its store, its timings and its peers."""
-    found = derive(clouds.hosts(citizen_db=clouds.service("postgresql", *databases)))
+    found = derive_inventory(clouds.hosts(citizen_db=clouds.service("postgresql", *databases)))
 
     shared = ("patroni_etcd", "patroni_ttl", "patroni_peers", "patroni_synchronous", "patroni_standby_of")
     clusters: dict[str, list[object]] = {}
@@ -80,9 +80,9 @@ def test_derive_for_any_placement_tells_members_of_a_cluster_the_same(databases:
 
 def test_derive_gives_a_part_all_its_variables_or_none() -> None:
     """A host is in a part's group exactly when it has variables of that part."""
-    found = derive(clouds.hosts())
+    found = derive_inventory(clouds.hosts())
 
-    for part in {role for kind in NAMES for role in settings_of(kind).ROLES}:
+    for part in {role for kind in SERVICE_KIND_NAMES for role in load_kind_settings(kind).ROLES}:
         having = {host for host, v in found.variables.items() if any(key.startswith(f"{part}_") for key in v)}
         assert having == set(found.groups.get(f"runs_{part}", ()))
 

@@ -33,5 +33,5 @@ def test_register_of_several_servers_keeps_the_order_of_the_file() -> None:
     """Hosts come by service, then site, then number."""
     register = clouds.hosts(quorum=clouds.service("etcd", 2, 1, 0))
 
-    assert [h.name for h in register.of("quorum")] == ["quorum-east-1", "quorum-east-2", "quorum-west-1"]
+    assert [h.name for h in register.of_service("quorum")] == ["quorum-east-1", "quorum-east-2", "quorum-west-1"]
     assert len({h.address for h in register.hosts}) == len(register.hosts)

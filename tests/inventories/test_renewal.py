@@ -8,24 +8,24 @@ from itertools import pairwise, permutations
 import pytest
 
 from govcloud.errors import GateRefused
-from inventories.authority import days_left, is_below
-from inventories.credentials import BACKUPS, Stage, secret_texts
-from inventories.renewal import SECRETS, advance, begin, due, is_urgent
-from inventories.ssh_keys import new_ssh_key, public_key, ssh_variables
+from inventories.certificates import days_left, is_signed_by
+from inventories.credentials import BACKUP_PASSPHRASE_NAME, RenewalStage, list_secret_strings
+from inventories.renewal import SECRET_KINDS, advance_renewal, begin_renewal, is_renewal_urgent, renew_expiring
+from inventories.ssh_keys import derive_public_key, generate_ssh_key, ssh_variables
 from tests.inventories.test_credentials import HOSTS, NOW, fresh
 from tests.inventories.test_vault import vault
 
 
-def stages(first, secrets=SECRETS):
-    found = [first, begin(HOSTS, first, secrets, NOW)]
+def stages(first, secrets=SECRET_KINDS):
+    found = [first, begin_renewal(HOSTS, first, secrets, NOW)]
     while found[-1].renewal:
-        found.append(advance(HOSTS, found[-1], NOW))
+        found.append(advance_renewal(HOSTS, found[-1], NOW))
     return found
 
 
 def accepts(one, other):
     return {
-        any(is_below(other.hosts["quorum-east-1"].certificate, pair.certificate) for pair in one.authorities),
+        any(is_signed_by(other.hosts["quorum-east-1"].certificate, pair.certificate) for pair in one.authorities),
         other.passwords["permits"] in {one.passwords["permits"], one.other_passwords.get("permits")},
         other.ssh_key in one.ssh_keys,
     }
@@ -37,7 +37,7 @@ def test_neighbouring_stages_accept_each_other():
     for found in (once, stages(once[-1])):
         assert all(accepts(*two) == {True} for pair in pairwise(found) for two in permutations(pair))
         assert accepts(found[-1], found[0]) == {False}
-        assert found[-1].passwords[BACKUPS] == found[0].passwords[BACKUPS]
+        assert found[-1].passwords[BACKUP_PASSPHRASE_NAME] == found[0].passwords[BACKUP_PASSPHRASE_NAME]
 
 
 def test_renewal_changes_only_what_was_named():
@@ -55,28 +55,28 @@ def test_every_stage_is_stored_sealed_and_whole(tmp_path):
         text = vault(tmp_path).path.read_text()
 
         assert vault(tmp_path).read(()) == stage
-        assert not [secret for secret in ("PRIVATE KEY", *secret_texts(stage)) if secret in text]
+        assert not [secret for secret in ("PRIVATE KEY", *list_secret_strings(stage)) if secret in text]
 
 
 def test_second_renewal_waits_for_the_first():
     """It would forget secrets that hosts still use."""
     with pytest.raises(GateRefused, match="switch"):
-        begin(HOSTS, stages(fresh())[2], ["passwords"], NOW)
+        begin_renewal(HOSTS, stages(fresh())[2], ["passwords"], NOW)
 
 
 def test_authority_near_its_end_gets_a_successor_in_time():
     """Announced a year before, taken three months before; one that has expired is replaced at once."""
     days = {day: NOW + timedelta(days=day) for day in (3200, 3300, 3600, 3700)}
-    found = {day: due(HOSTS, fresh(), now) for day, now in days.items()}
+    found = {day: renew_expiring(HOSTS, fresh(), now) for day, now in days.items()}
 
-    assert (found[3200].renewal, found[3300].renewal.stage) == (None, Stage.ANNOUNCE)
-    assert [is_urgent(found[day], days[day]) for day in (3300, 3600)] == [False, True]
+    assert (found[3200].renewal, found[3300].renewal.stage) == (None, RenewalStage.ANNOUNCE)
+    assert [is_renewal_urgent(found[day], days[day]) for day in (3300, 3600)] == [False, True]
     assert days_left(found[3700].authority.certificate, days[3700]) > 3000
 
 
 def test_key_from_nova_is_revoked_in_the_last_stage_only():
     """Until then either key opens a host."""
-    nova = new_ssh_key()
+    nova = generate_ssh_key()
     revoked = [ssh_variables(stage.ssh_keys, [nova])["base_ssh_revoked"] for stage in stages(fresh())]
 
-    assert revoked == [[], [], [], [public_key(nova)], [public_key(nova)]]
+    assert revoked == [[], [], [], [derive_public_key(nova)], [derive_public_key(nova)]]

@@ -12,13 +12,13 @@ import pytest
 from commands.routes import routes_tables
 from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
-from inventories import routes as module
-from inventories.routes import RoutesReport, routes
+from inventories import routes
+from inventories.routes import RoutesReport, list_routes
 from tests.inventories.recorded import QUANZHOU
 
 
 def asked(source: Path, home: Path, ask: Callable[..., Mapping[str, Any]], *sites: str) -> RoutesReport:
-    return routes(source, sites, {"GOVCLOUD_HOME": str(home)}, lambda _: None, ask)
+    return list_routes(source, sites, {"GOVCLOUD_HOME": str(home)}, lambda _: None, ask)
 
 
 def nobody(*_: Any) -> Mapping[str, Any]:
@@ -46,7 +46,7 @@ def built(monkeypatch: pytest.MonkeyPatch) -> None:
     def outputs(stack: str) -> Mapping[str, Any]:
         return {"networks": {zone: {"router": f"{stack}-{zone}"} for zone in ("extranet", "intranet", "private")}}
 
-    monkeypatch.setattr(module, "outputs_of", lambda *_: outputs)
+    monkeypatch.setattr(routes, "stack_output_reader", lambda *_: outputs)
 
 
 class Neutron:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GateRefused
-from inventories.runtime import file_system, runtime_folder, write_private
+from inventories.runtime import create_runtime_dir, file_system_type, write_private
 
 SHM = Path("/dev/shm")
 
@@ -16,7 +16,7 @@ SHM = Path("/dev/shm")
 @pytest.fixture
 def memory() -> Path:
     """Return a folder in memory of this test's own."""
-    if file_system(SHM) != "tmpfs":
+    if file_system_type(SHM) != "tmpfs":
         pytest.skip("no tmpfs at /dev/shm")
     folder = SHM / f"govcloud-test-{os.getpid()}"
     folder.mkdir()
@@ -26,7 +26,7 @@ def memory() -> Path:
 def test_runtime_folder_is_private_and_in_memory(memory: Path) -> None:
     """Mode 0700, below the first place that is in memory."""
     try:
-        folder = runtime_folder("city", {"XDG_RUNTIME_DIR": str(memory)})
+        folder = create_runtime_dir("city", {"XDG_RUNTIME_DIR": str(memory)})
 
         assert folder == memory / f"govcloud-{os.getuid()}" / "city"
         assert folder.stat().st_mode & 0o777 == 0o700
@@ -38,11 +38,11 @@ def test_runtime_folder_is_private_and_in_memory(memory: Path) -> None:
 
 def test_runtime_folder_on_a_disk_is_refused(tmp_path: Path) -> None:
     """A place that is not in memory is never used."""
-    if file_system(tmp_path) in {"tmpfs", "ramfs"}:
+    if file_system_type(tmp_path) in {"tmpfs", "ramfs"}:
         pytest.skip("the tests' own folder is in memory")
 
     with pytest.raises(GateRefused, match="no folder in memory"):
-        runtime_folder("city", {}, (tmp_path,))
+        create_runtime_dir("city", {}, (tmp_path,))
     assert list(tmp_path.iterdir()) == []
 
 
@@ -53,7 +53,7 @@ def test_runtime_folder_that_others_can_read_is_refused(memory: Path) -> None:
     ours.chmod(0o755)
     try:
         with pytest.raises(GateRefused, match="others can read"):
-            runtime_folder("city", {}, (memory,))
+            create_runtime_dir("city", {}, (memory,))
     finally:
         ours.rmdir()
         memory.rmdir()

@@ -9,18 +9,18 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
-from inventories.credentials import Credentials, renewed, secret_texts
+from inventories.credentials import CloudSecrets, list_secret_strings, refresh_secrets
 from inventories.vault import Vault
-from stacks.engine.secrets import Secrets
+from stacks.engine.secrets import SecretsCipher
 from tests.inventories import clouds
 
-SEALED = Secrets("right")
-MADE = renewed(clouds.hosts(), None, datetime(2026, 1, 1, tzinfo=UTC))
+SEALED = SecretsCipher("right")
+MADE = refresh_secrets(clouds.hosts(), None, datetime(2026, 1, 1, tzinfo=UTC))
 
 
 def vault(folder: Path, passphrase: str = "right") -> Vault:
     """Return the vault; deriving the key of the right passphrase is done once for all tests."""
-    return Vault(folder / "secrets.json", SEALED if passphrase == "right" else Secrets(passphrase))
+    return Vault(folder / "secrets.json", SEALED if passphrase == "right" else SecretsCipher(passphrase))
 
 
 def test_vault_gives_back_what_was_put_in(tmp_path: Path) -> None:
@@ -35,7 +35,7 @@ def test_vault_file_holds_no_secret_in_clear(tmp_path: Path) -> None:
     vault(tmp_path).write(MADE)
     text = (tmp_path / "secrets.json").read_text(encoding="utf-8")
 
-    assert not [secret for secret in secret_texts(MADE) if secret in text]
+    assert not [secret for secret in list_secret_strings(MADE) if secret in text]
     assert MADE.authority.certificate in json.loads(text)["credentials"]["authority"]["certificate"]
     assert (tmp_path / "secrets.json").stat().st_mode & 0o777 == 0o600
 
@@ -85,7 +85,7 @@ def test_vault_on_a_full_disk_keeps_the_old_file() -> None:
 
 def test_vault_after_a_second_write_holds_the_second(tmp_path: Path) -> None:
     """The file is replaced as a whole."""
-    later = Credentials(MADE.authority, MADE.hosts, {**MADE.passwords, "taxes": "new"})
+    later = CloudSecrets(MADE.authority, MADE.hosts, {**MADE.passwords, "taxes": "new"})
     vault(tmp_path).write(MADE)
     vault(tmp_path).write(later)
 
@@ -96,7 +96,7 @@ def test_vault_after_a_second_write_holds_the_second(tmp_path: Path) -> None:
 def test_secrets_of_the_first_release_open_whole() -> None:
     """The sample was written by d2d3bf5; its authority and passwords go on being used."""
     kept = Vault(Path(__file__).parents[1] / "golden/inventories/secrets-d2d3bf5.json", SEALED).read(())
-    later = renewed(clouds.hosts(), kept, datetime(2026, 2, 1, tzinfo=UTC))
+    later = refresh_secrets(clouds.hosts(), kept, datetime(2026, 2, 1, tzinfo=UTC))
 
     assert (list(kept.hosts), kept.renewal, kept.ssh_key) == (["quorum-east-1"], None, "")
     assert (later.authority, later.passwords["superuser"]) == (kept.authority, "sample")

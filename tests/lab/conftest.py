@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 import yaml
 
-from lab.check import check, quick
-from lab.down import down
-from lab.place import DEFAULT_CACHE, RUN, Place
-from lab.up import Raised, up
+from lab.check import check_basics, check_prerequisites
+from lab.down import tear_down_lab
+from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
+from lab.up import LabStartResult, start_lab
 from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
 from topology.model import Cloud
@@ -31,8 +31,8 @@ class TestCity:
     __test__ = False
 
     cloud: Cloud
-    place: Place
-    raised: Raised
+    place: LabLayout
+    raised: LabStartResult
 
     @property
     def clouds_yaml(self) -> Path:
@@ -44,12 +44,12 @@ def read_city() -> Cloud:
     return Cloud.model_validate(yaml.safe_load(CITY.read_text(encoding="utf-8")))
 
 
-def missing(cloud: Cloud, place: Place) -> str:
+def missing(cloud: Cloud, place: LabLayout) -> str:
     """Return what the machine lacks for a lab, empty when nothing."""
-    rows = quick(cloud, place)
+    rows = check_basics(cloud, place)
     if all(row.ok for row in rows):
-        rows = check(cloud, place)
-    return "; ".join(row.what.en for row in rows if not row.ok and not row.by_up)
+        rows = check_prerequisites(cloud, place)
+    return "; ".join(row.what.en for row in rows if not row.ok and not row.fixed_by_up)
 
 
 @pytest.fixture(scope="session")
@@ -57,23 +57,23 @@ def testcity(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TestCity]:
     """A running lab of its own root and clouds.yaml, sharing the machine's cache; taken down after the last test."""
     home = tmp_path_factory.mktemp("testcity")
     cloud = read_city()
-    place = Place(
+    place = LabLayout(
         cloud=cloud.name,
         root=home / "lab",
         cache=Path(os.environ.get("GOVCLOUD_CACHE") or DEFAULT_CACHE),
-        run=RUN / cloud.name,
+        run=RUN_DIR / cloud.name,
         clouds_yaml=home / "clouds.yaml",
     )
     lacking = missing(cloud, place)
     if lacking:
         skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
-    down(cloud.name, place)  # an earlier session may have been killed
+    tear_down_lab(cloud.name, place)  # an earlier session may have been killed
     before = os.environ.get("OS_CLIENT_CONFIG_FILE")
     os.environ["OS_CLIENT_CONFIG_FILE"] = str(place.clouds_yaml)
     try:
-        yield TestCity(cloud, place, up(cloud, place, lambda *_: None))
+        yield TestCity(cloud, place, start_lab(cloud, place, lambda *_: None))
     finally:
-        down(cloud.name, place)
+        tear_down_lab(cloud.name, place)
         if before is None:
             del os.environ["OS_CLIENT_CONFIG_FILE"]
         else:
@@ -118,8 +118,10 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 @contextmanager
 def deployed(made: CityHall) -> Iterator[CityHall]:
     made.lay_out()
-    down(made.cloud.name, made.place)  # an earlier session may have been killed
-    lacking = "; ".join(row.what.en for row in check(made.cloud, made.place) if not row.ok and not row.by_up)
+    tear_down_lab(made.cloud.name, made.place)  # an earlier session may have been killed
+    lacking = "; ".join(
+        row.what.en for row in check_prerequisites(made.cloud, made.place) if not row.ok and not row.fixed_by_up
+    )
     if lacking:
         skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
     try:
@@ -132,4 +134,4 @@ def deployed(made: CityHall) -> Iterator[CityHall]:
         print(f"deployed and proven in {time.monotonic() - began:.0f} s, {ended.cpu:.0f} s of CPU")
         yield made
     finally:
-        down(made.cloud.name, made.place)
+        tear_down_lab(made.cloud.name, made.place)

@@ -7,7 +7,7 @@ import socket
 import struct
 import time
 
-from lab.namespaces import within
+from lab.namespaces import call_in_namespace
 
 REQUEST, REPLY = 8, 0
 
@@ -18,7 +18,7 @@ def echo(namespace: str, address: str, seconds: float = 1.0) -> float | None:
     def ask() -> float | None:
         return _echo(address, seconds)
 
-    return within(namespace, ask) if namespace else ask()
+    return call_in_namespace(namespace, ask) if namespace else ask()
 
 
 def _echo(address: str, seconds: float) -> float | None:

@@ -11,7 +11,7 @@ from threading import Thread
 from typing import Any
 from urllib.parse import parse_qs, urlparse
 
-from lab.namespaces import within
+from lab.namespaces import call_in_namespace
 from lab.services import PORTS
 
 Row = dict[str, Any]
@@ -92,7 +92,7 @@ class Neutron:
                 server = _Server((address, PORTS[service]), self)
                 Thread(target=server.serve_forever, daemon=True).start()
 
-        within(namespace, start)
+        call_in_namespace(namespace, start)
 
 
 def _passes(value: Any, wanted: Sequence[str]) -> bool:

@@ -9,13 +9,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lab.addresses import (
-    RANGE,
+    BENCHMARK_RANGE,
     SITES_PER_LAB,
-    SLOTS,
+    SLOT_COUNT,
     MachineRoute,
     choose_slot,
-    collisions,
     edge_link,
+    find_address_conflicts,
     management_block,
     number_sites,
     operator_link,
@@ -30,10 +30,10 @@ MANAGEMENT = IPv4Network("10.250.0.0/16")
 
 def test_slots_cover_the_range_without_overlap() -> None:
     """Every slot is a /24 of its own inside the benchmarking range."""
-    networks = [slot_network(slot) for slot in range(SLOTS)]
+    networks = [slot_network(slot) for slot in range(SLOT_COUNT)]
 
-    assert len(set(networks)) == SLOTS
-    assert all(network.subnet_of(RANGE) for network in networks)
+    assert len(set(networks)) == SLOT_COUNT
+    assert all(network.subnet_of(BENCHMARK_RANGE) for network in networks)
 
 
 def test_lines_of_a_slot_never_overlap() -> None:
@@ -102,7 +102,7 @@ def test_collisions_of_a_machine_route_with_the_city(*, network: str, near: bool
     """What is inside a zone collides, a wider route behind a gateway does not, a line inside management may stay."""
     route = MachineRoute(IPv4Network(network), "eth9", near)
 
-    assert bool(collisions(read_city(), [route])) == collides
+    assert bool(find_address_conflicts(read_city(), [route])) == collides
 
 
 @given(st.lists(st.sampled_from("abcdefgh"), unique=True), st.lists(st.sampled_from("abcdefgh"), unique=True))

@@ -13,13 +13,13 @@ import pytest
 
 import topology
 from lab import power
-from lab.hosts.machine import Machine
-from lab.place import Place
-from lab.processes import holder
+from lab.hosts.machine import LabMachine
+from lab.layout import LabLayout
+from lab.processes import lock_holder
 from lab.services import SERVICES
 from lab.site import LabSite
-from lab.status import status
-from lab.up import up
+from lab.status import read_lab_status
+from lab.up import start_lab
 from tests.lab.conftest import TestCity
 from tests.lab.login import Operator, host_keys, wait_until
 from tests.lab.test_lab import connect, quiet, site_of
@@ -53,7 +53,7 @@ class Town:
         return site_of(self.city, SITE)
 
     @property
-    def place(self) -> Place:
+    def place(self) -> LabLayout:
         return self.city.place
 
     def port(self) -> str:
@@ -68,8 +68,8 @@ class Town:
             self.cloud.compute.create_server(name=name, **told), interval=0.3, wait=120
         )
 
-    def machine(self, server: Server) -> Machine:
-        return Machine(self.site.namespace, self.site.folder / "hosts" / server.id)
+    def machine(self, server: Server) -> LabMachine:
+        return LabMachine(self.site.namespace, self.site.folder / "hosts" / server.id)
 
     def address(self, server: Server) -> str:
         found: str = next(iter(server.addresses.values()))[0]["addr"]
@@ -102,7 +102,7 @@ class Town:
 @pytest.fixture(scope="module")
 def town(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Town]:
     """The ground that servers stand on; all of it is deleted at the end."""
-    up(testcity.cloud, testcity.place, quiet, recipes=[RECIPE])
+    start_lab(testcity.cloud, testcity.place, quiet, recipes=[RECIPE])
     cloud: Any = connect(testcity, SITE)
     operator = Operator(tmp_path_factory.mktemp("operator"))
     image = cloud.image.create_image(
@@ -236,9 +236,9 @@ def test_stop_start_and_reboots_are_the_hosts_own(town: Town, server: Server) ->
     town.cloud.compute.start_server(server)
     town.await_state(server, "ACTIVE")
     for kind in ("SOFT", "HARD"):
-        before = machine.init()
+        before = machine.init_pid()
         town.cloud.compute.reboot_server(server, kind)
-        wait_until(f"no {kind} reboot", lambda before=before: machine.init() not in {before, None})
+        wait_until(f"no {kind} reboot", lambda before=before: machine.init_pid() not in {before, None})
         town.await_state(server, "ACTIVE")
     assert town.operator.run(address, "cat kept") == "kept"
 
@@ -261,12 +261,12 @@ def test_volume_is_a_disk_of_the_host_until_it_is_detached(town: Town, server: S
 def test_kill_of_nova_leaves_hosts_running_and_watched(town: Town, server: Server) -> None:
     """A host outlives nova; what it does afterwards nova sees again."""
     machine = town.machine(server)
-    before = machine.init()
+    before = machine.init_pid()
     nova = next(service for service in SERVICES if service.name == "nova")
-    os.kill(holder(town.site.lock(nova)) or 0, signal.SIGKILL)
-    assert up(town.city.cloud, town.place, quiet).changed
+    os.kill(lock_holder(town.site.lock(nova)) or 0, signal.SIGKILL)
+    assert start_lab(town.city.cloud, town.place, quiet).changed
 
-    assert (machine.init(), town.state(server)) == (before, ("ACTIVE", None))
+    assert (machine.init_pid(), town.state(server)) == (before, ("ACTIVE", None))
     town.operator.run(town.address(server), "sudo systemd-run --quiet --no-block sh -c 'sleep 0.3; systemctl poweroff'")
     town.await_state(server, "SHUTOFF")
 
@@ -296,24 +296,24 @@ def test_power_of_a_site_goes_at_once_and_brings_back_what_ran(
     if town.state(other)[0] == "ACTIVE":
         town.cloud.compute.stop_server(other)
     town.await_state(other, "SHUTOFF")
-    cloud, place, targets = town.city.cloud, town.place, power.Targets(sites=(SITE,))
-    power.off(cloud, place, targets)
-    row = next(row for row in status(cloud, place) if row.site == SITE)
+    cloud, place, targets = town.city.cloud, town.place, power.PowerTargets(sites=(SITE,))
+    power.power_off(cloud, place, targets)
+    row = next(row for row in read_lab_status(cloud, place) if row.site == SITE)
     assert (row.state, set(row.answers.values())) == ("off", {None})
     assert not any(host.running for host in row.hosts)
-    assert not up(cloud, place, quiet).changed  # the power is taken; only `power on` gives it back
+    assert not start_lab(cloud, place, quiet).changed  # the power is taken; only `power on` gives it back
 
-    power.on(cloud, place, targets, quiet)
+    power.power_on(cloud, place, targets, quiet)
     assert town.operator.run(town.address(server), "hostname") == server.name
     assert (town.state(server), town.state(other)) == (("ACTIVE", None), ("SHUTOFF", None))
 
 
 def test_power_of_a_host_goes_and_comes_back_through_nova(town: Town, server: Server) -> None:
     """Nova sees the host die, and starts it again when it is given power."""
-    targets = power.Targets(hosts=(server.name,))
-    power.off(town.city.cloud, town.place, targets)
+    targets = power.PowerTargets(hosts=(server.name,))
+    power.power_off(town.city.cloud, town.place, targets)
     assert not town.machine(server).running()
 
-    power.on(town.city.cloud, town.place, targets, quiet)
+    power.power_on(town.city.cloud, town.place, targets, quiet)
     town.await_state(server, "ACTIVE")
     assert town.operator.run(town.address(server), "hostname") == server.name

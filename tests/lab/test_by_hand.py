@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import pytest
 
 from health.probes.patroni import read_patroni
-from inventories.fences import MARK
+from inventories.fences import FENCE_TABLE_PREFIX
 from tests.docs.by_hand import (
     CITY_BACK,
     CITY_LOST,
@@ -87,7 +87,7 @@ def begin(hall: CityHall) -> Reader:
     """Write the folder while the tool is there, and see who leads."""
     if not (hall.folder / FOLDER).exists():
         hall.govcloud.run("inventory", hall.path, "--out", hall.folder / FOLDER)
-    servers = {place.site: place for place in hall.fleet.running("patroni_scope") if place.active}
+    servers = {place.site: place for place in hall.fleet.hosts_with("patroni_scope") if place.active}
     leads = next(site for site, place in servers.items() if read_patroni(hall.web, place.address).role == "primary")
     return Reader(hall, leads, next(site for site in servers if site != leads))
 
@@ -104,7 +104,7 @@ def end(hall: CityHall) -> None:
     until = time.monotonic() + WELL_S
     while (told := hall.govcloud.run("status", hall.path, "--json", expect=None)).code:
         assert time.monotonic() < until, told.text
-    assert [line for line in picture(hall.place) if MARK in line] == []
+    assert [line for line in picture(hall.place) if FENCE_TABLE_PREFIX in line] == []
 
 
 @contextmanager
@@ -127,7 +127,7 @@ def wait_for_receipts(citizen: Citizen, count: int = 5) -> None:
 
 def lost(hall: CityHall, citizen: Citizen) -> list[str]:
     """Return the receipts that nobody knows any more."""
-    return citizen.lost(hall.fleet.running("app_database")[0].address)
+    return citizen.lost(hall.fleet.hosts_with("app_database")[0].address)
 
 
 def test_look_as_the_page_says_shows_who_leads_and_where_clients_go(reader: Reader) -> None:
@@ -136,7 +136,7 @@ def test_look_as_the_page_says_shows_who_leads_and_where_clients_go(reader: Read
 
     assert "Sync Standby" in said
     assert "true" in said
-    assert said.count("city") >= len(reader.hall.fleet.running("dns_names"))
+    assert said.count("city") >= len(reader.hall.fleet.hosts_with("dns_names"))
 
 
 def test_lost_site_as_the_page_says_is_taken_over_without_a_lost_row(reader: Reader) -> None:
@@ -153,7 +153,7 @@ def test_lost_site_as_the_page_says_is_taken_over_without_a_lost_row(reader: Rea
             hall.govcloud.run("lab", "heal", hall.path)
         reader.type(SITE_LOST, 3)
 
-    assert shut.count("drop") >= len([p for p in hall.fleet.places if p.site != reader.a])
+    assert shut.count("drop") >= len([p for p in hall.fleet.hosts if p.site != reader.a])
     assert lost(hall, citizen) == []
 
 

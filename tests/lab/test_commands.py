@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from lab.commands import run
+from lab.commands import run_command
 
 
 def test_programs_get_proxies_and_no_secrets(monkeypatch):
@@ -10,4 +10,4 @@ def test_programs_get_proxies_and_no_secrets(monkeypatch):
     for name in ("PULUMI_CONFIG_PASSPHRASE", "OS_PASSWORD", "GOVCLOUD_STORE", "https_proxy"):
         monkeypatch.setenv(name, "marked")
 
-    assert [line for line in run("env").splitlines() if line.endswith("=marked")] == ["https_proxy=marked"]
+    assert [line for line in run_command("env").splitlines() if line.endswith("=marked")] == ["https_proxy=marked"]

@@ -8,19 +8,19 @@ from pathlib import Path
 
 import pytest
 
-from lab.openstack.config import Hosting, ini, render
-from lab.place import find_place
+from lab.layout import resolve_layout
+from lab.openstack.config import BootSettings, render_ini, render_site_config
 from lab.services import SERVICES
 from lab.site import LabSite, plan_sites
 from tests.lab.conftest import read_city
 
-HOSTING = Hosting("services", Path("/cache"))
+HOSTING = BootSettings("services", Path("/cache"))
 
 
 @pytest.fixture
 def site() -> LabSite:
     """The first site of the test city, placed."""
-    return plan_sites(read_city(), find_place("testcity", {}), 0, {})[0]
+    return plan_sites(read_city(), resolve_layout("testcity", {}), 0, {})[0]
 
 
 def parse(text: str) -> configparser.ConfigParser:
@@ -32,19 +32,19 @@ def parse(text: str) -> configparser.ConfigParser:
 
 def test_ini_renders_sections_and_options() -> None:
     """One blank line between sections, one option per line."""
-    assert ini({"a": {"x": 1}, "b": {"y": "z"}}) == "[a]\nx = 1\n\n[b]\ny = z\n"
+    assert render_ini({"a": {"x": 1}, "b": {"y": "z"}}) == "[a]\nx = 1\n\n[b]\ny = z\n"
 
 
 def test_render_every_service_has_its_file(site: LabSite) -> None:
     """A service restarts when the file that begins with its name changes, so each must have exactly one."""
-    files = render(site, Path("/venv"), "secret", HOSTING)
+    files = render_site_config(site, Path("/venv"), "secret", HOSTING)
 
     assert all(sum(name.startswith(service.name) for name in files) == 1 for service in SERVICES)
 
 
 def test_render_nova_hosts_carry_the_declared_capacity(site: LabSite) -> None:
     """What nova offers is what the topology declares."""
-    nova = parse(render(site, Path("/venv"), "secret", HOSTING)["nova.conf"])
+    nova = parse(render_site_config(site, Path("/venv"), "secret", HOSTING)["nova.conf"])
     hosts = json.loads(nova["govlab"]["hosts"])
 
     assert sum(host["vcpus"] for host in hosts.values()) == site.capacity.vcpus
@@ -53,14 +53,14 @@ def test_render_nova_hosts_carry_the_declared_capacity(site: LabSite) -> None:
 
 def test_render_cinder_pool_carries_the_declared_capacity(site: LabSite) -> None:
     """A TiB of the topology is 1024 GiB of the pool."""
-    cinder = parse(render(site, Path("/venv"), "secret", HOSTING)["cinder.conf"])
+    cinder = parse(render_site_config(site, Path("/venv"), "secret", HOSTING)["cinder.conf"])
 
     assert cinder["govlab"]["govlab_capacity_gb"] == str(site.capacity.disk_tb * 1024)
 
 
 def test_render_all_addresses_are_the_sites_own(site: LabSite) -> None:
     """No service of a site asks another site, or the machine itself."""
-    text = "".join(render(site, Path("/venv"), "secret", HOSTING).values())
+    text = "".join(render_site_config(site, Path("/venv"), "secret", HOSTING).values())
 
     assert f"http://{site.address}:5000/v3" in text
     assert "127.0.0.1" not in text

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 import pytest
 
-from dr_drills.drills.runs import drills_folder
-from govcloud.home import home_of
+from dr_drills.drills.runs import get_drills_directory
+from govcloud.home import get_state_directory
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.serve.deaths import Controller
 from tests.lab.serve.leftovers import left, picture
@@ -48,7 +48,12 @@ KINDS = {
 def at(hall: CityHall) -> Controller:
     """Return the controller's machine with the private keys of those whose signatures count."""
     people = enlist(hall.folder, hall.path, PEOPLE)
-    return Controller(hall.govcloud, hall.path, drills_folder(home_of(hall.cloud.name, hall.govcloud.environ)), people)
+    return Controller(
+        hall.govcloud,
+        hall.path,
+        get_drills_directory(get_state_directory(hall.cloud.name, hall.govcloud.environ)),
+        people,
+    )
 
 
 def words_for(hall: CityHall, at: Controller, kind: Kind) -> tuple[str, ...]:

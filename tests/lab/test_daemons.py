@@ -11,7 +11,7 @@ import pytest
 from govcloud.errors import OutsideFailed
 from lab import daemons
 from lab.openstack.install import PYTHON
-from lab.processes import command_line, holder
+from lab.processes import command_line, lock_holder
 
 pytestmark = pytest.mark.skipif(not PYTHON.exists(), reason="the lab's processes run on Debian's Python")
 
@@ -42,14 +42,14 @@ def test_start_process_that_serves_is_ready_titled_and_nobodys_child(
     """It holds its lock when the call returns, carries the lab's title, and a second start starts none."""
     path = spec(tmp_path, monkeypatch, SERVES)
     lock = path.with_suffix(".lock")
-    assert daemons.start("trial", path, lock, tmp_path / "log")
-    pid = holder(lock)
+    assert daemons.start_daemon("trial", path, lock, tmp_path / "log")
+    pid = lock_holder(lock)
     assert pid is not None
     try:
         assert command_line(pid).startswith("govlab ")
         assert os.getsid(pid) != os.getsid(0)
-        assert not daemons.start("trial", path, lock, tmp_path / "log")
-        assert holder(lock) == pid
+        assert not daemons.start_daemon("trial", path, lock, tmp_path / "log")
+        assert lock_holder(lock) == pid
     finally:
         os.kill(pid, signal.SIGKILL)
 
@@ -58,7 +58,7 @@ def test_start_process_that_fails_is_told_with_its_log(tmp_path: Path, monkeypat
     """What the process said is in the log that the message names."""
     path = spec(tmp_path, monkeypatch, FAILS)
     with pytest.raises(OutsideFailed) as told:
-        daemons.start("trial", path, path.with_suffix(".lock"), tmp_path / "log")
+        daemons.start_daemon("trial", path, path.with_suffix(".lock"), tmp_path / "log")
 
     assert str(tmp_path / "log") in told.value.fix.en
     assert "no such wire" in (tmp_path / "log").read_text()

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from dr_drills.failover.observe.nodes import SMALL_LAG
+from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.serve.people import enlist
 from tests.lab.yard import LAB
@@ -61,7 +61,7 @@ def stalled_replay(hall: CityHall, host: str, primary: str) -> Iterator[None]:
     shell = ("lab", "shell", hall.path, host, "--", "sh", "-c")
     hall.govcloud.run(*shell, f"kill -STOP {pid}")
     try:
-        query(hall, primary, f"select pg_logical_emit_message(true, 'test', repeat('x', {2 * SMALL_LAG}))")
+        query(hall, primary, f"select pg_logical_emit_message(true, 'test', repeat('x', {2 * CAUGHT_UP_LAG_BYTES}))")
         yield
     finally:
         hall.govcloud.run(*shell, f"kill -CONT {pid}")
@@ -103,7 +103,7 @@ def test_failback_saves_the_writes_beyond_the_fork(stage: CityHall, tmp_path: Pa
     key = enlist(tmp_path, stage.path, ["li.na"])["li.na"]
     primary, run = create_receipts(stage), stage.govcloud.run
     # A fence is refused while a site has some hosts that answer and a database host that does not.
-    city_hosts = [f"--host={place.host}" for place in stage.fleet.places if place.active]
+    city_hosts = [f"--host={place.host}" for place in stage.fleet.hosts if place.active]
     run("lab", "cut", stage.path, "--site", "away")
     try:
         for row in (2, 3, 4):

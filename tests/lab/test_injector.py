@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from dr_drills.drills.scenarios.faults import BY_ID
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID
 from govcloud.errors import WrongUsage
 from lab.injector import LabInjector
-from lab.namespaces import inside
+from lab.namespaces import run_in_namespace
 from tests.lab.wires import eventually, latency, silent
 from tests.lab.wiretown import Town, raised_town
 
@@ -34,7 +34,7 @@ def injector(town: Town) -> Iterator[LabInjector]:
 
 def test_injector_and_table_of_faults_know_the_same() -> None:
     """What a scenario may say the lab can do, and nothing else."""
-    assert LabInjector(None, None).faults == set(BY_ID)  # type: ignore[arg-type]  # it touches nothing before it is asked
+    assert LabInjector(None, None).faults == set(FAULTS_BY_ID)  # type: ignore[arg-type]  # it touches nothing before it is asked
 
 
 @pytest.mark.parametrize(("fault", "kind", "name"), [("cut", "site", "one"), ("cut", "carrier", "red")])
@@ -77,7 +77,7 @@ def test_injector_api_outage_mutes_the_control_plane_alone(town: Town, injector:
     assert silent(town.sites["two"].seat, site.address)
     assert latency(town.host("two", "h2"), HOST["one"]) is not None
     injector.heal("api-outage", "site", "one")
-    assert "govcloud_api_outage" not in inside(site.namespace, "nft", "list", "tables")
+    assert "govcloud_api_outage" not in run_in_namespace(site.namespace, "nft", "list", "tables")
 
 
 @pytest.mark.lab

@@ -16,16 +16,16 @@ import pytest
 
 from govcloud.errors import GateRefused
 from lab import cut, namespaces
-from lab.check import check
-from lab.down import down
-from lab.openstack.probe import ask_all
-from lab.passwords import keep_passwords
-from lab.place import RUN, Place
-from lab.processes import holder
-from lab.services import SERVICES, Service
+from lab.check import check_prerequisites
+from lab.down import tear_down_lab
+from lab.layout import RUN_DIR, LabLayout
+from lab.openstack.probe import send_warm_up_requests
+from lab.passwords import ensure_passwords
+from lab.processes import lock_holder
+from lab.services import SERVICES, OpenStackService
 from lab.site import LabSite
-from lab.status import status
-from lab.up import up
+from lab.status import read_lab_status
+from lab.up import start_lab
 from tests.lab.conftest import TestCity
 from topology.model import Zone
 
@@ -54,7 +54,7 @@ def site_of(city: TestCity, name: str) -> LabSite:
     return next(site for site in city.raised.sites if site.name == name)
 
 
-def reachable(site: LabSite, service: Service) -> bool:
+def reachable(site: LabSite, service: OpenStackService) -> bool:
     """Tell whether the operator's seat reaches the service."""
     try:
         socket.create_connection((site.address, service.port), 1).close()
@@ -65,10 +65,10 @@ def reachable(site: LabSite, service: Service) -> bool:
 
 def holders(sites: Sequence[LabSite]) -> set[int | None]:
     """Return the processes of all services."""
-    return {holder(site.lock(service)) for site in sites for service in SERVICES}
+    return {lock_holder(site.lock(service)) for site in sites for service in SERVICES}
 
 
-def traces(place: Place) -> list[str]:
+def traces(place: LabLayout) -> list[str]:
     """Return everything on the machine that carries the lab's name, found with the system's own means."""
     words = (f"gc.{place.cloud}.", str(place.root), str(place.run))
     found = [line for line in Path("/proc/self/mounts").read_text().splitlines() if any(w in line for w in words)]
@@ -88,7 +88,7 @@ def traces(place: Place) -> list[str]:
 def test_up_twice_changes_nothing(testcity: TestCity) -> None:
     """A second up leaves every process alone and takes less than three seconds."""
     before, began = holders(testcity.raised.sites), time.monotonic()
-    again = up(testcity.cloud, testcity.place, quiet)
+    again = start_lab(testcity.cloud, testcity.place, quiet)
 
     assert not again.changed
     assert holders(testcity.raised.sites) == before
@@ -146,8 +146,8 @@ def test_server_group_anti_affinity_holds_and_survives_a_restart(testcity: TestC
     assert len({server.compute_host for server in active}) == 3
 
     nova = next(service for service in SERVICES if service.name == "nova")
-    os.kill(holder(site_of(testcity, "east").lock(nova)) or 0, signal.SIGKILL)
-    assert up(testcity.cloud, testcity.place, quiet).changed
+    os.kill(lock_holder(site_of(testcity, "east").lock(nova)) or 0, signal.SIGKILL)
+    assert start_lab(testcity.cloud, testcity.place, quiet).changed
     again = connect(testcity, "east")
 
     assert [server.status for server in again.compute.servers()] == ["ACTIVE"] * 3
@@ -164,17 +164,23 @@ def test_server_group_anti_affinity_holds_and_survives_a_restart(testcity: TestC
 def test_cut_takes_every_api_away_and_heal_brings_it_back(testcity: TestCity) -> None:
     """Outside nothing answers, inside all goes on, other sites notice nothing."""
     west, east = site_of(testcity, "west"), site_of(testcity, "east")
-    password = keep_passwords(testcity.place.root).admin
-    away = cut.Targets(sites=("west",))
-    assert cut.cut(testcity.cloud, testcity.place, away) == cut.cut(testcity.cloud, testcity.place, away)
+    password = ensure_passwords(testcity.place.root).admin
+    away = cut.NetworkTargets(sites=("west",))
+    assert cut.cut_targets(testcity.cloud, testcity.place, away) == cut.cut_targets(
+        testcity.cloud, testcity.place, away
+    )
     try:
         assert not any(reachable(west, service) for service in SERVICES)
         assert all(reachable(east, service) for service in SERVICES)
-        assert {row.site: row.state for row in status(testcity.cloud, testcity.place)}["west"] == "cut"
-        namespaces.within(west.namespace, lambda: ask_all(west, password))
-        assert not up(testcity.cloud, testcity.place, quiet).changed
+        assert {row.site: row.state for row in read_lab_status(testcity.cloud, testcity.place)}["west"] == "cut"
+        namespaces.call_in_namespace(west.namespace, lambda: send_warm_up_requests(west, password))
+        assert not start_lab(testcity.cloud, testcity.place, quiet).changed
     finally:
-        assert cut.heal(testcity.cloud, testcity.place, away) == cut.heal(testcity.cloud, testcity.place, away) == ()
+        assert (
+            cut.heal_targets(testcity.cloud, testcity.place, away)
+            == cut.heal_targets(testcity.cloud, testcity.place, away)
+            == ()
+        )
 
     assert all(reachable(west, service) for service in SERVICES)
 
@@ -184,14 +190,14 @@ def test_up_after_kill_repairs_only_what_died(testcity: TestCity) -> None:
     far = site_of(testcity, "far")
     database = far.data / "ibdata1"
     before = holders(testcity.raised.sites)
-    killed = holder(far.lock(NEUTRON)), holder(database)
+    killed = lock_holder(far.lock(NEUTRON)), lock_holder(database)
     for pid in killed:
         os.kill(pid or 0, signal.SIGKILL)
-    assert up(testcity.cloud, testcity.place, quiet).changed
+    assert start_lab(testcity.cloud, testcity.place, quiet).changed
 
     assert before - holders(testcity.raised.sites) == {killed[0]}
-    assert holder(database) not in {None, killed[1]}
-    assert status(testcity.cloud, testcity.place)[2].state == "up"
+    assert lock_holder(database) not in {None, killed[1]}
+    assert read_lab_status(testcity.cloud, testcity.place)[2].state == "up"
 
 
 def test_second_up_at_the_same_time_is_refused(testcity: TestCity) -> None:
@@ -202,7 +208,7 @@ def test_second_up_at_the_same_time_is_refused(testcity: TestCity) -> None:
         assert other.stdout
         other.stdout.readline()
         with pytest.raises(GateRefused, match=f"pid {other.pid}"):
-            up(testcity.cloud, testcity.place, quiet)
+            start_lab(testcity.cloud, testcity.place, quiet)
         other.kill()
 
 
@@ -213,7 +219,7 @@ def test_check_leaves_nothing_behind(testcity: TestCity) -> None:
         return set(Path("/run/netns").iterdir()), Path("/proc/self/mounts").read_text()
 
     before = machine()
-    rows = check(testcity.cloud, testcity.place)
+    rows = check_prerequisites(testcity.cloud, testcity.place)
 
     assert all(row.what.en and row.what.zh and row.fix.en and row.fix.zh for row in rows)
     assert len(rows) >= 12
@@ -226,7 +232,7 @@ def test_check_removes_what_a_killed_check_left(testcity: TestCity) -> None:
     for name in (dead, living):
         subprocess.run(["ip", "netns", "add", name], check=True, timeout=10)
     try:
-        check(testcity.cloud, testcity.place)
+        check_prerequisites(testcity.cloud, testcity.place)
         left = {path.name for path in Path("/run/netns").iterdir()}
     finally:
         subprocess.run(["ip", "netns", "delete", living], check=True, timeout=10)
@@ -240,15 +246,17 @@ def test_down_after_kill_of_everything_leaves_nothing(testcity: TestCity, tmp_pa
     zones = {"core": Zone(cidr=IPv4Network("10.81.0.0/16"))}
     sites = {"far": testcity.cloud.sites["far"]}
     town = testcity.cloud.model_copy(update={"cloud": "testtown", "sites": sites, "links": (), "zones": zones})
-    place = Place("testtown", tmp_path / "lab", testcity.place.cache, RUN / "testtown", tmp_path / "clouds.yaml")
+    place = LabLayout(
+        "testtown", tmp_path / "lab", testcity.place.cache, RUN_DIR / "testtown", tmp_path / "clouds.yaml"
+    )
     others = holders(testcity.raised.sites)
     try:
-        raised = up(town, place, quiet)
+        raised = start_lab(town, place, quiet)
         assert len(traces(place)) > len(SERVICES)  # the search finds a running lab
         for pid in holders(raised.sites):
             os.kill(pid or 0, signal.SIGKILL)
     finally:
-        down("testtown", place)
+        tear_down_lab("testtown", place)
 
     assert traces(place) == []
     assert not place.clouds_yaml.exists()

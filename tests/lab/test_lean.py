@@ -7,9 +7,9 @@ from typing import Any
 
 import openstack
 
-from lab.commands import run
+from lab.commands import run_command
 from lab.openstack.install import venv_path
-from lab.openstack.template import inside_environment
+from lab.openstack.template import openstack_environment
 from tests.lab.conftest import TestCity
 from tests.lab.yard import LAB
 
@@ -133,7 +133,7 @@ print(json.dumps(ended))
 def probed(testcity: TestCity, probe: str, *words: str) -> Any:
     """Return what a process of the lab's OpenStack finds."""
     venv = venv_path(testcity.place.cache)
-    out = run(venv / "bin/python", "-c", probe, *words, seconds=60, environ=inside_environment(venv))
+    out = run_command(venv / "bin/python", "-c", probe, *words, seconds=60, environ=openstack_environment(venv))
     return json.loads(out.splitlines()[-1])
 
 

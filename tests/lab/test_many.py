@@ -12,14 +12,14 @@ from typing import Any
 import pytest
 import yaml
 
-from dr_drills.workloads.attempts import Kind
-from dr_drills.workloads.clients import clients_of
-from dr_drills.workloads.markers import Markers
-from dr_drills.workloads.watch import Watch
-from health.kinds.monitoring import query
+from dr_drills.workloads.attempts import ClientKind
+from dr_drills.workloads.clients import build_test_clients
+from dr_drills.workloads.markers import MarkerTables
+from dr_drills.workloads.workload_runner import WorkloadRunner
+from health.kinds.monitoring import query_prometheus
 from health.probes import etcd
 from health.probes.patroni import read_patroni
-from lab.down import down
+from lab.down import tear_down_lab
 from tests.lab.serve.cityhall import STAGE, CityHall
 from tests.lab.test_rolling import longest_gap
 from tests.lab.yard import LAB
@@ -37,7 +37,7 @@ def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
     """The city, deployed and proven, with a receiver for its alerts on one of its hosts."""
     made = CityHall(tmp_path_factory.mktemp("many"), STAGE.with_name("many.yaml"))
     made.lay_out()
-    down(made.cloud.name, made.place)
+    tear_down_lab(made.cloud.name, made.place)
     try:
         made.govcloud.run("lab", "up", made.path, limit=DEPLOY_SECONDS)
         made.govcloud.run("bundle", made.path, limit=DEPLOY_SECONDS)
@@ -46,7 +46,7 @@ def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
         deploy(made)
         yield made
     finally:
-        down(made.cloud.name, made.place)
+        tear_down_lab(made.cloud.name, made.place)
 
 
 def deploy(city: CityHall, *words: str) -> None:
@@ -82,7 +82,7 @@ def status(city: CityHall) -> dict[str, Any]:
 
 
 def primary(city: CityHall, database: str) -> str:
-    servers = replace(city).fleet.clusters()[database]
+    servers = replace(city).fleet.patroni_clusters()[database]
     return next(one.host for one in servers if read_patroni(city.web, one.address).role == "primary")
 
 
@@ -101,8 +101,8 @@ def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
     assert received(city, "DeployTest")
     city.govcloud.run("restore", city.path, "--service", "records", "--rehearse")
     city.govcloud.run("drill", "run", city.path, city.short("one-line-cut"), expect=None, limit=900)
-    wait("their metrics", lambda: len(query(city.web, address, "govcloud_drill_passed")) == 3)
-    assert [one for one in sorted(wanted) if not query(city.web, address, one)] == []
+    wait("their metrics", lambda: len(query_prometheus(city.web, address, "govcloud_drill_passed")) == 3)
+    assert [one for one in sorted(wanted) if not query_prometheus(city.web, address, one)] == []
 
 
 def test_weakened_commit_reaches_the_webhook_once(city: CityHall) -> None:
@@ -123,15 +123,15 @@ def test_weakened_commit_reaches_the_webhook_once(city: CityHall) -> None:
 
 def test_etcd_out_of_space_reaches_the_webhook(city: CityHall) -> None:
     """The alarm is raised through etcd's own API, as a member does whose quota is used up."""
-    address = city.fleet.stores()["quorum"][0].address
+    address = city.fleet.etcd_clusters()["quorum"][0].address
     alarm = {"alarm": "NOSPACE", "memberID": etcd.read_etcd(city.web, address).member}
     assert not received(city, "EtcdAlarm")
 
-    etcd.call(city.web, address, "maintenance/alarm", alarm | {"action": "ACTIVATE"})
+    etcd.call_etcd(city.web, address, "maintenance/alarm", alarm | {"action": "ACTIVATE"})
     try:
         wait("EtcdAlarm", lambda: received(city, "EtcdAlarm"), ALERT_SECONDS)
     finally:
-        etcd.call(city.web, address, "maintenance/alarm", alarm | {"action": "DEACTIVATE"})
+        etcd.call_etcd(city.web, address, "maintenance/alarm", alarm | {"action": "DEACTIVATE"})
 
 
 def test_logs_reach_a_server_that_was_away(city: CityHall) -> None:
@@ -179,17 +179,19 @@ def test_placement_changes_under_writing_clients(city: CityHall) -> None:
     """No row is lost, no other server changes its address, and etcd has the declared members."""
     change = "placement"
     before, data = replace(city), yaml.safe_load(city.path.read_text(encoding="utf-8"))
-    addresses = {one.host: one.address for one in before.fleet.places}
+    addresses = {one.host: one.address for one in before.fleet.hosts}
     for service, placement in PLACEMENTS.items():
         data["services"][service]["placement"] = placement
     city.path.write_text(yaml.safe_dump(data, sort_keys=False, allow_unicode=True), encoding="utf-8")
     planned = city.govcloud.run("plan", city.path, expect=None)
     deleted = re.findall(r"--delete '?(urn:[^\s']+)", planned.text)
-    markers = Markers(before.fleet, city.keys, change)
+    markers = MarkerTables(before.fleet, city.keys, change)
     markers.prepare()
-    writers = [client for client in clients_of(before.fleet, city.keys, change) if client.kind is Kind.WRITER]
+    writers = [
+        client for client in build_test_clients(before.fleet, city.keys, change) if client.kind is ClientKind.WRITER
+    ]
 
-    with Watch(writers, 2.0, city.folder / f"{change}.jsonl") as watch:
+    with WorkloadRunner(writers, 2.0, city.folder / f"{change}.jsonl") as watch:
         deploy(city, *(f"--delete={urn}" for urn in deleted))
 
     rows, after = {one.marker for one in watch.attempts() if one.acknowledged}, replace(city).fleet
@@ -198,8 +200,8 @@ def test_placement_changes_under_writing_clients(city: CityHall) -> None:
     print(f"{change}: {len(rows)} rows, longest gaps {[round(gap, 1) for gap in gaps]}")
     assert rows <= markers.present()
     assert max(gaps) < city.cloud.tiers["critical"].rto
-    assert all(addresses.get(one.host, one.address) == one.address for one in after.places)
-    members = after.stores()["quorum"]
-    listed = etcd.call(city.web, members[0].address, "cluster/member/list", {})["members"]
+    assert all(addresses.get(one.host, one.address) == one.address for one in after.hosts)
+    members = after.etcd_clusters()["quorum"]
+    listed = etcd.call_etcd(city.web, members[0].address, "cluster/member/list", {})["members"]
     assert {one["name"] for one in listed} == {one.host for one in members}
     wait("healthy", lambda: status(city)["ok"])

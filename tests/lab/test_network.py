@@ -17,17 +17,17 @@ import yaml
 
 from govcloud.errors import GateRefused, WrongUsage
 from lab import cut, network
-from lab.cut import Slowness, Targets
-from lab.down import down
-from lab.edge.picture import tap_name
-from lab.namespaces import ensure, is_inside, within
-from lab.passwords import keep_passwords
-from lab.place import RUN, Place
-from lab.processes import holder
+from lab.cut import LinkDegradation, NetworkTargets
+from lab.down import tear_down_lab
+from lab.edge.snapshot import tap_name
+from lab.layout import RUN_DIR, LabLayout
+from lab.namespaces import call_in_namespace, ensure_namespace, is_in_lab_namespace
+from lab.passwords import ensure_passwords
+from lab.processes import lock_holder
 from lab.site import plan_sites
-from lab.up import up
-from lab.wan.report import look
-from lab.wan.settle import read_wiring
+from lab.up import start_lab
+from lab.wan.reconcile import read_wiring
+from lab.wan.report import read_link_statuses
 from tests.lab.command import Govcloud
 from tests.lab.echo import echo
 from tests.lab.wires import answers, devices, eventually, ip, latency, silent
@@ -50,7 +50,7 @@ def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Town]:
 def healed(town: Town) -> Iterator[None]:
     """Nothing is cut when a test begins."""
     yield
-    cut.heal(town.cloud, town.place, Targets())
+    cut.heal_targets(town.cloud, town.place, NetworkTargets())
 
 
 def near(measured: float | None, declared: float) -> bool:
@@ -70,26 +70,26 @@ def test_cut_line_hands_over_to_the_parallel_one_and_heal_brings_it_back(town: T
     """Two lines of 10 and 30 ms: the slower carries everything while the faster is cut."""
     host, lines = town.host("two", "h2"), ("one-two-red",)
     for _ in range(2):
-        cut.cut(town.cloud, town.place, Targets(links=lines))
+        cut.cut_targets(town.cloud, town.place, NetworkTargets(links=lines))
     assert near(latency(host, "10.96.1.3"), 60)
-    assert {line.name: line.state for line in look(town.place.run)}["one-two-red"] == "cut"
+    assert {line.name: line.state for line in read_link_statuses(town.place.run)}["one-two-red"] == "cut"
 
-    cut.heal(town.cloud, town.place, Targets(links=lines))
+    cut.heal_targets(town.cloud, town.place, NetworkTargets(links=lines))
 
     assert near(latency(host, "10.96.1.3"), 20)
-    assert {line.state for line in look(town.place.run)} == {"up"}
+    assert {line.state for line in read_link_statuses(town.place.run)} == {"up"}
 
 
 def test_both_lines_cut_goes_round_by_the_third_site(town: Town) -> None:
     """Both lines to the third site declare transit: 120 ms each way instead of 10."""
-    cut.cut(town.cloud, town.place, Targets(links=("one-two-red", "one-two-blue")))
+    cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-red", "one-two-blue")))
 
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 240)
 
 
 def test_carrier_cut_takes_all_its_lines(town: Town) -> None:
     """The carrier's lines go together: one parallel line stays, and the first site's line to the third is gone."""
-    cut.cut(town.cloud, town.place, Targets(carriers=("red",)))
+    cut.cut_targets(town.cloud, town.place, NetworkTargets(carriers=("red",)))
 
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 60)
     assert silent(town.host("one", "h2"), "10.96.3.2")
@@ -98,7 +98,7 @@ def test_carrier_cut_takes_all_its_lines(town: Town) -> None:
 def test_site_cut_goes_on_inside_and_is_gone_outside(town: Town) -> None:
     """Outside nothing of the site answers; inside its seat reaches its hosts and its own API, and others go on."""
     one = town.sites["one"]
-    cut.cut(town.cloud, town.place, Targets(sites=("one",)))
+    cut.cut_targets(town.cloud, town.place, NetworkTargets(sites=("one",)))
 
     assert silent("", "10.96.1.2")
     assert silent("", one.address)
@@ -107,7 +107,7 @@ def test_site_cut_goes_on_inside_and_is_gone_outside(town: Town) -> None:
     assert latency(one.seat, one.address) is not None
     assert near(latency(town.host("two", "h2"), "10.96.3.3"), 120)
     assert silent(one.seat, town.sites["two"].address)
-    cut.heal(town.cloud, town.place, Targets())
+    cut.heal_targets(town.cloud, town.place, NetworkTargets())
     assert latency("", "10.96.1.2") is not None
     assert near(latency(one.seat, town.sites["two"].address), 20)
 
@@ -115,22 +115,22 @@ def test_site_cut_goes_on_inside_and_is_gone_outside(town: Town) -> None:
 def test_host_cut_is_alone_and_its_neighbour_goes_on(town: Town) -> None:
     """A host that is cut reaches nobody and is reached by nobody; one that two sites have must be named with its site."""
     with pytest.raises(WrongUsage, match="several sites"):
-        cut.cut(town.cloud, town.place, Targets(hosts=("h1",)))
-    cut.cut(town.cloud, town.place, Targets(hosts=("one/h1",)))
+        cut.cut_targets(town.cloud, town.place, NetworkTargets(hosts=("h1",)))
+    cut.cut_targets(town.cloud, town.place, NetworkTargets(hosts=("one/h1",)))
 
     assert silent("", "10.96.1.2")
     assert silent(town.host("one", "h1"), "10.96.1.3")
     assert silent(town.host("one", "h2"), "10.96.1.2")
     assert latency("", "10.96.1.3") is not None
     assert latency("", "10.96.2.2") is not None
-    cut.heal(town.cloud, town.place, Targets(hosts=("one/h1",)))
+    cut.heal_targets(town.cloud, town.place, NetworkTargets(hosts=("one/h1",)))
     assert latency("", "10.96.1.2") is not None
 
 
 def test_slow_site_adds_latency_and_loss(town: Town) -> None:
     """Slowed by 30 ms, traffic between the others stays as it was, and half of the echoes are lost."""
-    slowness = Slowness(latency_ms=30, loss=0.3)
-    cut.slow(town.cloud, town.place, Targets(sites=("three",)), slowness)
+    slowness = LinkDegradation(latency_ms=30, loss=0.3)
+    cut.slow_targets(town.cloud, town.place, NetworkTargets(sites=("three",)), slowness)
     found = [echo(town.host("three", "h2"), "10.96.1.3", 0.6) for _ in range(25)]
     back = [ms for ms in found if ms is not None]
 
@@ -142,7 +142,7 @@ def test_slow_site_adds_latency_and_loss(town: Town) -> None:
 def test_bandwidth_ceiling_holds(town: Town) -> None:
     """A megabyte takes at least as long as 20 Mbit/s allow, and much less without the ceiling."""
     free = transfer(town)
-    cut.slow(town.cloud, town.place, Targets(sites=("one",)), Slowness(bandwidth_mbps=20))
+    cut.slow_targets(town.cloud, town.place, NetworkTargets(sites=("one",)), LinkDegradation(bandwidth_mbps=20))
     held = transfer(town)
 
     assert held > 0.35
@@ -152,10 +152,13 @@ def test_bandwidth_ceiling_holds(town: Town) -> None:
 def transfer(town: Town, size: int = 1_000_000) -> float:
     """Return in how many seconds the seat of the first site got `size` bytes from that of the second."""
     here, there = town.sites["one"].seat, town.sites["two"].seat
-    address = str(town.sites["one"].seat_line.outside.ip)
-    with within(here, lambda: socket.create_server((address, 9))) as server:
+    address = str(town.sites["one"].seat_addresses.outside.ip)
+    with call_in_namespace(here, lambda: socket.create_server((address, 9))) as server:
         server.settimeout(20)
-        with within(there, lambda: socket.create_connection((address, 9), 5)) as line, server.accept()[0] as taken:
+        with (
+            call_in_namespace(there, lambda: socket.create_connection((address, 9), 5)) as line,
+            server.accept()[0] as taken,
+        ):
             began = time.monotonic()
             sending = threading.Thread(target=line.sendall, args=(bytes(size),))
             sending.start()
@@ -169,8 +172,8 @@ def transfer(town: Town, size: int = 1_000_000) -> float:
 def test_lab_asked_for_power_at_a_seat_refuses(town: Town) -> None:
     """Only the machine sees what is needed; who is told so does not take a site for powered."""
     with pytest.raises(GateRefused, match="a seat inside a site"):
-        within(town.sites["one"].seat, lambda: up(town.cloud, town.place, lambda *_: None))
-    assert not is_inside(town.place.mark)
+        call_in_namespace(town.sites["one"].seat, lambda: start_lab(town.cloud, town.place, lambda *_: None))
+    assert not is_in_lab_namespace(town.place.name_prefix)
 
 
 def test_security_group_allows_what_it_says_and_nothing_else(town: Town) -> None:
@@ -217,7 +220,7 @@ def test_stranger_at_the_edge_and_a_borrowed_address_are_dropped(town: Town) -> 
         ip("-n", host, "address", "flush", "dev", "eth0")
         ip("-n", host, "address", "add", "10.96.2.3/26", "dev", "eth0")
         ip("-n", host, "route", "add", "default", "via", "10.96.2.1")
-    ensure(f"{town.sites['two'].namespace}.h-stranger")
+    ensure_namespace(f"{town.sites['two'].namespace}.h-stranger")
     stranger = f"{town.sites['two'].namespace}.h-stranger"
     bridge = next(name for name in devices(edge) if name.startswith("br-") and tap_of(town, edge, name))
     ip("-n", edge, "link", "add", "tapstranger", "type", "veth", "peer", "name", "eth0", "netns", stranger)
@@ -252,10 +255,10 @@ def test_floating_address_leads_to_its_host(town: Town) -> None:
 def test_unknown_target_is_refused_with_the_names_there_are(town: Town) -> None:
     """A name that does not exist changes nothing and tells what exists."""
     with pytest.raises(WrongUsage) as told:
-        cut.cut(town.cloud, town.place, Targets(links=("one-two-white",)))
+        cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-white",)))
 
     assert "one-two-red" in told.value.fix.en
-    assert {line.state for line in look(town.place.run)} == {"up"}
+    assert {line.state for line in read_link_statuses(town.place.run)} == {"up"}
 
 
 @pytest.fixture
@@ -295,15 +298,15 @@ def test_commands_without_a_target_or_a_measure_are_wrong_usage(govcloud: tuple[
     verb, *rest = words.split()
 
     assert "-> " in run.run("lab", verb, path, *rest, expect=2).err
-    assert {line.state for line in look(RUN / "wiretown")} == {"up"}
+    assert {line.state for line in read_link_statuses(RUN_DIR / "wiretown")} == {"up"}
 
 
 def test_raise_after_kill_of_everything_repairs_it_and_keeps_the_fault(town: Town) -> None:
     """Agents and lines killed: raised again they serve, what was cut is still cut, and a third raise does nothing."""
-    cut.cut(town.cloud, town.place, Targets(links=("one-two-red",)))
+    cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-red",)))
     wiring = read_wiring(town.place.run)
-    locks = [*map(wiring.lock, wiring.lines), *(site.run / "net.lock" for site in town.sites.values())]
-    killed = {lock: holder(lock) for lock in locks}
+    locks = [*map(wiring.lock_path, wiring.links), *(site.run / "net.lock" for site in town.sites.values())]
+    killed = {lock: lock_holder(lock) for lock in locks}
     for pid in killed.values():
         os.kill(pid or 0, signal.SIGKILL)
     assert silent(town.host("two", "h2"), "10.96.1.3")
@@ -311,7 +314,7 @@ def test_raise_after_kill_of_everything_repairs_it_and_keeps_the_fault(town: Tow
     assert town.raise_network()
 
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 60)
-    assert all(holder(lock) not in {None, pid} for lock, pid in killed.items())
+    assert all(lock_holder(lock) not in {None, pid} for lock, pid in killed.items())
     assert not town.raise_network()
     for site in town.sites:
         town.sync(site)
@@ -319,21 +322,21 @@ def test_raise_after_kill_of_everything_repairs_it_and_keeps_the_fault(town: Tow
 
 def test_down_leaves_nothing_of_the_network(tmp_path: Path, town: Town) -> None:
     """Every process, namespace, interface and route of the lab is gone; those of another lab are not touched."""
-    other = Place("othertown", tmp_path / "lab", tmp_path, RUN / "othertown", tmp_path / "clouds.yaml")
+    other = LabLayout("othertown", tmp_path / "lab", tmp_path, RUN_DIR / "othertown", tmp_path / "clouds.yaml")
     pair = {name: town.cloud.sites[name] for name in ("one", "two")}
     cloud = town.cloud.model_copy(update={"cloud": "othertown", "sites": pair, "links": town.cloud.links[:1]})
     sites = plan_sites(cloud, other, SLOT + 1, {})
     try:
         other.root.mkdir()
-        keep_passwords(other.root)
+        ensure_passwords(other.root)
         for site in sites:
             site.log.mkdir(parents=True)
             site.run.mkdir(parents=True)
-            network.connect(site)
-        network.raise_network(cloud, other, sites)
+            network.connect_control_plane(site)
+        network.start_network(cloud, other, sites)
         assert len(traces("othertown")) > 15
     finally:
-        down("othertown", other)
+        tear_down_lab("othertown", other)
 
     assert traces("othertown") == []
     assert latency("", "10.96.1.2") is not None

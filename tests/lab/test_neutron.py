@@ -8,9 +8,9 @@ from typing import Any
 import openstack
 import pytest
 
-from lab.edge.picture import tap_name
-from lab.namespaces import namespaces
-from lab.place import Place
+from lab.edge.snapshot import tap_name
+from lab.layout import LabLayout
+from lab.namespaces import list_namespaces
 from lab.site import LabSite
 from tests.lab.conftest import TestCity
 from tests.lab.wires import answers, devices, eventually, ip, latency, plug, silent, sync
@@ -157,7 +157,7 @@ def test_network_of_a_server_that_is_gone_is_no_longer_announced(street: Street,
     assert latency("", street.address) is not None
 
 
-def ways(place: Place, begin: str) -> list[str]:
+def ways(place: LabLayout, begin: str) -> list[str]:
     """Return what the lab's sites announce of the networks that begin so."""
     files = [path.read_text() for path in place.run.glob("*/announced.json")]
     return [text for text in files if f'"{begin}.' in text]
@@ -165,4 +165,4 @@ def ways(place: Place, begin: str) -> list[str]:
 
 def routers(site: LabSite) -> list[str]:
     """Return the namespaces of the site's routers."""
-    return namespaces(f"{site.namespace}.r-")
+    return list_namespaces(f"{site.namespace}.r-")

@@ -15,14 +15,14 @@ from pathlib import Path
 import pytest
 from obstore import sign
 
-from dr_drills.workloads.objects import REACH_S, Uploader
+from dr_drills.workloads.objects import CONNECT_TIMEOUT_S, ObjectUploader
 from govcloud.parallel import NoAnswer
 from health.probes import objects
-from health.probes.application import NotReceived, apply, fetch_scan
-from health.probes.fleet import Place
-from health.probes.objects import copy_at, object_stores, put_object
-from health.probes.trust import context
-from health.probes.web import Web
+from health.probes.application import NotReceived, fetch_scan, submit_form
+from health.probes.credentials import create_tls_context
+from health.probes.fleet import Host
+from health.probes.http_client import ProbeClient
+from health.probes.objects import get_local_object, list_object_stores, put_object
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import STAGE, CityHall
 from tests.lab.test_drills import rehearsed
@@ -42,12 +42,12 @@ def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
 
 
 @pytest.fixture
-def web(city: CityHall) -> Web:
-    return Web(city.keys, 30.0, 2.0)
+def web(city: CityHall) -> ProbeClient:
+    return ProbeClient(city.keys, 30.0, 2.0)
 
 
-def server(city: CityHall, site: str) -> Place:
-    return next(place for place in object_stores(city.fleet)["files"] if place.site == site)
+def server(city: CityHall, site: str) -> Host:
+    return next(place for place in list_object_stores(city.fleet)["files"] if place.site == site)
 
 
 def shell(city: CityHall, site: str, line: str) -> str:
@@ -63,11 +63,11 @@ def until(holds: Callable[[], bool], seconds: float = 400.0) -> float:
 
 
 def healed(city: CityHall) -> float:
-    web, places = Web(city.keys, 30.0), object_stores(city.fleet)["files"]
+    web, places = ProbeClient(city.keys, 30.0), list_object_stores(city.fleet)["files"]
 
     def is_in_sync() -> bool:
         try:
-            return all(objects.read_server(web, place).in_sync for place in places)
+            return all(objects.read_object_server(web, place).in_sync for place in places)
         except NoAnswer:  # a host that was just reconnected may not answer yet
             return False
 
@@ -93,15 +93,22 @@ def upload(city: CityHall, name: str, size: int, secret: str = "") -> Iterator[H
     """Yield a connection on which a signed PUT of `size` bytes was announced."""
     place = server(city, "north")
     endpoint = objects._endpoint(place)
-    url = sign(objects._bucket(endpoint, secret or city.keys.passwords["files/operator"]), "PUT", name, objects.VALID)
-    with closing(HTTPSConnection(place.address, 8080, timeout=30, context=context(city.keys))) as line:
+    url = sign(
+        objects._bucket(endpoint, secret or city.keys.passwords["files/operator"]),
+        "PUT",
+        name,
+        objects.SIGNATURE_LIFETIME,
+    )
+    with closing(HTTPSConnection(place.address, 8080, timeout=30, context=create_tls_context(city.keys))) as line:
         line.request("PUT", url.removeprefix(endpoint), headers={"Content-Length": str(size)})
         yield line
 
 
 def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: CityHall) -> None:
     """Faults begin and end while eight clients write; afterwards every object is read at every site."""
-    client = Uploader(object_stores(city.fleet)["files"], Web(city.keys, 15.0, REACH_S), secrets.token_hex(4))
+    client = ObjectUploader(
+        list_object_stores(city.fleet)["files"], ProbeClient(city.keys, 15.0, CONNECT_TIMEOUT_S), secrets.token_hex(4)
+    )
     with ThreadPoolExecutor(8) as pool:
         writes = [pool.submit(client.attempt, str(number)) for number in range(10_000)]
         writes[2000].result()
@@ -110,32 +117,32 @@ def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: CityHall
         writes[8000].result()
         with cut(city, *PARTITION):
             attempts = [write.result() for write in writes]
-    seconds, ledger = healed(city), client.ledger(attempts)
+    seconds, ledger = healed(city), client.verify_objects(attempts)
     print(f"written in {attempts[-1].ended_s - attempts[0].began_s:.0f} s, healed in {seconds:.0f} s: {ledger}")
 
     assert ledger["acknowledged"] == ledger["at_every_site"] == 10_000
 
 
-def test_large_objects_are_written_and_read_beside_the_disk(city: CityHall, web: Web) -> None:
+def test_large_objects_are_written_and_read_beside_the_disk(city: CityHall, web: ProbeClient) -> None:
     """Prints MB/s of 64 objects of 4 MB, four at a time, and of the same bytes written to the volume directly."""
     north, content, names = server(city, "north"), os.urandom(4_000_000), [f"large/{n}" for n in range(64)]
     with ThreadPoolExecutor(4) as pool:
         began = time.monotonic()
         list(pool.map(lambda name: put_object(web, north, name, content), names))
         written = time.monotonic()
-        assert all(pool.map(lambda name: copy_at(web, north, name) == content, names))
+        assert all(pool.map(lambda name: get_local_object(web, north, name) == content, names))
     print(f"write {256 / (written - began):.0f} MB/s, read {256 / (time.monotonic() - written):.0f} MB/s")
     print(shell(city, "north", f"dd if=/dev/zero of={VOLUME}/dd bs=4MB count=64 oflag=dsync 2>&1; rm {VOLUME}/dd"))
 
 
-def test_site_left_alone_reads_and_writes_only_when_told(city: CityHall, web: Web) -> None:
+def test_site_left_alone_reads_and_writes_only_when_told(city: CityHall, web: ProbeClient) -> None:
     """Nothing is acknowledged at one site until an operator allows it; that reaches the others later."""
     away, name = server(city, "away"), secrets.token_hex(4)
     put_object(web, away, "before", b"before")
     with cut(city, "--link=north-away-two", "--link=south-away-three"):
         with pytest.raises(NoAnswer, match="503"):
             put_object(web, away, name, b"refused")
-        assert objects._request(web, away, "GET", "before", {200}).body == b"before"
+        assert objects._send_s3_request(web, away, "GET", "before", {200}).body == b"before"
         shell(city, "away", "touch /etc/govcloud/objects-alone; systemctl restart govcloud-objects")
         put_object(web, away, name, b"alone")
     told = status(city)
@@ -143,10 +150,10 @@ def test_site_left_alone_reads_and_writes_only_when_told(city: CityHall, web: We
     healed(city)
 
     assert '"S56"' in told
-    assert copy_at(web, server(city, "north"), name) == b"alone"
+    assert get_local_object(web, server(city, "north"), name) == b"alone"
 
 
-def try_put(web: Web, place: Place, name: str, content: bytes) -> bool:
+def try_put(web: ProbeClient, place: Host, name: str, content: bytes) -> bool:
     """Return whether a write was acknowledged."""
     try:
         put_object(web, place, name, content)
@@ -155,9 +162,9 @@ def try_put(web: Web, place: Place, name: str, content: bytes) -> bool:
     return True
 
 
-def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHall, web: Web) -> None:
+def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHall, web: ProbeClient) -> None:
     """New objects, an overwrite and a deletion reach the city; after the failback the isolated DR site refuses again."""
-    places = object_stores(city.fleet)["files"]
+    places = list_object_stores(city.fleet)["files"]
     (dr,) = (place for place in places if city.cloud.sites[place.site].role is SiteRole.DR)
     others, prefix = [place for place in places if place != dr], secrets.token_hex(4)
     isolation = [f"--host={place.host}" for place in others]
@@ -167,46 +174,46 @@ def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHa
         city.govcloud.run("switchover", city.path, "--to", dr.site, "--yes", expect=None)
         for name in (overwritten, deleted):
             put_object(web, dr, name, b"old")
-        assert any(copy_at(web, place, overwritten) == b"old" for place in others)
-        assert not objects.read_server(web, dr).alone
+        assert any(get_local_object(web, place, overwritten) == b"old" for place in others)
+        assert not objects.read_object_server(web, dr).alone
         with cut(city, *isolation):
             print(f"writable after {until(lambda: try_put(web, dr, f'{prefix}/first', b'first'), 60):.1f} s")
             for name, content in expected.items():
                 put_object(web, dr, name, content or b"")
-                assert objects._request(web, dr, "GET", name, {200}).body == content
+                assert objects._send_s3_request(web, dr, "GET", name, {200}).body == content
             objects.delete_object(web, dr, deleted)
             expected[deleted] = None
             assert '"S56"' in status(city)
         print(f"in sync {healed(city):.1f} s after healing")
-        assert not objects.read_server(web, dr).alone
+        assert not objects.read_object_server(web, dr).alone
     finally:
         city.govcloud.run("switchover", city.path, "--to", others[0].site, "--yes", expect=None)
 
     for place in places:
-        assert {name: copy_at(web, place, name) for name in expected} == expected
+        assert {name: get_local_object(web, place, name) for name in expected} == expected
     with cut(city, *isolation):
-        until(lambda: len(objects.read_server(web, dr).unreachable) == len(others), 60)
+        until(lambda: len(objects.read_object_server(web, dr).unreachable) == len(others), 60)
         time.sleep(3)  # a wrong switch would have taken effect by now
         with pytest.raises(NoAnswer, match="503"):
             put_object(web, dr, f"{prefix}/refused", b"refused")
     healed(city)
 
 
-def test_full_disk_at_one_site_is_named_and_writes_go_on(city: CityHall, web: Web) -> None:
+def test_full_disk_at_one_site_is_named_and_writes_go_on(city: CityHall, web: ProbeClient) -> None:
     """Even through the full server, which catches up once it has room."""
     south, name, ballast = server(city, "south"), secrets.token_hex(4), f"{VOLUME}/ballast"
     fill = f"fallocate -l $(( $(df -B1 --output=avail {VOLUME} | tail -1) - 1000000 )) {ballast}"
     shell(city, "south", f"mountpoint {VOLUME}; {fill}; head -c 2000000 /dev/zero >> {ballast} || true")
     try:
         put_object(web, south, name, b"kept")
-        assert [copy_at(web, server(city, site), name) for site in ("north", "away")] == [b"kept", b"kept"]
+        assert [get_local_object(web, server(city, site), name) for site in ("north", "away")] == [b"kept", b"kept"]
         assert "its disk is full" in status(city)
     finally:
         shell(city, "south", f"rm {ballast}")
-    until(lambda: copy_at(web, south, name) == b"kept", 120)
+    until(lambda: get_local_object(web, south, name) == b"kept", 120)
 
 
-def test_bad_uploads_are_refused_and_overwrite_nothing(city: CityHall, web: Web) -> None:
+def test_bad_uploads_are_refused_and_overwrite_nothing(city: CityHall, web: ProbeClient) -> None:
     """Half a file, a file over the limit, and the secret key of another account."""
     put_object(web, server(city, "north"), "whole", b"whole")
     with upload(city, "whole", 2_000_000) as line:
@@ -216,20 +223,20 @@ def test_bad_uploads_are_refused_and_overwrite_nothing(city: CityHall, web: Web)
     with upload(city, "whole", 0, city.keys.passwords["files/app-permits"]) as line:
         assert b"SignatureDoesNotMatch" in line.getresponse().read()
 
-    assert {copy_at(web, place, "whole") for place in object_stores(city.fleet)["files"]} == {b"whole"}
+    assert {get_local_object(web, place, "whole") for place in list_object_stores(city.fleet)["files"]} == {b"whole"}
 
 
-def test_application_without_a_scan_needs_no_store(city: CityHall, web: Web) -> None:
+def test_application_without_a_scan_needs_no_store(city: CityHall, web: ProbeClient) -> None:
     """Scans go through another site while the own server is down, and are refused without a quorum."""
     app, scan, key = city.fleet.of_kind("app")[0].address, b"%PDF-" + os.urandom(3_000_000), secrets.token_hex(8)
     until(lambda: web.get(f"http://{app}:8080/health").status == 200)
     with cut(city, "--host=files-south-1"):
-        number = apply(web, app, key, "张三", scan=scan).number
+        number = submit_form(web, app, key, "张三", scan=scan).number
         with cut(city, "--host=files-north-1"):
             assert fetch_scan(web, app, number, key).body == scan
             with pytest.raises(NotReceived, match="scans_unavailable"):
-                apply(web, app, f"{key}-2", "张三", scan=scan)
-            assert apply(web, app, f"{key}-2", "张三").number
+                submit_form(web, app, f"{key}-2", "张三", scan=scan)
+            assert submit_form(web, app, f"{key}-2", "张三").number
     healed(city)
 
 

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 from cryptography.hazmat.primitives import serialization
 
-from stacks.engine.openstack.provider import connector
-from stacks.engine.openstack.rows import untold
+from stacks.engine.openstack.provider import make_provider_factory
+from stacks.engine.openstack.specs import no_creation_time
 from stacks.engine.openstack.types import KINDS
-from stacks.engine.provider import Found, RefusedByApi, Window
+from stacks.engine.provider import ApiRejected, CloudObject, CreationWindow
 from tests.lab import census
 from tests.lab.type_cases import CASES, Case
 from tests.lab.type_world import SECONDS, World
@@ -30,13 +30,13 @@ def world(testcity: Any, tmp_path_factory: pytest.TempPathFactory) -> Iterator[W
     """One site of the lab; what the tests left is removed."""
     entry = testcity.cloud.sites["east"].openstack
     connection = census.connect(entry, testcity.clouds_yaml)
-    provider = connector({entry: 8})("openstack", {"cloud": entry})
+    provider = make_provider_factory({entry: 8})("openstack", {"cloud": entry})
     made = World(provider, connection, f"t-types-{secrets.token_hex(3)}", tmp_path_factory.mktemp("types"))
     yield made
     made.close()
 
 
-def create(world: World, case: Case) -> tuple[Found, dict[str, Any]]:
+def create(world: World, case: Case) -> tuple[CloudObject, dict[str, Any]]:
     inputs = {**({"name": world.prefix} if _named(case) else {}), **case.inputs(world)}
     checked = world.check(case.type, inputs)
     return world.provider.create(case.type, checked, SECONDS), checked
@@ -74,7 +74,7 @@ def test_object_lives_as_its_inputs_say(world: World, case: Case) -> None:
     _gone(world, case, found, inputs)
 
 
-def _read_and_found(world: World, case: Case, found: Found, inputs: dict[str, Any]) -> None:
+def _read_and_found(world: World, case: Case, found: CloudObject, inputs: dict[str, Any]) -> None:
     """Reading tells what creating told; finding finds it, unless it is known."""
     read = world.provider.read(case.type, found.id, inputs, SECONDS)
     assert read == found.outputs
@@ -85,13 +85,15 @@ def _read_and_found(world: World, case: Case, found: Found, inputs: dict[str, An
 def _dated(world: World, case: Case, inputs: dict[str, Any], began: float) -> None:
     """Where its row says that the API tells, an object is a stranger at any time but that of its making."""
     # An interface on a port of the program's own has that port's age.
-    told = KINDS[case.type].made is not untold and not inputs.get("portId")
-    for window, strange in ((Window(began, time.time()), False), (Window(0, 0), told)):
+    told = KINDS[case.type].creation_time is not no_creation_time and not inputs.get("portId")
+    for window, strange in ((CreationWindow(began, time.time()), False), (CreationWindow(0, 0), told)):
         (item,) = world.provider.find(case.type, inputs, frozenset(), SECONDS, window)
-        assert bool(item.stranger) is strange
+        assert bool(item.foreign_created_at) is strange
 
 
-def _changed(world: World, case: Case, found: Found, inputs: dict[str, Any]) -> tuple[dict[str, Any], Found]:
+def _changed(
+    world: World, case: Case, found: CloudObject, inputs: dict[str, Any]
+) -> tuple[dict[str, Any], CloudObject]:
     """Change in place, twice: an update is safe to repeat."""
     wanted = world.check(case.type, {**inputs, **case.changes(world)}, inputs)
     difference = world.provider.diff(case.type, inputs, wanted, found.outputs)
@@ -103,10 +105,10 @@ def _changed(world: World, case: Case, found: Found, inputs: dict[str, Any]) -> 
         outputs = world.provider.update(case.type, found.id, inputs, wanted, difference.changed, SECONDS)
     assert world.provider.diff(case.type, wanted, wanted, outputs).changed == ()
     assert world.provider.diff(case.type, inputs, inputs, outputs).changed != ()
-    return wanted, Found(found.id, outputs)
+    return wanted, CloudObject(found.id, outputs)
 
 
-def _gone(world: World, case: Case, found: Found, inputs: dict[str, Any]) -> None:
+def _gone(world: World, case: Case, found: CloudObject, inputs: dict[str, Any]) -> None:
     """Gone for both clients, and deleting it again is no failure; a quota is back at its default."""
     if case.lasting:
         wanted = (case.made(world), case.changed and case.changed(world))
@@ -164,7 +166,7 @@ def test_server_that_no_host_can_take_fails_with_novas_reason(world: World) -> N
         "networks": [{"uuid": world.network}] if world.subnet else [],
     }
     checked = world.check(type_, {**inputs, "name": world.name("impossible")})
-    with pytest.raises(RefusedByApi, match=r"(?i)no valid host|quota"):
+    with pytest.raises(ApiRejected, match=r"(?i)no valid host|quota"):
         world.provider.create(type_, checked, SECONDS)
     assert list(world.see.compute.servers(name=world.name("impossible"))) == []
 
@@ -174,7 +176,7 @@ def test_name_taken_is_refused_with_the_apis_message(world: World) -> None:
     theirs = world.see.identity.create_project(name=world.name("theirs"), description="theirs")
     try:
         checked = world.check("openstack:identity/project:Project", {"name": world.name("theirs")})
-        with pytest.raises(RefusedByApi) as caught:
+        with pytest.raises(ApiRejected) as caught:
             world.provider.create("openstack:identity/project:Project", checked, SECONDS)
         assert caught.value.status == 409
         assert world.see.identity.get_project(theirs.id).description == "theirs"

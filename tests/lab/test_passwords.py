@@ -7,24 +7,24 @@ import hashlib
 import stat
 from pathlib import Path
 
-from lab.passwords import fernet_key, keep_passwords, keystone_hash, write_private
+from lab.passwords import ensure_passwords, generate_fernet_key, keystone_hash, write_private
 
 
 def test_keep_passwords_second_call_returns_the_same(tmp_path: Path) -> None:
     """Passwords are made once per lab."""
-    assert keep_passwords(tmp_path) == keep_passwords(tmp_path)
+    assert ensure_passwords(tmp_path) == ensure_passwords(tmp_path)
 
 
 def test_keep_passwords_other_lab_differs(tmp_path: Path) -> None:
     """Two labs never share a password."""
     (tmp_path / "other").mkdir()
 
-    assert keep_passwords(tmp_path).admin != keep_passwords(tmp_path / "other").admin
+    assert ensure_passwords(tmp_path).admin != ensure_passwords(tmp_path / "other").admin
 
 
 def test_passwords_repr_shows_none(tmp_path: Path) -> None:
     """A traceback or log line must not show them."""
-    passwords = keep_passwords(tmp_path)
+    passwords = ensure_passwords(tmp_path)
 
     assert passwords.admin not in repr(passwords)
 
@@ -55,4 +55,4 @@ def test_keystone_hash_verifies_and_rejects() -> None:
 
 def test_fernet_key_has_32_bytes() -> None:
     """Keystone takes keys of 32 bytes in URL-safe base64."""
-    assert len(base64.urlsafe_b64decode(fernet_key())) == 32
+    assert len(base64.urlsafe_b64decode(generate_fernet_key())) == 32

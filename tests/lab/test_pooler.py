@@ -20,7 +20,7 @@ from tests.soak.city import LabCity, open_test_city
 from tests.soak.cluster import find_primary, require, wait_for, wait_for_roles
 from tests.soak.endpoints import Endpoint
 from tests.soak.pgbench import find_pgbench, provide_tables
-from topology.kinds.dns import pool_port
+from topology.kinds.dns import get_pool_port
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(1800)]
 CLIENTS, TRANSACTIONS_EACH = 1000, 3
@@ -37,7 +37,7 @@ def city() -> Iterator[LabCity]:
 def pooler(city: LabCity) -> Endpoint:
     """The pool port of the first proxy."""
     proxy = city.proxies[0]
-    port = pool_port(city.cloud, city.find_host(proxy.name).service, city.scope)
+    port = get_pool_port(city.cloud, city.find_host(proxy.name).service, city.scope)
     assert port, f"services.{city.scope} needs `pooler: transaction`"
     return replace(proxy, port=port)
 

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 import topology
-from stacks.seats import edge_vlans
+from stacks.vlans import edge_vlans
 from tests.lab import census, town
 from tests.lab.command import Ended, Govcloud
 from tests.lab.conftest import TestCity

@@ -14,8 +14,8 @@ from typing import IO
 import pytest
 
 from govcloud.errors import GateRefused
-from lab.locks import locked
-from lab.processes import alive, command_line, holder, kill, of_lab
+from lab.locks import file_lock
+from lab.processes import command_line, find_lab_processes, is_alive, kill_processes, lock_holder
 
 HOLD = "import fcntl,sys,time; f=open(sys.argv[1],'a'); fcntl.lockf(f, fcntl.LOCK_EX); print('held', flush=True); time.sleep(60)"
 
@@ -35,26 +35,26 @@ def test_holder_free_file_is_none(tmp_path: Path) -> None:
     """Neither a missing nor an unlocked file has a holder."""
     (tmp_path / "free").touch()
 
-    assert holder(tmp_path / "free") is None
-    assert holder(tmp_path / "missing") is None
+    assert lock_holder(tmp_path / "free") is None
+    assert lock_holder(tmp_path / "missing") is None
 
 
 def test_holder_locked_file_is_its_process(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
     """The kernel names the process that keeps the lock."""
-    assert holder(tmp_path / "lock") == keeper.pid
+    assert lock_holder(tmp_path / "lock") == keeper.pid
 
 
 def test_holder_after_kill_is_none(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
     """A killed process leaves no lock behind, and kill returns only then."""
-    kill({keeper.pid})
+    kill_processes({keeper.pid})
 
-    assert not alive(keeper.pid)
-    assert holder(tmp_path / "lock") is None
+    assert not is_alive(keeper.pid)
+    assert lock_holder(tmp_path / "lock") is None
 
 
 def test_locked_by_another_is_refused_with_its_pid(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
     """The message names who is at work."""
-    with pytest.raises(GateRefused, match=f"pid {keeper.pid}"), locked(tmp_path / "lock"):
+    with pytest.raises(GateRefused, match=f"pid {keeper.pid}"), file_lock(tmp_path / "lock"):
         pass
 
 
@@ -70,7 +70,7 @@ def test_locked_file_its_holder_deleted_is_taken_anew(tmp_path: Path, monkeypatc
         lockf(file, operation)
 
     monkeypatch.setattr(fcntl, "lockf", deleted_meanwhile)
-    with locked(path, seconds=5.0):
+    with file_lock(path, seconds=5.0):
         assert path.exists()
     assert len(asked) == 2
 
@@ -99,11 +99,11 @@ def test_of_lab_leaves_strangers_alone(tmp_path: Path) -> None:
     service = ["govlab nova", *stranger[1:]]
     with subprocess.Popen(stranger) as one, subprocess.Popen(service, executable=sys.executable) as two:
         try:
-            assert of_lab([tmp_path]) == {two.pid}
+            assert find_lab_processes([tmp_path]) == {two.pid}
         finally:
             one.kill()
             two.kill()
-    assert os.getpid() not in of_lab([tmp_path])
+    assert os.getpid() not in find_lab_processes([tmp_path])
 
 
 SIT = "import os,sys,time; os.chroot(sys.argv[1]); print('sitting', flush=True); time.sleep(60)"
@@ -117,7 +117,7 @@ def test_of_lab_process_under_another_root_is_not_ours(tmp_path: Path, root: str
     with subprocess.Popen(words, executable=sys.executable, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout
         assert process.stdout.readline() == "sitting\n"
-        found = of_lab([tmp_path])
+        found = find_lab_processes([tmp_path])
         process.kill()
 
     assert (process.pid in found) is ours

@@ -14,7 +14,7 @@ import yaml
 
 from govcloud.parallel import NoAnswer
 from health.probes.patroni import read_patroni
-from lab.up import known_sites
+from lab.up import load_sites
 from tests.lab.command import Govcloud
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import STAGE, CityHall
@@ -130,7 +130,7 @@ def test_dr_site_serves_citizens_with_nothing_but_its_own(town: Town, tmp_path: 
 
     When the power is back, the city's databases wait until it is led home.
     """
-    hall, away = town.hall, next(s for s in known_sites(town.hall.cloud, town.hall.place) if s.name == "away")
+    hall, away = town.hall, next(s for s in load_sites(town.hall.cloud, town.hall.place) if s.name == "away")
     led_from(town.duty, "north")
     with Outside(hall, "city-loss") as outside:
         town.lab("power off --site north --site south")
@@ -160,7 +160,7 @@ def dark(*folders: Path) -> Iterator[None]:
 
 def nobody_leads(hall: CityHall, *sites: str) -> None:
     """See for as long as databases need to lead after a boot that none does at these sites."""
-    databases = [place for place in hall.fleet.running("patroni_scope") if place.site in sites]
+    databases = [place for place in hall.fleet.hosts_with("patroni_scope") if place.site in sites]
     until = time.monotonic() + BOOT_S
     while time.monotonic() < until:
         for place in databases:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.yard import LAB
 
@@ -78,7 +78,7 @@ def test_application_outage_is_reported_and_repaired(city: CityHall) -> None:
 @pytest.mark.city
 def test_etcd_member_is_replaced_although_recover_is_killed(city: CityHall) -> None:
     """The kill comes after the journal entry, while the member is being replaced."""
-    host, journals = "quorum-north-1", home_of(city.cloud.name, city.govcloud.environ).folder / "repairs"
+    host, journals = "quorum-north-1", get_state_directory(city.cloud.name, city.govcloud.environ).folder / "repairs"
     before = set(journals.glob("*/journal.jsonl"))
     run_on(city, host, 'systemctl stop etcd; . /etc/default/etcd; rm -r "${ETCD_DATA_DIR:?}"')
     assert list_causes(recover(city, "--plan-only", 1)) == {("etcd-data-lost", host)}
@@ -97,7 +97,7 @@ def test_etcd_member_is_replaced_although_recover_is_killed(city: CityHall) -> N
 @pytest.mark.city
 def test_cloud_whose_hosts_are_all_off_comes_back(city: CityHall) -> None:
     """No host accepts SSH when the command starts."""
-    hosts = [place.host for place in city.fleet.places]
+    hosts = [place.host for place in city.fleet.hosts]
     power_off(city, *hosts)
 
     assert list_repairs(recover(city, "--yes", 0)) == {("start-server", host) for host in hosts}

@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.workloads.attempts import Kind, Outcome
-from dr_drills.workloads.clients import clients_of
-from dr_drills.workloads.markers import Markers
-from dr_drills.workloads.watch import Watch
+from dr_drills.workloads.attempts import AttemptOutcome, ClientKind
+from dr_drills.workloads.clients import build_test_clients
+from dr_drills.workloads.markers import MarkerTables
+from dr_drills.workloads.workload_runner import WorkloadRunner
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
 from tests.lab.serve.year import YearCity
@@ -64,17 +64,19 @@ def test_database_is_resized_under_writing_clients_without_losing_a_row(city: Ci
     want(city, flavor(ram_gb=2))
     (planned,) = city.govcloud.run("plan", city.path, "--json").document["servers"]
     assert (planned["effect"], set(planned["servers"])) == ("resizes", SERVERS)
-    markers = Markers(city.fleet, city.keys, "rolling")
+    markers = MarkerTables(city.fleet, city.keys, "rolling")
     markers.prepare()
-    writers = [client for client in clients_of(city.fleet, city.keys, "rolling") if client.kind is Kind.WRITER]
+    writers = [
+        client for client in build_test_clients(city.fleet, city.keys, "rolling") if client.kind is ClientKind.WRITER
+    ]
     assert len(writers) == 2
 
-    with Watch(writers, HZ, tmp_path / "attempts.jsonl") as watch:
+    with WorkloadRunner(writers, HZ, tmp_path / "attempts.jsonl") as watch:
         time.sleep(5)
         ended = city.govcloud.start("deploy", city.path, "--yes", "--json").ended(DEPLOY_SECONDS)
         time.sleep(5)
 
-    told = {one.marker for one in watch.attempts() if one.outcome is Outcome.ACKNOWLEDGED}
+    told = {one.marker for one in watch.attempts() if one.outcome is AttemptOutcome.ACKNOWLEDGED}
     lost = told - markers.present()
     gaps = {
         client.name: longest_gap([a.ended_s for a in watch.attempts(client.name) if a.acknowledged])

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from govcloud.parallel import NoAnswer
-from health.probes.application import apply, look_up
-from health.probes.fleet import Place
+from health.probes.application import look_up_receipt, submit_form
+from health.probes.fleet import Host
 from health.probes.patroni import read_patroni
 from tests.lab.serve.citizen import Citizen
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, CityHall
@@ -39,11 +39,11 @@ def test_deploy_again_changes_nothing_on_any_host(hall: CityHall) -> None:
 def test_receipt_written_at_one_site_is_read_at_the_other(hall: CityHall) -> None:
     """Through the service itself, with TLS that trusts the cloud's authority alone."""
     north, south = (
-        next(p for p in hall.fleet.running("app_database") if p.site == site) for site in ("north", "south")
+        next(p for p in hall.fleet.hosts_with("app_database") if p.site == site) for site in ("north", "south")
     )
 
-    given = apply(hall.web, north.address, "written-in-the-north", "王小明")
-    seen = look_up(hall.web, south.address, given.number)
+    given = submit_form(hall.web, north.address, "written-in-the-north", "王小明")
+    seen = look_up_receipt(hall.web, south.address, given.number)
 
     assert (given.site, given.answered_by) == ("north", "north")
     assert seen is not None
@@ -73,7 +73,7 @@ def test_status_with_a_dark_site_answers_in_time_and_calls_it_unknown(hall: City
 
 def test_cutting_either_direct_line_is_hardly_noticed(hall: CityHall) -> None:
     """Traffic moves to the other line; no receipt is lost."""
-    app = next(iter(hall.fleet.running("app_database")))
+    app = next(iter(hall.fleet.hosts_with("app_database")))
     with Citizen(hall.fleet, hall.keys, "lines") as citizen:
         for line in ("north-south-one", "north-south-two"):
             time.sleep(2)
@@ -88,38 +88,38 @@ def test_cutting_either_direct_line_is_hardly_noticed(hall: CityHall) -> None:
     assert citizen.lost(app.address) == []
 
 
-def role_of(hall: CityHall, role: str) -> Place:
+def role_of(hall: CityHall, role: str) -> Host:
     """Return the database server of the active sites that has a role now."""
-    servers = (place for place in hall.fleet.running("patroni_scope") if place.active)
+    servers = (place for place in hall.fleet.hosts_with("patroni_scope") if place.active)
     return next(place for place in servers if read_patroni(hall.web, place.address).role == role)
 
 
 def test_write_is_not_acknowledged_before_the_other_site_has_it(hall: CityHall) -> None:
     """With its copy cut off a write blocks; acknowledged is what the copy has, or what nobody waits for any more."""
-    app = next(iter(hall.fleet.running("app_database")))
+    app = next(iter(hall.fleet.hosts_with("app_database")))
     began = time.monotonic()
-    apply(hall.web, app.address, "before-the-copy-is-cut", "王小明")
+    submit_form(hall.web, app.address, "before-the-copy-is-cut", "王小明")
     usual_s = time.monotonic() - began
     copy = role_of(hall, "replica")
     hall.govcloud.run("lab", "cut", hall.path, "--host", copy.host)
     try:
         began = time.monotonic()
         with pytest.raises(NoAnswer):
-            apply(hall.web, app.address, "while-the-copy-is-cut", "王小明")
+            submit_form(hall.web, app.address, "while-the-copy-is-cut", "王小明")
         blocked_s = time.monotonic() - began
     finally:
         hall.govcloud.run("lab", "heal", hall.path, "--host", copy.host)
     until = time.monotonic() + 60
     while True:
         try:
-            given = apply(hall.web, app.address, "while-the-copy-is-cut", "王小明")
+            given = submit_form(hall.web, app.address, "while-the-copy-is-cut", "王小明")
             break
         except NoAnswer:
             assert time.monotonic() < until
 
     print(f"a write takes {usual_s:.2f} s, without the copy it had no answer after {blocked_s:.2f} s")
     assert usual_s < BLOCKED_S < blocked_s
-    assert look_up(hall.web, app.address, given.number) is not None
+    assert look_up_receipt(hall.web, app.address, given.number) is not None
 
 
 def dr_lag(hall: CityHall) -> tuple[int | None, float | None]:

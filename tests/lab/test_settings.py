@@ -7,33 +7,33 @@ from pathlib import Path
 
 import pytest
 
-from lab.outages import dark, write_dark
-from lab.place import Place, find_place
-from lab.settings import keep_boot
+from lab.layout import LabLayout, resolve_layout
+from lab.power_state import read_powered_off, write_powered_off
+from lab.settings import resolve_boot_mode
 
 
 @pytest.fixture
-def place(tmp_path: Path) -> Place:
+def place(tmp_path: Path) -> LabLayout:
     """A lab's place below a temporary folder."""
-    return replace(find_place("testcity", {}), root=tmp_path, run=tmp_path)
+    return replace(resolve_layout("testcity", {}), root=tmp_path, run=tmp_path)
 
 
-def test_keep_boot_untold_is_services(place: Place) -> None:
+def test_keep_boot_untold_is_services(place: LabLayout) -> None:
     """A city has hundreds of servers; only those that carry a service boot."""
-    assert keep_boot(place, None) == "services"
+    assert resolve_boot_mode(place, None) == "services"
 
 
-def test_keep_boot_goes_by_what_was_told_last(place: Place) -> None:
+def test_keep_boot_goes_by_what_was_told_last(place: LabLayout) -> None:
     """`lab up --boot all` holds for every later `lab up`, until told otherwise."""
-    keep_boot(place, "all")
+    resolve_boot_mode(place, "all")
 
-    assert keep_boot(place, None) == "all"
-    assert keep_boot(place, "services") == "services"
-    assert keep_boot(place, None) == "services"
+    assert resolve_boot_mode(place, None) == "all"
+    assert resolve_boot_mode(place, "services") == "services"
+    assert resolve_boot_mode(place, None) == "services"
 
 
-def test_dark_is_what_was_written(place: Place) -> None:
+def test_dark_is_what_was_written(place: LabLayout) -> None:
     """No site is dark at first."""
-    assert dark(place) == {}
-    write_dark(place, {"east": True})
-    assert dark(place) == {"east": True}
+    assert read_powered_off(place) == {}
+    write_powered_off(place, {"east": True})
+    assert read_powered_off(place) == {"east": True}

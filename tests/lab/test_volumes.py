@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.workloads.attempts import Kind, Outcome
-from dr_drills.workloads.clients import clients_of
-from dr_drills.workloads.markers import Markers
-from dr_drills.workloads.watch import Watch
+from dr_drills.workloads.attempts import AttemptOutcome, ClientKind
+from dr_drills.workloads.clients import build_test_clients
+from dr_drills.workloads.markers import MarkerTables
+from dr_drills.workloads.workload_runner import WorkloadRunner
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
 from tests.lab.yard import LAB
@@ -48,17 +48,19 @@ def test_data_are_taken_to_new_volumes_under_a_writing_client(city: CityHall, tm
     assert "/dev/vdb" not in disks(city).values()
     hosts = city.govcloud.run("status", city.path, "--json").document["things"]["hosts"]["hosts"]["facts"]
     assert {host for host, told in hosts.items() if told["data_on_root_disk"]} == set(SERVERS)
-    markers = Markers(city.fleet, city.keys, "volumes")
+    markers = MarkerTables(city.fleet, city.keys, "volumes")
     markers.prepare()
-    (writer,) = [client for client in clients_of(city.fleet, city.keys, "volumes") if client.kind is Kind.WRITER]
+    (writer,) = [
+        client for client in build_test_clients(city.fleet, city.keys, "volumes") if client.kind is ClientKind.WRITER
+    ]
 
-    with Watch([writer], HZ, tmp_path / "attempts.jsonl") as watch:
+    with WorkloadRunner([writer], HZ, tmp_path / "attempts.jsonl") as watch:
         time.sleep(5)
         ended = city.govcloud.start("deploy", city.path, "--yes", "--move-data").ended(DEPLOY_SECONDS)
         time.sleep(5)
 
     attempts = watch.attempts()
-    told = {one.marker for one in attempts if one.outcome is Outcome.ACKNOWLEDGED}
+    told = {one.marker for one in attempts if one.outcome is AttemptOutcome.ACKNOWLEDGED}
     lost = told - markers.present()
     gap = max(after - before for before, after in pairwise(sorted(one.ended_s for one in attempts if one.acknowledged)))
     print(f"moved in {ended.seconds:.0f} s; longest gap {gap:.1f} s; {len(lost)} of {len(told)} rows lost")

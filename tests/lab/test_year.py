@@ -12,9 +12,9 @@ import pytest
 
 from govcloud.parallel import NoAnswer
 from health.probes import etcd
-from health.probes.database import Login, query
-from health.probes.web import Web
-from tests.lab import test_restore as backups
+from health.probes.database import DatabaseLogin, query_row
+from health.probes.http_client import ProbeClient
+from tests.lab import test_restore
 from tests.lab.conftest import deployed
 from tests.lab.serve.duty import Duty
 from tests.lab.serve.year import SECONDS, YEAR, YearCity
@@ -47,7 +47,7 @@ def patch_that_does_not_start(city: YearCity) -> None:
     assert updates["postgresql-15"]["advisories"]
     assert "postgresql-15" in city.status()["things"]["upkeep"]["upkeep"]["facts"]["records-north-1"]["behind"]
     assert {"patch", "reboot"} & {row["rule"] for row in city.run("plan", "--json").document["hosts"]}
-    (standby,) = set(backups.CITY) - {city.primary()}
+    (standby,) = set(test_restore.CITY) - {city.primary()}
     unit, old = "/run/systemd/system/patroni.service.d", updates["postgresql-15"]["old"]
     only_old = f"[Service]\\nExecStartPre=/bin/sh -c 'dpkg-query -W postgresql-15 | grep -qF {old}'\\n"
     city.on(standby, f'mkdir -p {unit}; printf "{only_old}" >{unit}/bad.conf; systemctl daemon-reload')
@@ -66,7 +66,7 @@ def patches(city: YearCity) -> None:
     with city.used("patches"):
         done = city.deploy()["patch"]["done"]
     assert done["records-north-1"]["reboot"]
-    assert all(city.sql(host, "SHOW server_version_num") > before for host in (*backups.CITY, backups.DR))
+    assert all(city.sql(host, "SHOW server_version_num") > before for host in (*test_restore.CITY, test_restore.DR))
     facts = city.status()["things"]["upkeep"]["upkeep"]["facts"].values()
     assert not [one for one in facts if one["behind"] or one["patch_unfinished"]]
 
@@ -84,9 +84,15 @@ def stolen_secrets(city: YearCity) -> None:
         started.ended()
         assert city.run("secrets renew", "--yes", "--json").document["stage"] is None
     now = replace(city)
-    stolen, member = replace(old, authority=now.keys.authority), now.fleet.stores()["quorum"][0].address
-    login = Login(now.fleet.clusters()["records"][0].address, "permits", "permits")
-    for use in (lambda keys: etcd.read_etcd(Web(keys, 3), member), lambda keys: query(login, keys, "SELECT 1", (), 3)):
+    stolen, member = (
+        replace(old, ca_certificate=now.keys.ca_certificate),
+        now.fleet.etcd_clusters()["quorum"][0].address,
+    )
+    login = DatabaseLogin(now.fleet.patroni_clusters()["records"][0].address, "permits", "permits")
+    for use in (
+        lambda keys: etcd.read_etcd(ProbeClient(keys, 3), member),
+        lambda keys: query_row(login, keys, "SELECT 1", (), 3),
+    ):
         use(now.keys)
         with pytest.raises(NoAnswer):
             use(stolen)
@@ -118,7 +124,7 @@ def new_flavor_and_volume(city: YearCity) -> None:
         data["services"]["records"]["volume_gb"] = 30
     with city.used("a grown volume"):
         city.deploy()
-    assert city.on(backups.DR, "df -BG --output=size /var/lib/postgresql").split()[-1] == "30G"
+    assert city.on(test_restore.DR, "df -BG --output=size /var/lib/postgresql").split()[-1] == "30G"
 
 
 def site_lost_in_a_rolling_change(city: YearCity) -> None:
@@ -146,10 +152,10 @@ def new_image(city: YearCity) -> None:
         data["images"]["newer"] = {"file": "images/newer.yaml"}
         data["services"]["records"]["image"] = data["services"]["files"]["image"] = "newer"
     city.run("bundle", "--refresh")
-    city.on(backups.DR, "touch /root/before")
+    city.on(test_restore.DR, "touch /root/before")
     with city.used("a new image"):
         city.deploy("--reimage")
-    city.on(backups.DR, "test ! -e /root/before")
+    city.on(test_restore.DR, "test ! -e /root/before")
     assert not city.deploy("--reimage")["reimage"]["done"]
     city.run("drift")
     city.run("restore", "--rehearse")
@@ -157,9 +163,9 @@ def new_image(city: YearCity) -> None:
 
 def full_etcd_and_weak_commits(city: YearCity) -> None:
     now, primary = replace(city), city.primary()
-    member = now.fleet.stores()["quorum"][0].address
+    member = now.fleet.etcd_clusters()["quorum"][0].address
     alarm = {"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": etcd.read_etcd(now.web, member).member}
-    etcd.call(now.web, member, "maintenance/alarm", alarm)
+    etcd.call_etcd(now.web, member, "maintenance/alarm", alarm)
     city.sql(primary, "ALTER ROLE permits SET synchronous_commit = local")
     assert {"S08", "S14"} <= city.told()
     until("both alerts", lambda: city.fires("EtcdAlarm") and city.fires("SynchronousCommitWeakened"))
@@ -187,10 +193,10 @@ def daily_backups_and_no_time_source(city: YearCity) -> None:
 def outrun_slots(city: YearCity, primary: str) -> None:
     """Stand in for days of writes: more WAL than the primary keeps for those who are away."""
     city.on(primary, "systemctl stop govcloud-catchup.timer")
-    backups.sql(city, primary, "ALTER SYSTEM SET max_slot_wal_keep_size = 0", "SELECT pg_reload_conf()")
-    backups.sql(city, primary, *["SELECT txid_current()", "SELECT pg_switch_wal()"] * 45)
+    test_restore.sql(city, primary, "ALTER SYSTEM SET max_slot_wal_keep_size = 0", "SELECT pg_reload_conf()")
+    test_restore.sql(city, primary, *["SELECT txid_current()", "SELECT pg_switch_wal()"] * 45)
     until("queued", lambda: not city.on(primary, "find /var/lib/postgresql -name '*.ready'; :"))
-    backups.sql(city, primary, "CHECKPOINT", "CHECKPOINT")
+    test_restore.sql(city, primary, "CHECKPOINT", "CHECKPOINT")
     city.on(primary, "systemctl start govcloud-catchup.timer")
 
 
@@ -216,7 +222,7 @@ def site_dark_for_long(city: YearCity) -> None:
     finally:
         city.run("lab heal")
     until("the site is back", lambda: city.status()["ok"])
-    assert "from the archive" in city.on(backups.DR, f"journalctl -u govcloud-catchup {since}")
+    assert "from the archive" in city.on(test_restore.DR, f"journalctl -u govcloud-catchup {since}")
     assert len(city.run("restore", "--rehearse", "--json").document["copies"]) >= 2
 
 
@@ -225,11 +231,11 @@ def dr_site_leads_for_long(city: YearCity) -> None:
     duty = Duty(city.govcloud, city.path, {"second": city.folder / "second"})
     city.run("lab power off", "--site=north", "--site=south")
     duty.recover(1, "north", "south")
-    outrun_slots(city, backups.DR)
+    outrun_slots(city, test_restore.DR)
     until("restorable", lambda: not city.run("restore", "--rehearse", "--from", "away", expect=None).code)
     city.run("lab power on", "--site=north", "--site=south")
     duty.recover(0, signed=True)
-    assert city.primary() in backups.CITY
+    assert city.primary() in test_restore.CITY
 
 
 MONTHS = (
@@ -275,7 +281,7 @@ def test_city_loses_no_row_in_a_year(city: YearCity) -> None:
 
 def test_hosts_are_not_trusted_beyond_their_work(city: YearCity) -> None:
     """An application reaches no etcd, and a repository cannot hand out other packages than the controller's."""
-    tls, member = "cd /etc/govcloud/tls", city.fleet.stores()["quorum"][0].address
+    tls, member = "cd /etc/govcloud/tls", city.fleet.etcd_clusters()["quorum"][0].address
     ask = f"{tls}; curl -so /dev/null -m 5 --cert host.crt --key host.key https://{member}:2379/version; echo $?"
     assert (city.on("records-north-1", ask), city.on("permits-north-1", ask)) == ("0", "7")
     fetch, deb = "cd /tmp; apt-get -qq download less >&2; echo $?; rm -f less_*", "$(echo /srv/*/bundle/debs/less_*)"

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from stacks.engine.openstack.provider import OpenStackProvider
-from stacks.engine.provider import Found
+from stacks.engine.provider import CloudObject
 
 SECONDS = 300.0
 PUBLIC_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGJuY2RlZmdoaWprbG1ub3BxcnN0dXZ3eHl6MDEyMzQ1 test"
@@ -19,12 +19,12 @@ class World:
 
     def __init__(self, provider: OpenStackProvider, connection: Any, prefix: str, folder: Path) -> None:
         self.provider, self.see, self.prefix, self.folder = provider, connection, prefix, folder
-        self._made: list[tuple[str, Found, dict[str, Any]]] = []
+        self._made: list[tuple[str, CloudObject, dict[str, Any]]] = []
 
     def check(self, type_: str, inputs: Mapping[str, Any], old: Mapping[str, Any] | None = None) -> dict[str, Any]:
         return self.provider.check(type_, inputs, old, f"urn:pulumi:s::p::{type_}::{self.prefix}")
 
-    def make(self, type_: str, **inputs: Any) -> Found:
+    def make(self, type_: str, **inputs: Any) -> CloudObject:
         """Return a new object; `close` removes it."""
         checked = self.check(type_, inputs)
         found = self.provider.create(type_, checked, SECONDS)
@@ -110,7 +110,7 @@ class World:
         return self.make("openstack:networking/port:Port", name=self.name(what), networkId=self.network).id
 
     @cached_property
-    def floating(self) -> Found:
+    def floating(self) -> CloudObject:
         return self.make("openstack:networking/floatingIp:FloatingIp", pool=self.pool, description=self.name("base"))
 
     @cached_property

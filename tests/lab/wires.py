@@ -7,8 +7,8 @@ import subprocess
 import time
 from collections.abc import Callable
 
-from lab.edge.picture import tap_name
-from lab.namespaces import ensure, within
+from lab.edge.snapshot import tap_name
+from lab.namespaces import call_in_namespace, ensure_namespace
 from tests.lab.echo import echo
 
 
@@ -18,7 +18,7 @@ def ip(*words: str) -> None:
 
 def plug(host: str, edge: str, port: str, mac: str, address: str) -> None:
     """Make what a booted server is to the network: a namespace whose card ends at the edge, in a subnet of 64."""
-    ensure(host)
+    ensure_namespace(host)
     far = ("name", "eth0", "address", mac, "netns", host)
     ip("-n", edge, "link", "add", tap_name(port), "type", "veth", "peer", *far)
     ip("-n", host, "address", "add", f"{address}/26", "dev", "eth0")
@@ -39,7 +39,7 @@ def silent(namespace: str, address: str) -> bool:
 
 def answers(namespace: str, host: str, address: str, port: int) -> bool:
     """Tell whether a connection from one namespace reaches a server that listens inside another."""
-    with within(host, lambda: socket.create_server(("", port))):
+    with call_in_namespace(host, lambda: socket.create_server(("", port))):
 
         def connect() -> bool:
             try:
@@ -48,7 +48,7 @@ def answers(namespace: str, host: str, address: str, port: int) -> bool:
                 return False
             return True
 
-        return within(namespace, connect) if namespace else connect()
+        return call_in_namespace(namespace, connect) if namespace else connect()
 
 
 def eventually(fact: Callable[[], bool], seconds: float = 30.0) -> bool:

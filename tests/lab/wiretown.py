@@ -12,12 +12,12 @@ from typing import Any
 import yaml
 
 from lab import network
-from lab.down import down
-from lab.hosts.machine import Machine
-from lab.hosts.roster import HOSTS
-from lab.hosts.spec import Card, Spec
-from lab.passwords import keep_passwords
-from lab.place import RUN, Place
+from lab.down import tear_down_lab
+from lab.hosts.lookup import HOSTS_DIR
+from lab.hosts.machine import LabMachine
+from lab.hosts.spec import MachineSpec, NicSpec
+from lab.layout import RUN_DIR, LabLayout
+from lab.passwords import ensure_passwords
 from lab.site import LabSite, plan_sites
 from tests.lab.conftest import missing
 from tests.lab.edge.town import small_site
@@ -61,7 +61,7 @@ class Town:
     """`neutrons` are the sites' answers; hosts `h1` and `h2` of each site are booted."""
 
     cloud: Cloud
-    place: Place
+    place: LabLayout
     sites: dict[str, LabSite]
     neutrons: dict[str, Neutron]
 
@@ -78,35 +78,37 @@ class Town:
         neutron = self.neutrons[site]
         mac = next(row["mac_address"] for row in neutron.rows["ports"] if row["id"] == neutron.id(name))
         plug(self.host(site, name), self.sites[site].edge, neutron.id(name), mac, address)
-        card = Card(neutron.id(name), neutron.id("tenant"), "eth0", mac, 1450, (f"{address}/26",), ())
-        spec = Spec(neutron.id(name), f"{name}-of-{site}" if name == "h2" else name, "", 64, None, None, {}, (card,))
-        Machine(self.sites[site].namespace, self.sites[site].folder / HOSTS / spec.uuid).save(spec)
+        card = NicSpec(neutron.id(name), neutron.id("tenant"), "eth0", mac, 1450, (f"{address}/26",), ())
+        spec = MachineSpec(
+            neutron.id(name), f"{name}-of-{site}" if name == "h2" else name, "", 64, None, None, {}, (card,)
+        )
+        LabMachine(self.sites[site].namespace, self.sites[site].folder / HOSTS_DIR / spec.uuid).save(spec)
 
     def raise_network(self) -> bool:
-        return network.raise_network(self.cloud, self.place, tuple(self.sites.values()))
+        return network.start_network(self.cloud, self.place, tuple(self.sites.values()))
 
 
 @contextmanager
 def raised_town(home: Path) -> Iterator[Town]:
     """Three sites of network only, with two hosts each."""
     cloud = Cloud.model_validate(topology())
-    place = Place(cloud.name, home / "lab" / cloud.name, home / "cache", RUN / cloud.name, home / "clouds.yaml")
+    place = LabLayout(cloud.name, home / "lab" / cloud.name, home / "cache", RUN_DIR / cloud.name, home / "clouds.yaml")
     lacking = missing(cloud, place)
     if lacking:
         skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
-    down(cloud.name, place)
+    tear_down_lab(cloud.name, place)
     sites = {site.name: site for site in plan_sites(cloud, place, SLOT, {})}
     neutrons = {name: small_site(name, number) for number, name in enumerate(sites, 1)}
     made = Town(cloud, place, sites, neutrons)
     try:
         place.root.mkdir(parents=True)
-        keep_passwords(place.root)
+        ensure_passwords(place.root)
         numbers = {name: site.number for name, site in sites.items()}
         (place.root / "addresses.json").write_text(json.dumps({"slot": SLOT, "sites": numbers}))
         for site in sites.values():
             for folder in (site.log, site.run):
                 folder.mkdir(parents=True)
-            network.connect(site)
+            network.connect_control_plane(site)
             neutrons[site.name].serve(site.namespace, site.address)
         assert made.raise_network()
         for number, name in enumerate(sites, 1):
@@ -115,4 +117,4 @@ def raised_town(home: Path) -> Iterator[Town]:
             made.sync(name)
         yield made
     finally:
-        down(cloud.name, place)
+        tear_down_lab(cloud.name, place)

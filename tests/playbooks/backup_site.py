@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from playbooks.controller.order import HOME
+from playbooks.controller.plays import PLAYBOOKS_DIR
 from restore_process import PROGRAMS
 
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []}
@@ -74,7 +74,7 @@ def backup_site() -> Iterator[BackupSite]:
     with tempfile.TemporaryDirectory(prefix="govcloud-backup-") as name:
         site = BackupSite(Path(name))
         for role in ("backup", "patroni"):
-            shutil.copytree(HOME / "roles" / role / "files", site.folder / "bin", dirs_exist_ok=True)
+            shutil.copytree(PLAYBOOKS_DIR / "roles" / role / "files", site.folder / "bin", dirs_exist_ok=True)
         shutil.copy(program, site.folder / "bin")
         site.settings.write_text(
             f"[global]\nrepo1-path={site.repository}\nrepo1-retention-full=2\nrepo1-bundle=y\ncompress-type=zst\n"

@@ -12,9 +12,9 @@ import pytest
 import yaml
 
 from health.status.report import RULES
-from playbooks.controller.order import HOME
+from playbooks.controller.plays import PLAYBOOKS_DIR
 
-FILE = HOME / "roles/monitoring/files/alerts.yml"
+FILE = PLAYBOOKS_DIR / "roles/monitoring/files/alerts.yml"
 ALERTS = [rule for group in yaml.safe_load(FILE.read_text(encoding="utf-8"))["groups"] for rule in group["rules"]]
 CASES = yaml.safe_load(Path(__file__).with_name("alerts.yaml").read_text(encoding="utf-8"))
 needs_promtool = pytest.mark.skipif(not shutil.which("promtool"), reason="needs promtool: make tools")

@@ -9,7 +9,7 @@ import pytest
 
 import archive_sender
 from archive_sender import CONFLICT, Losses, drain, metrics, queued, size_of, trim
-from health.probes.exporter import parsed
+from health.probes.exporter import parse_host_metrics
 from tests.playbooks.backup_site import backup_site
 
 NAMES = ["00000002.history", "000000020000000000000001", "000000020000000000000002"]
@@ -33,7 +33,7 @@ def losses(tmp_path: Path) -> Losses:
 def read_losses(queue: Path) -> set[tuple[str, str]]:
     """Return what status learns from a sender that was restarted."""
     page = "node_time_seconds 1\n" + Losses(queue.with_name("losses.json")).format_metrics("far")
-    return set(parsed(page, 1).lost_wal)
+    return set(parse_host_metrics(page, 1).lost_wal)
 
 
 def test_repository_that_is_away_keeps_only_its_own_queue(queue: Path, losses: Losses) -> None:
@@ -50,7 +50,7 @@ def test_repository_that_is_away_keeps_only_its_own_queue(queue: Path, losses: L
     assert [file.name for file in queued(queue / "far")] == NAMES
     now = queue.stat().st_mtime + 400
     page = f"node_time_seconds {now}\n" + metrics(queue / "near", now) + metrics(queue / "far", now)
-    assert parsed(page, now).queued == pytest.approx({"near": 0, "far": 400}, abs=60)
+    assert parse_host_metrics(page, now).queued == pytest.approx({"near": 0, "far": 400}, abs=60)
 
 
 def test_conflicting_file_is_kept_and_counted(queue: Path, losses: Losses) -> None:

@@ -19,10 +19,10 @@ import etcd_member
 from etcd_member import Gateway, Member, Settings, Unanswered
 from govcloud.parallel import NoAnswer
 from health.probes import etcd
-from health.probes.trust import Keys
-from health.probes.web import Web
-from inventories.authority import NO_ETCD, etcd_anchor, new_authority, new_certificate
-from operations.maintenance.etcd_space import reclaim
+from health.probes.credentials import ProbeCredentials
+from health.probes.http_client import ProbeClient
+from inventories.certificates import NO_ETCD, create_ca, derive_etcd_ca, issue_certificate
+from operations.maintenance.etcd_space import reclaim_etcd_space
 from tests.house.sources import ROOT
 
 TEMPLATE = ROOT / "playbooks" / "roles" / "etcd" / "templates" / "etcd.env.j2"
@@ -36,14 +36,14 @@ class Store:
     def __init__(self, folder: Path, program: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.folder, self.program, self._patch = folder, program, monkeypatch
         self.running: dict[str, subprocess.Popen[bytes]] = {}
-        self.authority = authority = new_authority("town", datetime.now(UTC))
+        self.authority = authority = create_ca("town", datetime.now(UTC))
         (folder / "ca.crt").write_text(authority.certificate, encoding="utf-8")
-        (folder / "etcd-ca.crt").write_text(etcd_anchor(authority), encoding="utf-8")
+        (folder / "etcd-ca.crt").write_text(derive_etcd_ca(authority), encoding="utf-8")
         self.quota = 2**30
         for member in MEMBERS:
             (folder / member.name).mkdir()
             # peers come from 127.0.0.1; without a name in it, etcd asks no resolver
-            pair = new_certificate(authority, member.name, (member.address, "127.0.0.1"), datetime.now(UTC))
+            pair = issue_certificate(authority, member.name, (member.address, "127.0.0.1"), datetime.now(UTC))
             (folder / member.name / "host.crt").write_text(pair.certificate, encoding="utf-8")
             (folder / member.name / "host.key").write_text(pair.key, encoding="utf-8")
         context = ssl.create_default_context(cafile=str(folder / "ca.crt"))
@@ -158,9 +158,9 @@ def test_store_of_three_grows_to_five_and_back_while_a_client_writes(store: Stor
     assert found == ["1"] * len(acknowledged)
 
 
-def client(store: Store, *names: str) -> Web:
-    pair = new_certificate(store.authority, "host", ("host", *names), datetime.now(UTC))
-    return Web(Keys(store.authority.certificate, pair.certificate, pair.key), 20)
+def client(store: Store, *names: str) -> ProbeClient:
+    pair = issue_certificate(store.authority, "host", ("host", *names), datetime.now(UTC))
+    return ProbeClient(ProbeCredentials(store.authority.certificate, pair.certificate, pair.key), 20)
 
 
 @pytest.mark.slow
@@ -171,7 +171,7 @@ def test_host_that_is_no_client_cannot_write(store: Store) -> None:
     etcd.put(client(store), MEMBERS[0].address, "key", "value")
     with pytest.raises(NoAnswer):
         etcd.put(client(store, NO_ETCD), MEMBERS[0].address, "key", "value")
-    assert etcd_anchor(store.authority) == (store.folder / "etcd-ca.crt").read_text(encoding="utf-8")
+    assert derive_etcd_ca(store.authority) == (store.folder / "etcd-ca.crt").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
@@ -182,7 +182,7 @@ def test_full_store_takes_writes_after_reclaiming(store: Store) -> None:
     with pytest.raises(NoAnswer, match="space exceeded"):
         _ = [etcd.put(web, member, "key", "x" * 200_000) for _ in range(200)]
 
-    reclaim(web, [member])
+    reclaim_etcd_space(web, [member])
 
     etcd.put(web, member, "key", "value")
     assert not etcd.read_etcd(web, member).alarms

@@ -10,7 +10,14 @@ from typing import Any
 import pytest
 
 import govcloud_host
-from govcloud_host import clear, install, make, put, retire, serve
+from govcloud_host import (
+    ensure_directories,
+    ensure_files,
+    ensure_units,
+    install_packages,
+    remove_extra_files,
+    retire_units,
+)
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a host")
 
@@ -54,40 +61,40 @@ def settings(folder: Path, **more: Any) -> dict[str, Any]:
 def test_put_of_a_new_file_writes_it_with_its_mode(tmp_path: Path) -> None:
     """Folders on the way are made; the file is the owner's to write."""
     file = settings(tmp_path)
-    assert put([file], dry=False) == [file["path"]]
+    assert ensure_files([file], dry=False) == [file["path"]]
     path = Path(file["path"])
     assert (path.read_text(), path.stat().st_mode & 0o7777) == ("a = 1\n", 0o640)
-    assert put([file], dry=False) == []
+    assert ensure_files([file], dry=False) == []
 
 
 def test_put_without_content_writes_an_empty_file(tmp_path: Path) -> None:
     """Ansible makes None of a template that comes to nothing."""
     file = settings(tmp_path, content=None)
-    assert put([file], dry=False) == [file["path"]]
+    assert ensure_files([file], dry=False) == [file["path"]]
     assert Path(file["path"]).read_bytes() == b""
 
 
 def test_put_of_another_mode_is_a_change(tmp_path: Path) -> None:
     """A file that others may read by now is set right."""
     file = settings(tmp_path)
-    put([file], dry=False)
+    ensure_files([file], dry=False)
     Path(file["path"]).chmod(0o644)
-    assert put([file], dry=False) == [file["path"]]
+    assert ensure_files([file], dry=False) == [file["path"]]
 
 
 def test_put_in_dry_mode_tells_and_changes_nothing(tmp_path: Path) -> None:
     """Ansible's check mode asks this."""
     file = settings(tmp_path)
-    assert put([file], dry=True) == [file["path"]]
+    assert ensure_files([file], dry=True) == [file["path"]]
     assert not Path(file["path"]).exists()
 
 
 def test_put_of_a_file_its_check_refuses_keeps_the_old(tmp_path: Path) -> None:
     """The message names the file and what the check said."""
     file = settings(tmp_path, check=["sh", "-c", "echo bad line; ! grep -q 2 $0", "%s"])
-    put([file], dry=False)
+    ensure_files([file], dry=False)
     with pytest.raises(SystemExit, match=r"a\.conf: bad line"):
-        put([{**file, "content": "a = 2\n"}], dry=False)
+        ensure_files([{**file, "content": "a = 2\n"}], dry=False)
     assert Path(file["path"]).read_text() == "a = 1\n"
 
 
@@ -95,8 +102,8 @@ def test_put_runs_the_command_of_a_changed_file_only(tmp_path: Path) -> None:
     """Each change acts once."""
     log = tmp_path / "log"
     file = settings(tmp_path, run=["sh", "-c", f"echo ran >>{log}"])
-    put([file], dry=False)
-    put([file], dry=False)
+    ensure_files([file], dry=False)
+    ensure_files([file], dry=False)
     assert log.read_text() == "ran\n"
 
 
@@ -106,16 +113,16 @@ def test_put_runs_a_command_once_for_all_that_ask_for_it_and_before_the_next(tmp
     asked = {"run": ["sh", "-c", f"ls {tmp_path}/etc >>{log}"]}
     files = [{"path": str(tmp_path / "etc" / name), "content": "x", **asked} for name in "ab"]
     last = {"path": str(tmp_path / "etc" / "c"), "content": "x", "check": ["grep", "-q", "b", str(log)]}
-    put([*files, last], dry=False)
+    ensure_files([*files, last], dry=False)
     assert log.read_text() == "a\nb\n"
 
 
 def test_put_once_leaves_alone_what_is_there(tmp_path: Path) -> None:
     """What runs on the host may have written something else since."""
     file = settings(tmp_path, once=True)
-    assert put([file], dry=False) == [file["path"]]
+    assert ensure_files([file], dry=False) == [file["path"]]
     Path(file["path"]).write_text("a = 2\n")
-    assert put([file], dry=False) == []
+    assert ensure_files([file], dry=False) == []
     assert Path(file["path"]).read_text() == "a = 2\n"
 
 
@@ -142,62 +149,64 @@ def debian(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_install_brings_what_is_missing_with_fresh_lists_where_it_needs_them(debian: Path) -> None:
     """What a kill has left half done is finished first; the next time the lists are there."""
-    assert install(["curl", "half", "chrony"], dry=False) == ["half", "chrony"]
+    assert install_packages(["curl", "half", "chrony"], dry=False) == ["half", "chrony"]
     assert debian.read_text() == "dpkg --configure\nupdate\ninstall half chrony\n"
     debian.unlink()
-    install(["chrony"], dry=False)
+    install_packages(["chrony"], dry=False)
     assert debian.read_text() == "install chrony\n"
 
 
 def test_install_of_nothing_missing_does_nothing(debian: Path) -> None:
     """Nor does a trial run."""
-    assert install([], dry=False) == install(["curl"], dry=False) == []
-    assert install(["chrony"], dry=True) == ["chrony"]
+    assert install_packages([], dry=False) == install_packages(["curl"], dry=False) == []
+    assert install_packages(["chrony"], dry=True) == ["chrony"]
     assert not debian.exists()
 
 
 def test_install_of_what_no_repository_has_says_so(debian: Path) -> None:
     """The reason is apt's own."""
     with pytest.raises(SystemExit, match="Unable to locate package nowhere"):
-        install(["nowhere"], dry=False)
+        install_packages(["nowhere"], dry=False)
 
 
 def test_make_of_a_folder_closes_it_from_the_first_run_on(tmp_path: Path) -> None:
     """One that is right is left alone, one that others may enter by now is not."""
     folder = {"path": str(tmp_path / "a" / "b"), "mode": "0750"}
-    assert make([folder], dry=True) == [folder["path"]]
+    assert ensure_directories([folder], dry=True) == [folder["path"]]
     assert not (tmp_path / "a").exists()
-    assert make([folder], dry=False) == [folder["path"]]
+    assert ensure_directories([folder], dry=False) == [folder["path"]]
     assert (tmp_path / "a" / "b").stat().st_mode & 0o777 == 0o750
-    assert make([folder], dry=False) == []
+    assert ensure_directories([folder], dry=False) == []
     (tmp_path / "a" / "b").chmod(0o755)
-    assert make([folder], dry=False) == [folder["path"]]
+    assert ensure_directories([folder], dry=False) == [folder["path"]]
 
 
 def test_put_gives_a_file_to_its_owner(tmp_path: Path) -> None:
     """Also one whose owner's account is gone."""
     file = settings(tmp_path, owner="daemon", group="daemon")
-    put([file], dry=False)
+    ensure_files([file], dry=False)
     path = Path(file["path"])
     assert (path.owner(), path.group()) == ("daemon", "daemon")
     os.chown(path, 59_999, -1)
-    assert put([file], dry=False) == [file["path"]]
+    assert ensure_files([file], dry=False) == [file["path"]]
     assert path.owner() == "daemon"
 
 
 def test_clear_removes_what_a_release_dropped(tmp_path: Path) -> None:
     """Beside the folder nothing is touched."""
     files = [{"path": str(tmp_path / name), "content": ""} for name in ("program/old", "program/new", "beside")]
-    put(files, dry=False)
+    ensure_files(files, dry=False)
     for dry in (True, False):
-        assert clear([str(tmp_path / "program")], files[1:], dry=dry) == [str(tmp_path / "program" / "old")]
+        assert remove_extra_files([str(tmp_path / "program")], files[1:], dry=dry) == [
+            str(tmp_path / "program" / "old")
+        ]
     assert [Path(file["path"]).exists() for file in files] == [False, True, True]
 
 
 def test_serve_starts_only_what_does_not_run_from_boot_on(systemctl: Path) -> None:
     """A unit that runs now and not after the next boot is not left so, nor one that has stopped."""
     units: dict[str, list[str]] = {"good.service": [], "stopped.service": [], "forgotten.timer": []}
-    assert serve(units, dry=False) == ["start stopped.service", "enable forgotten.timer"]
+    assert ensure_units(units, dry=False) == ["start stopped.service", "enable forgotten.timer"]
     assert systemctl.read_text() == "start stopped.service\n--no-reload enable forgotten.timer\n"
 
 
@@ -208,8 +217,8 @@ def test_serve_restarts_what_runs_with_other_files_once(systemctl: Path, tmp_pat
     units = {"good.service": [str(program), str(tmp_path / "not-there")]}
     for text in ("one", "two"):
         (program / "pages" / "a.html").write_text(text)
-        assert serve(units, dry=False) == ["restart good.service"]
-        assert serve(units, dry=False) == []
+        assert ensure_units(units, dry=False) == ["restart good.service"]
+        assert ensure_units(units, dry=False) == []
     assert systemctl.read_text() == "restart good.service\n" * 2
 
 
@@ -220,23 +229,23 @@ def test_serve_after_a_restart_that_failed_tries_again(systemctl: Path, tmp_path
     units = {"stubborn.service": [str(file)]}
     for _ in range(2):
         with pytest.raises(SystemExit, match=r"restart stubborn\.service: not today"):
-            serve(units, dry=False)
+            ensure_units(units, dry=False)
     assert not list(systemctl.parent.rglob("runs-with/*"))
 
 
 def test_retire_stops_only_what_was_served_and_once(systemctl: Path, tmp_path: Path) -> None:
     """A unit of that name that somebody else set up is left alone."""
-    serve({"good.service": [str(tmp_path / "a.conf")]}, dry=False)
+    ensure_units({"good.service": [str(tmp_path / "a.conf")]}, dry=False)
     units = ["good.service", "other.service"]
 
-    assert [retire(units, dry=dry) for dry in (True, False, False)] == [["disable good.service"]] * 2 + [[]]
+    assert [retire_units(units, dry=dry) for dry in (True, False, False)] == [["disable good.service"]] * 2 + [[]]
     assert systemctl.read_text() == "restart good.service\ndisable --now good.service\n"
 
 
 def test_serve_in_dry_mode_tells_and_changes_nothing(systemctl: Path, tmp_path: Path) -> None:
     """Ansible's check mode asks this."""
     for _ in range(2):
-        assert serve({"stopped.service": [], "good.service": [str(tmp_path)]}, dry=True) == [
+        assert ensure_units({"stopped.service": [], "good.service": [str(tmp_path)]}, dry=True) == [
             "start stopped.service",
             "restart good.service",
         ]
@@ -246,13 +255,13 @@ def test_serve_in_dry_mode_tells_and_changes_nothing(systemctl: Path, tmp_path: 
 def test_serve_of_a_unit_that_does_not_start_says_why(systemctl: Path) -> None:
     """The reason is systemd's own."""
     with pytest.raises(SystemExit, match=r"start broken\.service: no such unit"):
-        serve({"broken.service": []}, dry=False)
+        ensure_units({"broken.service": []}, dry=False)
     assert not systemctl.exists()
 
 
 def test_serve_lets_systemd_read_again_what_somebody_else_has_written(systemctl: Path, tmp_path: Path) -> None:
     """A package or another task may have brought the unit another file since systemd read it."""
-    assert serve({"stale.service": [str(tmp_path)]}, dry=False) == ["restart stale.service"]
+    assert ensure_units({"stale.service": [str(tmp_path)]}, dry=False) == ["restart stale.service"]
     assert systemctl.read_text() == "daemon-reload\nrestart stale.service\n"
 
 
@@ -264,8 +273,8 @@ def test_put_of_units_lets_systemd_read_them_once_before_it_restarts_any(
     timer, service = (
         {"path": str(tmp_path / "etc" / f"a.{kind}"), "content": "[Unit]\n"} for kind in ("timer", "service")
     )
-    put([service, {**timer, "restart": "a.timer"}], dry=False)
-    put([{**service, "content": "[Unit]\nWants=b\n"}], dry=False)
+    ensure_files([service, {**timer, "restart": "a.timer"}], dry=False)
+    ensure_files([{**service, "content": "[Unit]\nWants=b\n"}], dry=False)
     assert systemctl.read_text() == "daemon-reload\nrestart a.timer\ndaemon-reload\n"
 
 
@@ -273,10 +282,10 @@ def test_put_after_a_kill_does_what_was_pending(tmp_path: Path, pending: Path) -
     """The file was written, the restart never came: the next run does it though nothing differs."""
     log = tmp_path / "log"
     file = settings(tmp_path)
-    put([file], dry=False)
+    ensure_files([file], dry=False)
     pending.parent.mkdir(exist_ok=True)
     pending.write_text(json.dumps([["run", ["sh", "-c", f"echo ran >>{log}"]]]))
-    assert put([file], dry=False) == []
+    assert ensure_files([file], dry=False) == []
     assert log.read_text() == "ran\n"
     assert json.loads(pending.read_text()) == []
 

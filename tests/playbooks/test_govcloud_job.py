@@ -16,9 +16,9 @@ import pytest
 
 import govcloud_job
 from playbooks.controller import runner
-from playbooks.controller.events import Event, HostProgress, HostTask, Outcome, PlayBegan
+from playbooks.controller.events import AnsibleEvent, HostProgress, PlayStarted, TaskOutcome, TaskResult
 from playbooks.controller.progress import PlayBoard
-from playbooks.controller.runner import Run, run_plays
+from playbooks.controller.runner import AnsibleRun, run_plays
 
 UNTIL_GO = "echo started >>starts; until [ -e go ]; do echo progress: $((n+=1)); sleep 0.1; done; echo finished"
 
@@ -103,13 +103,13 @@ def test_job_whose_supervisor_was_killed_is_still_noticed(tmp_path: Path) -> Non
 @pytest.mark.slow
 def test_run_with_a_progressing_job_outlives_the_silence_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Through Ansible: progress arrives while the task runs, and a job without progress fails its task."""
-    limit, heard = 12.0, list[Event]()
+    limit, heard = 12.0, list[AnsibleEvent]()
     began: list[float] = []
 
-    def hear(event: Event) -> None:
+    def hear(event: AnsibleEvent) -> None:
         heard.append(event)
         if isinstance(event, HostProgress):
-            monkeypatch.setattr(runner, "STALL_SECONDS", limit)  # only now, as Ansible may be slow to start
+            monkeypatch.setattr(runner, "STALL_TIMEOUT_S", limit)  # only now, as Ansible may be slow to start
             began.append(time.monotonic())
             if began[-1] - began[0] > limit:
                 (tmp_path / "go").touch()
@@ -119,14 +119,14 @@ def test_run_with_a_progressing_job_outlives_the_silence_limit(tmp_path: Path, m
         {"name": "Stuck", "govcloud_run": {"argv": ["sleep", "60"], "job": "copy", "stall": 0.5}},
     ]
     inventory = {"all": {"hosts": {"a-1": {"ansible_connection": "local", "govcloud_jobs": str(tmp_path)}}}}
-    run = Run([json.dumps({"hosts": "all", "tasks": tasks})], inventory, {}, ["a-1"])
+    run = AnsibleRun([json.dumps({"hosts": "all", "tasks": tasks})], inventory, {}, ["a-1"])
     try:
         run_plays(run, tmp_path, hear, threading.Event())
     finally:
         (tmp_path / "go").touch()
 
-    outcomes = {event.task: event.outcome for event in heard if isinstance(event, HostTask)}
-    assert outcomes == {"Long": Outcome.CHANGED, "Stuck": Outcome.FAILED}
+    outcomes = {event.task: event.outcome for event in heard if isinstance(event, TaskResult)}
+    assert outcomes == {"Long": TaskOutcome.CHANGED, "Stuck": TaskOutcome.FAILED}
     counts = [int(event.text) for event in heard if isinstance(event, HostProgress) and event.text.isdigit()]
     assert len(set(counts)) >= 3
 
@@ -134,8 +134,8 @@ def test_run_with_a_progressing_job_outlives_the_silence_limit(tmp_path: Path, m
 def test_board_keeps_the_latest_progress_until_the_task_ends() -> None:
     """Each host has one report, which goes when its task ends."""
     board = PlayBoard([("Disk", 2)], ["a", "b"])
-    for event in (PlayBegan("Disk"), HostProgress("a", "1"), HostProgress("b", "1"), HostProgress("a", "2")):
-        board.hear(event)
+    for event in (PlayStarted("Disk"), HostProgress("a", "1"), HostProgress("b", "1"), HostProgress("a", "2")):
+        board.handle_event(event)
     assert board.plays()[0].progress == (HostProgress("a", "2"), HostProgress("b", "1"))
-    board.hear(HostTask("a", "Move", Outcome.OK))
+    board.handle_event(TaskResult("a", "Move", TaskOutcome.OK))
     assert board.plays()[0].progress == (HostProgress("b", "1"),)

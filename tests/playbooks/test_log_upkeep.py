@@ -7,7 +7,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from playbooks.controller.order import HOME
+from playbooks.controller.plays import PLAYBOOKS_DIR
 
 
 def test_upkeep_deletes_only_logs_past_their_time(tmp_path: Path) -> None:
@@ -18,7 +18,9 @@ def test_upkeep_deletes_only_logs_past_their_time(tmp_path: Path) -> None:
         (host / name).touch()
         os.utime(host / name, (now, now - days * 86400))
 
-    subprocess.run(["sh", HOME / "roles/monitoring/files/log-upkeep", tmp_path, "186", metrics], check=True, timeout=30)
+    subprocess.run(
+        ["sh", PLAYBOOKS_DIR / "roles/monitoring/files/log-upkeep", tmp_path, "186", metrics], check=True, timeout=30
+    )
 
     assert {path.name for path in host.iterdir()} == {"a.log", "b.log.gz", "c.log.gz", "notes"}
     assert metrics.read_text() == f'govcloud_log_timestamp_seconds{{host="db-1"}} {now}\n'

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from inventories.derive import derive
+from inventories.derive import derive_inventory
 from objectstore.schedule import FULL_PASS_SECONDS, Schedule
 from objectstore.settings import Server, Settings, assignment
 from objectstore.takeover import is_takeover
@@ -17,7 +17,7 @@ from tests.inventories import clouds
 
 def holders(*counts: int) -> list[list[Server]]:
     """Return the servers of each partition for a placement."""
-    own = derive(
+    own = derive_inventory(
         clouds.hosts(files=clouds.service("object-store", *counts), citizen_db=clouds.service("postgresql", 1, 1, 0))
     ).variables["files-far-1"]
     servers = [Server(**one) for one in own["object_store_servers"]]
@@ -49,7 +49,7 @@ def test_new_server_takes_only_its_own_share() -> None:
 
 def settings_of(host: str, counts: tuple[int, ...] = (1, 1, 1), **services: Any) -> Settings:
     """Return the settings that the inventory gives a server."""
-    own = derive(clouds.hosts(files=clouds.service("object-store", *counts), **services)).variables[host]
+    own = derive_inventory(clouds.hosts(files=clouds.service("object-store", *counts), **services)).variables[host]
     servers = tuple(Server(**one) for one in own["object_store_servers"])
     databases = {one["name"]: one["tunnel"] for one in own.get("object_store_databases", ())}
     return Settings(host, servers, {}, {}, 5, databases, alone=False)

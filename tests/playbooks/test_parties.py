@@ -8,9 +8,9 @@ import subprocess
 
 import pytest
 
-from playbooks.controller.order import HOME
+from playbooks.controller.plays import PLAYBOOKS_DIR
 
-PARTIES = HOME / "roles/base/files/parties"
+PARTIES = PLAYBOOKS_DIR / "roles/base/files/parties"
 pytestmark = pytest.mark.skipif(os.geteuid() or not shutil.which("systemd-sysusers"), reason="needs root and systemd")
 PASSWD = """\
 root:x:0:0::/root:/bin/sh

@@ -8,15 +8,15 @@ from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 
-from govcloud.home import home_of
-from health.probes.fleet import Fleet, Place
-from health.probes.trust import Keys
-from health.probes.web import Web
-from inventories.keys import operator_keys
-from inventories.opening import open_inventory
+from govcloud.home import get_state_directory
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import ProbeClient
+from inventories.loading import open_inventory
+from inventories.operator_credentials import issue_operator_credentials
 from lab import power
 from lab.injector import LabInjector
-from lab.place import find_place
+from lab.layout import resolve_layout
 from tests.lab.command import Ended, Started
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import CityHall
@@ -33,39 +33,39 @@ class LabCity:
     def __init__(self, path: Path, environ: Mapping[str, str], scratch: Path) -> None:
         self.path, self.environ = path, dict(environ)
         self.cloud = load_cloud(path)
-        self.place = find_place(self.cloud.name, environ)
+        self.place = resolve_layout(self.cloud.name, environ)
         self.injector = LabInjector(self.cloud, self.place)
-        self.fleet = Fleet.of(open_inventory(path, environ, lambda _: None).inventory.variables)
-        found = operator_keys(home_of(self.cloud.name, environ), environ, lambda _: None)
+        self.fleet = Fleet.from_variables(open_inventory(path, environ, lambda _: None).inventory.variables)
+        found = issue_operator_credentials(get_state_directory(self.cloud.name, environ), environ, lambda _: None)
         assert found is not None, f"{path} is not deployed: run `govcloud deploy` or check GOVCLOUD_HOME"
-        self._keys = Keys.of(found)
-        self.web = Web(self._keys, 3.0)
+        self._keys = ProbeCredentials.from_operator_keys(found)
+        self.web = ProbeClient(self._keys, 3.0)
         self._ca_file = scratch / "ca.crt"
-        self._ca_file.write_text(self._keys.authority)
-        self._app = self.fleet.running("app_database")[0].own
+        self._ca_file.write_text(self._keys.ca_certificate)
+        self._app = self.fleet.hosts_with("app_database")[0].variables
         self.database = str(self._app["app_database"])
         self.scope = next(
             host.service
-            for host in self.fleet.running("patroni_databases")
-            if any(one["name"] == self.database for one in host.own["patroni_databases"])
+            for host in self.fleet.hosts_with("patroni_databases")
+            if any(one["name"] == self.database for one in host.variables["patroni_databases"])
         )
 
     @property
-    def database_hosts(self) -> tuple[Place, ...]:
+    def database_hosts(self) -> tuple[Host, ...]:
         """The hosts of the database at all sites, the DR site included."""
-        return tuple(host for host in self.fleet.running("patroni_scope") if host.service == self.scope)
+        return tuple(host for host in self.fleet.hosts_with("patroni_scope") if host.service == self.scope)
 
     @property
-    def etcd_hosts(self) -> tuple[Place, ...]:
+    def etcd_hosts(self) -> tuple[Host, ...]:
         """The etcd members that hold the lease of the active sites' cluster."""
         primary_candidate = next(host for host in self.database_hosts if host.active)
-        return tuple(self.find_host(member["name"]) for member in primary_candidate.own["patroni_etcd"])
+        return tuple(self.find_host(member["name"]) for member in primary_candidate.variables["patroni_etcd"])
 
     @property
     def backup_hosts(self) -> tuple[str, ...]:
         """The repositories of the active sites' cluster. The first one starts its backups without a delay."""
         member = next(host for host in self.database_hosts if host.active)
-        return tuple(repository["name"] for repository in member.own.get("backup_repositories", ()))
+        return tuple(repository["name"] for repository in member.variables.get("backup_repositories", ()))
 
     @property
     def proxies(self) -> tuple[Endpoint, ...]:
@@ -81,8 +81,8 @@ class LabCity:
         """PostgreSQL's own port on every database host."""
         return tuple(self._build_endpoint(host.host, host.address, POSTGRESQL_PORT) for host in self.database_hosts)
 
-    def find_host(self, name_or_address: str) -> Place:
-        return next(host for host in self.fleet.places if name_or_address in {host.host, host.address})
+    def find_host(self, name_or_address: str) -> Host:
+        return next(host for host in self.fleet.hosts if name_or_address in {host.host, host.address})
 
     def run_on(self, host: str, *argv: str, timeout_s: float = 120.0) -> str:
         """Run a command as root on a host, whatever is cut, and return its output. Raises OutsideFailed."""
@@ -98,7 +98,7 @@ class LabCity:
 
     def power_off_host(self, host: str) -> None:
         """Power off a host without noting a fault in the lab, because the product is expected to start it again."""
-        power.off(self.cloud, self.place, power.Targets(hosts=(host,)))
+        power.power_off(self.cloud, self.place, power.PowerTargets(hosts=(host,)))
 
     def run_govcloud(self, command: str, *options: str, timeout_s: float = 900.0) -> Ended:
         """Run a govcloud command on this city's topology."""

@@ -11,7 +11,7 @@ import psycopg
 
 from govcloud.errors import OutsideFailed
 from health.probes import etcd
-from health.probes.fleet import Place
+from health.probes.fleet import Host
 from tests.soak.city import LabCity
 from tests.soak.endpoints import Endpoint, NotAcknowledged, TimedConnection
 
@@ -32,8 +32,8 @@ class NotReady(Exception):
 class Roles:
     """The primary, its synchronous standby at the other active site, and the primary's timeline."""
 
-    primary: Place
-    standby: Place
+    primary: Host
+    standby: Host
     timeline: int
 
 
@@ -63,7 +63,7 @@ def query_value(endpoint: Endpoint, statement: str) -> str | None:
         connection.close()
 
 
-def find_primary(city: LabCity, proxy: Endpoint) -> tuple[Place, int]:
+def find_primary(city: LabCity, proxy: Endpoint) -> tuple[Host, int]:
     """Return the primary that a proxy routes to, and its timeline."""
     response = query_value(proxy, WHO_IS_PRIMARY)
     require(response, f"{proxy.name} routes to a standby")
@@ -129,5 +129,5 @@ def read_last_handover(city: LabCity) -> int:
 def _call_on_prefix(city: LabCity, method: str, folder: str) -> dict[str, Any]:
     prefix = f"/govcloud/failover/{city.scope}/{folder}"
     # "0" follows "/" in ASCII, so the range is everything below the folder.
-    body = {"key": etcd.coded(f"{prefix}/"), "range_end": etcd.coded(f"{prefix}0")}
-    return wait_for(lambda: etcd.call(city.web, city.etcd_hosts[0].address, method, body), 30.0)
+    body = {"key": etcd.encode_base64(f"{prefix}/"), "range_end": etcd.encode_base64(f"{prefix}0")}
+    return wait_for(lambda: etcd.call_etcd(city.web, city.etcd_hosts[0].address, method, body), 30.0)

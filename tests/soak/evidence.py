@@ -8,9 +8,9 @@ from dataclasses import asdict
 from pathlib import Path
 
 from govcloud.errors import OutsideFailed
-from lab.commands import run
-from lab.hosts.roster import find
-from lab.up import known_sites
+from lab.commands import run_command
+from lab.hosts.lookup import find_machine
+from lab.up import load_sites
 from tests.soak.load import Load
 
 
@@ -22,11 +22,11 @@ def save_evidence(load: Load, folder: Path, since_epoch: float, transcript: Sequ
     rows = (json.dumps(asdict(one)) + "\n" for one in load.checker.list_acknowledgements())
     (folder / "acknowledgements.jsonl").write_text("".join(rows))
     journalctl = ("journalctl", f"--since=@{since_epoch:.0f}", "--output=short-iso-precise", "--no-pager")
-    for host in city.fleet.places:
+    for host in city.fleet.hosts:
         # Read from outside, so that it works for a host that is off, too.
-        machine = find(known_sites(city.cloud, city.place), host.host)
+        machine = find_machine(load_sites(city.cloud, city.place), host.host)
         try:
-            text = run(*journalctl, f"--directory={machine.root}/var/log/journal", seconds=60)
+            text = run_command(*journalctl, f"--directory={machine.root}/var/log/journal", seconds=60)
         except OutsideFailed as error:
             text = f"The journal cannot be read: {error}\n"
         (folder / f"{host.host}.log").write_text(text)

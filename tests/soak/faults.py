@@ -8,7 +8,7 @@ from functools import partial
 
 from govcloud.errors import OutsideFailed
 from lab import cut
-from lab.injector import FILL
+from lab.injector import FILL_DISK_SCRIPT
 from tests.soak.city import LabCity
 from tests.soak.cluster import AGENT_UNIT, Roles
 from tests.soak.schedule import POSTGRES, PRIMARY, STANDBY, FaultTargets, PlannedFault
@@ -41,11 +41,13 @@ class NotApplicable(Exception):
 
 
 def survey_targets(city: LabCity, roles: Roles) -> FaultTargets:
-    units = {host.host: _list_units(city, host.host) for host in city.fleet.places}
+    units = {host.host: _list_units(city, host.host) for host in city.fleet.hosts}
     units = {host: names for host, names in units.items() if names}
     units[PRIMARY] = units[STANDBY] = units[roles.primary.host]
-    disks = [host.host for host in city.fleet.places if "disk_path" in host.own or "etcd_cluster" in host.own]
-    links = {name: line.ends for name, line in cut.wiring_of(city.place).lines.items()}
+    disks = [
+        host.host for host in city.fleet.hosts if "disk_path" in host.variables or "etcd_cluster" in host.variables
+    ]
+    links = {name: line.ends for name, line in cut.load_wiring(city.place).links.items()}
     return FaultTargets(units, disks, city.fleet.sites, links)
 
 
@@ -123,14 +125,14 @@ class FaultRound:
             self.stopped_hosts.append(name)
         elif fault.kind == "disk-full":
             undo.append(partial(self._remove_filler, name))
-            self._fillers[name] = f"{self._city.find_host(name).own.get('disk_path', '/var/lib')}/{FILLER}"
-            self._city.run_on(name, "bash", "-c", FILL, "fill", self._fillers[name])
+            self._fillers[name] = f"{self._city.find_host(name).variables.get('disk_path', '/var/lib')}/{FILLER}"
+            self._city.run_on(name, "bash", "-c", FILL_DISK_SCRIPT, "fill", self._fillers[name])
         else:
             self._break_process(fault, name, undo)
 
     def _thaw_site(self, site: str) -> None:
         """Thaw a site's hosts before it loses power: the lab would otherwise boot them into a frozen control group."""
-        for host in self._city.fleet.places:
+        for host in self._city.fleet.hosts:
             if host.site == site:
                 self._city.injector.heal("freeze", "host", host.host)
 

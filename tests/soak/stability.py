@@ -33,12 +33,12 @@ def saturate_processors(seconds: float) -> Iterator[None]:
 @contextmanager
 def drop_packets(city: LabCity, loss: float) -> Iterator[None]:
     """Drop a share of the packets on every link between the sites."""
-    links = cut.Targets(links=tuple(cut.wiring_of(city.place).lines))
+    links = cut.NetworkTargets(links=tuple(cut.load_wiring(city.place).links))
     try:
-        cut.slow(city.cloud, city.place, links, cut.Slowness(loss=loss))
+        cut.slow_targets(city.cloud, city.place, links, cut.LinkDegradation(loss=loss))
         yield
     finally:
-        cut.heal(city.cloud, city.place, links)
+        cut.heal_targets(city.cloud, city.place, links)
 
 
 def run_stability(load: Load, minutes: float, loss: float) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from itertools import count
 
 import pytest
 
-from inventories.authority import new_authority, new_certificate
+from inventories.certificates import create_ca, issue_certificate
 from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, Server, running
 from tests.soak.checker import Checker, find_split_brain
 from tests.soak.cluster import require, wait_for
@@ -18,12 +18,12 @@ from tests.soak.endpoints import SCHEMA, Endpoint, NotAcknowledged, TimedConnect
 from tests.soak.pgbench import Pgbench, create_tables
 from tests.soak.writers import SETUP, Acknowledgement, Writer
 
-AUTHORITY = new_authority("soak", datetime.now(UTC))
+AUTHORITY = create_ca("soak", datetime.now(UTC))
 
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
-    with running(new_certificate(AUTHORITY, "local", ["127.0.0.1"], datetime.now(UTC))) as started:
+    with running(issue_certificate(AUTHORITY, "local", ["127.0.0.1"], datetime.now(UTC))) as started:
         yield started
 
 

@@ -13,13 +13,13 @@ from typing import Any
 
 from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
-from stacks.engine.events import Change, Failed, Op, Outcome, Progress
-from stacks.rollout.claims import Holder, ReadClaims, SiteClaims, claims_of, places_of
-from stacks.rollout.engines import Run
+from stacks.engine.events import Op, ProgressEvent, ResourceChange, ResourceFailure, RunOutcome
+from stacks.rollout.claims import ExistingObject, ReadClaims, SiteClaims, identifying_objects, match_claims
+from stacks.rollout.engines import EngineOptions
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
-from stacks.rollout.preview import Backends
-from stacks.rollout.progress import Board
+from stacks.rollout.preview import DeployBackends
+from stacks.rollout.progress import ProgressBoard
 from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 
@@ -63,7 +63,7 @@ class World:
     held: dict[str, str] = field(default_factory=dict)
     calls: Counter[str] = field(default_factory=Counter)
     dead: set[str] = field(default_factory=set)
-    broken: dict[str, Failed] = field(default_factory=dict)
+    broken: dict[str, ResourceFailure] = field(default_factory=dict)
     acting: Event = field(default_factory=Event)
     hold_on: Event | None = None
     strangers: dict[str, str] = field(default_factory=dict)
@@ -79,50 +79,50 @@ class FakeEngine:
     def __init__(self, world: World) -> None:
         self.world = world
 
-    def preview(self, shard: Shard, run: Run) -> Outcome:
+    def preview(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         self._site(shard.site)
-        return Outcome(changes=self._changes(shard))
+        return RunOutcome(changes=self._changes(shard))
 
-    def build(self, shard: Shard, run: Run) -> Outcome:
+    def build(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         self._site(shard.site)
         self.world.acting.set()
         if self.world.hold_on:
             self.world.hold_on.wait(5)
         if shard.stack in self.world.broken:
-            return Outcome(failures=[self.world.broken[shard.stack]], api_calls=1)
+            return RunOutcome(failures=[self.world.broken[shard.stack]], api_calls=1)
         changes = self._changes(shard)
         for change in changes:
-            run.listen(Progress("done", change))
+            run.listen(ProgressEvent("done", change))
         with self.world.lock:
             self.world.calls[shard.stack] += len(changes)
             self.world.held[shard.stack] = shard.digest
         outputs = {"external": shard.digest} if shard.kind == "foundation" else {}
-        return Outcome(changes=changes, outputs=outputs, api_calls=len(changes))
+        return RunOutcome(changes=changes, outputs=outputs, api_calls=len(changes))
 
     def resources(self, stack: str) -> list[Mapping[str, Any]]:
         if stack not in self.world.held:
             return []
         return [{"urn": urn(stack, type_, "it"), "type": type_, "id": "1"} for type_ in (PROJECT, GROUP)]
 
-    def destroy(self, stack: str, run: Run) -> Outcome:
+    def destroy(self, stack: str, run: EngineOptions) -> RunOutcome:
         self._site(stack.split(".")[1])
         with self.world.lock:
             self.world.calls[stack] += 2
             del self.world.held[stack]
-        return Outcome(
-            changes=[Change(Op.DELETE, r["urn"], r["type"], "1") for r in self.resources(stack)], api_calls=2
+        return RunOutcome(
+            changes=[ResourceChange(Op.DELETE, r["urn"], r["type"], "1") for r in self.resources(stack)], api_calls=2
         )
 
     def _site(self, site: str) -> None:
         if site in self.world.dead:
             raise SiteUnreachable(Text("no answer", "没有应答"), where=site)
 
-    def _changes(self, shard: Shard) -> list[Change]:
+    def _changes(self, shard: Shard) -> list[ResourceChange]:
         held = self.world.held.get(shard.stack)
         if held == shard.digest:
-            return [Change(Op.SAME, urn(shard.stack, PROJECT, "it"), PROJECT)]
+            return [ResourceChange(Op.SAME, urn(shard.stack, PROJECT, "it"), PROJECT)]
         op = Op.CREATE if held is None else Op.UPDATE
-        return [Change(op, urn(shard.stack, type_, "it"), type_) for type_ in (PROJECT, GROUP)]
+        return [ResourceChange(op, urn(shard.stack, type_, "it"), type_) for type_ in (PROJECT, GROUP)]
 
 
 @dataclass
@@ -148,7 +148,7 @@ class FakeTerminal:
         return self.says == expect
 
     @contextmanager
-    def watch(self, board: Board) -> Iterator[None]:
+    def watch(self, board: ProgressBoard) -> Iterator[None]:
         yield
 
 
@@ -157,13 +157,13 @@ def claims_in(world: World) -> ReadClaims:
 
     def claims(sites: Mapping[str, str], shards: Sequence[Shard]) -> dict[str, SiteClaims | GovcloudError]:
         world.claims_asked += 1
-        return {site: claims_of([s for s in shards if s.site == site], objects(site, shards)) for site in sites}
+        return {site: match_claims([s for s in shards if s.site == site], objects(site, shards)) for site in sites}
 
-    def objects(site: str, shards: Sequence[Shard]) -> Iterator[Holder]:
+    def objects(site: str, shards: Sequence[Shard]) -> Iterator[ExistingObject]:
         for shard in shards:
             if shard.site == site and shard.stack in {*world.held, *world.strangers}:
-                type_, name = next(places_of(shard))
-                yield Holder(type_, name, world.strangers.get(shard.stack, f"govcloud {shard.stack}"))
+                type_, name = next(identifying_objects(shard))
+                yield ExistingObject(type_, name, world.strangers.get(shard.stack, f"govcloud {shard.stack}"))
 
     return claims
 
@@ -174,8 +174,8 @@ def backends(world: World) -> Any:
     def reach(sites: Mapping[str, str]) -> Mapping[str, GovcloudError]:
         return {s: SiteUnreachable(Text("no answer", "没有应答"), where=s) for s in sites if s in world.dead}
 
-    def make(workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> Backends:
-        return Backends(lambda _: FakeEngine(world), reach, lambda *_: {}, claims_in(world))
+    def make(workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> DeployBackends:
+        return DeployBackends(lambda _: FakeEngine(world), reach, lambda *_: {}, claims_in(world))
 
     return make
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from stacks.engine.openstack.types import KINDS
-from stacks.engine.provider import Diff, Found, Properties, RefusedByApi, Window
+from stacks.engine.provider import ApiRejected, CloudObject, CreationWindow, InputDiff, Properties
 from stacks.engine.values import has_unknown
 
 USER = "openstack:identity/user:User"
@@ -43,14 +43,14 @@ class MemoryProvider:
     def check(self, type_: str, inputs: Mapping[str, Any], old: Mapping[str, Any] | None, urn: str) -> Properties:
         return {**inputs, "__defaults": []}
 
-    def diff(self, type_: str, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> Diff:
-        return Diff(tuple(sorted(key for key in old.keys() | new.keys() if old.get(key) != new.get(key))))
+    def diff(self, type_: str, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> InputDiff:
+        return InputDiff(tuple(sorted(key for key in old.keys() | new.keys() if old.get(key) != new.get(key))))
 
-    def create(self, type_: str, inputs: Mapping[str, Any], seconds: float) -> Found:
+    def create(self, type_: str, inputs: Mapping[str, Any], seconds: float) -> CloudObject:
         with self._call("create", type_):
             id_ = f"#{next(self._site.numbers)}#"
             self._site.objects[id_] = (type_, {k: v for k, v in inputs.items() if not k.startswith("__")})
-            return Found(id_, self._outputs(id_))
+            return CloudObject(id_, self._outputs(id_))
 
     def read(self, type_: str, id_: str, inputs: Mapping[str, Any], seconds: float) -> Properties | None:
         with self._call("read", type_):
@@ -76,7 +76,7 @@ class MemoryProvider:
             kept = self._site.objects.pop(id_)
             if users := self._site.users_of(id_):
                 self._site.objects[id_] = kept
-                raise RefusedByApi(409, f"{type_} {id_} is used by {users}")
+                raise ApiRejected(409, f"{type_} {id_} is used by {users}")
 
     def find(
         self,
@@ -84,11 +84,13 @@ class MemoryProvider:
         inputs: Mapping[str, Any],
         known: frozenset[str],
         seconds: float,
-        window: Window | None = None,
-    ) -> list[Found]:
+        window: CreationWindow | None = None,
+    ) -> list[CloudObject]:
         return []
 
-    def existing(self, type_: str, inputs: Mapping[str, Any], known: frozenset[str], seconds: float) -> list[Found]:
+    def find_existing(
+        self, type_: str, inputs: Mapping[str, Any], known: frozenset[str], seconds: float
+    ) -> list[CloudObject]:
         key = ("pool",) if type_ == ADDRESS else KINDS[type_].natural_key
         if any(has_unknown(inputs.get(name)) for name in key):
             return []
@@ -102,7 +104,7 @@ class MemoryProvider:
             told = {
                 id_: {**self._outputs(id_), "publicKey": held.get("publicKey", "a b")} for id_, held in same.items()
             }
-            return [Found(id_, {k: v for k, v in o.items() if k != "privateKey"}) for id_, o in told.items()]
+            return [CloudObject(id_, {k: v for k, v in o.items() if k != "privateKey"}) for id_, o in told.items()]
 
     def invoke(self, token: str, args: Mapping[str, Any], seconds: float) -> Properties:
         with self._call("invoke", token):
@@ -123,5 +125,5 @@ class MemoryProvider:
             self._site.calls.append((op, type_))
             account = self._inputs.get("userName")
             if account and not any(self._is_account(held) for _, held in self._site.objects.values()):
-                raise RefusedByApi(401, f"{op} {type_}: there is no such account")
+                raise ApiRejected(401, f"{op} {type_}: there is no such account")
         return self._site.lock

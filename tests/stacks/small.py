@@ -6,8 +6,8 @@ from hashlib import sha256
 from typing import Any
 
 from stacks.shards import Shard, plan_shards
-from topology.addressing.addresses import AddressPlan, plan
-from topology.addressing.slots import Ledger
+from topology.addressing.addresses import AddressPlan, plan_addresses
+from topology.addressing.slots import AddressLedger
 from topology.model import Cloud
 
 TITLE = "市数据局 Data Bureau"
@@ -79,13 +79,13 @@ def contents(made: Cloud) -> dict[str, str]:
     return {name: sha256(image.file.encode()).hexdigest() for name, image in made.images.items()}
 
 
-def shards(data: dict[str, Any] | None = None, ledger: Ledger | None = None) -> tuple[Shard, ...]:
+def shards(data: dict[str, Any] | None = None, ledger: AddressLedger | None = None) -> tuple[Shard, ...]:
     """Return all shards of the cloud."""
     made, addresses = planned(data, ledger)
     return plan_shards(made, addresses, contents(made))
 
 
-def planned(data: dict[str, Any] | None = None, ledger: Ledger | None = None) -> tuple[Cloud, AddressPlan]:
+def planned(data: dict[str, Any] | None = None, ledger: AddressLedger | None = None) -> tuple[Cloud, AddressPlan]:
     """Return the cloud with its address plan."""
     made = cloud(data)
-    return made, plan(made, ledger)
+    return made, plan_addresses(made, ledger)

@@ -10,7 +10,7 @@ import yaml
 
 from govcloud.errors import InputInvalid
 from lab import clouds
-from stacks.access import GENERATION, SiteAccess, read_access, read_generations, refuse_shared_keystone
+from stacks.access import GENERATION_KEY, SiteAccess, read_generations, read_site_access, refuse_shared_keystone
 
 
 def write_clouds(folder: Path, monkeypatch: pytest.MonkeyPatch, **entry: Any) -> None:
@@ -30,7 +30,7 @@ def test_read_access_full_entry_is_read_without_its_secrets(tmp_path: Path, monk
         interface="internal",
     )
 
-    access = read_access("east")
+    access = read_site_access("east")
 
     assert access == SiteAccess("https://east.test/v3", "r1", "/etc/east.pem", None, "internal")
     assert "hidden" not in repr(access)
@@ -40,7 +40,7 @@ def test_read_access_unverified_entry_is_insecure(tmp_path: Path, monkeypatch: p
     """An entry that turns certificate checks off is obeyed for departments too."""
     write_clouds(tmp_path, monkeypatch, auth={"auth_url": "https://east.test/v3"}, verify=False)
 
-    assert read_access("east").insecure is True
+    assert read_site_access("east").insecure is True
 
 
 def test_read_access_unknown_entry_refused_by_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -48,7 +48,7 @@ def test_read_access_unknown_entry_refused_by_name(tmp_path: Path, monkeypatch: 
     write_clouds(tmp_path, monkeypatch, auth={"auth_url": "https://east.test/v3"})
 
     with pytest.raises(InputInvalid, match=r"clouds\.yaml has no usable entry west"):
-        read_access("west")
+        read_site_access("west")
 
 
 def test_read_access_entry_without_an_address_refused_by_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -57,19 +57,19 @@ def test_read_access_entry_without_an_address_refused_by_name(tmp_path: Path, mo
     (tmp_path / "clouds.yaml").write_text("clouds: {west: {auth: {username: a}}}", encoding="utf-8")
 
     with pytest.raises(InputInvalid, match=r"no usable entry west.*auth_url"):
-        read_access("west")
+        read_site_access("west")
 
 
 def test_read_generations_of_what_has_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A cloud for good has none, nor has an entry that is not there."""
-    write_clouds(tmp_path, monkeypatch, auth={"auth_url": "https://east.test/v3"}, **{GENERATION: "1f"})
+    write_clouds(tmp_path, monkeypatch, auth={"auth_url": "https://east.test/v3"}, **{GENERATION_KEY: "1f"})
 
     assert read_generations({"donghai": "east", "anxi": "west"}) == {"donghai": "1f", "anxi": ""}
 
 
 def test_lab_and_stacks_mean_the_same_by_a_generation() -> None:
     """One writes it and the other reads it."""
-    assert clouds.GENERATION == GENERATION
+    assert clouds.GENERATION_KEY == GENERATION_KEY
 
 
 SHARED = [

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import urllib3
 
-from stacks.connections import manager, proxy_of, shown, trusting
+from stacks.connections import create_pool_manager, proxy_for_url, redact_url, tls_settings
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 
 FILE = "/image/v2/images/i/file"
@@ -38,7 +38,7 @@ def upload(site: FakeSite, pool: urllib3.PoolManager, folder: Path) -> int:
 @pytest.mark.slow
 def test_upload_that_stalls_longer_than_connecting_may_take_goes_on(site: FakeSite, tmp_path: Path) -> None:
     """Also through a line that stood before: urllib3 sets its limits anew."""
-    pool = manager("", silence=5)
+    pool = create_pool_manager("", idle_timeout=5)
 
     assert upload(site, pool, tmp_path) == 204
     assert upload(site, pool, tmp_path) == 204
@@ -49,7 +49,7 @@ def test_upload_that_stalls_longer_than_connecting_may_take_goes_on(site: FakeSi
 @pytest.mark.slow
 def test_upload_that_does_not_move_ends(site: FakeSite, tmp_path: Path) -> None:
     """Each piece has its limit; and urllib3 by itself gives it no more than connecting: the negative control."""
-    for pool in (manager("", silence=CONNECT), urllib3.PoolManager()):
+    for pool in (create_pool_manager("", idle_timeout=CONNECT), urllib3.PoolManager()):
         began = time.monotonic()
         with pytest.raises(urllib3.exceptions.HTTPError):
             upload(site, pool, tmp_path)
@@ -60,12 +60,12 @@ def test_proxy_is_the_environments_unless_the_host_is_excepted(monkeypatch: pyte
     """As requests, which logs in, has it."""
     for name in ("http_proxy", "HTTP_PROXY", "no_proxy", "NO_PROXY", "all_proxy", "ALL_PROXY"):
         monkeypatch.delenv(name, raising=False)
-    assert proxy_of("http://192.0.2.1:5000/v3") == ""
+    assert proxy_for_url("http://192.0.2.1:5000/v3") == ""
     monkeypatch.setenv("http_proxy", "user:secret@192.0.2.9:3128")
-    assert proxy_of("http://192.0.2.1:5000/v3") == "http://user:secret@192.0.2.9:3128"
-    assert shown(proxy_of("http://192.0.2.1:5000/v3")) == "http://192.0.2.9:3128"
+    assert proxy_for_url("http://192.0.2.1:5000/v3") == "http://user:secret@192.0.2.9:3128"
+    assert redact_url(proxy_for_url("http://192.0.2.1:5000/v3")) == "http://192.0.2.9:3128"
     monkeypatch.setenv("no_proxy", "192.0.2.0/24")
-    assert proxy_of("http://192.0.2.1:5000/v3") == ""
+    assert proxy_for_url("http://192.0.2.1:5000/v3") == ""
 
 
 def test_proxy_is_asked_for_everything_and_shown_its_account(site: FakeSite) -> None:
@@ -73,7 +73,7 @@ def test_proxy_is_asked_for_everything_and_shown_its_account(site: FakeSite) -> 
     site.stall = 0
     site.on("GET", "http://192.0.2.1/v3", answer(200, {}))
 
-    got = manager(site.url.replace("http://", "http://user:se%40cret@"), silence=5).request(
+    got = create_pool_manager(site.url.replace("http://", "http://user:se%40cret@"), idle_timeout=5).request(
         "GET", "http://192.0.2.1/v3"
     )
 
@@ -84,6 +84,6 @@ def test_proxy_is_asked_for_everything_and_shown_its_account(site: FakeSite) -> 
 def test_authorities_are_those_of_requests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A file or a folder of them, the environment's where none is named, none at all when nothing is checked."""
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", "/bundle.pem")
-    assert trusting(True) == {"cert_reqs": "CERT_REQUIRED", "ca_certs": "/bundle.pem"}
-    assert trusting(str(tmp_path)) == {"cert_reqs": "CERT_REQUIRED", "ca_cert_dir": str(tmp_path)}
-    assert trusting(False) == {"cert_reqs": "CERT_NONE"}
+    assert tls_settings(True) == {"cert_reqs": "CERT_REQUIRED", "ca_certs": "/bundle.pem"}
+    assert tls_settings(str(tmp_path)) == {"cert_reqs": "CERT_REQUIRED", "ca_cert_dir": str(tmp_path)}
+    assert tls_settings(False) == {"cert_reqs": "CERT_NONE"}

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import InputInvalid
-from stacks.image_files import image_contents, require_images
+from stacks.image_files import image_hashes, require_images
 from tests.stacks import small
 
 
@@ -23,24 +23,24 @@ def image(tmp_path: Path) -> Path:
 
 def test_image_contents_are_the_sha256_of_the_files(tmp_path: Path, image: Path) -> None:
     """Paths start from the folder of the topology."""
-    assert image_contents(small.cloud(), tmp_path) == {"debian-12": sha256(b"first").hexdigest()}
+    assert image_hashes(small.cloud(), tmp_path) == {"debian-12": sha256(b"first").hexdigest()}
 
 
 def test_image_contents_of_a_changed_file_are_others(tmp_path: Path, image: Path) -> None:
     """Also when size and name are the same, and the file is put there by a rename."""
-    before = image_contents(small.cloud(), tmp_path)
+    before = image_hashes(small.cloud(), tmp_path)
     newer = tmp_path / "newer"
     newer.write_bytes(b"other")
     os.utime(newer, ns=(1, 1))
     newer.replace(image)
 
-    assert image_contents(small.cloud(), tmp_path) == {"debian-12": sha256(b"other").hexdigest()}
-    assert before != image_contents(small.cloud(), tmp_path)
+    assert image_hashes(small.cloud(), tmp_path) == {"debian-12": sha256(b"other").hexdigest()}
+    assert before != image_hashes(small.cloud(), tmp_path)
 
 
 def test_require_images_without_a_file_names_it(tmp_path: Path) -> None:
     """A file that is not there is told before anything is touched."""
-    contents = image_contents(small.cloud(), tmp_path)
+    contents = image_hashes(small.cloud(), tmp_path)
 
     assert contents == {"debian-12": ""}
     with pytest.raises(InputInvalid, match="image debian-12 cannot be read") as refused:
@@ -50,7 +50,7 @@ def test_require_images_without_a_file_names_it(tmp_path: Path) -> None:
 
 def test_require_images_with_every_file_is_content(tmp_path: Path, image: Path) -> None:
     """Nothing is said when all can be read."""
-    require_images(small.cloud(), image_contents(small.cloud(), tmp_path), tmp_path)
+    require_images(small.cloud(), image_hashes(small.cloud(), tmp_path), tmp_path)
 
 
 def test_image_that_leads_to_a_private_file_elsewhere_is_refused(tmp_path: Path, image: Path) -> None:
@@ -59,10 +59,10 @@ def test_image_that_leads_to_a_private_file_elsewhere_is_refused(tmp_path: Path,
     (folder / "images").mkdir(parents=True)
     (folder / "images" / image.name).symlink_to(secret)
     secret.chmod(0o600)
-    contents = image_contents(small.cloud(), folder)
+    contents = image_hashes(small.cloud(), folder)
 
     assert contents == {"debian-12": ""}
     with pytest.raises(InputInvalid, match="not everybody may read"):
         require_images(small.cloud(), contents, folder)
     secret.chmod(0o644)
-    require_images(small.cloud(), image_contents(small.cloud(), folder), folder)
+    require_images(small.cloud(), image_hashes(small.cloud(), folder), folder)

@@ -6,7 +6,7 @@ import pytest
 
 from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
 from govcloud.text import Text
-from stacks.messages import distinct
+from stacks.messages import deduplicate_errors
 
 
 def of(kind: type[GovcloudError], where: str, what: str = "wrong") -> GovcloudError:
@@ -36,7 +36,7 @@ def of(kind: type[GovcloudError], where: str, what: str = "wrong") -> GovcloudEr
 )
 def test_distinct_tells_each_cause_once_where_it_is(failed: list[tuple[str, GovcloudError]], told: list[str]) -> None:
     """Each keeps its kind, and so its exit code."""
-    found = list(distinct(failed))
+    found = list(deduplicate_errors(failed))
 
     assert [error.say("en") for error in found] == told
     assert {type(error) for error in found} == {type(error) for _, error in failed}

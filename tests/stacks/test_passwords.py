@@ -7,7 +7,7 @@ import secrets
 
 import pytest
 
-from stacks.passwords import LENGTH, MARKED, PLAIN, password
+from stacks.passwords import PASSWORD_LENGTH, POLICY_SYMBOLS, SAFE_SYMBOLS, generate_password
 
 POLICIES = (
     r"^(?=.*\d)(?=.*[a-zA-Z]).{7,}$",
@@ -17,12 +17,12 @@ POLICIES = (
 """Of Keystone's documentation, and two that ask for symbols."""
 
 
-@pytest.mark.parametrize(("symbols", "policies"), [(MARKED, POLICIES), (PLAIN, POLICIES[:2])])
+@pytest.mark.parametrize(("symbols", "policies"), [(POLICY_SYMBOLS, POLICIES), (SAFE_SYMBOLS, POLICIES[:2])])
 def test_every_password_passes_ordinary_policies(symbols: str, policies: tuple[str, ...]) -> None:
     """None of a thousand is refused, and none comes twice."""
-    made = [password(symbols) for _ in range(1000)]
+    made = [generate_password(symbols) for _ in range(1000)]
     assert all(re.match(policy, each) for each in made for policy in policies)
-    assert all(len(each) == LENGTH and each[0].isalpha() for each in made)
+    assert all(len(each) == PASSWORD_LENGTH and each[0].isalpha() for each in made)
     assert len(set(made)) == len(made)
 
 

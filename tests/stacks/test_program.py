@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from govcloud.errors import InputInvalid
-from stacks.program import read_inputs
+from stacks.program import read_shard_inputs
 from stacks.shards import Shard, count_resources
 from tests.stacks import small
 from tests.stacks.recorder import Recording, record
@@ -286,13 +286,13 @@ def test_read_inputs_unknown_shard_refused_by_name() -> None:
     cloud, addresses = small.planned()
 
     with pytest.raises(InputInvalid, match="smallcity has no shard empty at site west"):
-        read_inputs(cloud, addresses, "west", "empty", {})
+        read_shard_inputs(cloud, addresses, "west", "empty", {})
 
 
 def test_read_inputs_every_planned_shard_equals_its_slice() -> None:
     """What `pulumi up` builds for a config is what the plan would build."""
     cloud, addresses = small.planned()
 
-    assert [read_inputs(cloud, addresses, s.site, s.name, small.contents(cloud)) for s in shards().values()] == [
+    assert [read_shard_inputs(cloud, addresses, s.site, s.name, small.contents(cloud)) for s in shards().values()] == [
         s.typed for s in shards().values()
     ]

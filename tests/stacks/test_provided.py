@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from govcloud.errors import InputInvalid
-from stacks.image_files import image_contents, require_images
+from stacks.image_files import image_hashes, require_images
 from stacks.shards import Shard, count_resources
 from tests.stacks import small
 from tests.stacks.recorder import Recording, record
@@ -78,7 +78,7 @@ def test_image_file_is_read_only_where_some_site_lacks_the_image(
     for site in sites:
         data["sites"][site]["images"] = {"debian-12": "Debian 12"}
     cloud = small.cloud(data)
-    contents = image_contents(cloud, tmp_path)
+    contents = image_hashes(cloud, tmp_path)
 
     assert list(contents) == needed
     if not needed:

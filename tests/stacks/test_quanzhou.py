@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from stacks.image_files import image_contents
-from stacks.inputs import DepartmentInputs, FoundationInputs, Net
+from stacks.image_files import image_hashes
+from stacks.inputs import DepartmentInputs, FoundationInputs, NetworkInput
 from stacks.shards import Shard, count_resources, plan_shards
 from tests.stacks.recorder import record
-from topology.addressing.ledger import plan_for
+from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 
 QUANZHOU = Path(__file__).parent.parent.parent / "topology" / "quanzhou.yaml"
@@ -23,7 +23,7 @@ QUANZHOU = Path(__file__).parent.parent.parent / "topology" / "quanzhou.yaml"
 @cache
 def shards() -> tuple[Shard, ...]:
     cloud = load_cloud(QUANZHOU)
-    return plan_shards(cloud, plan_for(cloud, QUANZHOU), image_contents(cloud, QUANZHOU.parent))
+    return plan_shards(cloud, load_address_plan(cloud, QUANZHOU), image_hashes(cloud, QUANZHOU.parent))
 
 
 def test_quanzhou_shards_stay_small() -> None:
@@ -80,7 +80,7 @@ def test_quanzhou_shard_registers_as_many_as_counted(stack: str) -> None:
     assert len(record(by_stack[stack].typed, base).openstack()) == count_resources(by_stack[stack].typed)
 
 
-def _nets(shard: Shard) -> tuple[Net, ...]:
+def _nets(shard: Shard) -> tuple[NetworkInput, ...]:
     if isinstance(shard.typed, FoundationInputs):
         return (*shard.typed.zones, *(edge.net for edge in shard.typed.edges))
     return shard.typed.nets

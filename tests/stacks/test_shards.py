@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 from govcloud.errors import InputInvalid
 from stacks.shards import Shard
 from tests.stacks import small
-from topology.addressing.addresses import plan
-from topology.addressing.slots import Ledger
+from topology.addressing.addresses import plan_addresses
+from topology.addressing.slots import AddressLedger
 
 new_names = st.from_regex(r"[a-z][a-z0-9-]{0,12}", fullmatch=True).filter(lambda n: n not in {"data", "roads", "empty"})
 new_departments = st.fixed_dictionaries(
@@ -22,11 +22,11 @@ new_departments = st.fixed_dictionaries(
 )
 
 
-def shards_of(data: dict[str, Any] | None = None, ledger: Ledger | None = None) -> dict[str, Shard]:
+def shards_of(data: dict[str, Any] | None = None, ledger: AddressLedger | None = None) -> dict[str, Shard]:
     return {shard.stack: shard for shard in small.shards(data, ledger)}
 
 
-def digests(data: dict[str, Any], ledger: Ledger | None = None) -> dict[str, str]:
+def digests(data: dict[str, Any], ledger: AddressLedger | None = None) -> dict[str, str]:
     return {stack: shard.digest for stack, shard in shards_of(data, ledger).items()}
 
 
@@ -84,7 +84,7 @@ def test_digests_department_added_touch_only_its_shards(name: str, drawn: dict[s
 def test_digests_department_removed_touch_no_other_shard(name: str, drawn: dict[str, Any]) -> None:
     """A department that goes leaves every other shard as it was."""
     crowded = grown(name, drawn)
-    ledger = plan(small.cloud(crowded)).ledger
+    ledger = plan_addresses(small.cloud(crowded)).ledger
     before = digests(crowded, ledger)
     after = digests(small.topology(), ledger)
 

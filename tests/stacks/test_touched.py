@@ -10,7 +10,7 @@ import pytest
 from stacks.engine.openstack.types import KINDS
 from tests.stacks import small
 from tests.stacks.recorder import record
-from topology.assess.touched import touched
+from topology.assess.server_changes import list_server_changes
 
 INSTANCE, PORT = "openstack:compute/instance:Instance", "openstack:networking/port:Port"
 VOLUME = "openstack:blockstorage/volume:Volume"
@@ -87,7 +87,7 @@ def test_servers_said_to_be_touched_are_those_that_the_program_touches(
     """Each row of the table, by recording the program before and after."""
     data = changed(path, value)
     said: Counter[str] = Counter()
-    for one in touched(small.cloud(), small.cloud(data)):
+    for one in list_server_changes(small.cloud(), small.cloud(data)):
         said[one.act.id] += one.servers * (one.site == SITE and one.owner.startswith(OWNERS))
 
     assert carried_out(program(small.topology()), program(data)) == acts

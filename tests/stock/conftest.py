@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from lab.namespaces import seated
+from lab.namespaces import in_namespace
 from lab.stock import guest, site
-from lab.stock.place import ENTRY, OPERATOR_NETNS, StockPlace, find_place
+from lab.stock.layout import CLOUD_NAME, OPERATOR_NETNS, StockPaths, find_stock_paths
 from tests.lab import census
 from tests.lab.command import Govcloud
 
@@ -35,10 +35,10 @@ BUNDLE_SECONDS = 1200.0
 class StockSite:
     """`entry` is its name in `clouds_yaml`, `image` a real guest's disk in qcow2, `home` the state folder of `govcloud`."""
 
-    place: StockPlace
+    place: StockPaths
     image: Path
     home: Path
-    entry: str = ENTRY
+    entry: str = CLOUD_NAME
 
     @property
     def clouds_yaml(self) -> Path:
@@ -70,10 +70,10 @@ def stock(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockSite]:
     """The running site; this process reaches it and nothing else until the last test has ended."""
     if os.geteuid():
         pytest.skip("the stock site needs root")
-    place = find_place()
-    site.up(place, print)
-    found = StockSite(place, guest.image(place), tmp_path_factory.mktemp("stock"))
+    place = find_stock_paths()
+    site.start_site(place, print)
+    found = StockSite(place, guest.ensure_guest_image(place), tmp_path_factory.mktemp("stock"))
     # The operator's network leads to the site alone.
     found.govcloud.run("bundle", TOWN, limit=BUNDLE_SECONDS)
-    with seated(OPERATOR_NETNS):
+    with in_namespace(OPERATOR_NETNS):
         yield found

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import yaml
 
-from lab.stock.place import GATEWAY
+from lab.stock.layout import GATEWAY
 from tests.lab.command import Ended
 from tests.stock.conftest import STOCK, StockSite
 

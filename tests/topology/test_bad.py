@@ -14,10 +14,10 @@ from topology.addressing.ledger_rules import LEDGER_RULES
 from topology.diagnostics.findings import Severity
 from topology.formats.catalogue import RULES
 from topology.language.schema import json_schema
-from topology.language.text_rules import CLOUDS, LINKED
+from topology.language.text_rules import MULTIPLE_CLOUDS, SYMLINKED_FOLDER
 from topology.load import read
 from topology.review.acceptance import ACCEPTANCE_RULES
-from topology.review.run import REVIEWS
+from topology.review.run import REVIEW_RULES
 
 FILES = sorted(BAD.glob("*.yaml"))
 STATED = re.compile(r"(T\d{3}) (.+?) (\d+:\d+)(?:; |$)")
@@ -59,7 +59,16 @@ def test_bad_topology_gives_no_cloud_and_says_what_to_do(path: Path) -> None:
 def test_bad_topologies_cover_every_rule() -> None:
     """Each id is hit by at least one file, but for those of folders (test_parts.py), ledgers and the review."""
     hit = {number for path in FILES for number, _, _ in stated(path)}
-    later = {rule.id for rule in (CLOUDS, LINKED, *LEDGER_RULES, *ACCEPTANCE_RULES, *(row.rule for row in REVIEWS))}
+    later = {
+        rule.id
+        for rule in (
+            MULTIPLE_CLOUDS,
+            SYMLINKED_FOLDER,
+            *LEDGER_RULES,
+            *ACCEPTANCE_RULES,
+            *(row.rule for row in REVIEW_RULES),
+        )
+    }
 
     assert hit == set(RULES) - later
 

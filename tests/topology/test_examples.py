@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 import cli
-from commands.frame import start
-from inventories.derive import derive
-from inventories.hosts import register
+from commands.registration import run_cli
+from inventories.derive import derive_inventory
+from inventories.hosts import build_host_registry
 from tests.docs.examples import CLOUDS, PAGE, refreshed
 from tests.topology.town import ROOT, shipped
-from topology.addressing.ledger import plan_for
+from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
 from topology.validate import validate
@@ -120,7 +120,7 @@ def test_services_of_an_example_all_have_hosts_to_configure(name: str) -> None:
     """Addresses, who replicates to whom, where backups go: none of it is left open."""
     this = cloud(name)
 
-    inventory = derive(register(this, plan_for(this, path_of(name))), None)
+    inventory = derive_inventory(build_host_registry(this, load_address_plan(this, path_of(name))), None)
 
     assert len(inventory.variables) == servers(name, *(service.kind for service in this.services.values()))
 
@@ -134,7 +134,7 @@ def test_plan_of_an_example_without_any_site_fails_with_a_message_for_each(
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(entries))
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
 
-    code = start(cli.app, ["plan", str(path_of("cma")), "--lang", "en"])
+    code = run_cli(cli.app, ["plan", str(path_of("cma")), "--lang", "en"])
     shown = capsys.readouterr()
 
     assert (code, shown.out) == (3, "")

@@ -215,9 +215,9 @@ def test_quanzhou_uses_all_it_declares(cloud: Cloud) -> None:
 
 def test_quanzhou_ledger_is_up_to_date(cloud: Cloud) -> None:
     """The committed address ledger holds exactly the names of the file, so planning writes nothing."""
-    planned = ledger.plan_for(cloud, FILE)
+    planned = ledger.load_address_plan(cloud, FILE)
 
-    assert ledger.read(ledger.path_for(FILE)) == planned.ledger
+    assert ledger.read_ledger(ledger.ledger_path(FILE)) == planned.ledger
     assert planned.ledger.sites == {"donghai": 0, "anxi": 1, "changle": 2}
 
 

@@ -12,9 +12,9 @@ import pytest
 from tests.topology.changes import flagship, rows
 from tests.topology.town import shipped
 from topology.formats.catalogue import RULES
-from topology.formats.render import document, remarks
-from topology.formats.sarif import sarif
-from topology.review.run import REVIEWS, calendars
+from topology.formats.render import build_document, list_notes
+from topology.formats.sarif import render_sarif
+from topology.review.run import REVIEW_RULES, calendars
 from topology.validate import validate
 
 ON_DISK = {"T612", "T613"}
@@ -53,7 +53,7 @@ def test_rule_at_its_limit_finds_one_and_passes_the_other(row: dict[str, Any], t
 
 def test_rules_of_the_review_all_have_a_limit() -> None:
     """No rule of the table is without its pair of changes."""
-    assert {row["rule"] for row in rows("limits")} | ON_DISK == {row.rule.id for row in REVIEWS}
+    assert {row["rule"] for row in rows("limits")} | ON_DISK == {row.rule.id for row in REVIEW_RULES}
 
 
 @pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
@@ -89,7 +89,7 @@ def test_review_without_systemd_says_what_it_did_not_see(tmp_path: Path, monkeyp
 
     assert checked.findings == []
     assert [what.en for what in checked.unseen] == ["schedules (no systemd-analyze here)"]
-    assert "not looked at: schedules" in "".join(line.en for line in remarks(checked))
+    assert "not looked at: schedules" in "".join(line.en for line in list_notes(checked))
 
 
 def accepting(rule: str, at: str, until: str = "2027-06-30") -> dict[str, Any]:
@@ -132,8 +132,8 @@ def test_accepted_warning_is_in_every_document(tmp_path: Path) -> None:
     """JSON has it with reason and day, SARIF as a suppressed result."""
     checked = validate([flagship(tmp_path, {})], today=date(2026, 1, 1))
 
-    (accepted,) = document(checked)["accepted"]
-    (result,) = json.loads(sarif("validate", (), checked.accepted, RULES, "en"))["runs"][0]["results"]
+    (accepted,) = build_document(checked)["accepted"]
+    (result,) = json.loads(render_sarif("validate", (), checked.accepted, RULES, "en"))["runs"][0]["results"]
 
     assert (accepted["id"], accepted["until"]) == ("T527", "2029-12-31")
     assert result["suppressions"] == [{"kind": "inSource", "justification": accepted["reason"]["en"]}]

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv4Network
 
 from govcloud.errors import TopologyInvalid
-from topology.addressing.server_slots import assign, servers_by_subnet
-from topology.addressing.slots import SITE_BITS, ZONE_SLOT, Ledger, faults, seat_all
+from topology.addressing.server_slots import assign_slots, servers_by_subnet
+from topology.addressing.slots import SITE_BITS, ZONE_SLOT, AddressLedger, assign_numbers, find_allocation_errors
 from topology.model import Cloud, External, Zone
 
 FIXED_HOSTS = 9
@@ -25,38 +25,38 @@ class AddressRange:
         return int(self.last) - int(self.first) + 1
 
 
-def gateway(subnet: IPv4Network) -> IPv4Address:
+def gateway_address(subnet: IPv4Network) -> IPv4Address:
     """Return the gateway address of a subnet: its first host address."""
     return subnet.network_address + 1
 
 
 def fixed_range(subnet: IPv4Network) -> AddressRange:
     """Return the addresses after the gateway that are reserved for service servers: .2 to .9."""
-    return AddressRange(subnet.network_address + 2, subnet.network_address + _reserved(subnet))
+    return AddressRange(subnet.network_address + 2, subnet.network_address + _count_reserved(subnet))
 
 
-def pool(subnet: IPv4Network) -> AddressRange:
+def allocation_pool(subnet: IPv4Network) -> AddressRange:
     """Return the allocation pool: all host addresses after the first nine (the first half, if there are under 18)."""
-    return AddressRange(subnet.network_address + _reserved(subnet) + 1, subnet.broadcast_address - 1)
+    return AddressRange(subnet.network_address + _count_reserved(subnet) + 1, subnet.broadcast_address - 1)
 
 
 def edge_gateway(subnet: IPv4Network, external: External) -> IPv4Address:
     """Return the gateway of an external subnet: the declared one, or else the first host address."""
-    return external.gateway or gateway(subnet)
+    return external.gateway or gateway_address(subnet)
 
 
 def edge_pool(subnet: IPv4Network, external: External) -> AddressRange:
     """Return the allocation pool of an external subnet: the declared one, or else the default without the gateway."""
     if external.pool:
         return AddressRange(external.pool[0], external.pool[-1])
-    free, router = pool(subnet), edge_gateway(subnet, external)
+    free, router = allocation_pool(subnet), edge_gateway(subnet, external)
     if not free.first <= router <= free.last:
         return free
     below, above = AddressRange(free.first, router - 1), AddressRange(router + 1, free.last)
     return max(below, above, key=len)
 
 
-def _reserved(subnet: IPv4Network) -> int:
+def _count_reserved(subnet: IPv4Network) -> int:
     return min(FIXED_HOSTS, (subnet.num_addresses - 2) // 2)
 
 
@@ -68,14 +68,14 @@ class AddressPlan:
     Methods raise KeyError for an unknown name, and ValueError for an edge zone whose range at the site is unknown.
     """
 
-    ledger: Ledger
+    ledger: AddressLedger
     zones: Mapping[str, Zone] = field(repr=False)
-    given: Mapping[tuple[str, str], IPv4Network | None] = field(default_factory=dict, repr=False)
+    provider_ranges: Mapping[tuple[str, str], IPv4Network | None] = field(default_factory=dict, repr=False)
 
     def site_block(self, zone: str, site: str) -> IPv4Network:
         """Return a zone's address block at a site, which is the prefix that other sites route to it."""
-        if (zone, site) in self.given:
-            if (range_ := self.given[zone, site]) is None:
+        if (zone, site) in self.provider_ranges:
+            if (range_ := self.provider_ranges[zone, site]) is None:
                 raise ValueError(f"the topology does not state the address range of zone {zone} at {site}")
             return range_
         cidr = self.zones[zone].addresses
@@ -112,10 +112,10 @@ class AddressPlan:
         return IPv4Network((int(block.network_address) + (slot << (32 - prefix)), prefix))
 
 
-def plan(cloud: Cloud, ledger: Ledger | None = None) -> AddressPlan:
+def plan_addresses(cloud: Cloud, ledger: AddressLedger | None = None) -> AddressPlan:
     """Return the address plan. Raises TopologyInvalid if the zones are too small or the ledger conflicts."""
-    held = ledger or Ledger()
-    findings = faults(cloud, held)
+    held = ledger or AddressLedger()
+    findings = find_allocation_errors(cloud, held)
     if findings:
         raise TopologyInvalid(findings)
     given = {
@@ -124,13 +124,15 @@ def plan(cloud: Cloud, ledger: Ledger | None = None) -> AddressPlan:
         for zone, external in site.external.items()
         if external.cidr or external.network
     }
-    return AddressPlan(replace(seat_all(cloud, held), servers=_servers(cloud, held)), cloud.zones, given)
+    return AddressPlan(
+        replace(assign_numbers(cloud, held), servers=_assign_server_slots(cloud, held)), cloud.zones, given
+    )
 
 
-def _servers(cloud: Cloud, held: Ledger) -> dict[str, int]:
+def _assign_server_slots(cloud: Cloud, held: AddressLedger) -> dict[str, int]:
     found: dict[str, int] = {}
     for (_, zone, _), servers in servers_by_subnet(cloud).items():
         if zone in cloud.zones:
-            room = len(fixed_range(IPv4Network((0, cloud.zones[zone].subnet_prefix))))
-            found |= assign(servers, room, held.servers)
+            capacity = len(fixed_range(IPv4Network((0, cloud.zones[zone].subnet_prefix))))
+            found |= assign_slots(servers, capacity, held.servers)
     return found

@@ -11,39 +11,39 @@ from pathlib import Path
 from govcloud.errors import InputInvalid, OutsideFailed, TopologyInvalid
 from govcloud.text import Text
 from topology.addressing import addresses, ledger_text
-from topology.addressing.ledger_text import Places
-from topology.addressing.slots import Ledger
+from topology.addressing.ledger_text import LedgerPositions
+from topology.addressing.slots import AddressLedger
 from topology.model import Cloud
 
 SIZE_LIMIT = 4 * 1024 * 1024
 
 
-def path_for(topology: Path) -> Path:
+def ledger_path(topology: Path) -> Path:
     """Return the ledger's path: `addresses.yaml` in a folder, `<stem>.addresses.yaml` beside a file."""
     return topology / "addresses.yaml" if topology.is_dir() else topology.with_name(f"{topology.stem}.addresses.yaml")
 
 
-def plan_for(cloud: Cloud, topology: Path) -> addresses.AddressPlan:
+def load_address_plan(cloud: Cloud, topology: Path) -> addresses.AddressPlan:
     """Return a cloud's address plan, using its topology's ledger. Ledger findings point to lines of that file."""
-    ledger, places = _load(path_for(topology))
+    ledger, places = _load(ledger_path(topology))
     try:
-        return addresses.plan(cloud, ledger)
+        return addresses.plan_addresses(cloud, ledger)
     except TopologyInvalid as invalid:
         moved = [replace(finding, place=places.get(finding.path, finding.place)) for finding in invalid.findings]
         raise TopologyInvalid(moved) from None
 
 
-def read(path: Path) -> Ledger:
+def read_ledger(path: Path) -> AddressLedger:
     """Read a ledger. A missing file is an empty ledger; a damaged one raises TopologyInvalid with all findings."""
     return _load(path)[0]
 
 
-def write(path: Path, ledger: Ledger) -> bool:
+def write_ledger(path: Path, ledger: AddressLedger) -> bool:
     """Write the ledger atomically if it differs from the file, and return whether the file changed."""
-    if path.exists() and read(path) == ledger:
+    if path.exists() and read_ledger(path) == ledger:
         return False
     try:
-        _replace(path.resolve(), ledger_text.render(ledger).encode())
+        _replace_atomically(path.resolve(), ledger_text.render_ledger(ledger).encode())
     except OSError as error:
         what = Text(f"the address ledger cannot be written: {error.strerror}", f"无法写入地址台账：{error.strerror}")
         fix = Text("check the free space and write permissions, then retry", "请检查磁盘空间和写权限后重试")
@@ -51,29 +51,31 @@ def write(path: Path, ledger: Ledger) -> bool:
     return True
 
 
-def _load(path: Path) -> tuple[Ledger, Places]:
-    text = _text(path)
-    return (Ledger(), {}) if text is None else ledger_text.parse(text, str(path))
+def _load(path: Path) -> tuple[AddressLedger, LedgerPositions]:
+    text = _read_text(path)
+    return (AddressLedger(), {}) if text is None else ledger_text.parse_ledger(text, str(path))
 
 
-def _text(path: Path) -> str | None:
+def _read_text(path: Path) -> str | None:
     try:
         if not path.exists():
             return None
         if not path.is_file() or path.stat().st_size > SIZE_LIMIT:
-            raise _unreadable(path, Text("not a regular file of at most 4 MiB", "不是 4 MiB 以内的普通文件"))
+            raise _unreadable_error(path, Text("not a regular file of at most 4 MiB", "不是 4 MiB 以内的普通文件"))
         return path.read_text(encoding="utf-8")
     except OSError as error:
-        raise _unreadable(path, Text(f"cannot be read: {error.strerror}", f"无法读取：{error.strerror}")) from error
+        raise _unreadable_error(
+            path, Text(f"cannot be read: {error.strerror}", f"无法读取：{error.strerror}")
+        ) from error
     except UnicodeDecodeError as error:
-        raise _unreadable(path, Text("not UTF-8 text", "不是 UTF-8 文本")) from error
+        raise _unreadable_error(path, Text("not UTF-8 text", "不是 UTF-8 文本")) from error
 
 
-def _unreadable(path: Path, what: Text) -> InputInvalid:
-    return InputInvalid(what, code="ledger-unreadable", where=str(path), fix=ledger_text.RESTORE)
+def _unreadable_error(path: Path, what: Text) -> InputInvalid:
+    return InputInvalid(what, code="ledger-unreadable", where=str(path), fix=ledger_text.RESTORE_HINT)
 
 
-def _replace(target: Path, content: bytes) -> None:
+def _replace_atomically(target: Path, content: bytes) -> None:
     mode = stat.S_IMODE(target.stat().st_mode) if target.exists() else 0o644
     handle, name = tempfile.mkstemp(dir=target.parent, prefix=f".{target.name}.")
     try:

@@ -9,17 +9,17 @@ import yaml
 
 from govcloud.errors import TopologyInvalid
 from govcloud.text import NOTHING, Text
-from topology.addressing import ledger_rules as rules
-from topology.addressing.slots import Ledger, conflicts
+from topology.addressing import ledger_rules
+from topology.addressing.slots import AddressLedger, find_conflicts
 from topology.diagnostics.findings import Finding, Place
-from topology.diagnostics.rules import Rule
+from topology.diagnostics.rules import ValidationRule
 from topology.language.values import NAME_PATTERN
 
 VERSION = 1
 DEPTH_LIMIT = 4
 _ROOT = ("ledger",)
-RESTORE = Text("restore the file from version control", "请从版本库恢复该文件")
-_MERGE = Text(
+RESTORE_HINT = Text("restore the file from version control", "请从版本库恢复该文件")
+_MERGE_HINT = Text(
     "if a merge left <<<<<<< markers, keep the lines of both sides and delete the markers (docs/addresses.md)",
     "若合并留下 <<<<<<< 标记，请保留双方的行并删除标记（docs/addresses.md）",
 )
@@ -31,10 +31,10 @@ _SECTIONS: dict[str, tuple[str, ...]] = {
     "ledger.retired": ("sites", "departments"),
 }
 
-Places = dict[str, Place]
+LedgerPositions = dict[str, Place]
 
 
-def render(ledger: Ledger) -> str:
+def render_ledger(ledger: AddressLedger) -> str:
     """Return the file's content. It is sorted, so branches that add different names merge without conflicts."""
     content = {
         "version": VERSION,
@@ -49,12 +49,12 @@ def render(ledger: Ledger) -> str:
     return _HEAD + yaml.dump(content, Dumper=yaml.CSafeDumper, sort_keys=False, default_flow_style=False)
 
 
-def parse(text: str, file: str) -> tuple[Ledger, Places]:
+def parse_ledger(text: str, file: str) -> tuple[AddressLedger, LedgerPositions]:
     """Return the ledger and each entry's position by path. Raises TopologyInvalid with all findings."""
-    reader = _Reader(file)
+    reader = _LedgerParser(file)
     ledger = reader.ledger(_compose(text, file))
     if not reader.findings:
-        reader.findings += conflicts(ledger, reader.places, Place(file))
+        reader.findings += find_conflicts(ledger, reader.places, Place(file))
     if reader.findings:
         raise TopologyInvalid(reader.findings)
     return ledger, reader.places
@@ -68,31 +68,35 @@ def _compose(text: str, file: str) -> yaml.Node | None:
             depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
             if depth > DEPTH_LIMIT or isinstance(event, yaml.AliasEvent):
                 what = Text("aliases and deep nesting are not allowed in a ledger", "台账中不允许别名和过深嵌套")
-                raise TopologyInvalid([rules.SHAPE.found(_place(file, event.start_mark), _ROOT, what, RESTORE)])
+                raise TopologyInvalid(
+                    [ledger_rules.SHAPE.make_finding(_to_place(file, event.start_mark), _ROOT, what, RESTORE_HINT)]
+                )
         return yaml.compose(text, Loader=yaml.CSafeLoader)
     except yaml.MarkedYAMLError as error:
         what = Text(f"invalid YAML: {error.problem}", f"不是有效的 YAML：{error.problem}")
-        raise TopologyInvalid([rules.SYNTAX.found(_place(file, error.problem_mark), _ROOT, what, _MERGE)]) from error
+        raise TopologyInvalid(
+            [ledger_rules.SYNTAX.make_finding(_to_place(file, error.problem_mark), _ROOT, what, _MERGE_HINT)]
+        ) from error
     except yaml.YAMLError as error:
         why = str(error).partition("\n")[0]
         what = Text(f"invalid YAML: {why}", f"不是有效的 YAML：{why}")
-        raise TopologyInvalid([rules.SYNTAX.found(Place(file), _ROOT, what, RESTORE)]) from error
+        raise TopologyInvalid([ledger_rules.SYNTAX.make_finding(Place(file), _ROOT, what, RESTORE_HINT)]) from error
 
 
-class _Reader:
+class _LedgerParser:
     """Converts the YAML nodes of a ledger, collecting all findings instead of stopping at the first."""
 
     def __init__(self, file: str) -> None:
         self.file = file
         self.findings: list[Finding] = []
-        self.places: Places = {}
+        self.places: LedgerPositions = {}
 
-    def ledger(self, root: yaml.Node | None) -> Ledger:
+    def ledger(self, root: yaml.Node | None) -> AddressLedger:
         top = self.mapping(root, "ledger")
         if root is None or isinstance(root, yaml.MappingNode):
             self.version(top.get("version"), root)
         retired = self.mapping(top.get("retired"), "ledger.retired")
-        return Ledger(
+        return AddressLedger(
             self.numbers(top.get("sites"), "ledger.sites"),
             self.numbers(top.get("departments"), "ledger.departments"),
             self.numbers(retired.get("sites"), "ledger.retired.sites"),
@@ -101,16 +105,16 @@ class _Reader:
         )
 
     def version(self, node: yaml.Node | None, root: yaml.Node | None) -> None:
-        said = self.scalar(node)[:40]
-        if said != str(VERSION):
+        text = self.scalar(node)[:40]
+        if text != str(VERSION):
             what = Text(
-                f"unsupported ledger version {said!r}; expected {VERSION}", f"未知版本 {said!r}，仅支持 {VERSION}"
+                f"unsupported ledger version {text!r}; expected {VERSION}", f"未知版本 {text!r}，仅支持 {VERSION}"
             )
             fix = Text(
                 "use the govcloud version that wrote the file, or restore it",
                 "请使用写入该文件的 govcloud 版本，或恢复该文件",
             )
-            self.report(rules.VERSION, what, "ledger.version", node or root, fix)
+            self.report(ledger_rules.VERSION, what, "ledger.version", node or root, fix)
 
     def numbers(self, node: yaml.Node | None, path: str, names: str = NAME_PATTERN) -> dict[str, int]:
         found: dict[str, int] = {}
@@ -118,11 +122,11 @@ class _Reader:
             number = self.scalar(value) if value.tag.endswith(":int") else ""
             if not re.fullmatch(names, name):
                 what = Text(f"{name[:40]!r} is not a valid name", f"{name[:40]!r} 不是有效名称")
-                self.report(rules.NAME, what, path, value, RESTORE)
+                self.report(ledger_rules.NAME, what, path, value, RESTORE_HINT)
             elif not _NUMBER.fullmatch(number) or (number == "0" and path.endswith("departments")):
-                said = self.scalar(value)[:40]
-                what = Text(f"{said!r} is not a valid ledger number", f"{said!r} 不是可用的编号")
-                self.report(rules.NUMBER, what, f"{path}.{name}", value, RESTORE)
+                text = self.scalar(value)[:40]
+                what = Text(f"{text!r} is not a valid ledger number", f"{text!r} 不是可用的编号")
+                self.report(ledger_rules.NUMBER, what, f"{path}.{name}", value, RESTORE_HINT)
             else:
                 found[name] = int(number)
         return found
@@ -132,25 +136,31 @@ class _Reader:
         if node is None or (isinstance(node, yaml.ScalarNode) and node.tag.endswith(":null")):
             return {}
         if not isinstance(node, yaml.MappingNode):
-            self.report(rules.SHAPE, Text("this must be a mapping of names", "此处应为名称映射"), path, node, RESTORE)
+            self.report(
+                ledger_rules.SHAPE,
+                Text("this must be a mapping of names", "此处应为名称映射"),
+                path,
+                node,
+                RESTORE_HINT,
+            )
             return {}
         found: dict[str, yaml.Node] = {}
         for key, value in node.value:
             name = self.scalar(key)
             if name in found or (path in _SECTIONS and name not in _SECTIONS[path]):
                 what = Text(f"unknown or duplicate key {name[:40]!r}", f"{name[:40]!r} 未知或重复")
-                self.report(rules.KEY, what, path, key, _MERGE)
+                self.report(ledger_rules.KEY, what, path, key, _MERGE_HINT)
             found[name] = value
-            self.places[f"{path}.{name}"] = _place(self.file, key.start_mark)
+            self.places[f"{path}.{name}"] = _to_place(self.file, key.start_mark)
         return found
 
     def scalar(self, node: yaml.Node | None) -> str:
         return str(node.value) if isinstance(node, yaml.ScalarNode) else ""
 
-    def report(self, rule: Rule, what: Text, path: str, node: yaml.Node | None, fix: Text = NOTHING) -> None:
-        place = _place(self.file, node.start_mark if node else None)
-        self.findings.append(rule.found(place, tuple(path.split(".")), what, fix))
+    def report(self, rule: ValidationRule, what: Text, path: str, node: yaml.Node | None, fix: Text = NOTHING) -> None:
+        place = _to_place(self.file, node.start_mark if node else None)
+        self.findings.append(rule.make_finding(place, tuple(path.split(".")), what, fix))
 
 
-def _place(file: str, mark: Any) -> Place:
+def _to_place(file: str, mark: Any) -> Place:
     return Place(file, mark.line + 1, mark.column + 1) if mark else Place(file)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from topology.model import Cloud
 
 
-class Server(NamedTuple):
+class ServerIdentity(NamedTuple):
     """The identity of a service server. The first three fields identify its subnet."""
 
     department: str
@@ -28,32 +28,34 @@ def subnet_of(key: str) -> str:
     return key.rsplit("/", 2)[0]
 
 
-def seat(name: str, seats: int, taken: Container[int]) -> int:
+def find_free_slot(name: str, capacity: int, taken: Container[int]) -> int:
     """Return the first free slot from the name's hash onwards, wrapping around. A free slot must exist."""
-    start = int.from_bytes(sha256(name.encode()).digest()[:8]) % seats
-    return next(number for number in ((start + step) % seats for step in range(seats)) if number not in taken)
+    start = int.from_bytes(sha256(name.encode()).digest()[:8]) % capacity
+    return next(number for number in ((start + step) % capacity for step in range(capacity)) if number not in taken)
 
 
-def servers_by_subnet(cloud: Cloud) -> dict[tuple[str, str, str], list[Server]]:
+def servers_by_subnet(cloud: Cloud) -> dict[tuple[str, str, str], list[ServerIdentity]]:
     """Return the service servers by department, zone and site, in the order of the file."""
     default = next((name for name, zone in cloud.zones.items() if zone.kind == "tenant"), "")
-    found: dict[tuple[str, str, str], list[Server]] = {}
+    found: dict[tuple[str, str, str], list[ServerIdentity]] = {}
     for name, service in cloud.services.items():
         for site, count in service.placement.items():
             subnet = (service.department, service.zone or default, site)
-            found.setdefault(subnet, []).extend(Server(*subnet, name, number) for number in range(1, count + 1))
+            found.setdefault(subnet, []).extend(ServerIdentity(*subnet, name, number) for number in range(1, count + 1))
     return found
 
 
-def assign(servers: Sequence[Server], room: int, held: Mapping[str, int]) -> dict[str, int]:
+def assign_slots(servers: Sequence[ServerIdentity], capacity: int, held: Mapping[str, int]) -> dict[str, int]:
     """Return a slot below `capacity` for each server of one subnet, by key. Servers that do not fit get none.
 
     Servers in `held` keep their slot. A new server takes the first free slot from its name's hash onwards. If possible
     it avoids the slots of servers being removed, because their ports still exist when new ports are created.
     """
-    given = {one.key: held[one.key] for one in servers if held.get(one.key, room) < room}
-    for one in [one for one in servers if one.key not in given][: room - len(given)]:
-        taken = set(given.values())
-        avoided = taken | {n for key, n in held.items() if subnet_of(key) == subnet_of(one.key) and n < room}
-        given[one.key] = seat(f"{one.service}-{one.number}", room, avoided if len(avoided) < room else taken)
-    return given
+    assigned = {one.key: held[one.key] for one in servers if held.get(one.key, capacity) < capacity}
+    for one in [one for one in servers if one.key not in assigned][: capacity - len(assigned)]:
+        taken = set(assigned.values())
+        avoided = taken | {n for key, n in held.items() if subnet_of(key) == subnet_of(one.key) and n < capacity}
+        assigned[one.key] = find_free_slot(
+            f"{one.service}-{one.number}", capacity, avoided if len(avoided) < capacity else taken
+        )
+    return assigned

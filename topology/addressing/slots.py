@@ -9,7 +9,7 @@ from hashlib import sha256
 from itertools import combinations
 
 from govcloud.text import Text
-from topology.addressing.ledger_rules import BOTH, DOUBLE, RANGE
+from topology.addressing.ledger_rules import ACTIVE_AND_RETIRED, DUPLICATE_NUMBER, RANGE
 from topology.addressing.server_slots import subnet_of
 from topology.diagnostics.findings import Finding, Place, Severity
 from topology.model import Cloud, Zone
@@ -20,18 +20,18 @@ ZONE_SLOT = 0
 LONGEST_EDGE_PREFIX = 26
 _BOTH = Text("this name is retired and in use at once", "该名称同时处于停用和在用状态")
 _UNDO_MERGE = Text("delete the line under `retired`", "请删除 retired 下的这一行")
-_RENEW = Text(
+_REASSIGN_HINT = Text(
     "after a merge, delete the line of the entry that is not deployed yet; it gets a new number (docs/addresses.md)",
     "合并后出现时：删除尚未建设者的那一行，它将得到新编号（docs/addresses.md）",
 )
-_NARROWED = Text(
+_ZONE_SHRUNK_HINT = Text(
     "revert the change that made the zones smaller, or delete this line, which changes its subnets",
     "撤销缩小网络区的修改，或删除该行（其子网将改变）",
 )
 
 
 @dataclass(frozen=True)
-class Ledger:
+class AddressLedger:
     """The address ledger: the block number (0..7) of each site and the slot number (from 1) of each department.
 
     Retired names keep their number in case they return. Each number belongs to one name, retired or not.
@@ -45,24 +45,24 @@ class Ledger:
     servers: Mapping[str, int] = field(default_factory=dict)
 
 
-def slots_of(cloud: Cloud) -> int:
+def count_slots(cloud: Cloud) -> int:
     """Return how many subnets fit into a site block of the smallest tenant zone, including the zone's own."""
-    return min((_slots(zone) for zone in cloud.zones.values() if zone.kind == "tenant"), default=0)
+    return min((_count_zone_slots(zone) for zone in cloud.zones.values() if zone.kind == "tenant"), default=0)
 
 
-def seat_all(cloud: Cloud, ledger: Ledger) -> Ledger:
+def assign_numbers(cloud: Cloud, ledger: AddressLedger) -> AddressLedger:
     """Return the ledger with a number for every site and department. `find_allocation_errors` must have found none.
 
     Existing names keep their number, returning names get theirs back, and new names get a free one chosen by their
     hash. A retired number is reused only when no other is free.
     """
-    slots = range(ZONE_SLOT + 1, slots_of(cloud))
-    sites, away = _seat(cloud.sites, ledger.sites, ledger.retired_sites, SITE_BLOCKS)
-    departments, left = _seat(cloud.departments, ledger.departments, ledger.retired_departments, slots)
-    return Ledger(sites, departments, away, left)
+    slots = range(ZONE_SLOT + 1, count_slots(cloud))
+    sites, away = _assign_section(cloud.sites, ledger.sites, ledger.retired_sites, SITE_BLOCKS)
+    departments, left = _assign_section(cloud.departments, ledger.departments, ledger.retired_departments, slots)
+    return AddressLedger(sites, departments, away, left)
 
 
-def _seat(
+def _assign_section(
     names: Collection[str], held: Mapping[str, int], retired: Mapping[str, int], numbers: range
 ) -> tuple[dict[str, int], dict[str, int]]:
     away = {**retired, **{name: number for name, number in held.items() if name not in names}}
@@ -74,28 +74,28 @@ def _seat(
     owners = {number: name for name, number in away.items() if number in numbers}
     spare = sorted(owners)
     for name in sorted(set(names) - set(seats)):
-        seats[name] = _take(name, numbers, free or spare)
+        seats[name] = _take_free_number(name, numbers, free or spare)
         away.pop(owners.get(seats[name], ""), None)
         away.pop(name, None)
     return seats, away
 
 
-def _take(name: str, numbers: range, free: list[int]) -> int:
+def _take_free_number(name: str, numbers: range, free: list[int]) -> int:
     """Remove and return the first free number from the name's hash onwards, wrapping around."""
     own = numbers[int.from_bytes(sha256(name.encode()).digest()) % len(numbers)]
     return free.pop(bisect_left(free, own) % len(free))
 
 
-def faults(cloud: Cloud, ledger: Ledger) -> tuple[Finding, ...]:
+def find_allocation_errors(cloud: Cloud, ledger: AddressLedger) -> tuple[Finding, ...]:
     """Return all findings that prevent address allocation: `zone-*` findings and violations of the ledger rules.
 
     Ledger paths start with `ledger.`. The position is just the cloud's name; callers may substitute a precise one.
     """
-    conflicting = conflicts(ledger, {}, Place(cloud.name))
-    return (*_zone_overlaps(cloud), *_small_zones(cloud), *_misplaced(cloud, ledger), *conflicting)
+    conflicting = find_conflicts(ledger, {}, Place(cloud.name))
+    return (*_check_zone_overlaps(cloud), *_check_zone_sizes(cloud), *_find_out_of_range(cloud, ledger), *conflicting)
 
 
-def conflicts(ledger: Ledger, places: Mapping[str, Place], default: Place) -> Iterator[Finding]:
+def find_conflicts(ledger: AddressLedger, places: Mapping[str, Place], default: Place) -> Iterator[Finding]:
     """Yield a finding for each number assigned twice and each name that is both in use and retired."""
     for section in ("sites", "departments"):
         first: dict[int, str] = {}
@@ -104,23 +104,27 @@ def conflicts(ledger: Ledger, places: Mapping[str, Place], default: Place) -> It
                 path = f"ledger.{prefix}.{name}"
                 place = places.get(path, default)
                 if prefix != section and name in getattr(ledger, section):
-                    yield BOTH.found(place, tuple(path.split(".")), _BOTH, _UNDO_MERGE)
+                    yield ACTIVE_AND_RETIRED.make_finding(place, tuple(path.split(".")), _BOTH, _UNDO_MERGE)
                 elif number in first:
-                    yield DOUBLE.found(place, tuple(path.split(".")), _held(number, first[number]), _RENEW)
+                    yield DUPLICATE_NUMBER.make_finding(
+                        place, tuple(path.split(".")), _describe_duplicate(number, first[number]), _REASSIGN_HINT
+                    )
                 first.setdefault(number, path)
     holders: dict[tuple[str, int], str] = {}
     for key, number in ledger.servers.items():
         path = f"ledger.servers.{key}"
         if (holder := holders.setdefault((subnet_of(key), number), path)) != path:
-            yield DOUBLE.found(places.get(path, default), tuple(path.split(".")), _held(number, holder), _RENEW)
+            yield DUPLICATE_NUMBER.make_finding(
+                places.get(path, default), tuple(path.split(".")), _describe_duplicate(number, holder), _REASSIGN_HINT
+            )
 
 
-def _held(number: int, path: str) -> Text:
+def _describe_duplicate(number: int, path: str) -> Text:
     return Text(f"number {number} is already assigned to {path}", f"编号 {number} 已被 {path} 占用")
 
 
-def _misplaced(cloud: Cloud, ledger: Ledger) -> Iterator[Finding]:
-    slots = range(ZONE_SLOT + 1, slots_of(cloud))
+def _find_out_of_range(cloud: Cloud, ledger: AddressLedger) -> Iterator[Finding]:
+    slots = range(ZONE_SLOT + 1, count_slots(cloud))
     rows = (
         ("sites", cloud.sites, ledger.sites, SITE_BLOCKS),
         ("departments", cloud.departments, ledger.departments, slots),
@@ -128,23 +132,26 @@ def _misplaced(cloud: Cloud, ledger: Ledger) -> Iterator[Finding]:
     for section, names, held, numbers in rows:
         for name in names:
             if len(numbers) and held.get(name, numbers[0]) not in numbers:
-                yield RANGE.found(
-                    Place(cloud.name), ("ledger", section, name), _outside(held[name], numbers), _NARROWED
+                yield RANGE.make_finding(
+                    Place(cloud.name),
+                    ("ledger", section, name),
+                    _describe_out_of_range(held[name], numbers),
+                    _ZONE_SHRUNK_HINT,
                 )
 
 
-def _outside(number: int, numbers: range) -> Text:
+def _describe_out_of_range(number: int, numbers: range) -> Text:
     return Text(
         f"number {number} is outside {numbers[0]}..{numbers[-1]}", f"编号 {number} 超出 {numbers[0]}..{numbers[-1]}"
     )
 
 
-def _slots(zone: Zone) -> int:
+def _count_zone_slots(zone: Zone) -> int:
     bits = zone.subnet_prefix - zone.cidr.prefixlen - SITE_BITS if zone.cidr else -1
     return 1 << bits if bits >= 0 else 0
 
 
-def _small_zones(cloud: Cloud) -> Iterator[Finding]:
+def _check_zone_sizes(cloud: Cloud) -> Iterator[Finding]:
     if not any(zone.kind == "tenant" for zone in cloud.zones.values()):
         what = Text(
             "no zone is of kind tenant, so departments have no addresses", "没有 tenant 类型的网络区，部门无地址可用"
@@ -159,15 +166,19 @@ def _small_zones(cloud: Cloud) -> Iterator[Finding]:
     needed = len(cloud.departments) + 1
     for name, zone in cloud.zones.items():
         if zone.cidr is None:
-            yield from _without_range(cloud, name, zone)
+            yield from _check_missing_range(cloud, name, zone)
             continue
-        if zone.kind == "tenant" and _slots(zone) < needed:
-            yield _too_small(name, zone, zone.subnet_prefix - SITE_BITS - (needed - 1).bit_length(), cloud)
-        if zone.kind == "edge" and zone.cidr.prefixlen + SITE_BITS > LONGEST_EDGE_PREFIX and _blocks_of(cloud, name):
-            yield _too_small(name, zone, LONGEST_EDGE_PREFIX - SITE_BITS, cloud)
+        if zone.kind == "tenant" and _count_zone_slots(zone) < needed:
+            yield _too_small_finding(name, zone, zone.subnet_prefix - SITE_BITS - (needed - 1).bit_length(), cloud)
+        if (
+            zone.kind == "edge"
+            and zone.cidr.prefixlen + SITE_BITS > LONGEST_EDGE_PREFIX
+            and _sites_using_zone_range(cloud, name)
+        ):
+            yield _too_small_finding(name, zone, LONGEST_EDGE_PREFIX - SITE_BITS, cloud)
 
 
-def _blocks_of(cloud: Cloud, zone: str) -> tuple[str, ...]:
+def _sites_using_zone_range(cloud: Cloud, zone: str) -> tuple[str, ...]:
     """Return the sites that use a block of an edge zone's own range because they declare no provider range."""
     given = {
         name for name, site in cloud.sites.items() if (had := site.external.get(zone)) and (had.cidr or had.network)
@@ -175,11 +186,11 @@ def _blocks_of(cloud: Cloud, zone: str) -> tuple[str, ...]:
     return tuple(name for name in cloud.sites if name not in given)
 
 
-def _without_range(cloud: Cloud, name: str, zone: Zone) -> Iterator[Finding]:
+def _check_missing_range(cloud: Cloud, name: str, zone: Zone) -> Iterator[Finding]:
     if zone.kind == "tenant":
         what = Text(f"zone {name} has no addresses", f"网络区 {name} 没有地址")
         fix = Text("add `cidr: ...`, such as 10.64.0.0/12", "请添加 `cidr: ...`，如 10.64.0.0/12")
-    elif sites := _blocks_of(cloud, name):
+    elif sites := _sites_using_zone_range(cloud, name):
         what = Text(
             f"zone {name} has no addresses at {', '.join(sites)}", f"网络区 {name} 在 {'、'.join(sites)} 没有地址"
         )
@@ -192,8 +203,8 @@ def _without_range(cloud: Cloud, name: str, zone: Zone) -> Iterator[Finding]:
     yield _error("zone-range", f"zones.{name}", what, fix, Place(cloud.name))
 
 
-def _too_small(name: str, zone: Zone, prefix: int, cloud: Cloud) -> Finding:
-    room = max(_slots(zone) - 1, 0)
+def _too_small_finding(name: str, zone: Zone, prefix: int, cloud: Cloud) -> Finding:
+    room = max(_count_zone_slots(zone) - 1, 0)
     per = f"/{zone.subnet_prefix}"
     if zone.kind == "edge":
         what = Text(f"{zone.cidr} is too small for 8 site blocks", f"{zone.cidr} 不足以划分 8 个中心地址块")
@@ -204,14 +215,14 @@ def _too_small(name: str, zone: Zone, prefix: int, cloud: Cloud) -> Finding:
         )
     fix = Text(f"widen cidr to /{prefix} or larger", f"请将 cidr 扩大到 /{prefix} 或更大")
     if zone.kind == "edge":
-        key = f"sites.{_blocks_of(cloud, name)[0]}.external.{name}.cidr"
+        key = f"sites.{_sites_using_zone_range(cloud, name)[0]}.external.{name}.cidr"
         fix = Text(f"{fix.en}, or set the provider's whole range in {key}", f"{fix.zh}，或整段填入 {key}")
     else:
         fix = Text(f"{fix.en}, or use smaller subnets (subnet_prefix)", f"{fix.zh}，或缩小子网（subnet_prefix）")
     return _error("zone-too-small", f"zones.{name}.cidr", what, fix, Place(cloud.name))
 
 
-def _zone_overlaps(cloud: Cloud) -> Iterator[Finding]:
+def _check_zone_overlaps(cloud: Cloud) -> Iterator[Finding]:
     for (one, first), (other, second) in combinations(cloud.zones.items(), 2):
         if first.cidr and second.cidr and first.cidr.overlaps(second.cidr):
             what = Text(
@@ -221,5 +232,5 @@ def _zone_overlaps(cloud: Cloud) -> Iterator[Finding]:
             yield _error("zone-overlap", f"zones.{other}.cidr", what, fix, Place(cloud.name))
 
 
-def _error(row: str, path: str, message: Text, fix: Text, place: Place) -> Finding:
-    return Finding(row, Severity.ERROR, message, place, path, fix)
+def _error(rule_id: str, path: str, message: Text, fix: Text, place: Place) -> Finding:
+    return Finding(rule_id, Severity.ERROR, message, place, path, fix)

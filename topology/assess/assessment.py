@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from topology.assess.capacity import Capacity, Room
-from topology.assess.counts import Census, Counts
-from topology.assess.judge import Grade, Judged
-from topology.assess.parts import Effect, effects_of
-from topology.assess.search import Findings, Key, Search
-from topology.assess.subjects import Subject, subjects_of
-from topology.assess.terms import Learned
+from topology.assess.capacity import CloudCapacity, SpareCapacity
+from topology.assess.components import FailureEffect, list_failure_effects
+from topology.assess.counts import FailureCounter, GradeCounts
+from topology.assess.grading import Grade, GradedOutcome
+from topology.assess.outage_phases import MeasuredDurations
+from topology.assess.search import FailureKey, FailureSearch, SubjectResults
+from topology.assess.subjects import AssessedSubject, list_subjects
 from topology.model import Cloud, SiteRole
 
-Outcome = tuple[Subject, Judged]
+SubjectOutcome = tuple[AssessedSubject, GradedOutcome]
 
 
 @dataclass(frozen=True)
@@ -28,17 +28,17 @@ class Assessment:
     """
 
     cloud: Cloud = field(repr=False)
-    learned: Learned = field(repr=False)
-    effects: tuple[Effect, ...]
-    findings: tuple[Findings, ...]
-    unwell: tuple[Outcome, ...]
-    singles: Counts
-    doubles: Counts
-    rooms: Mapping[int, Room]
-    city_lost: tuple[Outcome, ...]
+    learned: MeasuredDurations = field(repr=False)
+    effects: tuple[FailureEffect, ...]
+    findings: tuple[SubjectResults, ...]
+    inoperable: tuple[SubjectOutcome, ...]
+    singles: GradeCounts
+    doubles: GradeCounts
+    rooms: Mapping[int, SpareCapacity]
+    city_lost: tuple[SubjectOutcome, ...]
 
     @property
-    def broken(self) -> tuple[tuple[Key, Subject, Judged], ...]:
+    def violations(self) -> tuple[tuple[FailureKey, AssessedSubject, GradedOutcome], ...]:
         """The single failures that violate a tier's objectives, each with the affected subject and its outcome."""
         return tuple(
             (key, found.subject, judged)
@@ -47,47 +47,49 @@ class Assessment:
             if found.subject.judged and found.subject.tier and judged.grade >= Grade.BROKEN
         )
 
-    def outcomes(self, key: Key) -> Iterator[Outcome]:
+    def outcomes(self, key: FailureKey) -> Iterator[SubjectOutcome]:
         """Yield the outcome of a single failure for each subject that is exposed to it."""
         return ((found.subject, found.singles[key]) for found in self.findings if key in found.singles)
 
     @property
-    def shared(self) -> tuple[Key, ...]:
+    def shared_failures(self) -> tuple[FailureKey, ...]:
         """The single failures that can affect several subjects, which excludes those of an application's own hosts."""
         met = (key for found in self.findings for key in found.singles)
         return tuple(dict.fromkeys(key for key in met if isinstance(key, int) or key.service))
 
     @property
-    def site_lost(self) -> dict[str, tuple[Outcome, ...]]:
+    def site_lost(self) -> dict[str, tuple[SubjectOutcome, ...]]:
         """The outcomes for all graded subjects when one active site is lost, by site."""
         active = [name for name, site in self.cloud.sites.items() if site.role is SiteRole.ACTIVE]
         alone = {effect.sites: number for number, effect in enumerate(self.effects) if not effect.lines}
         return {site: tuple(one for one in self.outcomes(alone[frozenset({site})]) if one[0].judged) for site in active}
 
 
-def assess(cloud: Cloud, learned: Learned | None = None) -> Assessment:
+def assess_cloud(cloud: Cloud, learned: MeasuredDurations | None = None) -> Assessment:
     """Grade every single and double failure. `learned` holds step durations measured in this cloud's drills."""
-    effects, known = effects_of(cloud), learned or {}
-    search = Search(cloud, effects, known)
-    placed = subjects_of(cloud)
-    now = [(subject, search.now(subject)) for subject in placed]
+    effects, known = list_failure_effects(cloud), learned or {}
+    search = FailureSearch(cloud, effects, known)
+    placed = list_subjects(cloud)
+    now = [(subject, search.grade_baseline(subject)) for subject in placed]
     subjects = tuple(subject for subject, judged in now if judged.grade < Grade.UNKNOWN)
-    findings = tuple(search.findings(subject) for subject in subjects)
-    census, capacity = Census(effects, placed, findings), Capacity(cloud)
+    findings = tuple(search.grade_all_failures(subject) for subject in subjects)
+    census, capacity = FailureCounter(effects, placed, findings), CloudCapacity(cloud)
     return Assessment(
         cloud,
         known,
         effects,
         findings,
         tuple(one for one in now if one[1].grade >= Grade.UNKNOWN),
-        census.singles(),
-        census.doubles(),
-        {number: capacity.without(effect.sites) for number, effect in enumerate(effects) if effect.sites},
-        _city_lost(cloud, search, subjects),
+        census.count_singles(),
+        census.count_doubles(),
+        {number: capacity.compute_spare_without(effect.sites) for number, effect in enumerate(effects) if effect.sites},
+        _assess_city_loss(cloud, search, subjects),
     )
 
 
-def _city_lost(cloud: Cloud, search: Search, subjects: tuple[Subject, ...]) -> tuple[Outcome, ...]:
+def _assess_city_loss(
+    cloud: Cloud, search: FailureSearch, subjects: tuple[AssessedSubject, ...]
+) -> tuple[SubjectOutcome, ...]:
     active = frozenset(name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE)
-    lost = Effect(active, frozenset())
-    return tuple((subject, search.after(subject, lost)) for subject in subjects if subject.judged)
+    lost = FailureEffect(active, frozenset())
+    return tuple((subject, search.grade_failure(subject, lost)) for subject in subjects if subject.judged)

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from topology.assess.damage import Damage, Placement, Post, Store
+from topology.assess.failure_state import EtcdModel, FailureState, Placement, ServerSlot
 
-Node = tuple[str, int]
+DatabaseNode = tuple[str, int]
 """A server, as its site and zero-based index. Single-host failures hit the lowest indexes first."""
-ENOUGH = 4
+MAX_MODELLED_SERVERS = 4
 """Servers modelled per site: two that fail, a primary and a standby. More would not change any outcome."""
 
 
-class Database(NamedTuple):
+class DatabaseModel(NamedTuple):
     """The model of a database service: its servers at active sites and at DR sites, and its etcd cluster.
 
     `sync`: a commit waits for one standby in the city. `strict`: it waits even if no standby is left.
@@ -22,27 +22,29 @@ class Database(NamedTuple):
 
     city: Placement
     dr: Placement
-    store: Store
+    store: EtcdModel
     sync: bool
     strict: bool
     lease_s: int
 
     @property
-    def nodes(self) -> tuple[Node, ...]:
-        return tuple((site, number) for site, count in self.city for number in range(min(count, ENOUGH)))
+    def nodes(self) -> tuple[DatabaseNode, ...]:
+        return tuple((site, number) for site, count in self.city for number in range(min(count, MAX_MODELLED_SERVERS)))
 
-    def follows_at(self, damage: Damage) -> tuple[str, ...]:
+    def list_promotable_dr_sites(self, damage: FailureState) -> tuple[str, ...]:
         """Return the DR sites whose cluster can still be promoted, because its own etcd has a quorum."""
         return tuple(
-            site for site, count in self.dr if 2 * damage.left(Post("database", site), voters(count)) > voters(count)
+            site
+            for site, count in self.dr
+            if 2 * damage.count_up(ServerSlot("database", site), count_etcd_voters(count)) > count_etcd_voters(count)
         )
 
 
-class State(NamedTuple):
+class DatabaseModelState(NamedTuple):
     """One possible state of a modelled database cluster.
 
     Attributes:
-        voice: The site of the etcd leader.
+        console: The site of the etcd leader.
         leader: The primary, or the last primary if `leads` is false.
         copy: The synchronous standby.
         complete: The nodes that have every acknowledged write.
@@ -52,10 +54,10 @@ class State(NamedTuple):
         doubtful: The behaviour in this state has not been measured.
     """
 
-    voice: str
-    leader: Node
-    copy: Node | None = None
-    complete: frozenset[Node] = frozenset()
+    console: str
+    leader: DatabaseNode
+    copy: DatabaseNode | None = None
+    complete: frozenset[DatabaseNode] = frozenset()
     leads: bool = True
     took_over: bool = False
     waited: bool = False
@@ -63,80 +65,96 @@ class State(NamedTuple):
     doubtful: bool = False
 
 
-def voters(servers: int) -> int:
+def count_etcd_voters(servers: int) -> int:
     """Return how many servers of a DR cluster are members of its own etcd: the largest odd number."""
     return servers if servers % 2 else max(servers - 1, 0)
 
 
-def healthy(database: Database, damage: Damage) -> frozenset[State]:
+def list_healthy_states(database: DatabaseModel, damage: FailureState) -> frozenset[DatabaseModelState]:
     """Return the possible states without failures: every choice of primary and synchronous standby."""
-    found: set[State] = set()
-    for voice in database.store.leaders(damage):
-        heard = database.store.heard_from(damage, voice)
+    found: set[DatabaseModelState] = set()
+    for console in database.store.list_leader_sites(damage):
+        connected = database.store.list_connected_sites(damage, console)
         for node in database.nodes:
-            if node[0] in heard:
-                states = _with_copy(database, State(voice, node), database.nodes, damage)
+            if node[0] in connected:
+                states = _choose_sync_standby(database, DatabaseModelState(console, node), database.nodes, damage)
                 found |= {state._replace(waited=False) for state in states}
     return frozenset(found)
 
 
-def settled(database: Database, states: Iterable[State], damage: Damage) -> frozenset[State]:
+def settle_states(
+    database: DatabaseModel, states: Iterable[DatabaseModelState], damage: FailureState
+) -> frozenset[DatabaseModelState]:
     """Return the states that the cluster can reach by itself from `states` after further failures."""
-    return frozenset(after for state in states for after in _settled(database, state, damage))
+    return frozenset(after for state in states for after in _settle_state(database, state, damage))
 
 
-def _settled(database: Database, state: State, damage: Damage) -> Iterator[State]:
+def _settle_state(
+    database: DatabaseModel, state: DatabaseModelState, damage: FailureState
+) -> Iterator[DatabaseModelState]:
     if not state.leads or state.doubtful:
         yield state
         return
-    for voice in database.store.leaders(damage, state.voice) or ("",):
-        heard = database.store.heard_from(damage, voice)
-        yield from _led(database, state._replace(voice=voice), heard, damage)
+    for console in database.store.list_leader_sites(damage, state.console) or ("",):
+        connected = database.store.list_connected_sites(damage, console)
+        yield from _elect_primary(database, state._replace(console=console), connected, damage)
 
 
-def _led(database: Database, state: State, heard: frozenset[str], damage: Damage) -> Iterator[State]:
-    up = tuple(node for node in database.nodes if stands(node, damage))
+def _elect_primary(
+    database: DatabaseModel, state: DatabaseModelState, connected: frozenset[str], damage: FailureState
+) -> Iterator[DatabaseModelState]:
+    up = tuple(node for node in database.nodes if is_node_up(node, damage))
     if state.leader in up:
-        if state.leader[0] in heard:
-            yield from _with_copy(database, state, up, damage)
+        if state.leader[0] in connected:
+            yield from _choose_sync_standby(database, state, up, damage)
             return
-        if all(node in up and damage.ground.joined(node[0], state.leader[0]) for node in database.nodes):
+        if all(node in up and damage.ground.are_connected(node[0], state.leader[0]) for node in database.nodes):
             # Without etcd, the primary stays up while it reaches all other nodes. Measured only if none reaches etcd.
-            yield state._replace(doubtful=any(site in heard for site, _ in database.nodes))
+            yield state._replace(doubtful=any(site in connected for site, _ in database.nodes))
             return
-    heirs = [n for n in up if n != state.leader and n[0] in heard and (n in state.complete or not database.sync)]
-    for heir in heirs:
-        yield from _with_copy(database, state._replace(leader=heir, copy=None, took_over=True), up, damage)
-    if not heirs:
+    candidates = [
+        n for n in up if n != state.leader and n[0] in connected and (n in state.complete or not database.sync)
+    ]
+    for candidate in candidates:
+        yield from _choose_sync_standby(
+            database, state._replace(leader=candidate, copy=None, took_over=True), up, damage
+        )
+    if not candidates:
         yield state._replace(leads=False)
 
 
-def _with_copy(database: Database, state: State, up: tuple[Node, ...], damage: Damage) -> Iterator[State]:
+def _choose_sync_standby(
+    database: DatabaseModel, state: DatabaseModelState, up: tuple[DatabaseNode, ...], damage: FailureState
+) -> Iterator[DatabaseModelState]:
     """Yield one state for each reachable node that the primary could choose as its synchronous standby."""
     leader = state.leader
-    near = [node for node in up if node != leader and damage.ground.joined(node[0], leader[0])]
+    near = [node for node in up if node != leader and damage.ground.are_connected(node[0], leader[0])]
     if not database.sync:
         yield state._replace(complete=frozenset({leader}))
     elif state.copy in near:
         yield state
     elif near:
-        yield from (_copied(state, node) for node in near)
+        yield from (_set_sync_standby(state, node) for node in near)
     elif database.strict:
         # A standby at a DR site becomes synchronous if no other standby is left.
-        remote = [(site, 0) for site in database.follows_at(damage) if damage.ground.joined(site, leader[0])]
-        yield from (_copied(state, node) for node in remote)
+        remote = [
+            (site, 0)
+            for site in database.list_promotable_dr_sites(damage)
+            if damage.ground.are_connected(site, leader[0])
+        ]
+        yield from (_set_sync_standby(state, node) for node in remote)
         if not remote:
-            yield _copied(state, None)._replace(stuck=True)
+            yield _set_sync_standby(state, None)._replace(stuck=True)
     else:
-        yield _copied(state, None)
+        yield _set_sync_standby(state, None)
 
 
-def _copied(state: State, copy: Node | None) -> State:
+def _set_sync_standby(state: DatabaseModelState, copy: DatabaseNode | None) -> DatabaseModelState:
     complete = frozenset({state.leader} if copy is None else {state.leader, copy})
     return state._replace(copy=copy, complete=complete, waited=state.waited or copy != state.copy)
 
 
-def stands(node: Node, damage: Damage) -> bool:
+def is_node_up(node: DatabaseNode, damage: FailureState) -> bool:
     """Return whether a server is up."""
     site, number = node
-    return site in damage.ground.near and number >= damage.hits.count(Post("database", site))
+    return site in damage.ground.near and number >= damage.hits.count(ServerSlot("database", site))

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from topology.assess.assessment import Assessment, Outcome
-from topology.assess.capacity import Room
-from topology.assess.counts import Counts
-from topology.assess.courses import Survival
-from topology.assess.judge import Grade
-from topology.assess.reasons import why
-from topology.assess.search import Findings, Key
-from topology.assess.subjects import Subject
-from topology.assess.terms import of_this_cloud, words
+from topology.assess.assessment import Assessment, SubjectOutcome
+from topology.assess.capacity import SpareCapacity
+from topology.assess.counts import GradeCounts
+from topology.assess.database_outcomes import Survival
+from topology.assess.grading import Grade
+from topology.assess.outage_phases import apply_measured_durations, describe_phase
+from topology.assess.reasons import explain_outcome
+from topology.assess.search import FailureKey, SubjectResults
+from topology.assess.subjects import AssessedSubject
 
 JSON = dict[str, Any]
 
 
-def document(assessment: Assessment) -> JSON:
+def serialize_assessment(assessment: Assessment) -> JSON:
     """Return the assessment as JSON values.
 
     `failures` lists single failures, `pairs` the double failures that are worse than either alone, and `tiers` the tier
@@ -27,37 +27,37 @@ def document(assessment: Assessment) -> JSON:
     tiers = assessment.cloud.tiers
     return {
         "cloud": assessment.cloud.name,
-        "singles": counts(assessment.singles),
-        "doubles": counts(assessment.doubles),
+        "singles": serialize_counts(assessment.singles),
+        "doubles": serialize_counts(assessment.doubles),
         "tiers": sorted(tiers, key=lambda name: (tiers[name].rto, tiers[name].rpo)),
-        "subjects": [subject(found.subject) for found in assessment.findings],
-        "unwell": [unwell(assessment, pair) for pair in assessment.unwell],
-        "failures": list(_failures(assessment)),
-        "pairs": [row for found in assessment.findings for row in _pairs(assessment, found)],
-        "city_lost": [outcome(assessment, one) for one in assessment.city_lost],
-        "terms": _terms(assessment),
+        "subjects": [serialize_subject(found.subject) for found in assessment.findings],
+        "unwell": [serialize_inoperable(assessment, pair) for pair in assessment.inoperable],
+        "failures": list(_serialize_failures(assessment)),
+        "pairs": [row for found in assessment.findings for row in _serialize_pairs(assessment, found)],
+        "city_lost": [serialize_outcome(assessment, one) for one in assessment.city_lost],
+        "terms": _serialize_phases(assessment),
     }
 
 
-def counts(numbers: Counts) -> JSON:
+def serialize_counts(numbers: GradeCounts) -> JSON:
     """Return the number of failures per grade and in total."""
     return {"total": numbers.total(), **{grade.name.lower(): numbers[grade] for grade in Grade}}
 
 
-def subject(one: Subject) -> JSON:
+def serialize_subject(one: AssessedSubject) -> JSON:
     sites: dict[str, int] = {}
     for post, hosts in one.rests_on.items():
         if hosts.service in {"", one.name}:
             sites[post.site] = sites.get(post.site, 0) + hosts.size
-    told = {"name": one.name, "kind": one.kind, "tier": one.tier, "judged": one.judged}
-    return {**told, "members": list(one.members), "sites": sites}
+    fields = {"name": one.name, "kind": one.kind, "tier": one.tier, "judged": one.judged}
+    return {**fields, "members": list(one.members), "sites": sites}
 
 
-def unwell(assessment: Assessment, pair: Outcome) -> JSON:
-    return {**subject(pair[0]), "why": outcome(assessment, pair)["why"]}
+def serialize_inoperable(assessment: Assessment, pair: SubjectOutcome) -> JSON:
+    return {**serialize_subject(pair[0]), "why": serialize_outcome(assessment, pair)["why"]}
 
 
-def outcome(assessment: Assessment, pair: Outcome) -> JSON:
+def serialize_outcome(assessment: Assessment, pair: SubjectOutcome) -> JSON:
     """Return the outcome for one subject as JSON values.
 
     `seconds` is the predicted outage without operator decision time; `usual_seconds` is the outage seen in drills.
@@ -67,7 +67,7 @@ def outcome(assessment: Assessment, pair: Outcome) -> JSON:
     tier = assessment.cloud.tiers[one.tier] if one.tier else None
     terms = [
         {"id": term.id, "seconds": round(term.seconds, 1), "usual_seconds": round(term.usual, 1)}
-        for term in of_this_cloud(fate.terms, learned)
+        for term in apply_measured_durations(fate.terms, learned)
     ]
     return {
         "subject": one.name,
@@ -80,11 +80,11 @@ def outcome(assessment: Assessment, pair: Outcome) -> JSON:
         "seconds": None if judged.seconds is None else round(judged.seconds, 1),
         "usual_seconds": None if judged.usual is None else round(judged.usual, 1),
         "terms": terms,
-        "why": why(one, judged, tier)._asdict(),
+        "why": explain_outcome(one, judged, tier)._asdict(),
     }
 
 
-def parts(assessment: Assessment, key: Key, found: Findings | None = None) -> list[JSON]:
+def serialize_components(assessment: Assessment, key: FailureKey, found: SubjectResults | None = None) -> list[JSON]:
     """Return the components of a failure: all that have the same effect, or a group of which any one host fails.
 
     `any_of` names the service's servers, or the applications that each have `number` servers at the site.
@@ -95,43 +95,48 @@ def parts(assessment: Assessment, key: Key, found: Findings | None = None) -> li
     return [{"kind": "host", "site": key.site, "service": key.service, "any_of": list(names), "number": key.size}]
 
 
-def _failures(assessment: Assessment) -> Iterator[JSON]:
-    for key in assessment.shared:
+def _serialize_failures(assessment: Assessment) -> Iterator[JSON]:
+    for key in assessment.shared_failures:
         touched = [pair for pair in assessment.outcomes(key) if pair[1].fate.survival is not Survival.UNTOUCHED]
         room = assessment.rooms.get(key) if isinstance(key, int) else None
         yield {
-            "parts": parts(assessment, key),
+            "parts": serialize_components(assessment, key),
             "grade": max((judged.grade for one, judged in touched if one.judged), default=Grade.KEPT).name.lower(),
-            "room": _room(room),
-            "outcomes": [outcome(assessment, pair) for pair in touched],
+            "room": _serialize_capacity(room),
+            "outcomes": [serialize_outcome(assessment, pair) for pair in touched],
         }
     for found in assessment.findings:
         for key, judged in found.singles.items():
             if not isinstance(key, int) and not key.service:
-                told = [outcome(assessment, (found.subject, judged))]
+                outcomes = [serialize_outcome(assessment, (found.subject, judged))]
                 grade = judged.grade.name.lower()
-                yield {"parts": parts(assessment, key, found), "grade": grade, "room": None, "outcomes": told}
+                yield {
+                    "parts": serialize_components(assessment, key, found),
+                    "grade": grade,
+                    "room": None,
+                    "outcomes": outcomes,
+                }
 
 
-def _pairs(assessment: Assessment, found: Findings) -> Iterator[JSON]:
+def _serialize_pairs(assessment: Assessment, found: SubjectResults) -> Iterator[JSON]:
     for keys, judged in found.doubles.items():
         yield {
-            "parts": [parts(assessment, key, found) for key in keys],
-            **outcome(assessment, (found.subject, judged)),
+            "parts": [serialize_components(assessment, key, found) for key in keys],
+            **serialize_outcome(assessment, (found.subject, judged)),
         }
 
 
-def _room(room: Room | None) -> JSON | None:
+def _serialize_capacity(room: SpareCapacity | None) -> JSON | None:
     if room is None:
         return None
     return {"lost": dict(room.lost), "free": {site: dict(left) for site, left in room.free.items()}, "fits": room.fits}
 
 
-def _terms(assessment: Assessment) -> JSON:
+def _serialize_phases(assessment: Assessment) -> JSON:
     """Return the description of each outage phase and the source of its duration."""
     learned = assessment.learned
     judged = [one for found in assessment.findings for one in (*found.singles.values(), *found.doubles.values())]
     judged += [one for _, one in assessment.city_lost]
-    used = {term.id: term for one in judged for term in of_this_cloud(one.fate.terms, learned)}
-    rows = {id_: words(term, learned) for id_, term in sorted(used.items())}
+    used = {term.id: term for one in judged for term in apply_measured_durations(one.fate.terms, learned)}
+    rows = {id_: describe_phase(term, learned) for id_, term in sorted(used.items())}
     return {id_: {"what": row.what._asdict(), "source": row.source._asdict()} for id_, row in rows.items()}

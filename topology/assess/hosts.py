@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from topology.assess.damage import Placement, Post
-from topology.assess.shapes import Servers, Shape
+from topology.assess.failure_models import FailureModel, ServerPoolModel
+from topology.assess.failure_state import Placement, ServerSlot
 from topology.derived.hostnames import server_name
 from topology.model import Cloud, Service, SiteRole
 
 
-class Hosts(NamedTuple):
+class HostGroup(NamedTuple):
     """A group of interchangeable servers, numbered from `first`. `service` is empty for an application's servers."""
 
     service: str
@@ -26,23 +26,23 @@ class Hosts(NamedTuple):
         return tuple(server_name(f"{self.service}-{self.site}", number) for number in numbers)
 
 
-def placed(cloud: Cloud, service: Service, *roles: SiteRole) -> Placement:
+def get_placement(cloud: Cloud, service: Service, *roles: SiteRole) -> Placement:
     """Return a service's number of servers at each site that has one of the given roles."""
     placement = service.placement
     return tuple((s, placement[s]) for s, site in cloud.sites.items() if placement.get(s) and site.role in roles)
 
 
-def everywhere(cloud: Cloud, name: str) -> Placement:
+def get_full_placement(cloud: Cloud, name: str) -> Placement:
     """Return how many servers a service has at each site."""
-    return placed(cloud, cloud.services[name], *SiteRole)
+    return get_placement(cloud, cloud.services[name], *SiteRole)
 
 
-def posts(role: str, service: str, at: Placement) -> dict[Post, Hosts]:
+def group_hosts(role: str, service: str, at: Placement) -> dict[ServerSlot, HostGroup]:
     """Return a service's host groups by role and site."""
-    return {Post(role, site): Hosts(service, site, 1, count) for site, count in at}
+    return {ServerSlot(role, site): HostGroup(service, site, 1, count) for site, count in at}
 
 
-def servers(cloud: Cloud, name: str) -> tuple[Shape, Mapping[Post, Hosts]]:
+def build_default_model(cloud: Cloud, name: str) -> tuple[FailureModel, Mapping[ServerSlot, HostGroup]]:
     """Return the default failure model: the service is available while any one server is up."""
-    at = everywhere(cloud, name)
-    return Servers(at), posts("server", name, at)
+    at = get_full_placement(cloud, name)
+    return ServerPoolModel(at), group_hosts("server", name, at)

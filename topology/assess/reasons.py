@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from govcloud.text import NOTHING, Text
-from topology.assess.courses import Loss, Survival
-from topology.assess.fates import Fate
-from topology.assess.judge import Judged
-from topology.assess.shapes import Replicas
-from topology.assess.subjects import APPLICATION, Subject
-from topology.derived.service_kind import Kind, kind_of
-from topology.derived.timings import MOST_LAG_SECONDS
+from topology.assess.database_outcomes import DataLoss, Survival
+from topology.assess.failure_models import ObjectStoreModel
+from topology.assess.grading import GradedOutcome
+from topology.assess.outcomes import FailureOutcome
+from topology.assess.subjects import APPLICATION, AssessedSubject
+from topology.derived.service_kind import ServiceKindSpec, get_kind_spec
+from topology.derived.timings import MAX_LAG_SECONDS
 from topology.language.values import duration
 from topology.model import Tier
-from topology.planning.world import Seen
+from topology.planning.cluster_state import Tristate
 
-_STUCK = Text(
+_WRITES_BLOCKED = Text(
     "no synchronous standby is left, and its strict tier blocks writes without one",
     "没有可用的同步备库，其严格等级要求此时停止写入",
 )
@@ -24,25 +24,28 @@ _UNMEASURED = Text(
 )
 
 
-def why(subject: Subject, judged: Judged, tier: Tier | None) -> Text:
+def explain_outcome(subject: AssessedSubject, judged: GradedOutcome, tier: Tier | None) -> Text:
     """Return the explanation of a subject's outcome; empty if the subject is unaffected."""
     fate = judged.fate
     if fate.survival is Survival.NOT:
-        return _STUCK if fate.leader else _down(subject)
+        return _WRITES_BLOCKED if fate.leader else _explain_outage(subject)
     if fate.survival is Survival.UNKNOWN:
         return _UNMEASURED
-    parts = [_goes_on(subject, judged), *([_lost(fate, tier)] if fate.loss is not Loss.NONE else [])]
-    if judged.late is not Seen.NO and tier:
+    parts = [
+        _explain_recovery(subject, judged),
+        *([_explain_data_loss(fate, tier)] if fate.loss is not DataLoss.NONE else []),
+    ]
+    if judged.late is not Tristate.NO and tier:
         parts.append(Text(f"its tier's RTO is {duration(tier.rto)}", f"等级的 RTO 为 {duration(tier.rto)}"))
-    told = [part for part in parts if part != NOTHING]
-    return Text("; ".join(part.en for part in told), "；".join(part.zh for part in told))
+    sentences = [part for part in parts if part != NOTHING]
+    return Text("; ".join(part.en for part in sentences), "；".join(part.zh for part in sentences))
 
 
-def _down(subject: Subject) -> Text:
-    return (Kind() if subject.kind == APPLICATION else kind_of(subject.kind)).down
+def _explain_outage(subject: AssessedSubject) -> Text:
+    return (ServiceKindSpec() if subject.kind == APPLICATION else get_kind_spec(subject.kind)).down
 
 
-def _goes_on(subject: Subject, judged: Judged) -> Text:
+def _explain_recovery(subject: AssessedSubject, judged: GradedOutcome) -> Text:
     fate, seconds = judged.fate, round(judged.seconds or 0)
     if fate.survival is Survival.UNTOUCHED:
         return NOTHING
@@ -52,7 +55,7 @@ def _goes_on(subject: Subject, judged: Judged) -> Text:
             f"only servers at {sites[0]} are left: an operator must redirect users there",
             f"仅剩 {sites[1]} 的服务器：须由人决定将用户引导至该处",
         )
-    if fate.survival is Survival.PERSON and isinstance(subject.shape, Replicas):
+    if fate.survival is Survival.PERSON and isinstance(subject.shape, ObjectStoreModel):
         return Text(
             f"{sites[0]} still serves reads; writes stop until an operator allows it to write alone",
             f"{sites[1]} 仍可读取；写入停止，直到有人允许其单独写入",
@@ -72,13 +75,13 @@ def _goes_on(subject: Subject, judged: Judged) -> Text:
     return Text(f"service continues automatically at {sites[0]}{after.en}", f"由 {sites[1]} 自动继续服务{after.zh}")
 
 
-def _lost(fate: Fate, tier: Tier | None) -> Text:
+def _explain_data_loss(fate: FailureOutcome, tier: Tier | None) -> Text:
     en, zh = f"writes that {fate.leader} has not received yet are lost", f"尚未送达 {fate.leader} 的写入会丢失"
     if tier is None:
         return Text(en, zh)
     allowed = duration(tier.rpo) if tier.rpo else "none"
-    most = f"at most {MOST_LAG_SECONDS} s of writes if replication was healthy"
+    most = f"at most {MAX_LAG_SECONDS} s of writes if replication was healthy"
     return Text(
         f"{en} ({most}; its tier allows {allowed})",
-        f"{zh}（此前一切正常时至多 {MOST_LAG_SECONDS} 秒；等级允许：{duration(tier.rpo) if tier.rpo else '零丢失'}）",
+        f"{zh}（此前一切正常时至多 {MAX_LAG_SECONDS} 秒；等级允许：{duration(tier.rpo) if tier.rpo else '零丢失'}）",
     )

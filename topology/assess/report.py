@@ -9,59 +9,58 @@ from typing import Any
 
 from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown
 from govcloud.text import Text
-from topology.assess import blind
+from topology.assess import limitations
 from topology.assess.assessment import Assessment
-from topology.assess.document import document
-from topology.assess.evidence import Drilled, last_passed
-from topology.assess.judge import Grade
-from topology.standards import gbt22239
-from topology.standards import recovery_levels as gbt20988
-from topology.standards.levels import Graded, Lost, Standing, graded, items
-from topology.standards.source import Source
+from topology.assess.document import serialize_assessment
+from topology.assess.evidence import DrillEvidence, find_last_passed_drill
+from topology.assess.grading import Grade
+from topology.standards import gbt22239, recovery_levels
+from topology.standards.levels import LossScope, RequirementResult, TierLevel, evaluate_gbt22239, grade_tiers
+from topology.standards.source import StandardSource
 
-GONE = {Lost.SITE: "site", Lost.CITY: "active-sites"}
+DRILL_TARGET_BY_LOSS = {LossScope.SITE: "site", LossScope.CITY: "active-sites"}
 """For each scope of loss, the component that a drill must fail to count as evidence."""
 
 
 @dataclass(frozen=True)
-class Report:
+class AssessmentReport:
     """The assessment report. `digest` identifies the topology files; `drills` are the cloud's completed drills."""
 
     assessment: Assessment
     digest: str = ""
-    drills: tuple[Drilled, ...] = ()
+    drills: tuple[DrillEvidence, ...] = ()
 
     @cached_property
-    def levels(self) -> tuple[Graded, ...]:
-        return graded(self.assessment)
+    def levels(self) -> tuple[TierLevel, ...]:
+        return grade_tiers(self.assessment)
 
     @cached_property
-    def items(self) -> tuple[tuple[Lost, Standing], ...]:
-        return items(self.assessment)
+    def items(self) -> tuple[tuple[LossScope, RequirementResult], ...]:
+        return evaluate_gbt22239(self.assessment)
 
     @property
     def not_assessed(self) -> tuple[Text, ...]:
-        return tuple(blind.not_assessed(found.subject for found in self.assessment.findings))
+        return tuple(limitations.list_not_assessed(found.subject for found in self.assessment.findings))
 
-    def drilled(self, lost: Lost) -> Drilled | None:
+    def find_drill(self, lost: LossScope) -> DrillEvidence | None:
         """Return the latest passed drill that covers this scope of loss."""
-        return last_passed(self.drills, GONE[lost])
+        return find_last_passed_drill(self.drills, DRILL_TARGET_BY_LOSS[lost])
 
     @property
-    def unwell(self) -> bool:
+    def has_inoperable(self) -> bool:
         """Whether a service or application with a tier does not work even without a failure."""
-        return any(subject.judged and subject.tier for subject, _ in self.assessment.unwell)
+        return any(subject.judged and subject.tier for subject, _ in self.assessment.inoperable)
 
     @property
     def exit_code(self) -> int:
         """0 if all objectives are met after every single failure, 1 if one is violated, 6 if that is unknown."""
-        if self.assessment.broken or self.unwell:
+        if self.assessment.violations or self.has_inoperable:
             return AnswerNo.exit_code
         return OutcomeUnknown.exit_code if self.assessment.singles[Grade.UNKNOWN] else 0
 
     @property
     def messages(self) -> Sequence[GovcloudError]:
-        if self.unwell:
+        if self.has_inoperable:
             what = Text(
                 "a service or application with a tier does not work even without a failure",
                 "设有等级的服务或应用在没有故障时也无法工作",
@@ -80,44 +79,51 @@ class Report:
         return {
             "ok": self.exit_code == 0,
             "exit_code": self.exit_code,
-            **document(self.assessment),
+            **serialize_assessment(self.assessment),
             "topology_sha256": self.digest,
             "not_assessed": [text._asdict() for text in self.not_assessed],
-            "standards": {gbt20988.STANDARD: self._levels(), gbt22239.STANDARD: self._items()},
+            "standards": {recovery_levels.STANDARD: self._levels(), gbt22239.STANDARD: self._items()},
             "drills": [one.document() for one in self.drills],
         }
 
     def _levels(self) -> dict[str, Any]:
         rows = []
         for one in self.levels:
-            shown = self.drilled(one.lost)
-            told = {"missing": _standings(one.missing), "unknown": _standings(one.unknown)}
+            shown = self.find_drill(one.lost)
+            fields = {"missing": _serialize_results(one.missing), "unknown": _serialize_results(one.unknown)}
             drilled = shown.document() if shown else None
-            rows.append({**one._asdict(), "lost": str(one.lost), **told, "drilled": drilled})
+            rows.append({**one._asdict(), "lost": str(one.lost), **fields, "drilled": drilled})
         return {
-            "edition": gbt20988.EDITION,
-            "in_force": {"edition": gbt20988.IN_FORCE, "source": _source(gbt20988.CONTENTS)},
+            "edition": recovery_levels.EDITION,
+            "in_force": {
+                "edition": recovery_levels.CURRENT_EDITION,
+                "source": _serialize_source(recovery_levels.CURRENT_EDITION_SOURCE),
+            },
             "levels": {
-                str(number): {**level._asdict(), "name": level.name._asdict(), "source": _source(level.source)}
-                for number, level in gbt20988.LEVELS.items()
+                str(number): {
+                    **level._asdict(),
+                    "name": level.name._asdict(),
+                    "source": _serialize_source(level.source),
+                }
+                for number, level in recovery_levels.LEVELS.items()
             },
             "tiers": rows,
         }
 
     def _items(self) -> dict[str, Any]:
-        rows = [{"lost": str(lost), **_standing(one)} for lost, one in self.items]
+        rows = [{"lost": str(lost), **_serialize_result(one)} for lost, one in self.items]
         return {"edition": gbt22239.EDITION, "items": rows}
 
 
-def _standings(standings: Sequence[Standing]) -> list[dict[str, Any]]:
-    return [_standing(one) for one in standings]
+def _serialize_results(standings: Sequence[RequirementResult]) -> list[dict[str, Any]]:
+    return [_serialize_result(one) for one in standings]
 
 
-def _standing(one: Standing) -> dict[str, Any]:
+def _serialize_result(one: RequirementResult) -> dict[str, Any]:
     row = one.requirement
-    told = {"id": row.id, "level": row.level, "text": row.text._asdict(), "edition": row.edition}
-    return {**told, "source": _source(row.source), "met": str(one.met), "by": list(one.by)}
+    fields = {"id": row.id, "level": row.level, "text": row.text._asdict(), "edition": row.edition}
+    return {**fields, "source": _serialize_source(row.source), "met": str(one.met), "by": list(one.by)}
 
 
-def _source(source: Source) -> dict[str, Any]:
+def _serialize_source(source: StandardSource) -> dict[str, Any]:
     return {"name": source.name._asdict(), "at": source.at, "official": source.official}

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from topology.assess.damage import Post
-from topology.assess.hosts import Hosts, posts, servers
-from topology.assess.shapes import Servers, Shape
-from topology.derived.dependencies import candidates
-from topology.derived.service_kind import kind_of
+from topology.assess.failure_models import FailureModel, ServerPoolModel
+from topology.assess.failure_state import ServerSlot
+from topology.assess.hosts import HostGroup, build_default_model, group_hosts
+from topology.derived.dependencies import find_candidates
+from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud, SiteRole
 
 APPLICATION = "application"
 
 
 @dataclass(frozen=True)
-class Subject:
+class AssessedSubject:
     """A service, or a group of identically placed applications, whose availability is assessed.
 
     `members` holds their names, and `rests_on` the servers they depend on, by role and site.
@@ -27,8 +27,8 @@ class Subject:
     kind: str
     members: tuple[str, ...]
     tier: str | None
-    shape: Shape
-    rests_on: Mapping[Post, Hosts]
+    shape: FailureModel
+    rests_on: Mapping[ServerSlot, HostGroup]
     has_volumes: bool = False
     judged: bool = True
 
@@ -37,28 +37,30 @@ class Subject:
         return self.members[0]
 
 
-def subjects_of(cloud: Cloud) -> tuple[Subject, ...]:
+def list_subjects(cloud: Cloud) -> tuple[AssessedSubject, ...]:
     """Return the services in file order, then the application groups. Those without servers are omitted."""
     placed = (name for name, service in cloud.services.items() if any(service.placement.values()))
-    return (*(_service(cloud, name) for name in placed), *_applications(cloud))
+    return (*(_build_service_subject(cloud, name) for name in placed), *_group_applications(cloud))
 
 
-def _service(cloud: Cloud, name: str) -> Subject:
+def _build_service_subject(cloud: Cloud, name: str) -> AssessedSubject:
     service = cloud.services[name]
-    shape, rests_on = (kind_of(service.kind).shape or servers)(cloud, name)
-    return Subject(service.kind, (name,), service.tier, shape, rests_on, judged=not _for_databases(cloud, name))
+    shape, rests_on = (get_kind_spec(service.kind).shape or build_default_model)(cloud, name)
+    return AssessedSubject(
+        service.kind, (name,), service.tier, shape, rests_on, judged=not _is_database_dependency(cloud, name)
+    )
 
 
-def _for_databases(cloud: Cloud, name: str) -> bool:
+def _is_database_dependency(cloud: Cloud, name: str) -> bool:
     service = cloud.services[name]
     if service.kind != "etcd" and (service.kind != "object-store" or service.tier):
         return False
     databases = (other for other, one in cloud.services.items() if one.kind == "postgresql")
-    return any(name in candidates(cloud, other, service.kind) for other in databases)
+    return any(name in find_candidates(cloud, other, service.kind) for other in databases)
 
 
-def _applications(cloud: Cloud) -> Iterator[Subject]:
-    groups: dict[tuple[str, Servers, bool], list[str]] = {}
+def _group_applications(cloud: Cloud) -> Iterator[AssessedSubject]:
+    groups: dict[tuple[str, ServerPoolModel, bool], list[str]] = {}
     for name, department in cloud.departments.items():
         sites = cloud.sites_of(name)
         for application, own in department.applications.items():
@@ -68,9 +70,9 @@ def _applications(cloud: Cloud) -> Iterator[Subject]:
             if not active and not dr:
                 continue
             # An application that is placed only at DR sites serves its users from there.
-            shape = Servers(active, dr) if active else Servers(dr)
+            shape = ServerPoolModel(active, dr) if active else ServerPoolModel(dr)
             kept = cloud.templates[own.template].volume_gb > 0
             groups.setdefault((own.tier, shape, kept), []).append(f"{name}-{application}")
     for (tier, shape, kept), members in groups.items():
-        rests_on = posts("server", "", (*shape.active, *shape.dr))
-        yield Subject(APPLICATION, tuple(members), tier, shape, rests_on, has_volumes=kept)
+        rests_on = group_hosts("server", "", (*shape.active, *shape.dr))
+        yield AssessedSubject(APPLICATION, tuple(members), tier, shape, rests_on, has_volumes=kept)

@@ -8,40 +8,43 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.assess import labels
-from topology.assess.assessment import Assessment, Outcome
-from topology.assess.counts import Counts
-from topology.assess.judge import Grade
-from topology.assess.reasons import why
+from topology.assess.assessment import Assessment, SubjectOutcome
+from topology.assess.counts import GradeCounts
+from topology.assess.grading import Grade
+from topology.assess.reasons import explain_outcome
 
-MOST = 5
+MAX_EXPLAINED = 5
 """How many failures the summary explains. The JSON document lists all of them."""
 
 
-class Ended(NamedTuple):
+class UnsurvivedFailure(NamedTuple):
     """A single failure after which objectives are not known to be met, with the affected subjects."""
 
     failure: Text
-    outcomes: tuple[Outcome, ...]
+    outcomes: tuple[SubjectOutcome, ...]
 
 
-def summary(assessment: Assessment) -> Iterator[Text]:
+def summarize_assessment(assessment: Assessment) -> Iterator[Text]:
     """Yield the lines of the summary."""
-    yield _survived(assessment)
-    if idle := tuple(one for one in assessment.unwell if one[0].judged):
+    yield _summarize_singles(assessment)
+    if idle := tuple(one for one in assessment.inoperable if one[0].judged):
         yield Text("not working even without a failure:", "没有任何故障时也无法工作：")
-        yield from _explained(assessment, idle)
-    ended = tuple(_ended(assessment))
-    for one in islice(ended, MOST):
+        yield from _explain_outcomes(assessment, idle)
+    ended = tuple(_list_unsurvived(assessment))
+    for one in islice(ended, MAX_EXPLAINED):
         known = any(judged.grade is not Grade.UNKNOWN for _, judged in one.outcomes)
-        said = Text("not survived", "不能承受") if known else Text("outcome unknown", "能否承受未知")
-        yield Text(f"{said.en}: {one.failure.en}", f"{said.zh}：{one.failure.zh}")
-        yield from _explained(assessment, one.outcomes)
-    if len(ended) > MOST:
-        yield Text(f"... and {len(ended) - MOST} more such failures", f"……另有 {len(ended) - MOST} 类此种故障")
-    yield _twice(assessment.doubles)
+        heading = Text("not survived", "不能承受") if known else Text("outcome unknown", "能否承受未知")
+        yield Text(f"{heading.en}: {one.failure.en}", f"{heading.zh}：{one.failure.zh}")
+        yield from _explain_outcomes(assessment, one.outcomes)
+    if len(ended) > MAX_EXPLAINED:
+        yield Text(
+            f"... and {len(ended) - MAX_EXPLAINED} more such failures",
+            f"……另有 {len(ended) - MAX_EXPLAINED} 类此种故障",
+        )
+    yield _summarize_doubles(assessment.doubles)
 
 
-def _survived(assessment: Assessment) -> Text:
+def _summarize_singles(assessment: Assessment) -> Text:
     counts, name = assessment.singles, assessment.cloud.name
     kept, person, total = counts[Grade.KEPT], counts[Grade.PERSON], counts.total()
     en, zh = f"{name} survives {kept} of {total} single failures automatically", f"{name} 可自行承受"
@@ -51,7 +54,7 @@ def _survived(assessment: Assessment) -> Text:
     )
 
 
-def _twice(counts: Counts) -> Text:
+def _summarize_doubles(counts: GradeCounts) -> Text:
     kept, person, total = counts[Grade.KEPT], counts[Grade.PERSON], counts.total()
     return Text(
         f"double failures (simultaneous or successive): survives {kept:,} of {total:,} automatically, "
@@ -60,26 +63,26 @@ def _twice(counts: Counts) -> Text:
     )
 
 
-def _ended(assessment: Assessment) -> Iterator[Ended]:
-    for key in assessment.shared:
+def _list_unsurvived(assessment: Assessment) -> Iterator[UnsurvivedFailure]:
+    for key in assessment.shared_failures:
         outcomes = tuple(one for one in assessment.outcomes(key) if one[0].judged and one[1].grade >= Grade.UNKNOWN)
         if outcomes:
             if isinstance(key, int):
-                yield Ended(labels.of_effect(assessment.effects[key]), outcomes)
+                yield UnsurvivedFailure(labels.label_effect(assessment.effects[key]), outcomes)
             else:
-                yield Ended(labels.of_hosts(key, outcomes[0][0]), outcomes)
+                yield UnsurvivedFailure(labels.label_hosts(key, outcomes[0][0]), outcomes)
     for found in assessment.findings:
         for key, judged in found.singles.items():
             if not isinstance(key, int) and not key.service and judged.grade >= Grade.UNKNOWN:
-                yield Ended(labels.of_hosts(key, found.subject), ((found.subject, judged),))
+                yield UnsurvivedFailure(labels.label_hosts(key, found.subject), ((found.subject, judged),))
 
 
-def _explained(assessment: Assessment, outcomes: tuple[Outcome, ...]) -> Iterator[Text]:
+def _explain_outcomes(assessment: Assessment, outcomes: tuple[SubjectOutcome, ...]) -> Iterator[Text]:
     """Yield one line per explanation, naming all subjects that it applies to."""
     alike: dict[Text, list[str]] = {}
     for subject, judged in outcomes:
         tier = assessment.cloud.tiers[subject.tier] if subject.tier else None
-        alike.setdefault(why(subject, judged, tier), []).extend(subject.members)
+        alike.setdefault(explain_outcome(subject, judged, tier), []).extend(subject.members)
     for reason, names in alike.items():
-        who = labels.several(names)
+        who = labels.abbreviate_names(names)
         yield Text(f"  {who.en}: {reason.en}", f"  {who.zh}：{reason.zh}")

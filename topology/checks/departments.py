@@ -5,25 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.diagnostics.check import Check, Flaw
-from topology.diagnostics.rules import Path, Rule
+from topology.diagnostics.check import Problem, TopologyCheck
+from topology.diagnostics.rules import Path, ValidationRule
 from topology.model import Cloud
 
 # A host name has at most 63 characters, of which a dash and a two-digit server number take three.
-LONGEST = 60
+MAX_PREFIX_LENGTH = 60
 
 
-def _twice(cloud: Cloud) -> Iterator[Flaw]:
+def _find_duplicate_sites(cloud: Cloud) -> Iterator[Problem]:
     for name, department in cloud.departments.items():
         for index, site in enumerate(department.sites):
             if site in department.sites[:index]:
                 message = Text(f"{site} is listed twice", f"{site} 重复列出")
-                yield Flaw(
+                yield Problem(
                     ("departments", name, "sites", index), message, Text("list each site once", "每个中心只列一次")
                 )
 
 
-def _machines(cloud: Cloud) -> Iterator[tuple[str, Path]]:
+def _list_server_prefixes(cloud: Cloud) -> Iterator[tuple[str, Path]]:
     """Yield the server name prefix and the topology path of each service and application."""
     for service, held in cloud.services.items():
         yield from ((f"{service}-{site}", ("services", service)) for site, count in held.placement.items() if count)
@@ -32,42 +32,47 @@ def _machines(cloud: Cloud) -> Iterator[tuple[str, Path]]:
             yield f"{name}-{application}", ("departments", name, "applications", application)
 
 
-def _long_names(cloud: Cloud) -> Iterator[Flaw]:
-    for stem, path in _machines(cloud):
-        if len(stem) > LONGEST:
+def _find_long_names(cloud: Cloud) -> Iterator[Problem]:
+    for stem, path in _list_server_prefixes(cloud):
+        if len(stem) > MAX_PREFIX_LENGTH:
             message = Text(
                 f"the server name {stem} has {len(stem)} characters", f"服务器名 {stem} 有 {len(stem)} 个字符"
             )
             fix = Text(
-                f"shorten the two names to at most {LONGEST} characters together, including the dash",
-                f"两个名称连同连字符至多 {LONGEST} 个字符",
+                f"shorten the two names to at most {MAX_PREFIX_LENGTH} characters together, including the dash",
+                f"两个名称连同连字符至多 {MAX_PREFIX_LENGTH} 个字符",
             )
-            yield Flaw(path, message, fix)
+            yield Problem(path, message, fix)
 
 
-def _same_names(cloud: Cloud) -> Iterator[Flaw]:
+def _find_duplicate_names(cloud: Cloud) -> Iterator[Problem]:
     first: dict[str, Path] = {}
-    for stem, path in _machines(cloud):
+    for stem, path in _list_server_prefixes(cloud):
         other = first.setdefault(stem, path)
         if other != path:
             where = ".".join(map(str, other))
             message = Text(
                 f"its servers would be named {stem}, like those of {where}", f"其服务器将命名为 {stem}，与 {where} 相同"
             )
-            yield Flaw(path, message, Text("rename one of the two", "请将其中之一改名"))
+            yield Problem(path, message, Text("rename one of the two", "请将其中之一改名"))
 
 
 DEPARTMENT_CHECKS = (
-    Check(Rule("T331", Text("A department lists each site only once.", "部门对每个中心只列一次。")), _twice),
-    Check(
-        Rule(
+    TopologyCheck(
+        ValidationRule("T331", Text("A department lists each site only once.", "部门对每个中心只列一次。")),
+        _find_duplicate_sites,
+    ),
+    TopologyCheck(
+        ValidationRule(
             "T332",
             Text(
                 "Server names (DEPARTMENT-APPLICATION-NUMBER or SERVICE-SITE-NUMBER) have at most 63 characters.",
                 "服务器命名为 部门-应用-序号 或 服务-中心-序号；主机名至多 63 个字符。",
             ),
         ),
-        _long_names,
+        _find_long_names,
     ),
-    Check(Rule("T333", Text("Server names are unique.", "服务器名称各不相同。")), _same_names),
+    TopologyCheck(
+        ValidationRule("T333", Text("Server names are unique.", "服务器名称各不相同。")), _find_duplicate_names
+    ),
 )

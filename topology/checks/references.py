@@ -9,18 +9,18 @@ from typing import Any
 
 from govcloud.text import Text
 from topology.diagnostics.findings import Finding
-from topology.diagnostics.rules import MAX_FINDINGS, Path, Rule, show
+from topology.diagnostics.rules import MAX_FINDINGS, Path, ValidationRule, format_value
+from topology.language.introspection import object_at
 from topology.language.positions import Places
-from topology.language.shape import object_at
-from topology.language.suggestions import choose, nearest
+from topology.language.suggestions import find_closest, suggest_value
 from topology.model import Cloud
 
 
 @dataclass(frozen=True)
-class Reference:
+class ReferenceRule:
     """A rule that the values at path `at` (its keys if `keys`) are defined in section `to` or listed in `also`."""
 
-    rule: Rule
+    rule: ValidationRule
     at: str
     to: str
     also: tuple[str, ...] = ()
@@ -38,69 +38,76 @@ _SINGULAR = {
 }
 
 
-def _row(number: str, at: str, to: str, also: tuple[str, ...] = (), *, keys: bool = False) -> Reference:
+def _build_reference_rule(
+    number: str, at: str, to: str, also: tuple[str, ...] = (), *, keys: bool = False
+) -> ReferenceRule:
     word, zh = _SINGULAR[to]
     rest = f", or is one of {', '.join(also)}" if also else ""
     rest_zh = f"，或为 {'、'.join(also)} 之一" if also else ""
     reason = Text(f"`{at}` names an existing {word} from `{to}`{rest}.", f"`{at}` 引用 `{to}` 中的{zh}{rest_zh}。")
-    return Reference(Rule(number, reason), at, to, also, keys)
+    return ReferenceRule(ValidationRule(number, reason), at, to, also, keys)
 
 
 _SOURCES = ("any", "department")
 REFERENCES = (
-    _row("T201", "links.*.between.*", "sites"),
-    _row("T202", "templates.*.zone", "zones"),
-    _row("T203", "templates.*.image", "images"),
-    _row("T204", "templates.*.openings.*.source", "zones", _SOURCES),
-    _row("T205", "departments.*.sites.*", "sites"),
-    _row("T206", "departments.*.applications.*.template", "templates"),
-    _row("T207", "departments.*.applications.*.tier", "tiers"),
-    _row("T208", "services.*.department", "departments"),
-    _row("T209", "services.*.placement.*", "sites", keys=True),
-    _row("T210", "services.*.tier", "tiers"),
-    _row("T211", "services.*.zone", "zones"),
-    _row("T212", "services.*.image", "images"),
-    _row("T213", "services.*.openings.*.source", "zones", _SOURCES),
-    _row("T214", "drills.*.site", "sites"),
-    _row("T215", "drills.*.service", "services"),
-    _row("T216", "services.*.uses.*", "services"),
-    _row("T217", "sites.*.external.*", "zones", keys=True),
-    _row("T218", "sites.*.images.*", "images", keys=True),
+    _build_reference_rule("T201", "links.*.between.*", "sites"),
+    _build_reference_rule("T202", "templates.*.zone", "zones"),
+    _build_reference_rule("T203", "templates.*.image", "images"),
+    _build_reference_rule("T204", "templates.*.openings.*.source", "zones", _SOURCES),
+    _build_reference_rule("T205", "departments.*.sites.*", "sites"),
+    _build_reference_rule("T206", "departments.*.applications.*.template", "templates"),
+    _build_reference_rule("T207", "departments.*.applications.*.tier", "tiers"),
+    _build_reference_rule("T208", "services.*.department", "departments"),
+    _build_reference_rule("T209", "services.*.placement.*", "sites", keys=True),
+    _build_reference_rule("T210", "services.*.tier", "tiers"),
+    _build_reference_rule("T211", "services.*.zone", "zones"),
+    _build_reference_rule("T212", "services.*.image", "images"),
+    _build_reference_rule("T213", "services.*.openings.*.source", "zones", _SOURCES),
+    _build_reference_rule("T214", "drills.*.site", "sites"),
+    _build_reference_rule("T215", "drills.*.service", "services"),
+    _build_reference_rule("T216", "services.*.uses.*", "services"),
+    _build_reference_rule("T217", "sites.*.external.*", "zones", keys=True),
+    _build_reference_rule("T218", "sites.*.images.*", "images", keys=True),
 )
 
 
-def dangling(data: dict[str, Any], places: Places) -> list[Finding]:
+def find_dangling_references(data: dict[str, Any], places: Places) -> list[Finding]:
     """Return a finding for each undefined name. Parts of the data that have the wrong type are skipped."""
-    found = (finding for row in REFERENCES if _readable(data, row.to) for finding in _missing(row, data, places))
+    found = (
+        finding
+        for row in REFERENCES
+        if _is_section_readable(data, row.to)
+        for finding in _find_undefined_names(row, data, places)
+    )
     return list(islice(found, MAX_FINDINGS))
 
 
-def _missing(row: Reference, data: dict[str, Any], places: Places) -> Iterator[Finding]:
+def _find_undefined_names(row: ReferenceRule, data: dict[str, Any], places: Places) -> Iterator[Finding]:
     known = [*data.get(row.to, {}), *row.also]
     seen = frozenset(known)
-    for path, value in _values(data, tuple(row.at.split("."))):
+    for path, value in _iter_matching_values(data, tuple(row.at.split("."))):
         name = path[-1] if row.keys else value
         if isinstance(name, str) and name not in seen:
-            yield _finding(row, path, name, known, places)
+            yield _build_finding(row, path, name, known, places)
 
 
-def _finding(row: Reference, path: Path, name: str, known: Collection[str], places: Places) -> Finding:
+def _build_finding(row: ReferenceRule, path: Path, name: str, known: Collection[str], places: Places) -> Finding:
     word, zh = _SINGULAR[row.to]
-    message = Text(f"there is no {word} {show(name)}", f"没有名为 {show(name)} 的{zh}")
-    advice = choose(name, known)
+    message = Text(f"there is no {word} {format_value(name)}", f"没有名为 {format_value(name)} 的{zh}")
+    advice = suggest_value(name, known)
     fix = Text(f"{advice.en}; or define it under {row.to}", f"{advice.zh}；或在 {row.to} 下定义")
-    return row.rule.found(places.key(path) if row.keys else places.value(path), path, message, fix)
+    return row.rule.make_finding(places.key(path) if row.keys else places.value(path), path, message, fix)
 
 
-def _readable(data: dict[str, Any], section: str) -> bool:
+def _is_section_readable(data: dict[str, Any], section: str) -> bool:
     """Return whether a section's names can be read: it is not malformed, missing though required, or misspelt."""
     if section in data:
         return isinstance(data[section], dict)
-    strangers = [key for key in data if key not in Cloud.model_fields]
-    return not Cloud.model_fields[section].is_required() and nearest(section, strangers) is None
+    unknown_keys = [key for key in data if key not in Cloud.model_fields]
+    return not Cloud.model_fields[section].is_required() and find_closest(section, unknown_keys) is None
 
 
-def _values(node: Any, pattern: tuple[str, ...], path: Path = ()) -> Iterator[tuple[Path, Any]]:
+def _iter_matching_values(node: Any, pattern: tuple[str, ...], path: Path = ()) -> Iterator[tuple[Path, Any]]:
     """Yield each path that matches the pattern, with its value. A missing last key yields its default value."""
     if not pattern:
         yield path, node
@@ -109,9 +116,9 @@ def _values(node: Any, pattern: tuple[str, ...], path: Path = ()) -> Iterator[tu
     if head == "*":
         entries = node.items() if isinstance(node, dict) else enumerate(node) if isinstance(node, list) else ()
         for key, value in entries:
-            yield from _values(value, rest, (*path, key))
+            yield from _iter_matching_values(value, rest, (*path, key))
     elif isinstance(node, dict) and head in node:
-        yield from _values(node[head], rest, (*path, head))
+        yield from _iter_matching_values(node[head], rest, (*path, head))
     elif isinstance(node, dict) and not rest:
         owner = object_at(path)
         default = owner.model_fields[head].default if owner else None

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from pathlib import PurePosixPath
 
 from govcloud.text import Text
-from topology.diagnostics.check import Check, Flaw
-from topology.diagnostics.rules import Path, Rule
+from topology.diagnostics.check import Problem, TopologyCheck
+from topology.diagnostics.rules import Path, ValidationRule
 from topology.model import Cloud, FlavorSize, Image
 
 
-def _shapes(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str]]:
+def _list_server_specs(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str]]:
     """Yield the path, flavor and image name of each template and service."""
     for name, template in cloud.templates.items():
         yield ("templates", name), template.flavor, template.image
@@ -19,37 +19,37 @@ def _shapes(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str]]:
         yield ("services", name), service.flavor, service.image
 
 
-def _pairs(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str, Image]]:
-    for path, flavor, image in _shapes(cloud):
+def _list_specs_with_images(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str, Image]]:
+    for path, flavor, image in _list_server_specs(cloud):
         if image in cloud.images:
             yield path, flavor, image, cloud.images[image]
 
 
-def _small_disks(cloud: Cloud) -> Iterator[Flaw]:
-    for path, flavor, name, image in _pairs(cloud):
+def _find_small_disks(cloud: Cloud) -> Iterator[Problem]:
+    for path, flavor, name, image in _list_specs_with_images(cloud):
         if flavor.disk_gb < image.min_disk_gb:
             message = Text(
                 f"{flavor.disk_gb} GiB of disk is less than image {name} needs ({image.min_disk_gb})",
                 f"{flavor.disk_gb} GiB 磁盘小于镜像 {name} 的要求（{image.min_disk_gb}）",
             )
-            yield Flaw((*path, "flavor", "disk_gb"), message, _larger("disk_gb"))
+            yield Problem((*path, "flavor", "disk_gb"), message, _suggest_larger_flavor("disk_gb"))
 
 
-def _small_memories(cloud: Cloud) -> Iterator[Flaw]:
-    for path, flavor, name, image in _pairs(cloud):
+def _find_low_memory(cloud: Cloud) -> Iterator[Problem]:
+    for path, flavor, name, image in _list_specs_with_images(cloud):
         if flavor.ram_gb * 1024 < image.min_ram_mb:
             message = Text(
                 f"{flavor.ram_gb} GiB of memory is less than image {name} needs ({image.min_ram_mb} MiB)",
                 f"{flavor.ram_gb} GiB 内存小于镜像 {name} 的要求（{image.min_ram_mb} MiB）",
             )
-            yield Flaw((*path, "flavor", "ram_gb"), message, _larger("ram_gb"))
+            yield Problem((*path, "flavor", "ram_gb"), message, _suggest_larger_flavor("ram_gb"))
 
 
-def _larger(key: str) -> Text:
+def _suggest_larger_flavor(key: str) -> Text:
     return Text(f"raise {key}, or use another image", f"请增大 {key}，或改用其他镜像")
 
 
-def _image_files(cloud: Cloud) -> Iterator[Flaw]:
+def _find_external_image_paths(cloud: Cloud) -> Iterator[Problem]:
     for name, image in cloud.images.items():
         file = PurePosixPath(image.file or "")
         if file.is_absolute() or ".." in file.parts:
@@ -57,41 +57,44 @@ def _image_files(cloud: Cloud) -> Iterator[Flaw]:
             fix = Text(
                 "put the image beside the topology, for example in images/", "请将镜像放在拓扑文件旁，例如 images/"
             )
-            yield Flaw(("images", name, "file"), message, fix)
+            yield Problem(("images", name, "file"), message, fix)
 
 
-def _unplaced(cloud: Cloud) -> Iterator[Flaw]:
+def _find_unplaced_services(cloud: Cloud) -> Iterator[Problem]:
     for name, service in cloud.services.items():
         if not any(service.placement.values()):
             message = Text(f"service {name} has no server at any site", f"服务 {name} 在任何中心都没有服务器")
             fix = Text("write placement: {SITE: 1}", "请写 placement: {中心: 1}")
-            yield Flaw(("services", name, "placement"), message, fix)
+            yield Problem(("services", name, "placement"), message, fix)
 
 
 SERVER_CHECKS = (
-    Check(
-        Rule(
+    TopologyCheck(
+        ValidationRule(
             "T321",
             Text("Nova refuses a flavor with less disk than the image needs.", "Nova 拒绝磁盘小于镜像要求的规格。"),
         ),
-        _small_disks,
+        _find_small_disks,
     ),
-    Check(
-        Rule(
+    TopologyCheck(
+        ValidationRule(
             "T322",
             Text("Nova refuses a flavor with less memory than the image needs.", "Nova 拒绝内存小于镜像要求的规格。"),
         ),
-        _small_memories,
+        _find_low_memory,
     ),
-    Check(
-        Rule(
+    TopologyCheck(
+        ValidationRule(
             "T323",
             Text(
                 "An image file is inside the topology's directory, because every tenant can read it once uploaded.",
                 "镜像文件会上传供所有租户读取，因此不能是本机的任意文件。",
             ),
         ),
-        _image_files,
+        _find_external_image_paths,
     ),
-    Check(Rule("T324", Text("A service has at least one server.", "服务须至少有一台服务器。")), _unplaced),
+    TopologyCheck(
+        ValidationRule("T324", Text("A service has at least one server.", "服务须至少有一台服务器。")),
+        _find_unplaced_services,
+    ),
 )

@@ -5,33 +5,33 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.derived.dependencies import needed
-from topology.derived.service_kind import Need
-from topology.diagnostics.check import Check, Flaw
-from topology.diagnostics.rules import Rule
+from topology.derived.dependencies import list_dependencies
+from topology.derived.service_kind import ServiceDependency
+from topology.diagnostics.check import Problem, TopologyCheck
+from topology.diagnostics.rules import ValidationRule
 from topology.model import Cloud
 
 
-def _needs(cloud: Cloud) -> Iterator[tuple[str, Need, tuple[str, ...]]]:
+def _list_dependencies(cloud: Cloud) -> Iterator[tuple[str, ServiceDependency, tuple[str, ...]]]:
     """Yield each dependency with the services that could provide it. Services with undefined `uses` are skipped."""
-    for name, need, found in needed(cloud):
+    for name, need, found in list_dependencies(cloud):
         if all(other in cloud.services for other in cloud.services[name].uses):
             yield name, need, found
 
 
-def _unfilled(cloud: Cloud) -> Iterator[Flaw]:
-    for name, need, found in _needs(cloud):
+def _find_missing_dependencies(cloud: Cloud) -> Iterator[Problem]:
+    for name, need, found in _list_dependencies(cloud):
         if not found and not need.optional:
             message = Text(
                 f"there is no service of kind {need.kind}: {need.reason.en}",
                 f"没有 {need.kind} 类型的服务：{need.reason.zh}",
             )
             fix = Text(f"add a service of kind {need.kind}", f"请添加一个 {need.kind} 类型的服务")
-            yield Flaw(("services", name), message, fix)
+            yield Problem(("services", name), message, fix)
 
 
-def _ambiguous(cloud: Cloud) -> Iterator[Flaw]:
-    for name, need, found in _needs(cloud):
+def _find_ambiguous_dependencies(cloud: Cloud) -> Iterator[Problem]:
+    for name, need, found in _list_dependencies(cloud):
         if len(found) > 1 and not need.many:
             names, first = ", ".join(found), found[0]
             message = Text(
@@ -42,30 +42,30 @@ def _ambiguous(cloud: Cloud) -> Iterator[Flaw]:
                 f"name exactly one of them under uses, for example uses: [{first}]",
                 f"请在 uses 中只写其中一个，例如 uses: [{first}]",
             )
-            yield Flaw(("services", name, "uses"), message, fix)
+            yield Problem(("services", name, "uses"), message, fix)
 
 
-def _selves(cloud: Cloud) -> Iterator[Flaw]:
+def _find_self_dependencies(cloud: Cloud) -> Iterator[Problem]:
     for name, service in cloud.services.items():
         for index, other in enumerate(service.uses):
             if other == name:
                 message = Text(f"{name} depends on itself", f"{name} 依赖自身")
-                yield Flaw(
+                yield Problem(
                     ("services", name, "uses", index), message, Text("remove it from uses", "请从 uses 中去掉它")
                 )
 
 
-_UNFILLED = Text(
+_MISSING_DEPENDENCY = Text(
     "A database needs etcd, an app needs a database and a dns service, and a dns service needs an app.",
     "数据库需要 etcd，应用需要数据库与 dns 服务，dns 服务需要应用。",
 )
-_AMBIGUOUS = Text(
+_AMBIGUOUS_DEPENDENCY = Text(
     "If several services could provide a dependency, `uses` names one.", "服务的依赖须唯一，或在 uses 中写明。"
 )
-_SELVES = Text("A service does not depend on itself.", "服务不得依赖自身。")
+_SELF_DEPENDENCY = Text("A service does not depend on itself.", "服务不得依赖自身。")
 
 SERVICE_CHECKS = (
-    Check(Rule("T341", _UNFILLED), _unfilled, needs_all=True),
-    Check(Rule("T342", _AMBIGUOUS), _ambiguous, needs_all=True),
-    Check(Rule("T343", _SELVES), _selves),
+    TopologyCheck(ValidationRule("T341", _MISSING_DEPENDENCY), _find_missing_dependencies, needs_all=True),
+    TopologyCheck(ValidationRule("T342", _AMBIGUOUS_DEPENDENCY), _find_ambiguous_dependencies, needs_all=True),
+    TopologyCheck(ValidationRule("T343", _SELF_DEPENDENCY), _find_self_dependencies),
 )

@@ -10,27 +10,27 @@ from topology.model import Cloud, Location
 EARTH_RADIUS_KM = 6371.0
 
 
-def kilometres(one: Location, other: Location) -> float:
+def distance_km(one: Location, other: Location) -> float:
     """Return the great-circle distance in kilometres."""
     north, east = radians(other.latitude - one.latitude), radians(other.longitude - one.longitude)
     haversine = sin(north / 2) ** 2 + cos(radians(one.latitude)) * cos(radians(other.latitude)) * sin(east / 2) ** 2
     return 2 * EARTH_RADIUS_KM * asin(sqrt(min(haversine, 1.0)))
 
 
-def backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]:
+def find_backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]:
     """Return the sites that may hold backups of a database's servers at `site`. An unknown distance is too near."""
-    least, here = _least_km(cloud, database), cloud.sites[site]
+    least, here = _min_backup_km(cloud, database), cloud.sites[site]
     return tuple(
         name
         for name, there in cloud.sites.items()
         if there.city != here.city
-        and (not least or (here.location and there.location and kilometres(here.location, there.location) >= least))
+        and (not least or (here.location and there.location and distance_km(here.location, there.location) >= least))
     )
 
 
-def no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[Text, Text]:
+def explain_no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[Text, Text]:
     """Return the message and the fix for an object store that has no server far enough away."""
-    least, here = _least_km(cloud, database), cloud.sites[site]
+    least, here = _min_backup_km(cloud, database), cloud.sites[site]
     placed = [name for name, count in cloud.services[store].placement.items() if count]
     away = {name: cloud.sites[name].location for name in placed if cloud.sites[name].city != here.city}
     if not away:
@@ -47,7 +47,7 @@ def no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[
             "give each site `location: {latitude: 24.9, longitude: 118.7}`",
             "请为各中心填写 `location: {latitude: 24.9, longitude: 118.7}`",
         )
-    farthest = int(max(kilometres(here.location, there) for there in away.values() if there))
+    farthest = int(max(distance_km(here.location, there) for there in away.values() if there))
     return Text(
         f"its backups must be {least} km from {site}, but the farthest server of {store} is {farthest} km away",
         f"备份须距 {site} {least} 公里，而 {store} 最远只有 {farthest} 公里",
@@ -56,6 +56,6 @@ def no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[
     )
 
 
-def _least_km(cloud: Cloud, database: str) -> int | None:
+def _min_backup_km(cloud: Cloud, database: str) -> int | None:
     tier = cloud.tiers.get(cloud.services[database].tier or "")
     return tier.backup_km if tier else None

@@ -5,27 +5,27 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
-from topology.derived.service_kind import Need, kind_of
+from topology.derived.service_kind import ServiceDependency, get_kind_spec
 from topology.model import Cloud
 
-FEW = 12
+MAX_CANDIDATES = 12
 
 
-def candidates(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
+def find_candidates(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
     """Return the services of `kind` that `service` may depend on: those in its `uses`, or else all, in file order."""
     of_kind = tuple(name for name in cloud.of_kind(kind) if name != service)
     listed = tuple(name for name in of_kind if name in cloud.services[service].uses)
     return listed or of_kind
 
 
-def needed(cloud: Cloud) -> Iterator[tuple[str, Need, tuple[str, ...]]]:
+def list_dependencies(cloud: Cloud) -> Iterator[tuple[str, ServiceDependency, tuple[str, ...]]]:
     """Yield (service, dependency, candidates) for each dependency of each service, up to MAX_CANDIDATES candidates."""
     services, of_kind = cloud.services, dict[str, list[str]]()
     for name, service in services.items():
         of_kind.setdefault(service.kind, []).append(name)
     for name, service in services.items():
-        for need in kind_of(service.kind).needs:
+        for need in get_kind_spec(service.kind).needs:
             named = dict.fromkeys(service.uses)
             listed = [one for one in named if one in services and services[one].kind == need.kind]
             others = (one for one in listed or of_kind.get(need.kind, []) if one != name)
-            yield name, need, tuple(islice(others, FEW))
+            yield name, need, tuple(islice(others, MAX_CANDIDATES))

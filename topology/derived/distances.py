@@ -9,21 +9,21 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from topology.model import Cloud, Link
 
-Pair = frozenset[str]
+SitePair = frozenset[str]
 
 
-def round_trips(cloud: Cloud) -> dict[Pair, float]:
+def round_trips(cloud: Cloud) -> dict[SitePair, float]:
     """Return the round-trip time in milliseconds for each pair of sites that can reach each other."""
     return round_trips_over(cloud.sites, cloud.links)
 
 
-def round_trips_over(sites: Collection[str], links: Collection[Link]) -> dict[Pair, float]:
+def round_trips_over(sites: Collection[str], links: Collection[Link]) -> dict[SitePair, float]:
     """Return the round-trip times between `sites`, using only `links`.
 
     The fastest route counts: a direct link, or a path through other sites whose links all have `transit`.
     """
-    found = _direct(links, transit_only=False)
-    through = _direct(links, transit_only=True)
+    found = _direct_round_trips(links, transit_only=False)
+    through = _direct_round_trips(links, transit_only=True)
     for middle, one, other in product(sites, sites, sites):
         first, second = through.get(frozenset({one, middle})), through.get(frozenset({middle, other}))
         if one != other and middle not in {one, other} and first is not None and second is not None:
@@ -44,13 +44,13 @@ def longest_round_trip(cloud: Cloud, sites: Iterable[str], where: str) -> float:
     for one, other in combinations(dict.fromkeys(sites), 2):
         milliseconds = known.get(frozenset({one, other}))
         if milliseconds is None:
-            raise _no_line(one, other, where)
+            raise _no_link_error(one, other, where)
         longest = max(longest, milliseconds)
     return longest
 
 
-def _direct(links: Iterable[Link], *, transit_only: bool) -> dict[Pair, float]:
-    found: dict[Pair, float] = {}
+def _direct_round_trips(links: Iterable[Link], *, transit_only: bool) -> dict[SitePair, float]:
+    found: dict[SitePair, float] = {}
     for link in links:
         if link.transit or not transit_only:
             pair = frozenset(link.between)
@@ -58,7 +58,7 @@ def _direct(links: Iterable[Link], *, transit_only: bool) -> dict[Pair, float]:
     return found
 
 
-def _no_line(one: str, other: str, where: str) -> InputInvalid:
+def _no_link_error(one: str, other: str, where: str) -> InputInvalid:
     return InputInvalid(
         Text(f"no link connects its members at {one} and {other}", f"{one} 与 {other} 的成员之间没有线路"),
         code="sites-not-linked",

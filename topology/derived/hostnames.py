@@ -11,8 +11,8 @@ _HASH_DIGITS = 8
 def server_name(base: str, number: int) -> str:
     """Return `<base>-<number>`. If that is too long for a host name, shorten `base` and append its hash."""
     tail = f"-{number}"
-    room = HOST_NAME_LIMIT - len(tail)
-    if len(base) <= room:
+    max_length = HOST_NAME_LIMIT - len(tail)
+    if len(base) <= max_length:
         return base + tail
     digest = sha256(base.encode()).hexdigest()[:_HASH_DIGITS]
-    return f"{base[: room - _HASH_DIGITS - 1]}-{digest}{tail}"
+    return f"{base[: max_length - _HASH_DIGITS - 1]}-{digest}{tail}"

@@ -19,11 +19,11 @@ def link_names(cloud: Cloud) -> dict[str, Link]:
     ]
     counts, named = Counter(names), dict[str, Link]()
     for name, link in zip(names, cloud.links, strict=True):
-        named[name if counts[name] == 1 else _numbered(name, {*named, *names})] = link
+        named[name if counts[name] == 1 else _append_number(name, {*named, *names})] = link
     return named
 
 
-def _numbered(name: str, taken: set[str]) -> str:
+def _append_number(name: str, taken: set[str]) -> str:
     number = 1
     while f"{name}-{number}" in taken:
         number += 1

@@ -8,17 +8,17 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal
 
 from govcloud.text import Text
-from topology.kinds import NAMES
+from topology.kinds import SERVICE_KIND_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from topology.assess.damage import Post
-    from topology.assess.hosts import Hosts
-    from topology.assess.shapes import Shape
-    from topology.diagnostics.check import Check
+    from topology.assess.failure_models import FailureModel
+    from topology.assess.failure_state import ServerSlot
+    from topology.assess.hosts import HostGroup
+    from topology.diagnostics.check import TopologyCheck
     from topology.model import Cloud
-    from topology.review.context import Review
+    from topology.review.context import ReviewRule
 
 ANY = "any"
 DEPARTMENT = "department"
@@ -29,7 +29,7 @@ SERVICE = "service:"
 
 
 @dataclass(frozen=True)
-class Need:
+class ServiceDependency:
     """A dependency on another service kind: exactly one service, one or more with `many`, or none if `optional`."""
 
     kind: str
@@ -39,7 +39,7 @@ class Need:
 
 
 @dataclass(frozen=True)
-class Ingress:
+class KindIngressRule:
     """An ingress rule that a service kind requires.
 
     `source` is `any`, `zone` (the server's own), `department`, `tenants` (all tenant zones), `management`, or
@@ -53,7 +53,7 @@ class Ingress:
 
 
 @dataclass(frozen=True)
-class Kind:
+class ServiceKindSpec:
     """The specification of one service kind, defined as KIND in its module under topology/kinds.
 
     `ingress` holds the ingress rules of all its servers; `ingress_of` returns additional rules for one service.
@@ -63,32 +63,32 @@ class Kind:
     `reviews` find risky design choices.
     """
 
-    needs: tuple[Need, ...] = ()
-    ingress: tuple[Ingress, ...] = ()
-    ingress_of: Callable[[Cloud, str], Iterable[Ingress]] = lambda _cloud, _service: ()
-    ingress_at: Callable[[Cloud, str], Iterable[Ingress]] = lambda _cloud, _service: ()
+    needs: tuple[ServiceDependency, ...] = ()
+    ingress: tuple[KindIngressRule, ...] = ()
+    ingress_of: Callable[[Cloud, str], Iterable[KindIngressRule]] = lambda _cloud, _service: ()
+    ingress_at: Callable[[Cloud, str], Iterable[KindIngressRule]] = lambda _cloud, _service: ()
     keeps_data: bool = False
     drilled: bool = False
-    shape: Callable[[Cloud, str], tuple[Shape, Mapping[Post, Hosts]]] | None = None
+    shape: Callable[[Cloud, str], tuple[FailureModel, Mapping[ServerSlot, HostGroup]]] | None = None
     down: Text = Text("none of its servers is left", "没有剩余的服务器")  # noqa: RUF009 - Text is immutable
-    checks: tuple[Check, ...] = ()
-    reviews: tuple[Review, ...] = ()
+    checks: tuple[TopologyCheck, ...] = ()
+    reviews: tuple[ReviewRule, ...] = ()
 
 
-def accepted(cloud: Cloud, service: str) -> tuple[Ingress, ...]:
+def list_ingress_rules(cloud: Cloud, service: str) -> tuple[KindIngressRule, ...]:
     """Return a service's ingress rules: those of its own kind, and those needed by services that connect to it."""
-    kind = kind_of(cloud.services[service].kind)
-    others = (row for name in NAMES for row in kind_of(name).ingress_at(cloud, service))
+    kind = get_kind_spec(cloud.services[service].kind)
+    others = (row for name in SERVICE_KIND_NAMES for row in get_kind_spec(name).ingress_at(cloud, service))
     return (*kind.ingress, *kind.ingress_of(cloud, service), *others)
 
 
-def module_of(package: str, kind: str) -> Any:
+def import_kind_module(package: str, kind: str) -> Any:
     """Import the module of `package` that is named after a service kind."""
     return import_module(f"{package}.{kind.replace('-', '_')}")
 
 
 @cache
-def kind_of(name: str) -> Kind:
+def get_kind_spec(name: str) -> ServiceKindSpec:
     """Return the specification of a service kind, from its module in topology.kinds."""
-    found: Kind = module_of("topology.kinds", name).KIND
+    found: ServiceKindSpec = import_kind_module("topology.kinds", name).KIND
     return found

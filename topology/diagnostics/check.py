@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from govcloud.text import Text
-from topology.diagnostics.rules import Path, Rule
+from topology.diagnostics.rules import Path, ValidationRule
 from topology.model import Cloud
 
 
-class Flaw(NamedTuple):
+class Problem(NamedTuple):
     """One violation of a rule: its topology path, a message and a suggested fix."""
 
     path: Path
@@ -20,12 +20,12 @@ class Flaw(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Check:
+class TopologyCheck:
     """A topology rule and the function that yields its violations. `run` does no I/O and never raises.
 
     A check with `needs_all` runs only on a fully valid cloud; otherwise it would report dropped entries as missing.
     """
 
-    rule: Rule
-    run: Callable[[Cloud], Iterator[Flaw]]
+    rule: ValidationRule
+    run: Callable[[Cloud], Iterator[Problem]]
     needs_all: bool = False

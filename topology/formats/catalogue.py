@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from topology.addressing.ledger_rules import LEDGER_RULES
 from topology.checks import CHECK_RULES
-from topology.diagnostics.rules import Rule
-from topology.language.schema_errors import SCHEMA_ROWS
+from topology.diagnostics.rules import ValidationRule
+from topology.language.schema_errors import SCHEMA_ERROR_SPECS
 from topology.language.text_rules import TEXT_RULES
 from topology.review.acceptance import ACCEPTANCE_RULES
-from topology.review.run import REVIEWS
+from topology.review.run import REVIEW_RULES
 
-RULES: dict[str, Rule] = {
+RULES: dict[str, ValidationRule] = {
     rule.id: rule
     for rule in (
         *TEXT_RULES,
-        *(row.rule for row in SCHEMA_ROWS),
+        *(row.rule for row in SCHEMA_ERROR_SPECS),
         *CHECK_RULES,
-        *(row.rule for row in REVIEWS),
+        *(row.rule for row in REVIEW_RULES),
         *ACCEPTANCE_RULES,
         *LEDGER_RULES,
     )

@@ -9,10 +9,10 @@ from pathlib import Path
 
 from govcloud.text import Text
 from topology.diagnostics.findings import Finding, Severity
-from topology.language.revision import NotThere, at_revision
+from topology.language.revision import NotThere, checkout_revision
 from topology.validate import Checked, validate
 
-SHOWN = 5
+MAX_LISTED = 5
 
 
 def validate_since(paths: Sequence[Path], revision: str, *, strict: bool = False) -> Checked:
@@ -24,21 +24,23 @@ def validate_since(paths: Sequence[Path], revision: str, *, strict: bool = False
     new, remarks = [], list[Text]()
     for path, (name, findings) in zip(dict.fromkeys(paths), checked.topologies, strict=True):
         before = _findings_at(path, revision)
-        fresh = tuple(_unknown(findings, before))
+        fresh = tuple(_find_unmatched(findings, before))
         new.append((name, fresh))
-        remarks += _remarks(name, revision, len(findings) - len(fresh), tuple(_unknown(before, findings)))
+        remarks += _summarize_changes(
+            name, revision, len(findings) - len(fresh), tuple(_find_unmatched(before, findings))
+        )
     return replace(checked, topologies=tuple(new), remarks=(*checked.remarks, *remarks))
 
 
 def _findings_at(path: Path, revision: str) -> tuple[Finding, ...]:
     try:
-        with at_revision(path, revision) as old:
+        with checkout_revision(path, revision) as old:
             return validate([old]).topologies[0][1]
     except NotThere:
         return ()
 
 
-def _unknown(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[Finding]:
+def _find_unmatched(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[Finding]:
     """Yield the findings that match no known finding, either by path or by an identical message at another path."""
     at_path = Counter((finding.id, finding.path) for finding in findings)
     left = Counter[tuple[str, Text]]()
@@ -48,24 +50,24 @@ def _unknown(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[
         else:
             left[finding.id, finding.message] += 1
     for finding in findings:
-        words = finding.id, finding.message
+        key = finding.id, finding.message
         if at_path[finding.id, finding.path]:
             at_path[finding.id, finding.path] -= 1
-            if left[words]:
-                left[words] -= 1
+            if left[key]:
+                left[key] -= 1
             else:
                 yield finding
 
 
-def _remarks(name: str, revision: str, old: int, mended: Sequence[Finding]) -> Iterator[Text]:
+def _summarize_changes(name: str, revision: str, old: int, fixed: Sequence[Finding]) -> Iterator[Text]:
     if old:
         yield Text(f"{name}: {old} finding(s) already existed at {revision}", f"{name}：{old} 条在 {revision} 时已存在")
-    if mended:
-        listed = [f"{finding.id} {finding.path}" for finding in mended[:SHOWN]]
-        more = len(mended) - len(listed)
-        tail = (f" and {more} more", f" 等 {len(mended)} 条") if more else ("", "")
+    if fixed:
+        listed = [f"{finding.id} {finding.path}" for finding in fixed[:MAX_LISTED]]
+        more = len(fixed) - len(listed)
+        tail = (f" and {more} more", f" 等 {len(fixed)} 条") if more else ("", "")
         yield Text(f"{name}: fixed: {', '.join(listed)}{tail[0]}", f"{name}：已解决：{'、'.join(listed)}{tail[1]}")
-    broken = any(finding.severity is Severity.ERROR for finding in mended)
+    broken = any(finding.severity is Severity.ERROR for finding in fixed)
     if broken:
         yield Text(
             f"{name}: errors at {revision} prevented further checks, so some findings may not be new",

@@ -8,13 +8,13 @@ from typing import Any
 
 from govcloud.text import Text
 from topology.diagnostics.findings import Finding, Severity
-from topology.formats.junit import Case, Suite
+from topology.formats.junit import JunitCase, JunitSuite
 from topology.validate import Checked
 
 _VALID = Text("valid", "valid")
 
 
-def counted(checked: Checked) -> Text:
+def summarize_counts(checked: Checked) -> Text:
     """Return a one-line summary with the number of findings."""
     counts = Counter(finding.severity for finding in checked.findings)
     total, files = sum(counts.values()), len(checked.topologies)
@@ -29,7 +29,7 @@ def counted(checked: Checked) -> Text:
     return line
 
 
-def remarks(checked: Checked) -> Iterator[Text]:
+def list_notes(checked: Checked) -> Iterator[Text]:
     """Yield the additional notes, and a line that lists what was not checked."""
     yield from checked.remarks
     if checked.unseen:
@@ -37,12 +37,16 @@ def remarks(checked: Checked) -> Iterator[Text]:
         yield Text(f"not checked: {unseen.en}", f"未检查：{unseen.zh}")
 
 
-def lines(checked: Checked) -> tuple[Text, ...]:
+def format_lines(checked: Checked) -> tuple[Text, ...]:
     """Return the text output: each finding, the summary line and the notes."""
-    return (*(Text(one.say("en"), one.say("zh")) for one in checked.findings), counted(checked), *remarks(checked))
+    return (
+        *(Text(one.say("en"), one.say("zh")) for one in checked.findings),
+        summarize_counts(checked),
+        *list_notes(checked),
+    )
 
 
-def document(checked: Checked) -> dict[str, Any]:
+def build_document(checked: Checked) -> dict[str, Any]:
     """Return {ok, findings: [{id, severity, path, file, line, column, message: {en, zh}, fix: {en, zh}}], ...}.
 
     `accepted` holds findings with their reason and expiry date; `not_looked_at` and `remarks` hold {en, zh} texts.
@@ -59,15 +63,15 @@ def document(checked: Checked) -> dict[str, Any]:
     }
 
 
-def suites(checked: Checked) -> tuple[Suite, ...]:
+def build_suites(checked: Checked) -> tuple[JunitSuite, ...]:
     """Return one suite per topology, with a test case per finding or a single passing case."""
     return tuple(
-        Suite(name, tuple(_case(finding) for finding in findings) or (Case(_VALID),))
+        JunitSuite(name, tuple(_build_case(finding) for finding in findings) or (JunitCase(_VALID),))
         for name, findings in checked.topologies
     )
 
 
-def _case(finding: Finding) -> Case:
+def _build_case(finding: Finding) -> JunitCase:
     """Name the test case by rule and path, because the line number changes with every edit above it."""
     name = f"{finding.id} {finding.path or finding.place}"
-    return Case(Text(name, name), (finding,))
+    return JunitCase(Text(name, name), (finding,))

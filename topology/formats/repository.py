@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 
 
-def in_repository(file: str) -> str:
+def repository_relative_path(file: str) -> str:
     """Return a path relative to its git root, or else to the working directory; absolute if it is outside that."""
     path = Path(os.path.abspath(file))  # noqa: PTH100 - symbolic links must not be resolved
     root = next((folder for folder in (path, *path.parents) if (folder / ".git").exists()), Path.cwd())

@@ -9,19 +9,19 @@ from urllib.parse import quote
 
 from govcloud.text import NOTHING, Text
 from topology.diagnostics.findings import Finding
-from topology.diagnostics.rules import Rule
-from topology.formats.repository import in_repository
+from topology.diagnostics.rules import ValidationRule
+from topology.formats.repository import repository_relative_path
 from topology.review.acceptance import Acceptance
 
 SCHEMA = "https://json.schemastore.org/sarif-2.1.0.json"
 ROOT = "%SRCROOT%"
 
 
-def sarif(
+def render_sarif(
     command: str,
     found: Sequence[Finding],
     accepted: Sequence[Acceptance],
-    rules: Mapping[str, Rule],
+    rules: Mapping[str, ValidationRule],
     lang: str,
 ) -> str:
     """Return a SARIF log with one run. Accepted findings are included as suppressed results.
@@ -29,12 +29,12 @@ def sarif(
     An upload replaces earlier results of the same tool and category, so each command uses its own category.
     """
     ids = sorted({finding.id for finding in (*found, *(one.finding for one in accepted))})
-    results = [_result(finding, ids, lang) for finding in found]
+    results = [_build_result(finding, ids, lang) for finding in found]
     for one in accepted:
         suppressed = {"kind": "inSource", "justification": one.by.reason.say(lang)}
-        results.append(_result(one.finding, ids, lang) | {"suppressions": [suppressed]})
+        results.append(_build_result(one.finding, ids, lang) | {"suppressions": [suppressed]})
     run = {
-        "tool": {"driver": {"name": "govcloud", "rules": [_rule(id_, rules.get(id_), lang) for id_ in ids]}},
+        "tool": {"driver": {"name": "govcloud", "rules": [_build_rule(id_, rules.get(id_), lang) for id_ in ids]}},
         "automationDetails": {"id": f"govcloud-{command}/"},
         "originalUriBaseIds": {ROOT: {"description": {"text": "the repository"}}},
         "columnKind": "unicodeCodePoints",
@@ -43,28 +43,32 @@ def sarif(
     return json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, ensure_ascii=False, indent=2)
 
 
-def _rule(id_: str, rule: Rule | None, lang: str) -> dict[str, Any]:
+def _build_rule(id_: str, rule: ValidationRule | None, lang: str) -> dict[str, Any]:
     """Return a SARIF rule: its description in `lang`, and its help in both languages."""
     reason = rule.reason if rule else Text(id_, id_)
-    told = {"id": id_, "shortDescription": {"text": reason.say(lang)}, "help": {"text": f"{reason.en}\n\n{reason.zh}"}}
-    return told | ({"defaultConfiguration": {"level": str(rule.severity)}} if rule else {})
+    descriptor = {
+        "id": id_,
+        "shortDescription": {"text": reason.say(lang)},
+        "help": {"text": f"{reason.en}\n\n{reason.zh}"},
+    }
+    return descriptor | ({"defaultConfiguration": {"level": str(rule.severity)}} if rule else {})
 
 
-def _result(finding: Finding, ids: list[str], lang: str) -> dict[str, Any]:
+def _build_result(finding: Finding, ids: list[str], lang: str) -> dict[str, Any]:
     place = finding.place
-    physical: dict[str, Any] = {"artifactLocation": _artifact(in_repository(place.file))}
+    physical: dict[str, Any] = {"artifactLocation": _artifact(repository_relative_path(place.file))}
     if place.line:
         physical["region"] = {"startLine": place.line, "startColumn": max(place.column, 1)}
     location: dict[str, Any] = {"physicalLocation": physical}
     if finding.path:
         location["logicalLocations"] = [{"fullyQualifiedName": finding.path}]
-    said = [part.say(lang) for part in (finding.message, finding.fix) if part != NOTHING]
+    parts = [part.say(lang) for part in (finding.message, finding.fix) if part != NOTHING]
     return {
         "ruleId": finding.id,
         "ruleIndex": ids.index(finding.id),
         "level": str(finding.severity),
         # SARIF viewers render `[text](target)` as a link, so break up that syntax.
-        "message": {"text": " -> ".join(said).replace("](", "]\N{ZERO WIDTH SPACE}(")},
+        "message": {"text": " -> ".join(parts).replace("](", "]\N{ZERO WIDTH SPACE}(")},
         "locations": [location],
     }
 

@@ -4,4 +4,4 @@ from __future__ import annotations
 
 from pkgutil import iter_modules
 
-NAMES = tuple(sorted(module.name.replace("_", "-") for module in iter_modules(__path__)))
+SERVICE_KIND_NAMES = tuple(sorted(module.name.replace("_", "-") for module in iter_modules(__path__)))

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.derived.service_kind import MANAGEMENT, SERVICE, TENANTS, Ingress, Kind
-from topology.diagnostics.check import Flaw
+from topology.derived.service_kind import MANAGEMENT, SERVICE, TENANTS, KindIngressRule, ServiceKindSpec
+from topology.diagnostics.check import Problem
 from topology.model import Cloud
-from topology.review.context import Situation, doubt
+from topology.review.context import ReviewContext, warning_rule
 
 PROMETHEUS, ALERTMANAGER, GOSSIP, LOGS, NODE = 9090, 9093, 9094, 2514, 9100
-PORTS = {
+MONITORED_PORTS = {
     "app": (443, 8080),
     "dns": (7000,),
     "etcd": (2379,),
@@ -22,33 +22,38 @@ PORTS = {
 """The ports that monitoring connects to per service kind, in addition to every server's node exporter."""
 
 
-def _scraped(cloud: Cloud, service: str) -> Iterator[Ingress]:
+def _list_scrape_ingress(cloud: Cloud, service: str) -> Iterator[KindIngressRule]:
     for name in cloud.of_kind("monitoring"):
-        for port in (NODE, *PORTS.get(cloud.services[service].kind, ())):
-            yield Ingress("tcp", port, SERVICE + name, "monitoring")
+        for port in (NODE, *MONITORED_PORTS.get(cloud.services[service].kind, ())):
+            yield KindIngressRule("tcp", port, SERVICE + name, "monitoring")
 
 
-def _webhooks(situation: Situation) -> Iterator[Flaw]:
-    for name, service in situation.cloud.services.items():
+def _find_webhook_problems(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.services.items():
         if service.kind == "monitoring" and not service.webhook:
             message = Text(
                 "it has no webhook, so its alerts are not delivered", "未设置 webhook，其告警不会发送给任何人"
             )
-            yield Flaw(("services", name), message, Text("add webhook: URL", "请添加 webhook: URL"))
+            yield Problem(("services", name), message, Text("add webhook: URL", "请添加 webhook: URL"))
         elif service.kind != "monitoring" and service.webhook:
             message = Text(f"a service of kind {service.kind} sends no alerts", f"{service.kind} 类型的服务不发送告警")
             fix = Text("move it to a service of kind monitoring", "请移到 monitoring 类型的服务下")
-            yield Flaw(("services", name, "webhook"), message, fix)
+            yield Problem(("services", name, "webhook"), message, fix)
 
 
-KIND = Kind(
+KIND = ServiceKindSpec(
     ingress=(
-        Ingress("tcp", PROMETHEUS, MANAGEMENT, "status, queries and dashboards"),
-        Ingress("tcp", ALERTMANAGER, MANAGEMENT, "status and silences"),
-        Ingress("tcp", LOGS, TENANTS, "logs of every host"),
+        KindIngressRule("tcp", PROMETHEUS, MANAGEMENT, "status, queries and dashboards"),
+        KindIngressRule("tcp", ALERTMANAGER, MANAGEMENT, "status and silences"),
+        KindIngressRule("tcp", LOGS, TENANTS, "logs of every host"),
     ),
-    ingress_at=_scraped,
+    ingress_at=_list_scrape_ingress,
     reviews=(
-        doubt("T591", "Alerts go to the webhook of a monitoring service.", "告警发往监控服务的 webhook。", _webhooks),
+        warning_rule(
+            "T591",
+            "Alerts go to the webhook of a monitoring service.",
+            "告警发往监控服务的 webhook。",
+            _find_webhook_problems,
+        ),
     ),
 )

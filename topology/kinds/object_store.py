@@ -5,53 +5,55 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
-from topology.assess.damage import Post
-from topology.assess.hosts import Hosts, everywhere, posts
-from topology.assess.shapes import Replicas
-from topology.derived.service_kind import MANAGEMENT, ZONE, Ingress, Kind
+from topology.assess.failure_models import ObjectStoreModel
+from topology.assess.failure_state import ServerSlot
+from topology.assess.hosts import HostGroup, get_full_placement, group_hosts
+from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
 from topology.model import Cloud
 
 PORT = 8080
 PEER_PORTS = {"object": 6200, "container": 6201, "account": 6202, "rsync": 6203, "status": 6204}
 
 
-def store_of(cloud: Cloud, app: str) -> str | None:
+def find_app_store(cloud: Cloud, app: str) -> str | None:
     """Return the object store for an app's scanned documents: the first one that it lists in `uses`."""
     stores = cloud.of_kind("object-store")
     return next((name for name in cloud.services[app].uses if name in stores), None)
 
 
-def apps_of(cloud: Cloud, store: str) -> tuple[str, ...]:
+def list_store_apps(cloud: Cloud, store: str) -> tuple[str, ...]:
     """Return the apps that keep their scanned documents in an object store."""
-    return tuple(app for app in cloud.of_kind("app") if store_of(cloud, app) == store)
+    return tuple(app for app in cloud.of_kind("app") if find_app_store(cloud, app) == store)
 
 
-def _ingress(cloud: Cloud, name: str) -> Iterator[Ingress]:
+def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
     if sum(cloud.services[name].placement.values()) > 1:
-        yield from (Ingress("tcp", port, ZONE, "the other servers of the store") for port in PEER_PORTS.values())
+        yield from (
+            KindIngressRule("tcp", port, ZONE, "the other servers of the store") for port in PEER_PORTS.values()
+        )
     first = next((zone for zone, one in cloud.zones.items() if one.kind == "tenant"), ZONE)
-    for app in apps_of(cloud, name):
-        yield Ingress("tcp", PORT, cloud.services[app].zone or first, "apps that keep scans here")
+    for app in list_store_apps(cloud, name):
+        yield KindIngressRule("tcp", PORT, cloud.services[app].zone or first, "apps that keep scans here")
 
 
-def replicas_of(cloud: Cloud, name: str) -> Replicas:
-    return Replicas(everywhere(cloud, name))
+def build_replica_model(cloud: Cloud, name: str) -> ObjectStoreModel:
+    return ObjectStoreModel(get_full_placement(cloud, name))
 
 
-def _shape(cloud: Cloud, name: str) -> tuple[Replicas, Mapping[Post, Hosts]]:
-    replicas = replicas_of(cloud, name)
-    return replicas, posts("server", name, replicas.servers)
+def _build_failure_model(cloud: Cloud, name: str) -> tuple[ObjectStoreModel, Mapping[ServerSlot, HostGroup]]:
+    replicas = build_replica_model(cloud, name)
+    return replicas, group_hosts("server", name, replicas.servers)
 
 
-KIND = Kind(
+KIND = ServiceKindSpec(
     ingress=(
-        Ingress("tcp", PORT, ZONE, "S3 clients"),
-        Ingress("tcp", PORT, MANAGEMENT, "status, proofs and drills"),
-        Ingress("tcp", 8432, ZONE, "databases send their log and base backups"),
+        KindIngressRule("tcp", PORT, ZONE, "S3 clients"),
+        KindIngressRule("tcp", PORT, MANAGEMENT, "status, proofs and drills"),
+        KindIngressRule("tcp", 8432, ZONE, "databases send their log and base backups"),
     ),
-    ingress_of=_ingress,
+    ingress_of=_list_ingress,
     keeps_data=True,
     drilled=True,
-    shape=_shape,
+    shape=_build_failure_model,
     down=Text("too few of its replicas are left", "剩余副本不足"),
 )

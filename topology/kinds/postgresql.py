@@ -6,24 +6,24 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
-from topology.assess.damage import Post, Store
-from topology.assess.databases import Database, voters
-from topology.assess.hosts import Hosts, everywhere, placed, posts
-from topology.derived.dependencies import candidates
-from topology.derived.service_kind import MANAGEMENT, ZONE, Ingress, Kind, Need
-from topology.derived.timings import LEAST_RTO, LEAST_TTL, SAFE_RTO, timings
-from topology.diagnostics.check import Check, Flaw
-from topology.diagnostics.rules import Rule
+from topology.assess.databases import DatabaseModel, count_etcd_voters
+from topology.assess.failure_state import EtcdModel, ServerSlot
+from topology.assess.hosts import HostGroup, get_full_placement, get_placement, group_hosts
+from topology.derived.dependencies import find_candidates
+from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
+from topology.derived.timings import MIN_RTO, MIN_TTL, SAFE_RTO, compute_patroni_timings
+from topology.diagnostics.check import Problem, TopologyCheck
+from topology.diagnostics.rules import ValidationRule
 from topology.language.postgresql_parameters import PARAMETER_CHECKS
 from topology.language.values import duration
 from topology.model import Cloud, SiteRole
-from topology.review.context import Situation, doubt, flaw
+from topology.review.context import ReviewContext, error_rule, warning_rule
 
-STRICT_COPIES = 3
+MIN_STRICT_REPLICAS = 3
 POOLER_PORT = 6432
 
 
-def _lonely(cloud: Cloud) -> Iterator[Flaw]:
+def _find_sync_without_standby(cloud: Cloud) -> Iterator[Problem]:
     for name, service in cloud.of_kind("postgresql").items():
         homes = [cloud.sites[s] for s, count in service.placement.items() if count and s in cloud.sites]
         cities = Counter(site.city for site in homes if site.role is SiteRole.ACTIVE)
@@ -33,66 +33,68 @@ def _lonely(cloud: Cloud) -> Iterator[Flaw]:
                 "sync: city 要求同城第二个生产中心也有副本，但没有",
             )
             fix = Text("place it at two active sites in one city", "请部署到同城的两个生产中心")
-            yield Flaw(("services", name, "sync"), message, fix)
+            yield Problem(("services", name, "sync"), message, fix)
 
 
-def _no_primary(situation: Situation) -> Iterator[Flaw]:
-    for name, service in situation.cloud.of_kind("postgresql").items():
-        if not set(situation.homes(service)) & set(situation.active):
+def _find_databases_without_active_site(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.of_kind("postgresql").items():
+        if not set(context.sites_of(service)) & set(context.active_sites):
             message = Text(
                 "this database has no server at an active site, so it cannot have a primary",
                 "该数据库在生产中心没有服务器，无法产生主库",
             )
-            yield Flaw(("services", name, "placement"), message, Text("place it at an active site", "请部署到生产中心"))
+            yield Problem(
+                ("services", name, "placement"), message, Text("place it at an active site", "请部署到生产中心")
+            )
 
 
-def _faster_than_lease(situation: Situation) -> Iterator[Flaw]:
-    used = {service.tier: name for name, service in situation.cloud.of_kind("postgresql").items()}
+def _find_rto_below_lease(context: ReviewContext) -> Iterator[Problem]:
+    used = {service.tier: name for name, service in context.cloud.of_kind("postgresql").items()}
     for tier, service in used.items():
-        if tier is not None and situation.cloud.tiers[tier].rto < LEAST_RTO:
-            rto = duration(situation.cloud.tiers[tier].rto)
+        if tier is not None and context.cloud.tiers[tier].rto < MIN_RTO:
+            rto = duration(context.cloud.tiers[tier].rto)
             message = Text(
-                f"{service} has an RTO of {rto}, but a failover that waits for the lease takes about {LEAST_RTO}s",
-                f"{service} 的 RTO 为 {rto}，而租约到期后的切换约需 {LEAST_RTO}s",
+                f"{service} has an RTO of {rto}, but a failover that waits for the lease takes about {MIN_RTO}s",
+                f"{service} 的 RTO 为 {rto}，而租约到期后的切换约需 {MIN_RTO}s",
             )
             fix = Text(f"set an rto of at least {SAFE_RTO}s", f"请将 rto 设为不低于 {SAFE_RTO}s")
-            yield Flaw(("tiers", tier, "rto"), message, fix)
+            yield Problem(("tiers", tier, "rto"), message, fix)
 
 
-def _strict(situation: Situation) -> Iterator[tuple[str, int, bool]]:
+def _list_strict_databases(context: ReviewContext) -> Iterator[tuple[str, int, bool]]:
     """Yield each database of a strict tier with its number of sites and whether it commits synchronously."""
-    for name, service in situation.cloud.of_kind("postgresql").items():
-        tier = situation.tier(service.tier)
+    for name, service in context.cloud.of_kind("postgresql").items():
+        tier = context.tier(service.tier)
         if tier and tier.strict:
-            yield name, len(situation.homes(service)), service.sync == "city"
+            yield name, len(context.sites_of(service)), service.sync == "city"
 
 
-def _strict_alone(situation: Situation) -> Iterator[Flaw]:
-    for name, _, waits in _strict(situation):
+def _find_strict_without_sync(context: ReviewContext) -> Iterator[Problem]:
+    for name, _, waits in _list_strict_databases(context):
         if not waits:
             message = Text(
                 "its tier is strict, but its commits do not wait for a synchronous standby",
                 "其等级为严格同步，但提交并不等待第二份副本",
             )
             fix = Text("set sync: city, or remove strict from the tier", "请写 sync: city，或去掉等级中的 strict")
-            yield Flaw(("services", name, "sync"), message, fix)
+            yield Problem(("services", name, "sync"), message, fix)
 
 
-def _strict_with_two(situation: Situation) -> Iterator[Flaw]:
-    for name, copies, waits in _strict(situation):
-        if waits and copies < STRICT_COPIES:
+def _find_strict_without_spare(context: ReviewContext) -> Iterator[Problem]:
+    for name, copies, waits in _list_strict_databases(context):
+        if waits and copies < MIN_STRICT_REPLICAS:
             message = Text(
                 f"its tier is strict, so with only {copies} replicas the loss of one site stops all writes",
                 f"其等级为严格同步，仅有 {copies} 份副本时，失去一个中心即停止全部写入",
             )
             fix = Text("place a third replica at the DR site", "请在灾备中心放置第三份副本")
-            yield Flaw(("services", name, "placement"), message, fix)
+            yield Problem(("services", name, "placement"), message, fix)
 
 
-def _primary_abroad(situation: Situation) -> Iterator[Flaw]:
-    for name, service in situation.cloud.of_kind("postgresql").items():
-        homes = tuple(site for site in situation.homes(service) if site in situation.active)
-        cities = situation.cities(homes)
+def _find_sync_across_cities(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.of_kind("postgresql").items():
+        homes = tuple(site for site in context.sites_of(service) if site in context.active_sites)
+        cities = context.cities(homes)
         if service.sync == "city" and len(cities) > 1:
             message = Text(
                 f"its active sites are in {' and '.join(cities)}, so commits may wait for another city",
@@ -102,157 +104,161 @@ def _primary_abroad(situation: Situation) -> Iterator[Flaw]:
                 "make the site in the other city a DR site, or remove it from the placement",
                 "请将另一城市的中心设为灾备，或不在该处部署",
             )
-            yield Flaw(("services", name, "placement"), message, fix)
+            yield Problem(("services", name, "placement"), message, fix)
 
 
-def _copies_abroad(situation: Situation) -> Iterator[tuple[str, tuple[str, ...]]]:
+def _list_dr_sites(context: ReviewContext) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yield each database with the DR sites where it has replicas."""
-    for name, service in situation.cloud.of_kind("postgresql").items():
-        yield name, tuple(site for site in situation.homes(service) if site not in situation.active)
+    for name, service in context.cloud.of_kind("postgresql").items():
+        yield name, tuple(site for site in context.sites_of(service) if site not in context.active_sites)
 
 
-def _named_as_a_cluster(situation: Situation) -> Iterator[Flaw]:
-    named = {*situation.cloud.of_kind("postgresql"), *situation.cloud.of_kind("etcd")}
-    for name, sites in _copies_abroad(situation):
+def _find_cluster_name_conflicts(context: ReviewContext) -> Iterator[Problem]:
+    named = {*context.cloud.of_kind("postgresql"), *context.cloud.of_kind("etcd")}
+    for name, sites in _list_dr_sites(context):
         for other in (f"{name}-{site}" for site in sites):
             if other in named:
                 message = Text(
                     f"this name is already used by the DR cluster of {name}",
                     f"{name} 在灾备中心的集群已使用该名称",
                 )
-                yield Flaw(("services", other), message, Text("rename one of the two", "请将其中之一改名"))
+                yield Problem(("services", other), message, Text("rename one of the two", "请将其中之一改名"))
 
 
-def _several_dr_sites(situation: Situation) -> Iterator[Flaw]:
-    for name, sites in _copies_abroad(situation):
+def _find_multiple_dr_sites(context: ReviewContext) -> Iterator[Problem]:
+    for name, sites in _list_dr_sites(context):
         if len(sites) > 1:
             message = Text(
                 f"it has replicas at the DR sites {' and '.join(sites)}, but failover plans support only one DR site",
                 f"它在灾备中心 {'、'.join(sites)} 均有副本，而切换计划只支持其中一个",
             )
             fix = Text(f"place it at one DR site: remove {sites[-1]}", f"请只部署在一个灾备中心：去掉 {sites[-1]}")
-            yield Flaw(("services", name, "placement", sites[-1]), message, fix)
+            yield Problem(("services", name, "placement", sites[-1]), message, fix)
 
 
-def shape(cloud: Cloud, name: str) -> tuple[Database, Mapping[Post, Hosts]]:
+def build_database_model(cloud: Cloud, name: str) -> tuple[DatabaseModel, Mapping[ServerSlot, HostGroup]]:
     """Return a database's failure model and the host groups that it depends on."""
     service = cloud.services[name]
     tier = cloud.tiers[service.tier] if service.tier else None
-    city, dr = placed(cloud, service, SiteRole.ACTIVE), placed(cloud, service, SiteRole.DR)
-    store = next(iter(candidates(cloud, name, "etcd")))
-    members = everywhere(cloud, store)
+    city, dr = get_placement(cloud, service, SiteRole.ACTIVE), get_placement(cloud, service, SiteRole.DR)
+    store = next(iter(find_candidates(cloud, name, "etcd")))
+    members = get_full_placement(cloud, store)
     # If no lease can meet the RTO, assess the database with the shortest possible lease.
-    lease_s = LEAST_TTL if tier and tier.rto < LEAST_RTO else timings(tier, "")[0]
-    found = Database(city, dr, Store(members), service.sync == "city", bool(tier and tier.strict), lease_s)
-    rests_on = {**posts("database", name, city), **posts("store", store, members)}
+    lease_s = MIN_TTL if tier and tier.rto < MIN_RTO else compute_patroni_timings(tier, "")[0]
+    found = DatabaseModel(city, dr, EtcdModel(members), service.sync == "city", bool(tier and tier.strict), lease_s)
+    rests_on = {**group_hosts("database", name, city), **group_hosts("store", store, members)}
     for site, count in dr:
-        rests_on[Post("database", site)] = Hosts(name, site, 1, voters(count))
-        if voters(count) < count:
-            rests_on[Post("database", site, votes=False)] = Hosts(name, site, count, 1)
+        rests_on[ServerSlot("database", site)] = HostGroup(name, site, 1, count_etcd_voters(count))
+        if count_etcd_voters(count) < count:
+            rests_on[ServerSlot("database", site, votes=False)] = HostGroup(name, site, count, 1)
     return found, rests_on
 
 
-def _other_release(situation: Situation) -> Iterator[Flaw]:
-    cloud = situation.cloud
+def _find_release_mismatches(context: ReviewContext) -> Iterator[Problem]:
+    cloud = context.cloud
     if len(cloud.releases) == 1:
         return
-    stores = ((name, one) for name in cloud.of_kind("postgresql") for one in candidates(cloud, name, "object-store"))
+    stores = (
+        (name, one) for name in cloud.of_kind("postgresql") for one in find_candidates(cloud, name, "object-store")
+    )
     for user, store in stores:
         own, other = cloud.release_of(user), cloud.release_of(store)
         if own != other:
             message = Text(f"it runs {own}, and {store} runs {other}", f"它运行 {own}，而 {store} 运行 {other}")
             fix = Text(f"name an object store on {own} in `uses`", f"请在 `uses` 中指定运行 {own} 的对象存储")
-            yield Flaw(("services", user), message, fix)
+            yield Problem(("services", user), message, fix)
 
 
-def _open_pooler(cloud: Cloud, name: str) -> Iterator[Ingress]:
+def _list_pooler_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
     if cloud.services[name].pooler != "none":
-        yield Ingress("tcp", POOLER_PORT, ZONE, "the proxies reach the connection pooler")
-        yield Ingress("tcp", POOLER_PORT, MANAGEMENT, "status logs in to the connection pooler")
+        yield KindIngressRule("tcp", POOLER_PORT, ZONE, "the proxies reach the connection pooler")
+        yield KindIngressRule("tcp", POOLER_PORT, MANAGEMENT, "status logs in to the connection pooler")
 
 
-KIND = Kind(
+KIND = ServiceKindSpec(
     needs=(
-        Need("etcd", Text("Patroni keeps the leader lease in etcd", "主库租约保存在 etcd 中")),
-        Need("object-store", Text("backups go to an object store", "备份存放于 object-store"), optional=True),
+        ServiceDependency("etcd", Text("Patroni keeps the leader lease in etcd", "主库租约保存在 etcd 中")),
+        ServiceDependency(
+            "object-store", Text("backups go to an object store", "备份存放于 object-store"), optional=True
+        ),
     ),
     ingress=(
-        Ingress("tcp", 5432, ZONE, "clients and replicas of the other sites"),
-        Ingress("tcp", 8008, ZONE, "the proxies ask Patroni who is primary"),
-        Ingress("tcp", 2379, ZONE, "a standby cluster's own consensus store"),
-        Ingress("tcp", 8432, ZONE, "the backup repository asks for base backups"),
-        Ingress("tcp", 5432, MANAGEMENT, "drills write and count markers"),
-        Ingress("tcp", 8008, MANAGEMENT, "status, and plans that promote"),
-        Ingress("tcp", 2379, MANAGEMENT, "status, and plans that promote"),
+        KindIngressRule("tcp", 5432, ZONE, "clients and replicas of the other sites"),
+        KindIngressRule("tcp", 8008, ZONE, "the proxies ask Patroni who is primary"),
+        KindIngressRule("tcp", 2379, ZONE, "a standby cluster's own consensus store"),
+        KindIngressRule("tcp", 8432, ZONE, "the backup repository asks for base backups"),
+        KindIngressRule("tcp", 5432, MANAGEMENT, "drills write and count markers"),
+        KindIngressRule("tcp", 8008, MANAGEMENT, "status, and plans that promote"),
+        KindIngressRule("tcp", 2379, MANAGEMENT, "status, and plans that promote"),
     ),
-    ingress_of=_open_pooler,
+    ingress_of=_list_pooler_ingress,
     keeps_data=True,
     drilled=True,
-    shape=shape,
+    shape=build_database_model,
     down=Text("no remaining server has all writes and can be promoted", "没有既具备全部写入又能担任主库的服务器"),
     checks=(
-        Check(
-            Rule(
+        TopologyCheck(
+            ValidationRule(
                 "T346",
                 Text(
                     "sync: city requires replicas at two active sites in one city.",
                     "sync: city 须写入同城的两个生产中心。",
                 ),
             ),
-            _lonely,
+            _find_sync_without_standby,
             needs_all=True,
         ),
         *PARAMETER_CHECKS,
     ),
     reviews=(
-        flaw(
+        error_rule(
             "T530",
             "The primary of a database is at an active site.",
             "数据库的主库位于生产中心。",
-            _no_primary,
+            _find_databases_without_active_site,
         ),
-        flaw(
+        error_rule(
             "T522",
             "The RTO of a database is at least 25 s: its lease alone lasts 20 s or more.",
             "数据库的 RTO 不得低于 25 秒：仅其租约就不少于 20 秒。",
-            _faster_than_lease,
+            _find_rto_below_lease,
         ),
-        flaw(
+        error_rule(
             "T523",
             "A strict tier requires synchronous commits; the Patroni role refuses to configure it without them.",
             "严格同步针对提交的第二份副本；提交不等待副本时，配置会被拒绝。",
-            _strict_alone,
+            _find_strict_without_sync,
         ),
-        doubt(
+        warning_rule(
             "T524",
             "A strict database accepts writes only while it has a synchronous standby, so it needs a spare replica.",
             "严格同步的数据库仅在有第二份副本时写入，因此需要一份备用副本。",
-            _strict_with_two,
+            _find_strict_without_spare,
         ),
-        doubt(
+        warning_rule(
             "T515",
             "With sync: city, all active sites are in one city, since any of them may host the primary or its "
             "synchronous standby.",
             "sync: city 指同一城市；任一生产中心的副本都可能成为同步备库或下一个主库。",
-            _primary_abroad,
+            _find_sync_across_cities,
         ),
-        flaw(
+        error_rule(
             "T582",
             "A database's DR cluster is named SERVICE-SITE, and no other cluster may have that name.",
             "数据库在灾备中心的集群命名为 服务-中心，且不与其他集群同名。",
-            _named_as_a_cluster,
+            _find_cluster_name_conflicts,
         ),
-        flaw(
+        error_rule(
             "T583",
             "A database has at most one DR site, so that the target of a city failover is unambiguous.",
             "一个数据库只有一个灾备中心：由谁接管不存在选择。",
-            _several_dr_sites,
+            _find_multiple_dr_sites,
         ),
-        flaw(
+        error_rule(
             "T589",
             "A database and its backup store run the same Debian release, as pgBackRest needs equal versions.",
             "数据库与其备份存储须运行同一 Debian 版本：pgBackRest 要求两端版本一致。",
-            _other_release,
+            _find_release_mismatches,
         ),
     ),
 )

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from topology.derived.service_kind import MANAGEMENT, TENANTS, Ingress, Kind
+from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec
 
-KIND = Kind(
+KIND = ServiceKindSpec(
     ingress=(
-        Ingress("tcp", 443, TENANTS, "packages for every host of the cloud"),
-        Ingress("tcp", 443, MANAGEMENT, "status"),
-        Ingress("udp", 123, TENANTS, "the cloud's time"),
+        KindIngressRule("tcp", 443, TENANTS, "packages for every host of the cloud"),
+        KindIngressRule("tcp", 443, MANAGEMENT, "status"),
+        KindIngressRule("udp", 123, TENANTS, "the cloud's time"),
     ),
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from govcloud.text import Text
 
-OBJECTS: dict[str, Text] = {
+OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Cloud": Text("The whole cloud; the top level of the topology.", "整个政务云：拓扑文件的顶层。"),
     "Site": Text("One data centre.", "一个数据中心。"),
     "Capacity": Text("The resources available at a site.", "一个中心可提供的资源。"),
@@ -51,8 +51,8 @@ OBJECTS: dict[str, Text] = {
 }
 
 _TITLE = Text("The display name.", "显示名称。")
-_COUNTED = Text("Servers at each active site.", "每个生产中心的服务器台数。")
-_COUNTED_DR = Text("Servers at each DR site.", "每个灾备中心的服务器台数。")
+_COUNT = Text("Servers at each active site.", "每个生产中心的服务器台数。")
+_DR_COUNT = Text("Servers at each DR site.", "每个灾备中心的服务器台数。")
 _IMAGE = Text("The boot image, one of `images`.", "启动镜像，取自 `images`。")
 _VOLUME = Text("Size of a data volume per server, in GiB; 0 means none.", "每台服务器的数据卷大小（GiB）；0 表示没有。")
 _OPENINGS = Text(
@@ -62,7 +62,7 @@ _VCPUS = Text("Virtual CPUs.", "虚拟 CPU 数。")
 _MEMORY = Text("Memory in GiB.", "内存（GiB）。")
 _FLAVOR = Text("The size of each server.", "每台服务器的规格。")
 
-KEYS: dict[str, dict[str, Text]] = {
+KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     "Cloud": {
         "cloud": Text("The name of the cloud; stacks and files are named after it.", "云的名称；堆栈与文件以此命名。"),
         "title": _TITLE,
@@ -254,8 +254,8 @@ KEYS: dict[str, dict[str, Text]] = {
     },
     "Template": {
         "flavor": _FLAVOR,
-        "count": _COUNTED,
-        "dr_count": _COUNTED_DR,
+        "count": _COUNT,
+        "dr_count": _DR_COUNT,
         "zone": Text("The network zone of its servers, one of `zones`.", "服务器所在的网络区，取自 `zones`。"),
         "image": _IMAGE,
         "openings": _OPENINGS,

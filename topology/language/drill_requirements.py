@@ -4,44 +4,44 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-_ALL = ("tabletop", "functional", "full")
-_NOT_A_PART = ("tabletop", "full")
+_ALL_LEVELS = ("tabletop", "functional", "full")
+_WHOLE_CLOUD_LEVELS = ("tabletop", "full")
 
 
 @dataclass(frozen=True)
-class Rehearsal:
+class ScenarioRequirements:
     """What a drill scenario requires of a topology.
 
     `needs` are the drill keys that must be set; `gone` names what is disconnected or powered off during the drill.
     """
 
     needs: tuple[str, ...] = ()
-    levels: tuple[str, ...] = _ALL
+    levels: tuple[str, ...] = _ALL_LEVELS
     gone: tuple[str, ...] = ()
 
 
-_SITE = Rehearsal(needs=("site",))
-_SITE_LOST = Rehearsal(needs=("site",), gone=("site",))
-REHEARSALS: dict[str, Rehearsal] = {
+_SITE = ScenarioRequirements(needs=("site",))
+_SITE_LOST = ScenarioRequirements(needs=("site",), gone=("site",))
+SCENARIO_REQUIREMENTS: dict[str, ScenarioRequirements] = {
     "api-outage": _SITE,
-    "both-active-lost": Rehearsal(levels=_NOT_A_PART, gone=("dr-links", "active-sites")),
-    "carrier-loss": Rehearsal(needs=("carrier",), gone=("carrier",)),
-    "city-partition": Rehearsal(gone=("direct-links",)),
-    "clock-step": Rehearsal(),
-    "disk-full": Rehearsal(),
-    "dr-isolated": Rehearsal(gone=("dr-links",)),
+    "both-active-lost": ScenarioRequirements(levels=_WHOLE_CLOUD_LEVELS, gone=("dr-links", "active-sites")),
+    "carrier-loss": ScenarioRequirements(needs=("carrier",), gone=("carrier",)),
+    "city-partition": ScenarioRequirements(gone=("direct-links",)),
+    "clock-step": ScenarioRequirements(),
+    "disk-full": ScenarioRequirements(),
+    "dr-isolated": ScenarioRequirements(gone=("dr-links",)),
     "false-alarm": _SITE,
-    "frozen-primary": Rehearsal(),
-    "full-failback": Rehearsal(levels=_NOT_A_PART),
-    "host-crash": Rehearsal(gone=("primary-host",)),
-    "one-line-cut": Rehearsal(gone=("link",)),
-    "primary-crash": Rehearsal(),
+    "frozen-primary": ScenarioRequirements(),
+    "full-failback": ScenarioRequirements(levels=_WHOLE_CLOUD_LEVELS),
+    "host-crash": ScenarioRequirements(gone=("primary-host",)),
+    "one-line-cut": ScenarioRequirements(gone=("link",)),
+    "primary-crash": ScenarioRequirements(),
     "site-network-loss": _SITE_LOST,
     "site-network-loss-fast": _SITE_LOST,
     "site-network-loss-unattended": _SITE_LOST,
     "site-power-loss": _SITE_LOST,
-    "slow-direct-line": Rehearsal(),
-    "survivor-alone": Rehearsal(needs=("site",), levels=_NOT_A_PART, gone=("site", "dr-site")),
-    "switchover-and-back": Rehearsal(),
-    "sync-lost-then-site-lost": Rehearsal(gone=("other-site", "site")),
+    "slow-direct-line": ScenarioRequirements(),
+    "survivor-alone": ScenarioRequirements(needs=("site",), levels=_WHOLE_CLOUD_LEVELS, gone=("site", "dr-site")),
+    "switchover-and-back": ScenarioRequirements(),
+    "sync-lost-then-site-lost": ScenarioRequirements(gone=("other-site", "site")),
 }

@@ -23,7 +23,7 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
         InputInvalid: the name is invalid, or the topology already exists.
         OutsideFailed: the folder cannot be written.
     """
-    chosen = _name(directory, name)
+    chosen = _choose_name(directory, name)
     target, image = directory / f"{chosen}.yaml", directory / "images" / IMAGE
     package = files("topology")
     text = (package / "templates" / "new.yaml").read_text(encoding="utf-8")
@@ -31,9 +31,9 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
     recipe = (package / "images" / IMAGE).read_text(encoding="utf-8")
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        _create(target, text)
+        _create_file(target, text)
         image.parent.mkdir(exist_ok=True)
-        return [target] if image.exists() else [target, _create(image, recipe)]
+        return [target] if image.exists() else [target, _create_file(image, recipe)]
     except FileExistsError as error:
         what = Text("the file already exists; nothing was changed", "目标已存在；未做任何更改")
         fix = Text("choose another folder, or move the file away", "请另选文件夹，或先将其移走")
@@ -46,7 +46,7 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
         ) from error
 
 
-def _name(directory: Path, name: str | None) -> str:
+def _choose_name(directory: Path, name: str | None) -> str:
     if name is None:
         folder = directory.resolve().name.lower()
         return folder if re.fullmatch(NAME_PATTERN, folder) else DEFAULT_NAME
@@ -57,7 +57,7 @@ def _name(directory: Path, name: str | None) -> str:
     return name
 
 
-def _create(path: Path, text: str) -> Path:
+def _create_file(path: Path, text: str) -> Path:
     with path.open("x", encoding="utf-8") as stream:
         stream.write(text)
     return path

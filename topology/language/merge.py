@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from typing import Any
 
 from topology.diagnostics.findings import Finding
-from topology.language.compose import Composed, duplicate
 from topology.language.positions import Marks, Places
+from topology.language.yaml_parser import YamlDocument, duplicate_key_finding
 
 
-def merge(name: str, documents: Sequence[Composed]) -> tuple[dict[str, Any], Places, list[Finding]]:
+def merge_documents(name: str, documents: Sequence[YamlDocument]) -> tuple[dict[str, Any], Places, list[Finding]]:
     """Return the merged data, its source positions, and the findings of all files.
 
     Mappings and lists under the same top-level key are joined; a key that two files define is a finding.
@@ -19,13 +19,13 @@ def merge(name: str, documents: Sequence[Composed]) -> tuple[dict[str, Any], Pla
     if len(documents) == 1:
         only = documents[0]
         return only.data, Places(only.file, only.data, only.marks), findings
-    joiner = _Joiner()
+    joiner = _DocumentMerger()
     for document in documents:
         findings += joiner.add(document)
     return joiner.root, Places(name, joiner.root, joiner.marks), findings
 
 
-class _Joiner:
+class _DocumentMerger:
     """Merges documents. It copies a section before extending it, so a value shared by a YAML alias never changes."""
 
     def __init__(self) -> None:
@@ -33,7 +33,7 @@ class _Joiner:
         self.marks: Marks = {id(self.root): {}}
         self.copied: set[str] = set()
 
-    def add(self, document: Composed) -> list[Finding]:
+    def add(self, document: YamlDocument) -> list[Finding]:
         """Merge one file and return the findings for keys that were already defined."""
         self.marks.update(document.marks)
         top = self.marks[id(self.root)]
@@ -45,7 +45,7 @@ class _Joiner:
             elif isinstance(value, dict | list) and type(value) is type(self.root[key]):
                 findings += self._join(key, value)
             else:
-                findings.append(duplicate((key,), mark.key, top[key].key))
+                findings.append(duplicate_key_finding((key,), mark.key, top[key].key))
         return findings
 
     def _join(self, key: str, value: dict[str, Any] | list[Any]) -> list[Finding]:
@@ -60,7 +60,7 @@ class _Joiner:
             section.extend(value)
             return []
         twice = [name for name in value if name in section]
-        findings = [duplicate((key, name), new[name].key, marks[name].key) for name in twice]
+        findings = [duplicate_key_finding((key, name), new[name].key, marks[name].key) for name in twice]
         section.update({name: entry for name, entry in value.items() if name not in section})
         marks.update({name: mark for name, mark in new.items() if name not in marks})
         return findings

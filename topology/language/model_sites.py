@@ -13,10 +13,10 @@ from topology.language.values import (
     CloudEntry,
     CommandLine,
     Duration,
-    ForeignName,
-    Jump,
+    JumpHostAddress,
     Name,
     Network,
+    OpenStackName,
     Positive,
     Strict,
     TimeServer,
@@ -52,8 +52,8 @@ class External(Strict):
     `cidr`, `gateway` and `pool` come from the provider. Without them the site uses its block of the zone's `cidr`.
     """
 
-    network: ForeignName | None = None
-    physical_network: ForeignName = "public"
+    network: OpenStackName | None = None
+    physical_network: OpenStackName = "public"
     type: Literal["vlan", "flat"] = "vlan"
     segment: Annotated[int, Field(ge=1, le=4094, strict=True)] | None = None
     cidr: Network | None = None
@@ -67,7 +67,7 @@ class Access(Strict):
     `jump` lists SSH jump hosts in order. `floating` gives each server of a service a floating IP address for SSH.
     """
 
-    jump: Annotated[tuple[Jump, ...], Field(max_length=4)] = ()
+    jump: Annotated[tuple[JumpHostAddress, ...], Field(max_length=4)] = ()
     floating: Annotated[bool, Field(strict=True)] = False
     management: Network | None = None
 
@@ -105,9 +105,9 @@ class Site(Strict):
     power: tuple[Name, ...] = ()
     capacity: Capacity
     external: Mapping[Name, External] = {}
-    images: Mapping[Name, ForeignName] = {}
-    roles: Mapping[RoleName, ForeignName] = {}
-    availability_zone: ForeignName | None = None
+    images: Mapping[Name, OpenStackName] = {}
+    roles: Mapping[RoleName, OpenStackName] = {}
+    availability_zone: OpenStackName | None = None
     access: Access = Access()
     power_off: PowerOff | None = None
     time_servers: Annotated[tuple[TimeServer, ...], Field(max_length=8)] = ()

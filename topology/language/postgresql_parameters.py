@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.diagnostics.check import Check, Flaw
-from topology.diagnostics.rules import Rule
+from topology.diagnostics.check import Problem, TopologyCheck
+from topology.diagnostics.rules import ValidationRule
 from topology.model import Cloud, Service
 
 RESERVED_CONNECTIONS = 10
 """Added to `connections` for Patroni, pg_rewind, backups and monitoring."""
-LEAST_POOLER_CLIENTS = 2000
+MIN_POOLER_CLIENTS = 2000
 DATABASE_KEYS = ("connections", "parameters", "pooler")
 CLUSTER_WIDE = {"max_locks_per_transaction": 32, "max_prepared_transactions": 0, "max_worker_processes": 2}
 """Parameters that Patroni reads only from the cluster-wide configuration, with the minimum that it accepts."""
@@ -63,7 +63,7 @@ _UNKNOWN = Text("it is not a known tuning parameter", "它不是已知的调优�
 
 def count_pooler_clients(service: Service) -> int:
     """Return how many clients the pooler of a database accepts; 0 without one."""
-    return 0 if service.pooler == "none" else max(LEAST_POOLER_CLIENTS, 10 * service.connections)
+    return 0 if service.pooler == "none" else max(MIN_POOLER_CLIENTS, 10 * service.connections)
 
 
 def _list_parameters(cloud: Cloud) -> Iterator[tuple[tuple[str, ...], str, str]]:
@@ -72,7 +72,7 @@ def _list_parameters(cloud: Cloud) -> Iterator[tuple[tuple[str, ...], str, str]]
             yield ("services", service, "parameters", name), name, value
 
 
-def _find_misplaced_keys(cloud: Cloud) -> Iterator[Flaw]:
+def _find_misplaced_keys(cloud: Cloud) -> Iterator[Problem]:
     for name, service in cloud.services.items():
         for key in DATABASE_KEYS:
             if service.kind != "postgresql" and getattr(service, key) != Service.model_fields[key].default:
@@ -81,29 +81,33 @@ def _find_misplaced_keys(cloud: Cloud) -> Iterator[Flaw]:
                     f"{key} 对 {service.kind} 类型的服务无效",
                 )
                 fix = Text("move it to a service of kind postgresql", "请移到 postgresql 类型的服务下")
-                yield Flaw(("services", name, key), message, fix)
+                yield Problem(("services", name, key), message, fix)
 
 
-def _find_unsafe_parameters(cloud: Cloud) -> Iterator[Flaw]:
+def _find_unsafe_parameters(cloud: Cloud) -> Iterator[Problem]:
     for path, name, _ in _list_parameters(cloud):
         if not TUNABLE.fullmatch(name):
             why = next((reason for pattern, reason in _REASONS if re.fullmatch(pattern, name)), _UNKNOWN)
-            yield Flaw(path, Text(f"{name} cannot be set: {why.en}", f"不能设置 {name}：{why.zh}"), _REMOVE)
+            yield Problem(path, Text(f"{name} cannot be set: {why.en}", f"不能设置 {name}：{why.zh}"), _REMOVE)
 
 
-def _find_unsafe_values(cloud: Cloud) -> Iterator[Flaw]:
+def _find_unsafe_values(cloud: Cloud) -> Iterator[Problem]:
     for path, name, value in _list_parameters(cloud):
         message = Text(f"{name} cannot be {value}", f"{name} 不能为 {value}")
         if name in CHOICES and value not in CHOICES[name]:
-            yield Flaw(path, message, Text(f"write {' or '.join(CHOICES[name])}", f"请写 {' 或 '.join(CHOICES[name])}"))
+            yield Problem(
+                path, message, Text(f"write {' or '.join(CHOICES[name])}", f"请写 {' 或 '.join(CHOICES[name])}")
+            )
         elif name in CLUSTER_WIDE and not (value.isdigit() and int(value) >= CLUSTER_WIDE[name]):
             least = CLUSTER_WIDE[name]
-            yield Flaw(path, message, Text(f"write a whole number of at least {least}", f"请写不小于 {least} 的整数"))
+            yield Problem(
+                path, message, Text(f"write a whole number of at least {least}", f"请写不小于 {least} 的整数")
+            )
 
 
 PARAMETER_CHECKS = (
-    Check(
-        Rule(
+    TopologyCheck(
+        ValidationRule(
             "T371",
             Text(
                 "Only a postgresql service has connections, parameters and a pooler.",
@@ -112,8 +116,8 @@ PARAMETER_CHECKS = (
         ),
         _find_misplaced_keys,
     ),
-    Check(
-        Rule(
+    TopologyCheck(
+        ValidationRule(
             "T372",
             Text(
                 "Parameters tune a database; they cannot change durability, replication, archiving or TLS.",
@@ -122,8 +126,8 @@ PARAMETER_CHECKS = (
         ),
         _find_unsafe_parameters,
     ),
-    Check(
-        Rule("T373", Text("Some parameters take only certain values.", "部分参数只接受特定的值。")),
+    TopologyCheck(
+        ValidationRule("T373", Text("Some parameters take only certain values.", "部分参数只接受特定的值。")),
         _find_unsafe_values,
     ),
 )

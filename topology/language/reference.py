@@ -10,9 +10,9 @@ from typing import Any, Literal, get_args, get_origin
 from pydantic.fields import FieldInfo
 
 from topology.formats.catalogue import RULES
-from topology.language.descriptions import KEYS, OBJECTS
+from topology.language.descriptions import KEY_DESCRIPTIONS, OBJECT_DESCRIPTIONS
+from topology.language.introspection import split_container_type, unwrap_type, walk_object_types
 from topology.language.schema import default_of, json_schema
-from topology.language.shape import inner, objects, plain
 from topology.language.values import NAME_PATTERN, Strict
 
 TITLE = "# The topology language 拓扑语言参考"
@@ -26,7 +26,7 @@ One run reports all errors, up to 1,000 of each kind.
 
 拓扑是一个 YAML 文件，或一个文件夹，其中 `*.yaml` 的各部分按键合并。未知的键是错误。
 名称须匹配上述模式；只有标题是自由文本。"""
-HEAD = "| key 键 | type 类型 | default 默认值 | meaning 含义 |\n| --- | --- | --- | --- |"
+KEY_TABLE_HEADER = "| key 键 | type 类型 | default 默认值 | meaning 含义 |\n| --- | --- | --- | --- |"
 FINDINGS = """\
 `govcloud validate` first reports errors that prevent reading the topology or allocating its addresses. If there are
 none, it reviews the design (T344, T345, T347, T5 and T6): what could never work is an error, and what is risky is a
@@ -35,97 +35,97 @@ expiry date.
 
 `govcloud validate` 先检查拓扑能否读取、地址能否规划；没有此类错误时再复核整个云（T344、T345、T347、T5 和 T6）：
 不可能成立的是错误，存疑的是警告。`--strict` 下警告也视为不通过；可保留的警告写入 `accepted`，并注明理由与截止日期。"""
-RULES_HEAD = "| id 编号 | severity 级别 | reason 理由 |\n| --- | --- | --- |"
+RULE_TABLE_HEADER = "| id 编号 | severity 级别 | reason 理由 |\n| --- | --- | --- |"
 
 
-def reference() -> str:
+def render_reference() -> str:
     """Return the whole page, ending in a newline."""
     parts = [TITLE, INTRO, "## Objects 对象"]
-    for name, (kind, places) in _kinds().items():
-        parts.append("\n".join(_object(name, kind, places)))
-    parts += ["## Findings 检查结果", FINDINGS, "\n".join(_findings())]
+    for name, (kind, places) in _collect_object_types().items():
+        parts.append("\n".join(_render_object(name, kind, places)))
+    parts += ["## Findings 检查结果", FINDINGS, "\n".join(_render_rules())]
     return "\n\n".join(parts) + "\n"
 
 
-def _kinds() -> dict[str, tuple[type[Strict], list[str]]]:
+def _collect_object_types() -> dict[str, tuple[type[Strict], list[str]]]:
     found: dict[str, tuple[type[Strict], list[str]]] = {}
-    for place, kind in objects():
+    for place, kind in walk_object_types():
         found.setdefault(kind.__name__, (kind, []))[1].append(place)
     return found
 
 
-def _object(name: str, kind: type[Strict], places: list[str]) -> Iterator[str]:
+def _render_object(name: str, kind: type[Strict], places: list[str]) -> Iterator[str]:
     yield f"### {name}"
     yield ""
-    yield " ".join(OBJECTS[name])
-    stands = ", ".join(f"`{place}`" for place in places if place)
-    if stands:
+    yield " ".join(OBJECT_DESCRIPTIONS[name])
+    paths = ", ".join(f"`{place}`" for place in places if place)
+    if paths:
         yield ""
-        yield f"At 位于：{stands}"
+        yield f"At 位于：{paths}"
     yield ""
-    yield HEAD
+    yield KEY_TABLE_HEADER
     definition = json_schema() if name == "Cloud" else json_schema()["$defs"][name]
     for key, info in kind.model_fields.items():
-        meaning = " ".join(KEYS[name][key])
-        yield f"| `{key}` | {_type(info, definition['properties'][key])} | {_default(info)} | {_cell(meaning)} |"
+        meaning = " ".join(KEY_DESCRIPTIONS[name][key])
+        yield f"| `{key}` | {_format_type(info, definition['properties'][key])} | {_format_default(info)} | {_escape_cell(meaning)} |"
 
 
-def _findings() -> Iterator[str]:
-    yield RULES_HEAD
+def _render_rules() -> Iterator[str]:
+    yield RULE_TABLE_HEADER
     for number in sorted(RULES):
         rule = RULES[number]
-        yield f"| {number} | {rule.severity} | {_cell(' '.join(rule.reason))} |"
+        yield f"| {number} | {rule.severity} | {_escape_cell(' '.join(rule.reason))} |"
 
 
-def _default(info: FieldInfo) -> str:
+def _format_default(info: FieldInfo) -> str:
     if info.is_required():
         return "required 必填"
     default = default_of(info)
     return "" if default in ({}, [], (), None, "") else f"`{json.dumps(default, ensure_ascii=False)}`"
 
 
-def _type(info: FieldInfo, stated: dict[str, Any]) -> str:
-    kind, held = inner(info.annotation)
-    held = plain(held)
+def _format_type(info: FieldInfo, schema: dict[str, Any]) -> str:
+    kind, held = split_container_type(info.annotation)
+    held = unwrap_type(held)
     if kind:
-        held_name = _scalar(held, _item(stated))
+        held_name = _format_scalar_type(held, _item_schema(schema))
         return f"list 列表：{held_name}" if kind == "list" else f"mapping 映射：name → {held_name}"
-    return _scalar(held, next(iter(stated.get("anyOf", [])), stated))
+    return _format_scalar_type(held, next(iter(schema.get("anyOf", [])), schema))
 
 
-def _scalar(kind: Any, stated: dict[str, Any]) -> str:
+def _format_scalar_type(kind: Any, schema: dict[str, Any]) -> str:
     if isinstance(kind, type) and issubclass(kind, Strict):
         return f"[{kind.__name__}](#{kind.__name__.lower()})"
     if isinstance(kind, type) and issubclass(kind, Enum):
-        return _words([member.value for member in kind])
+        return _format_choices([member.value for member in kind])
     if get_origin(kind) is Literal:
-        return _words(get_args(kind))
-    if stated.get("examples"):
-        return f"such as 例如 `{stated['examples'][0]}`"
-    if stated["type"] == "string":
-        pattern = stated.get("pattern", "")
+        return _format_choices(get_args(kind))
+    if schema.get("examples"):
+        return f"such as 例如 `{schema['examples'][0]}`"
+    if schema["type"] == "string":
+        pattern = schema.get("pattern", "")
         return (
             f"text 文本 `{pattern}`" if pattern not in {"", NAME_PATTERN} else "name 名称" if pattern else "text 文本"
         )
-    low, high = stated.get("minimum"), stated.get("maximum")
-    return f"{stated['type']} {low}..{high}" if low is not None else str(stated["type"])
+    low, high = schema.get("minimum"), schema.get("maximum")
+    return f"{schema['type']} {low}..{high}" if low is not None else str(schema["type"])
 
 
-def _item(stated: dict[str, Any]) -> dict[str, Any]:
+def _item_schema(schema: dict[str, Any]) -> dict[str, Any]:
     """Return the schema of the items of a list or mapping."""
-    items = [stated["items"]] if "items" in stated else stated.get("prefixItems")
-    patterns = stated.get("patternProperties") or {"": stated.get("additionalProperties")}
+    items = [schema["items"]] if "items" in schema else schema.get("prefixItems")
+    patterns = schema.get("patternProperties") or {"": schema.get("additionalProperties")}
     found: dict[str, Any] = next(iter(items or patterns.values()))
     return found
 
 
-def _words(words: Any) -> str:
-    return " or ".join(f"`{word}`" for word in words)
+def _format_choices(choices: Any) -> str:
+    return " or ".join(f"`{word}`" for word in choices)
 
 
-def _cell(text: str) -> str:
+def _escape_cell(text: str) -> str:
     return text.replace("|", "\\|")
 
 
 if __name__ == "__main__":
-    print(reference(), end="")
+    print(render_reference(), end="")

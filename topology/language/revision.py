@@ -12,12 +12,12 @@ from typing import NamedTuple
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from topology.addressing.ledger import path_for
-from topology.language.source import FOREIGN_FOLDERS, MAX_FILES, MAX_TOTAL_BYTES
+from topology.addressing.ledger import ledger_path
+from topology.language.source import EXCLUDED_FOLDERS, MAX_FILES, MAX_TOTAL_BYTES
 
-OF_HOOKS = frozenset({"GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR"})
+GIT_HOOK_VARIABLES = frozenset({"GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR"})
 """Variables that git sets for hooks. If inherited, git would treat its working directory as the repository root."""
-SECONDS = 60.0
+GIT_TIMEOUT_S = 60.0
 """Git only reads local files here, so a longer run means that it is blocked on something else."""
 
 
@@ -34,15 +34,15 @@ class _Blob(NamedTuple):
 
 
 @contextmanager
-def at_revision(path: Path, revision: str) -> Iterator[Path]:
+def checkout_revision(path: Path, revision: str) -> Iterator[Path]:
     """Yield a temporary copy of the topology and its companion files, as of the merge base of HEAD and `revision`.
 
     Raises NotThere if the topology does not exist there, InputInvalid if it cannot be read or is too large.
     """
     folder = path if path.is_dir() else path.parent
-    commit = _parted(folder, revision)
-    wanted = ["."] if path.is_dir() else [path.name, path_for(path).name, *sorted(FOREIGN_FOLDERS)]
-    blobs = _listed(folder, commit, wanted)
+    commit = _find_merge_base(folder, revision)
+    wanted = ["."] if path.is_dir() else [path.name, ledger_path(path).name, *sorted(EXCLUDED_FOLDERS)]
+    blobs = _list_blobs(folder, commit, wanted)
     if not any(path.is_dir() or blob.name == path.name for blob in blobs):
         raise NotThere(Text(f"it did not exist at {revision}", f"在 {revision} 时尚不存在"), where=str(path), fix=_FIX)
     if len(blobs) > MAX_FILES or sum(blob.size for blob in blobs) > MAX_TOTAL_BYTES:
@@ -51,33 +51,33 @@ def at_revision(path: Path, revision: str) -> Iterator[Path]:
     with TemporaryDirectory(prefix="govcloud-") as made:
         root = Path(made) / folder.resolve().name
         root.mkdir()
-        _write(root, folder, blobs)
+        _write_blobs(root, folder, blobs)
         yield root if path.is_dir() else root / path.name
 
 
-def _parted(folder: Path, revision: str) -> str:
+def _find_merge_base(folder: Path, revision: str) -> str:
     """Return the merge base of HEAD and `revision`, so that later changes by others are not blamed on this branch."""
-    named = _git(folder, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}").decode()
+    named = _run_git(folder, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}").decode()
     try:
-        return _git(folder, "merge-base", named.strip(), "HEAD").decode().strip()
+        return _run_git(folder, "merge-base", named.strip(), "HEAD").decode().strip()
     except InputInvalid:  # no merge base: a shallow clone, or unrelated histories
         return named.strip()
 
 
-def _listed(folder: Path, commit: str, names: Sequence[str]) -> list[_Blob]:
+def _list_blobs(folder: Path, commit: str, names: Sequence[str]) -> list[_Blob]:
     """Return the regular files of a commit under `names`, with paths relative to `folder`."""
-    raw = _git(folder, "ls-tree", "-r", "-z", "--long", commit, "--", *names)
+    raw = _run_git(folder, "ls-tree", "-r", "-z", "--long", commit, "--", *names)
     found = []
     for line in raw.decode("utf-8", "surrogateescape").split("\0")[:-1]:
-        told, _, name = line.partition("\t")
-        mode, _, digest, size = told.split()
+        metadata, _, name = line.partition("\t")
+        mode, _, digest, size = metadata.split()
         if mode.startswith("100") and ".." not in PurePosixPath(name).parts:
             found.append(_Blob(name, digest, int(size)))
     return found
 
 
-def _write(root: Path, folder: Path, blobs: Sequence[_Blob]) -> None:
-    raw = _git(folder, "cat-file", "--batch", given="".join(f"{blob.digest}\n" for blob in blobs).encode())
+def _write_blobs(root: Path, folder: Path, blobs: Sequence[_Blob]) -> None:
+    raw = _run_git(folder, "cat-file", "--batch", stdin="".join(f"{blob.digest}\n" for blob in blobs).encode())
     end = 0
     for blob in blobs:
         begin = raw.index(b"\n", end) + 1
@@ -87,22 +87,26 @@ def _write(root: Path, folder: Path, blobs: Sequence[_Blob]) -> None:
         end = begin + blob.size + 1
 
 
-def _git(folder: Path, *words: str, given: bytes = b"") -> bytes:
-    command = ["git", "-C", str(folder), *words]
-    kept = {name: value for name, value in os.environ.items() if name not in OF_HOOKS}
+def _run_git(folder: Path, *args: str, stdin: bytes = b"") -> bytes:
+    command = ["git", "-C", str(folder), *args]
+    kept = {name: value for name, value in os.environ.items() if name not in GIT_HOOK_VARIABLES}
     settings = {**kept, "LC_ALL": "C", "GIT_OPTIONAL_LOCKS": "0"}
     try:
-        done = subprocess.run(command, input=given, capture_output=True, check=False, timeout=SECONDS, env=settings)
+        done = subprocess.run(
+            command, input=stdin, capture_output=True, check=False, timeout=GIT_TIMEOUT_S, env=settings
+        )
     except FileNotFoundError as error:
         what = Text("git is not installed", "本机未安装 git")
         raise InputInvalid(what, code="git-not-installed", where=str(folder), fix=_FIX) from error
     except subprocess.TimeoutExpired as error:
-        what = Text(f"git timed out after {SECONDS:g} s", f"git 在 {SECONDS:g} 秒后超时")
+        what = Text(f"git timed out after {GIT_TIMEOUT_S:g} s", f"git 在 {GIT_TIMEOUT_S:g} 秒后超时")
         raise InputInvalid(what, code="git-timed-out", where=str(folder), fix=_FIX) from error
     if done.returncode:
         why = done.stderr.decode("utf-8", "replace").strip().splitlines()
-        said = why[-1] if why else "no such revision"
-        raise InputInvalid(Text(f"git: {said}", f"git：{said}"), code="git-command-failed", where=str(folder), fix=_FIX)
+        reason = why[-1] if why else "no such revision"
+        raise InputInvalid(
+            Text(f"git: {reason}", f"git：{reason}"), code="git-command-failed", where=str(folder), fix=_FIX
+        )
     return done.stdout
 
 

@@ -11,29 +11,29 @@ from pydantic import ValidationError
 from topology.diagnostics.rules import Path
 from topology.model import Cloud
 
-ROUNDS = 4
+MAX_ROUNDS = 4
 
 
-def salvage(data: dict[str, Any], wrong: Iterable[Path]) -> Cloud | None:
+def salvage_cloud(data: dict[str, Any], invalid: Iterable[Path]) -> Cloud | None:
     """Return the cloud without the entries that contain the `invalid` paths, or None if nothing valid remains."""
     rest = copy.deepcopy(data)
-    for _ in range(ROUNDS):
-        _drop(rest, wrong)
+    for _ in range(MAX_ROUNDS):
+        _drop_entries(rest, invalid)
         try:
             return Cloud.model_validate(rest)
         except ValidationError as error:
-            wrong = [e["loc"] for e in error.errors(include_url=False)]
+            invalid = [e["loc"] for e in error.errors(include_url=False)]
     return None
 
 
-def _drop(data: dict[str, Any], wrong: Iterable[Path]) -> None:
+def _drop_entries(data: dict[str, Any], invalid: Iterable[Path]) -> None:
     """Remove the smallest named entry that contains each path, last first so that list indexes stay valid."""
-    entries = {_entry(path) for path in wrong}
+    entries = {_enclosing_entry(path) for path in invalid}
     for entry in sorted(entries, key=lambda path: [str(part).rjust(12) for part in path], reverse=True):
         _remove(data, entry)
 
 
-def _entry(path: Path) -> Path:
+def _enclosing_entry(path: Path) -> Path:
     if path and path[-1] == "[key]":
         return path[:-1]
     return path[:4] if path[:1] == ("departments",) and path[2:3] == ("applications",) else path[:2]

@@ -22,43 +22,43 @@ _PLAIN = re.compile(
     """,
     re.VERBOSE,
 )
-_FIRST = frozenset("0123456789+-.~<=nNtTfFyYoO") | {""}
-_DOUBTS = {
+_NON_STRING_INITIALS = frozenset("0123456789+-.~<=nNtTfFyYoO") | {""}
+_AMBIGUITIES = {
     "word": Text("a boolean", "布尔值"),
     "clock": Text("a number in base 60", "六十进制数"),
     "date": Text("a date", "日期"),
     "number": Text("a number (octal, for example)", "数字（如八进制数）"),
     "merge": Text("a merge key", "合并键"),
 }
-Plain = str | int | float | bool | None
+ScalarValue = str | int | float | bool | None
 
 
-class Resolved(NamedTuple):
+class ResolvedScalar(NamedTuple):
     """A scalar's type and value. `ambiguity` says how another YAML parser would interpret it."""
 
     kind: str
-    value: Plain
-    doubt: Text | None = None
+    value: ScalarValue
+    ambiguity: Text | None = None
 
 
-def resolve(text: str) -> Resolved:
+def resolve_scalar(text: str) -> ResolvedScalar:
     """Return the type and value of a plain (unquoted) scalar.
 
     Raises:
         OverflowError: a number of more than 18 digits.
     """
-    if text[:1] not in _FIRST:
-        return Resolved("str", text)
+    if text[:1] not in _NON_STRING_INITIALS:
+        return ResolvedScalar("str", text)
     match = _PLAIN.fullmatch(text)
     kind = match.lastgroup if match else None
     if kind is None:
-        return Resolved("str", text)
-    if kind in _DOUBTS:
-        return Resolved("str", text, _DOUBTS[kind])
-    return Resolved(kind, _convert(kind, text))
+        return ResolvedScalar("str", text)
+    if kind in _AMBIGUITIES:
+        return ResolvedScalar("str", text, _AMBIGUITIES[kind])
+    return ResolvedScalar(kind, _convert(kind, text))
 
 
-def _convert(kind: str, text: str) -> Plain:
+def _convert(kind: str, text: str) -> ScalarValue:
     if kind in {"int", "float"} and len(text) > MAX_DIGITS:
         raise OverflowError(text[:MAX_DIGITS])
     match kind:

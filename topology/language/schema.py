@@ -10,8 +10,8 @@ from typing import Any
 from pydantic.fields import FieldInfo
 from pydantic.json_schema import GenerateJsonSchema
 
-from topology.language.descriptions import KEYS, OBJECTS
-from topology.language.shape import objects
+from topology.language.descriptions import KEY_DESCRIPTIONS, OBJECT_DESCRIPTIONS
+from topology.language.introspection import walk_object_types
 from topology.language.values import Strict, duration, is_duration
 from topology.model import Cloud
 
@@ -26,10 +26,10 @@ def json_schema() -> dict[str, Any]:
     """
     made = Cloud.model_json_schema(mode="validation", schema_generator=GenerateJsonSchema)
     definitions = made.pop("$defs")
-    for name, kind in _types():
-        _describe(made if name == "Cloud" else definitions[name], name, kind.model_fields)
+    for name, kind in _list_object_types():
+        _add_descriptions(made if name == "Cloud" else definitions[name], name, kind.model_fields)
     for part in (made, *definitions.values()):
-        _close(part)
+        _forbid_invalid_keys(part)
     head = {"$schema": DIALECT, "$id": SCHEMA_ID, "title": "govcloud topology"}
     return {**head, **made, **head, "$defs": definitions}
 
@@ -51,26 +51,26 @@ def default_of(info: FieldInfo) -> Any:
     return duration(default) if is_duration(info) else default
 
 
-def _types() -> Iterator[tuple[str, Any]]:
-    return iter({kind.__name__: kind for _, kind in objects()}.items())
+def _list_object_types() -> Iterator[tuple[str, Any]]:
+    return iter({kind.__name__: kind for _, kind in walk_object_types()}.items())
 
 
-def _describe(part: dict[str, Any], name: str, fields: dict[str, FieldInfo]) -> None:
-    part["description"] = " ".join(OBJECTS[name])
+def _add_descriptions(part: dict[str, Any], name: str, fields: dict[str, FieldInfo]) -> None:
+    part["description"] = " ".join(OBJECT_DESCRIPTIONS[name])
     for key, info in fields.items():
         stated = part["properties"][key]
-        stated["description"] = " ".join(KEYS[name][key])
+        stated["description"] = " ".join(KEY_DESCRIPTIONS[name][key])
         if "default" in stated:
             stated["default"] = default_of(info)
 
 
-def _close(part: Any) -> None:
+def _forbid_invalid_keys(part: Any) -> None:
     """Forbid mapping keys that are not valid names, as the loader does."""
     if isinstance(part, dict):
         if "patternProperties" in part:
             part["additionalProperties"] = False
         for value in part.values():
-            _close(value)
+            _forbid_invalid_keys(value)
     elif isinstance(part, list):
         for value in part:
-            _close(value)
+            _forbid_invalid_keys(value)

@@ -17,9 +17,9 @@ MAX_TOTAL_BYTES = 64 * 1024 * 1024
 MAX_FILES = 10_000
 SUFFIXES = (".yaml", ".yml")
 # Files that may be next to a topology but are not part of it: openstacksdk credentials and the address ledger.
-NEIGHBOURS = frozenset({"clouds.yaml", "clouds-public.yaml", "secure.yaml", "addresses.yaml"})
+EXCLUDED_FILES = frozenset({"clouds.yaml", "clouds-public.yaml", "secure.yaml", "addresses.yaml"})
 # Holds the image recipes and files that `images.*.file` refers to.
-FOREIGN_FOLDERS = frozenset({"images"})
+EXCLUDED_FOLDERS = frozenset({"images"})
 LEDGER_SUFFIX = ".addresses.yaml"
 _FIX = Text(
     "pass a topology file (*.yaml) or a folder of such files; `govcloud init` creates one",
@@ -28,7 +28,7 @@ _FIX = Text(
 
 
 @dataclass(frozen=True)
-class Source:
+class TopologyFile:
     """The content of one topology file. `name` is its path as shown in messages."""
 
     path: Path
@@ -36,33 +36,36 @@ class Source:
     content: bytes
 
 
-def sources(path: Path) -> tuple[Source, ...]:
+def read_sources(path: Path) -> tuple[TopologyFile, ...]:
     """Return the files of the topology at `path`, sorted by name.
 
     Raises:
         InputInvalid: the path does not exist, is not a file or folder, cannot be read, or exceeds a size limit.
     """
-    files = _files(path)
+    files = _list_files(path)
     found, total = [], 0
     for file in files:
-        content = _content(file)
+        content = _read_file(file)
         total += len(content)
         if total > MAX_TOTAL_BYTES:
-            raise _too_big(path, MAX_TOTAL_BYTES)
-        found.append(Source(file, printable(file), content))
+            raise _too_large_error(path, MAX_TOTAL_BYTES)
+        found.append(TopologyFile(file, printable_path(file), content))
     return tuple(found)
 
 
-def linked_folders(path: Path) -> list[Path]:
+def find_symlinked_folders(path: Path) -> list[Path]:
     """Return the symbolic links to folders inside a topology's folder. They are not followed."""
     if not path.is_dir():
         return []
     return [
-        one for parent, folders, _ in _folders(path) for one in (parent / name for name in folders) if one.is_symlink()
+        one
+        for parent, folders, _ in _walk_folders(path)
+        for one in (parent / name for name in folders)
+        if one.is_symlink()
     ]
 
 
-def digest(files: Sequence[Source], root: Path) -> str:
+def hash_sources(files: Sequence[TopologyFile], root: Path) -> str:
     """Return the SHA-256 of names (relative to `root`) and contents, in hexadecimal."""
     total = hashlib.sha256()
     for file in files:
@@ -73,78 +76,78 @@ def digest(files: Sequence[Source], root: Path) -> str:
     return total.hexdigest()
 
 
-def printable(path: Path) -> str:
+def printable_path(path: Path) -> str:
     """Return a path as printable text, with undecodable bytes and control characters escaped."""
     text = str(path).encode("utf-8", "backslashreplace").decode("utf-8")
     return text if text.isprintable() else ascii(text)[1:-1]
 
 
-def _files(path: Path) -> list[Path]:
+def _list_files(path: Path) -> list[Path]:
     try:
         mode = path.stat().st_mode
     except (OSError, ValueError) as error:
-        raise _unreadable(path, error) from error
+        raise _unreadable_error(path, error) from error
     if stat.S_ISREG(mode):
         return [path]
     if not stat.S_ISDIR(mode):
         what = Text("this is neither a file nor a folder", "这既不是文件也不是文件夹")
-        raise InputInvalid(what, code="topology-not-regular-file", where=printable(path), fix=_FIX)
+        raise InputInvalid(what, code="topology-not-regular-file", where=printable_path(path), fix=_FIX)
     files = sorted(_walk(path))
     if not files:
         what = Text("there is no *.yaml file in this folder", "该文件夹中没有 *.yaml 文件")
-        raise InputInvalid(what, code="topology-folder-empty", where=printable(path), fix=_FIX)
+        raise InputInvalid(what, code="topology-folder-empty", where=printable_path(path), fix=_FIX)
     if len(files) > MAX_FILES:
         what = Text(f"the folder has more than {MAX_FILES} files", f"文件多于 {MAX_FILES} 个")
-        raise InputInvalid(what, code="topology-too-large", where=printable(path), fix=_FIX)
+        raise InputInvalid(what, code="topology-too-large", where=printable_path(path), fix=_FIX)
     return files
 
 
 def _walk(folder: Path) -> Iterator[Path]:
-    for parent, _, names in _folders(folder):
-        yield from (parent / name for name in names if _belongs(name))
+    for parent, _, names in _walk_folders(folder):
+        yield from (parent / name for name in names if _is_topology_file(name))
 
 
-def _folders(folder: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
+def _walk_folders(folder: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
     """Yield each folder of a topology with the names of its folders and files."""
 
     def stop(error: OSError) -> None:
-        raise _unreadable(Path(error.filename or folder), error) from error
+        raise _unreadable_error(Path(error.filename or folder), error) from error
 
     for parent, folders, names in os.walk(folder, onerror=stop, followlinks=False):
-        folders[:] = sorted(name for name in folders if not name.startswith(".") and name not in FOREIGN_FOLDERS)
+        folders[:] = sorted(name for name in folders if not name.startswith(".") and name not in EXCLUDED_FOLDERS)
         yield Path(parent), folders, names
 
 
-def _belongs(name: str) -> bool:
+def _is_topology_file(name: str) -> bool:
     # Windows and some editors write file extensions in upper case.
     small = name.lower()
     hidden = name.startswith(".")
-    return small.endswith(SUFFIXES) and not hidden and small not in NEIGHBOURS and not small.endswith(LEDGER_SUFFIX)
+    return small.endswith(SUFFIXES) and not hidden and small not in EXCLUDED_FILES and not small.endswith(LEDGER_SUFFIX)
 
 
-def _content(file: Path) -> bytes:
+def _read_file(file: Path) -> bytes:
     try:
         # Check the file type first: reading a named pipe or a device could block forever.
         if not file.is_file():
             file.stat()
             what = Text("this is not a regular file", "这不是普通文件")
-            raise InputInvalid(what, code="topology-not-regular-file", where=printable(file), fix=_FIX)
+            raise InputInvalid(what, code="topology-not-regular-file", where=printable_path(file), fix=_FIX)
         with file.open("rb") as stream:
             content = stream.read(MAX_FILE_BYTES + 1)
     except OSError as error:
-        raise _unreadable(file, error) from error
+        raise _unreadable_error(file, error) from error
     if len(content) > MAX_FILE_BYTES:
-        raise _too_big(file, MAX_FILE_BYTES)
+        raise _too_large_error(file, MAX_FILE_BYTES)
     return content
 
 
-def _too_big(path: Path, limit: int) -> InputInvalid:
+def _too_large_error(path: Path, limit: int) -> InputInvalid:
     size = limit // (1024 * 1024)
     what = Text(f"larger than {size} MiB, the limit for a topology", f"超过 {size} MiB，即拓扑文件的上限")
-    return InputInvalid(what, code="topology-too-large", where=printable(path), fix=_FIX)
+    return InputInvalid(what, code="topology-too-large", where=printable_path(path), fix=_FIX)
 
 
-def _unreadable(path: Path, error: OSError | ValueError) -> InputInvalid:
+def _unreadable_error(path: Path, error: OSError | ValueError) -> InputInvalid:
     why = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
     what = Text(f"cannot be read: {why}", f"无法读取：{why}")
-    return InputInvalid(what, code="topology-unreadable", where=printable(path), fix=_FIX)
+    return InputInvalid(what, code="topology-unreadable", where=printable_path(path), fix=_FIX)

@@ -13,32 +13,32 @@ NEIGHBOURS = 10
 """In a long list, compare only this many words on each side of the misspelt one, in prefix and suffix order."""
 
 
-def nearest(word: object, known: Iterable[str]) -> str | None:
+def find_closest(word: object, known: Iterable[str]) -> str | None:
     """Return the known word most similar to `word`, or None if none is close."""
     wrong, words = str(word)[:100], tuple(known)
     if len(words) > 4 * NEIGHBOURS:
-        forwards, backwards = _sorted(words)
-        ends = (one[::-1] for one in _around(wrong[::-1], backwards))
-        words = tuple(dict.fromkeys((*_around(wrong, forwards), *ends)))
+        forwards, backwards = _sort_both_ways(words)
+        ends = (one[::-1] for one in _slice_around(wrong[::-1], backwards))
+        words = tuple(dict.fromkeys((*_slice_around(wrong, forwards), *ends)))
     close = get_close_matches(wrong, words, n=1, cutoff=0.6)
     return close[0] if close else None
 
 
 @lru_cache(maxsize=16)
-def _sorted(words: tuple[str, ...]) -> tuple[list[str], list[str]]:
+def _sort_both_ways(words: tuple[str, ...]) -> tuple[list[str], list[str]]:
     """Return the words sorted, and the reversed words sorted."""
     return sorted(words), sorted(word[::-1] for word in words)
 
 
-def _around(word: str, ordered: list[str]) -> list[str]:
+def _slice_around(word: str, ordered: list[str]) -> list[str]:
     place = bisect(ordered, word)
     return ordered[max(place - NEIGHBOURS, 0) : place + NEIGHBOURS]
 
 
-def choose(word: object, known: Iterable[str]) -> Text:
+def suggest_value(word: object, known: Iterable[str]) -> Text:
     """Return a "did you mean" hint, or else a list of up to 12 valid values."""
     words = list(known)
-    close = nearest(word, words)
+    close = find_closest(word, words)
     if close:
         return Text(f"did you mean {close}?", f"是否应为 {close}？")
     if not words:
@@ -47,7 +47,7 @@ def choose(word: object, known: Iterable[str]) -> Text:
     return Text(f"valid values: {listed}", f"此处可用：{listed}")
 
 
-def alike(one: str, other: str) -> bool:
+def are_near_duplicates(one: str, other: str) -> bool:
     """Return whether two names differ only in dashes, or by a typo in one word of at least five letters."""
     if one.replace("-", "") == other.replace("-", ""):
         return True

@@ -8,27 +8,27 @@ from zoneinfo import ZoneInfo
 from topology.model import Cloud
 
 
-def zone_named(name: str) -> ZoneInfo | None:
+def find_time_zone(name: str) -> ZoneInfo | None:
     try:
         return ZoneInfo(name)
     except (KeyError, ValueError, OSError):
         return None
 
 
-def has_zone(calendar: str) -> bool:
-    return zone_named(calendar.rstrip().rpartition(" ")[2]) is not None
+def has_time_zone(calendar: str) -> bool:
+    return find_time_zone(calendar.rstrip().rpartition(" ")[2]) is not None
 
 
-def in_zone(cloud: Cloud, calendar: str) -> str:
+def add_time_zone(cloud: Cloud, calendar: str) -> str:
     """Append the cloud's time zone to a calendar expression, unless it already has one."""
-    return f"{calendar.rstrip()} {cloud.time_zone}" if cloud.time_zone and not has_zone(calendar) else calendar
+    return f"{calendar.rstrip()} {cloud.time_zone}" if cloud.time_zone and not has_time_zone(calendar) else calendar
 
 
 def drill_calendars(cloud: Cloud) -> dict[str, str]:
     """Return the calendar expression of each scheduled drill."""
-    return {name: in_zone(cloud, drill.schedule) for name, drill in cloud.drills.items() if drill.schedule}
+    return {name: add_time_zone(cloud, drill.schedule) for name, drill in cloud.drills.items() if drill.schedule}
 
 
-def local(cloud: Cloud, time: datetime) -> datetime:
+def to_local_time(cloud: Cloud, time: datetime) -> datetime:
     """Convert a time to the cloud's time zone, or to this machine's if the cloud has none."""
     return time.astimezone(ZoneInfo(cloud.time_zone) if cloud.time_zone else None)

@@ -35,7 +35,7 @@ class Strict(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, strict=False)
 
 
-def _seconds(value: Any) -> Any:
+def _parse_duration(value: Any) -> Any:
     if not isinstance(value, str) or not re.fullmatch(DURATION_PATTERN, value):
         raise PydanticCustomError("duration", "a duration is a number with a unit, such as 30s, 15m, 4h or 7d")
     return int(value[:-1]) * _SECONDS[value[-1]]
@@ -49,10 +49,10 @@ def duration(seconds: int) -> str:
 
 def is_duration(info: FieldInfo) -> bool:
     """Return whether a field of the model is a Duration."""
-    return any(getattr(mark, "func", None) is _seconds for mark in info.metadata)
+    return any(getattr(mark, "func", None) is _parse_duration for mark in info.metadata)
 
 
-def _network(value: Any) -> Any:
+def _parse_network(value: Any) -> Any:
     if isinstance(value, IPv4Network):
         return value
     try:
@@ -63,7 +63,7 @@ def _network(value: Any) -> Any:
     raise PydanticCustomError("network", "a network is its first address and prefix length, such as 10.64.0.0/12")
 
 
-def _address(value: Any) -> Any:
+def _parse_address(value: Any) -> Any:
     if isinstance(value, IPv4Address):
         return value
     try:
@@ -74,7 +74,7 @@ def _address(value: Any) -> Any:
     raise PydanticCustomError("address", "an address has four numbers, such as 192.0.2.10")
 
 
-def _day(value: Any) -> Any:
+def _parse_date(value: Any) -> Any:
     if isinstance(value, date):
         return value
     try:
@@ -85,7 +85,7 @@ def _day(value: Any) -> Any:
     raise PydanticCustomError("day", "a date has the form YYYY-MM-DD, such as 2027-06-30")
 
 
-def _plain(value: str) -> str:
+def _reject_control_characters(value: str) -> str:
     if any(ord(c) < 32 or ord(c) == 127 for c in value):
         raise PydanticCustomError("control", "control characters are not allowed")
     return value
@@ -98,28 +98,28 @@ def _parameter_text(value: Any) -> Any:
 
 
 Name = Annotated[str, StringConstraints(pattern=NAME_PATTERN)]
-ForeignName = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f{}]{1,255}$")]
+OpenStackName = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f{}]{1,255}$")]
 """The name or ID of an existing OpenStack resource, in the form that Nova, Neutron, Glance and Keystone accept."""
-Title = Annotated[str, StringConstraints(min_length=1, max_length=200), AfterValidator(_plain)]
+Title = Annotated[str, StringConstraints(min_length=1, max_length=200), AfterValidator(_reject_control_characters)]
 Duration = Annotated[
     int,
-    BeforeValidator(_seconds),
+    BeforeValidator(_parse_duration),
     PlainSerializer(duration, return_type=str, when_used="json"),
     WithJsonSchema({"type": "string", "pattern": DURATION_PATTERN, "examples": ["30s", "15m", "4h"]}),
 ]
 Network = Annotated[
     IPv4Network,
-    BeforeValidator(_network),
+    BeforeValidator(_parse_network),
     WithJsonSchema({"type": "string", "pattern": NETWORK_PATTERN, "examples": ["10.64.0.0/12"]}),
 ]
 Address = Annotated[
     IPv4Address,
-    BeforeValidator(_address),
+    BeforeValidator(_parse_address),
     WithJsonSchema({"type": "string", "pattern": ADDRESS_PATTERN, "examples": ["192.0.2.10"]}),
 ]
 Day = Annotated[
     date,
-    BeforeValidator(_day),
+    BeforeValidator(_parse_date),
     WithJsonSchema({"type": "string", "pattern": DAY_PATTERN, "examples": ["2027-06-30"]}),
 ]
 Count = Annotated[int, Field(ge=0, le=1000, strict=True)]
@@ -128,14 +128,14 @@ Positive = Annotated[int, Field(ge=1, le=10_000_000, strict=True)]
 Port = Annotated[int, Field(ge=1, le=65535, strict=True)]
 CloudEntry = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$")]
 JUMP_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}@[A-Za-z0-9][A-Za-z0-9.-]{0,252}(:[0-9]{1,5})?$"
-Jump = Annotated[str, StringConstraints(pattern=JUMP_PATTERN)]
+JumpHostAddress = Annotated[str, StringConstraints(pattern=JUMP_PATTERN)]
 TimeServer = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$")]
 PublicKey = Annotated[
     str,
     StringConstraints(pattern=r"^[a-z0-9@.-]{7,60} AAAA[A-Za-z0-9+/]{32,4000}={0,2}( [ -~]{0,100})?$"),
     Field(examples=["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI..."]),
 ]
-EvidencePlace = Annotated[
+EvidenceUrl = Annotated[
     str,
     StringConstraints(pattern=r"^(file|s3|postgresql)://[!-~]{1,400}$"),
     Field(examples=["file:///mnt/office/quanzhou"]),

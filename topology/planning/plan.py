@@ -4,26 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from topology.planning import rows_city, rows_dr
-from topology.planning.conditions import unmet
-from topology.planning.steps import Case, Kind, Plan, Refusal, Rule, Step
-from topology.planning.world import Seen, World
+from topology.planning import city_rules, dr_rules
+from topology.planning.cluster_state import ClusterState, Tristate
+from topology.planning.condition_texts import describe_unmet_conditions
+from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, StepRule
 
-TABLE: dict[Kind, tuple[Rule, ...]] = {
-    Kind.SWITCHOVER: rows_city.SWITCHOVER,
-    Kind.FAILOVER: rows_city.FAILOVER,
-    Kind.FAILOVER_BY_LEASE: rows_city.FAILOVER_BY_LEASE,
-    Kind.REPROTECT: rows_city.REPROTECT,
-    Kind.TAKEOVER: rows_city.TAKEOVER,
-    Kind.TAKE_BACK: rows_city.TAKE_BACK,
-    Kind.RESTART: rows_city.RESTART,
-    Kind.CITY_FAILOVER: rows_dr.CITY_FAILOVER,
-    Kind.CITY_SWITCHOVER: rows_dr.CITY_SWITCHOVER,
-    Kind.FAILBACK: rows_dr.FAILBACK,
+RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
+    PlanKind.SWITCHOVER: city_rules.SWITCHOVER,
+    PlanKind.FAILOVER: city_rules.FAILOVER,
+    PlanKind.FAILOVER_BY_LEASE: city_rules.FAILOVER_BY_LEASE,
+    PlanKind.REPROTECT: city_rules.REPROTECT,
+    PlanKind.TAKEOVER: city_rules.TAKEOVER,
+    PlanKind.TAKE_BACK: city_rules.TAKE_BACK,
+    PlanKind.RESTART: city_rules.RESTART,
+    PlanKind.CITY_FAILOVER: dr_rules.CITY_FAILOVER,
+    PlanKind.CITY_SWITCHOVER: dr_rules.CITY_SWITCHOVER,
+    PlanKind.FAILBACK: dr_rules.FAILBACK,
 }
 
 
-def plan(kind: Kind, world: World, case: Case) -> Plan | Refusal:
+def build_plan(kind: PlanKind, world: ClusterState, case: PlanContext) -> Plan | PlanRefusal:
     """Return the remaining steps, or a refusal for the first step whose precondition does not hold.
 
     Every plan keeps these invariants:
@@ -35,22 +35,22 @@ def plan(kind: Kind, world: World, case: Case) -> Plan | Refusal:
     Each precondition is evaluated against the state that the earlier steps are expected to produce; the executor
     evaluates it again against the observed state. Planning again after an interruption yields the rest of the plan.
     """
-    steps: list[Step] = []
-    for step in _candidates(TABLE[kind], world, case):
-        if step.rule.done(world, case, step.target) is Seen.YES:
+    steps: list[PlanStep] = []
+    for step in _expand_steps(RULES_BY_PLAN_KIND[kind], world, case):
+        if step.rule.done(world, case, step.target) is Tristate.YES:
             continue
         answer = step.rule.guard(world, case, step.target)
-        if answer is not Seen.YES:
-            return Refusal(step, answer, unmet(step, world, case))
+        if answer is not Tristate.YES:
+            return PlanRefusal(step, answer, describe_unmet_conditions(step, world, case))
         steps.append(step)
         world = step.rule.expect(world, case, step.target)
     return Plan(kind, case, tuple(steps))
 
 
-def position(kind: Kind, step: Step) -> int:
+def find_rule_index(kind: PlanKind, step: PlanStep) -> int:
     """Return the index of a step's rule among the rules of its plan kind."""
-    return [rule.id for rule in TABLE[kind]].index(step.rule.id)
+    return [rule.id for rule in RULES_BY_PLAN_KIND[kind]].index(step.rule.id)
 
 
-def _candidates(rows: tuple[Rule, ...], world: World, case: Case) -> Iterator[Step]:
-    return (Step(rule, target) for rule in rows for target in rule.targets(world, case))
+def _expand_steps(rules: tuple[StepRule, ...], world: ClusterState, case: PlanContext) -> Iterator[PlanStep]:
+    return (PlanStep(rule, target) for rule in rules for target in rule.targets(world, case))

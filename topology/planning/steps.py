@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from govcloud.text import Text
-from topology.planning.world import Seen, World
+from topology.planning.cluster_state import ClusterState, Tristate
 
 
-class Kind(StrEnum):
+class PlanKind(StrEnum):
     """The kinds of plan. Each has an ordered list of step rules."""
 
     SWITCHOVER = "switchover"
@@ -25,7 +25,7 @@ class Kind(StrEnum):
     RESTART = "restart"
 
 
-class Action(StrEnum):
+class StepAction(StrEnum):
     """The actions that an executor can perform. Each is idempotent."""
 
     FENCE = "fence"
@@ -51,7 +51,7 @@ class Action(StrEnum):
     VERIFY_WRITE = "verify-write"
 
 
-class Undo(StrEnum):
+class UndoPolicy(StrEnum):
     """How a step is undone: `heal` automatically when the run ends, `person` only by an operator, `none` not at all."""
 
     HEAL = "heal"
@@ -59,7 +59,7 @@ class Undo(StrEnum):
     NONE = "none"
 
 
-class Consent(StrEnum):
+class RequiredApproval(StrEnum):
     """The approval a step needs: only that to start the plan, or also a second person's because data may be lost."""
 
     START = "start"
@@ -67,19 +67,19 @@ class Consent(StrEnum):
 
 
 @dataclass(frozen=True)
-class Case:
+class PlanContext:
     """The parameters of a plan: `lost` are the sites treated as failed, `to` is the site of the new primary."""
 
     lost: tuple[str, ...]
     to: str
 
 
-Look = Callable[[World, Case, str], Seen]
-Change = Callable[[World, Case, str], World]
+Condition = Callable[[ClusterState, PlanContext, str], Tristate]
+StateTransition = Callable[[ClusterState, PlanContext, str], ClusterState]
 
 
 @dataclass(frozen=True)
-class Rule:
+class StepRule:
     """The definition of a plan step: for each target, perform `action` unless `done` holds, provided `guard` holds.
 
     `expect` returns the cluster state expected after the step.
@@ -92,13 +92,13 @@ class Rule:
     """
 
     id: str
-    action: Action
-    targets: Callable[[World, Case], tuple[str, ...]]
-    guard: Look
-    done: Look
-    expect: Change
-    undo: Undo
-    consent: Consent
+    action: StepAction
+    targets: Callable[[ClusterState, PlanContext], tuple[str, ...]]
+    guard: Condition
+    done: Condition
+    expect: StateTransition
+    undo: UndoPolicy
+    consent: RequiredApproval
     predicted_s: float
     timeout_s: float
     reason: Text
@@ -107,10 +107,10 @@ class Rule:
 
 
 @dataclass(frozen=True)
-class Step:
+class PlanStep:
     """A step rule applied to one target site. Its `id` stays the same when a run is resumed."""
 
-    rule: Rule
+    rule: StepRule
     target: str
 
     @property
@@ -122,9 +122,9 @@ class Step:
 class Plan:
     """An ordered list of steps; empty if the cluster is already in the desired state."""
 
-    kind: Kind
-    case: Case
-    steps: tuple[Step, ...]
+    kind: PlanKind
+    case: PlanContext
+    steps: tuple[PlanStep, ...]
 
     @property
     def predicted_s(self) -> float:
@@ -132,13 +132,13 @@ class Plan:
 
     @property
     def needs_second_person(self) -> bool:
-        return any(step.rule.consent is Consent.SECOND_PERSON for step in self.steps)
+        return any(step.rule.consent is RequiredApproval.SECOND_PERSON for step in self.steps)
 
 
 @dataclass(frozen=True)
-class Refusal:
+class PlanRefusal:
     """The step that blocks a plan because its precondition is false or unknown (`answer` says which)."""
 
-    step: Step
-    answer: Seen
+    step: PlanStep
+    answer: Tristate
     unmet: Text

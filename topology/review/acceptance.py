@@ -8,20 +8,20 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.diagnostics.findings import Finding, Severity
-from topology.diagnostics.rules import Path, Rule
+from topology.diagnostics.rules import Path, ValidationRule
 from topology.language.positions import Places
 from topology.model import Accepted
 
-MOST_YEARS = 5
-OVER = Rule(
+MAX_ACCEPTANCE_YEARS = 5
+ACCEPTANCE_EXPIRY = ValidationRule(
     "T621",
     Text(
-        f"An acceptance expires on its `until` date, which is at most {MOST_YEARS} years away.",
-        f"接受的期限截止到所写日期，且至多 {MOST_YEARS} 年须重新评估一次。",
+        f"An acceptance expires on its `until` date, which is at most {MAX_ACCEPTANCE_YEARS} years away.",
+        f"接受的期限截止到所写日期，且至多 {MAX_ACCEPTANCE_YEARS} 年须重新评估一次。",
     ),
     Severity.WARNING,
 )
-IDLE = Rule(
+ACCEPTANCE_UNUSED = ValidationRule(
     "T622",
     Text(
         "An acceptance needs a reason and a matching warning; an unused one would hide a future finding.",
@@ -29,7 +29,7 @@ IDLE = Rule(
     ),
     Severity.WARNING,
 )
-ACCEPTANCE_RULES = (OVER, IDLE)
+ACCEPTANCE_RULES = (ACCEPTANCE_EXPIRY, ACCEPTANCE_UNUSED)
 
 
 class Acceptance(NamedTuple):
@@ -39,29 +39,31 @@ class Acceptance(NamedTuple):
     by: Accepted
 
 
-def accept(
+def apply_acceptances(
     findings: Sequence[Finding], accepted: Sequence[Accepted], places: Places, today: date, unseen: frozenset[str]
 ) -> tuple[tuple[Finding, ...], tuple[Acceptance, ...]]:
     """Return the remaining findings and the accepted ones. Expired or unused acceptances become findings.
 
     `unseen` holds the IDs of rules skipped in this run; their acceptances are not reported as unused.
     """
-    valid = {(one.finding, one.at): one for one in accepted if one.until >= today and _reason(one)}
+    valid = {(one.finding, one.at): one for one in accepted if one.until >= today and _get_reason(one)}
     taken = {
         (finding.id, finding.path): Acceptance(finding, valid[finding.id, finding.path])
         for finding in findings
         if finding.severity is Severity.WARNING and (finding.id, finding.path) in valid
     }
     kept = [finding for finding in findings if (finding.id, finding.path) not in taken]
-    kept += _stale(accepted, {(finding.id, finding.path): finding for finding in findings}, places, today, unseen)
+    kept += _find_invalid_acceptances(
+        accepted, {(finding.id, finding.path): finding for finding in findings}, places, today, unseen
+    )
     return tuple(kept), tuple(taken.values())
 
 
-def _reason(one: Accepted) -> str:
+def _get_reason(one: Accepted) -> str:
     return one.reason.say("en")
 
 
-def _stale(
+def _find_invalid_acceptances(
     accepted: Sequence[Accepted],
     found: Mapping[tuple[str, str], Finding],
     places: Places,
@@ -73,25 +75,27 @@ def _stale(
         finding = found.get((one.finding, one.at))
         if finding is None and one.finding not in unseen:
             message = Text(f"there is no {one.finding} finding at {one.at}", f"{one.finding} 在 {one.at} 没有发现问题")
-            yield IDLE.found(places.value(path), path, message, Text("remove this entry", "请删除此项"))
+            yield ACCEPTANCE_UNUSED.make_finding(
+                places.value(path), path, message, Text("remove this entry", "请删除此项")
+            )
         elif finding and finding.severity is Severity.ERROR:
             message = Text(
                 f"{one.finding} is an error; only warnings can be accepted", f"{one.finding} 是错误，只有警告可以接受"
             )
-            yield IDLE.found(places.value(path), path, message, Text("fix the error", "请更正错误"))
-        elif finding and not _reason(one):
+            yield ACCEPTANCE_UNUSED.make_finding(places.value(path), path, message, Text("fix the error", "请更正错误"))
+        elif finding and not _get_reason(one):
             message = Text(f"{one.finding} is accepted without a reason", f"接受 {one.finding} 但未说明理由")
             fix = Text("write reason: {en: ...}", "请写 reason: {zh: ...}")
-            yield IDLE.found(places.value((*path, "reason")), (*path, "reason"), message, fix)
-        elif finding and one.until.year > today.year + MOST_YEARS:
+            yield ACCEPTANCE_UNUSED.make_finding(places.value((*path, "reason")), (*path, "reason"), message, fix)
+        elif finding and one.until.year > today.year + MAX_ACCEPTANCE_YEARS:
             message = Text(
                 f"accepted until {one.until}, which is too far in the future", f"接受期限 {one.until} 过于遥远"
             )
-            fix = Text(f"set a date within {MOST_YEARS} years", f"请填写 {MOST_YEARS} 年之内的日期")
-            yield OVER.found(places.value((*path, "until")), (*path, "until"), message, fix)
+            fix = Text(f"set a date within {MAX_ACCEPTANCE_YEARS} years", f"请填写 {MAX_ACCEPTANCE_YEARS} 年之内的日期")
+            yield ACCEPTANCE_EXPIRY.make_finding(places.value((*path, "until")), (*path, "until"), message, fix)
         elif finding and one.until < today:
             message = Text(f"the acceptance expired on {one.until}", f"接受期限 {one.until} 已过")
             fix = Text(
                 "fix the finding, or review it again and set a new date", "请解决该问题，或重新评估后填写新的日期"
             )
-            yield OVER.found(places.value((*path, "until")), (*path, "until"), message, fix)
+            yield ACCEPTANCE_EXPIRY.make_finding(places.value((*path, "until")), (*path, "until"), message, fix)

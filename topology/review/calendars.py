@@ -8,37 +8,39 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
-SECONDS = 10
-MOST = 100
-TIMES = 370
+ANALYZE_TIMEOUT_S = 10
+MAX_EXPRESSIONS = 100
+ITERATIONS = 370
 """Trigger times computed per expression: enough for a year of daily runs; frequent ones cover less."""
 _IN_UTC = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC$", re.MULTILINE)
 _REFUSED = re.compile(r"^Failed to parse calendar \w+ '(.*)': ", re.MULTILINE)
-_CLEAN = {"LC_ALL": "C", "PATH": "/usr/bin:/bin"}
+_CLEAN_ENV = {"LC_ALL": "C", "PATH": "/usr/bin:/bin"}
 
 
 @dataclass(frozen=True)
-class Schedule:
+class CalendarSchedule:
     """An evaluated calendar expression: whether systemd accepts it, and its next trigger times, if any."""
 
     valid: bool
     times: tuple[datetime, ...] = ()
 
 
-def schedules(expressions: Iterable[str], after: datetime, zone: str | None = None) -> Mapping[str, Schedule] | None:
+def evaluate_schedules(
+    expressions: Iterable[str], after: datetime, zone: str | None = None
+) -> Mapping[str, CalendarSchedule] | None:
     """Evaluate the first 100 expressions with systemd. Return None if `systemd-analyze` cannot be used.
 
     `zone` overrides the local time zone through TZ. Appending it to each expression would make systemd fork once for
     every trigger time.
     """
-    asked = list(dict.fromkeys(expressions))[:MOST]
+    asked = list(dict.fromkeys(expressions))[:MAX_EXPRESSIONS]
     if not asked:
         return {}
-    words = ["systemd-analyze", "calendar", f"--base-time=@{int(after.timestamp())}", f"--iterations={TIMES}", "--"]
-    environ = _CLEAN | ({"TZ": zone} if zone else {})
+    argv = ["systemd-analyze", "calendar", f"--base-time=@{int(after.timestamp())}", f"--iterations={ITERATIONS}", "--"]
+    environ = _CLEAN_ENV | ({"TZ": zone} if zone else {})
     try:
         done = subprocess.run(
-            [*words, *asked], capture_output=True, text=True, timeout=SECONDS, check=False, env=environ
+            [*argv, *asked], capture_output=True, text=True, timeout=ANALYZE_TIMEOUT_S, check=False, env=environ
         )
     except (OSError, subprocess.SubprocessError):
         return None
@@ -47,9 +49,12 @@ def schedules(expressions: Iterable[str], after: datetime, zone: str | None = No
     answers = done.stdout.split("Normalized form: ")[1:]
     if len(answers) != len(taken):
         return None
-    found = {expression: Schedule(valid=False) for expression in refused}
-    return found | {one: Schedule(valid=True, times=_times(answer)) for one, answer in zip(taken, answers, strict=True)}
+    found = {expression: CalendarSchedule(valid=False) for expression in refused}
+    return found | {
+        one: CalendarSchedule(valid=True, times=_parse_times(answer))
+        for one, answer in zip(taken, answers, strict=True)
+    }
 
 
-def _times(answer: str) -> tuple[datetime, ...]:
+def _parse_times(answer: str) -> tuple[datetime, ...]:
     return tuple(datetime.fromisoformat(f"{found}+00:00") for found in _IN_UTC.findall(answer))

@@ -9,19 +9,19 @@ from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 from govcloud.text import Text
-from topology.derived.dependencies import needed
-from topology.diagnostics.check import Flaw
+from topology.derived.dependencies import list_dependencies
+from topology.diagnostics.check import Problem
 from topology.diagnostics.findings import Severity
-from topology.diagnostics.rules import Path, Rule
+from topology.diagnostics.rules import Path, ValidationRule
 from topology.model import Cloud, FlavorSize, Service, SiteRole, Tier
 
 if TYPE_CHECKING:
-    from topology.derived.service_kind import Need
-    from topology.review.calendars import Schedule
+    from topology.derived.service_kind import ServiceDependency
+    from topology.review.calendars import CalendarSchedule
     from topology.review.image_files import ImageFile
 
 
-class Promised(NamedTuple):
+class TieredWorkload(NamedTuple):
     """An application or service that has a tier: its path, the tier's name and definition, and its servers' sites."""
 
     path: Path
@@ -45,23 +45,23 @@ class ServerSet(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Situation:
+class ReviewContext:
     """A validated cloud with the derived data that review rules share.
 
     `schedules` is keyed by calendar expression, and is None if systemd is unavailable. `images` is keyed by image name.
     """
 
     cloud: Cloud
-    schedules: Mapping[str, Schedule] | None = None
+    schedules: Mapping[str, CalendarSchedule] | None = None
     images: Mapping[str, ImageFile] = field(default_factory=dict)
 
     @cached_property
-    def active(self) -> tuple[str, ...]:
+    def active_sites(self) -> tuple[str, ...]:
         return tuple(name for name, site in self.cloud.sites.items() if site.role is SiteRole.ACTIVE)
 
     @cached_property
     def server_sets(self) -> tuple[ServerSet, ...]:
-        return tuple(server_set for server_set in _server_sets(self.cloud) if server_set.servers)
+        return tuple(server_set for server_set in _list_server_sets(self.cloud) if server_set.servers)
 
     @cached_property
     def demand(self) -> dict[str, Counter[str]]:
@@ -69,22 +69,22 @@ class Situation:
         by_site: dict[str, list[ServerSet]] = {site: [] for site in self.cloud.sites}
         for one in self.server_sets:
             by_site[one.site].append(one)
-        return {site: demand(sets) for site, sets in by_site.items()}
+        return {site: sum_resources(sets) for site, sets in by_site.items()}
 
     @cached_property
-    def promised(self) -> tuple[Promised, ...]:
-        return tuple(_promised(self))
+    def tiered_workloads(self) -> tuple[TieredWorkload, ...]:
+        return tuple(_list_tiered_workloads(self))
 
     @cached_property
-    def needs(self) -> tuple[tuple[str, Need, str], ...]:
+    def needs(self) -> tuple[tuple[str, ServiceDependency, str], ...]:
         """The required dependencies of all services, as (service, dependency, service that provides it)."""
         return tuple(
             (name, need, found[0])
-            for name, need, found in needed(self.cloud)
+            for name, need, found in list_dependencies(self.cloud)
             if len(found) == 1 and not need.optional and not need.many
         )
 
-    def homes(self, service: Service) -> tuple[str, ...]:
+    def sites_of(self, service: Service) -> tuple[str, ...]:
         """Return the sites where a service has servers, in file order."""
         return tuple(site for site in self.cloud.sites if service.placement.get(site))
 
@@ -99,41 +99,41 @@ class Situation:
         return service.zone or next(name for name, zone in self.cloud.zones.items() if zone.kind == "tenant")
 
     @cached_property
-    def _lines(self) -> dict[frozenset[str], list[int]]:
+    def _links_by_pair(self) -> dict[frozenset[str], list[int]]:
         held: dict[frozenset[str], list[int]] = {}
         for index, link in enumerate(self.cloud.links):
             held.setdefault(frozenset(link.between), []).append(index)
         return held
 
-    def lines(self, one: str, other: str) -> list[int]:
+    def links_between(self, one: str, other: str) -> list[int]:
         """Return the indexes of the links between two sites."""
-        return self._lines.get(frozenset({one, other}), [])
+        return self._links_by_pair.get(frozenset({one, other}), [])
 
 
 @dataclass(frozen=True)
-class Review:
+class ReviewRule:
     """A review rule and its check. `run` yields every violation; it does no I/O and raises no exception."""
 
-    rule: Rule
-    run: Callable[[Situation], Iterator[Flaw]]
+    rule: ValidationRule
+    run: Callable[[ReviewContext], Iterator[Problem]]
 
 
-def doubt(number: str, en: str, zh: str, run: Callable[[Situation], Iterator[Flaw]]) -> Review:
+def warning_rule(number: str, en: str, zh: str, run: Callable[[ReviewContext], Iterator[Problem]]) -> ReviewRule:
     """Return a review rule whose findings are warnings."""
-    return Review(Rule(number, Text(en, zh), Severity.WARNING), run)
+    return ReviewRule(ValidationRule(number, Text(en, zh), Severity.WARNING), run)
 
 
-def flaw(number: str, en: str, zh: str, run: Callable[[Situation], Iterator[Flaw]]) -> Review:
+def error_rule(number: str, en: str, zh: str, run: Callable[[ReviewContext], Iterator[Problem]]) -> ReviewRule:
     """Return a review rule whose findings are errors, for configurations that can never work."""
-    return Review(Rule(number, Text(en, zh)), run)
+    return ReviewRule(ValidationRule(number, Text(en, zh)), run)
 
 
-def held_gb(service: Service) -> int:
+def get_data_capacity_gb(service: Service) -> int:
     """Return the data capacity of each server of a service in GiB: its volume, or else its root disk."""
     return service.volume_gb or service.flavor.disk_gb
 
 
-def demand(sets: Iterable[ServerSet]) -> Counter[str]:
+def sum_resources(sets: Iterable[ServerSet]) -> Counter[str]:
     """Return the resources that the servers need, keyed by quota name. `disk_gb` is block storage."""
     total: Counter[str] = Counter()
     for one in sets:
@@ -146,22 +146,22 @@ def demand(sets: Iterable[ServerSet]) -> Counter[str]:
     return total
 
 
-def _promised(situation: Situation) -> Iterator[Promised]:
-    cloud = situation.cloud
+def _list_tiered_workloads(context: ReviewContext) -> Iterator[TieredWorkload]:
+    cloud = context.cloud
     for name, service in cloud.services.items():
         # The placement of etcd members is checked by the quorum rules instead.
         if service.tier and service.kind != "etcd":
             path: Path = ("services", name, "placement")
-            yield Promised(path, service.tier, cloud.tiers[service.tier], situation.homes(service))
+            yield TieredWorkload(path, service.tier, cloud.tiers[service.tier], context.sites_of(service))
     for name, department in cloud.departments.items():
         there = cloud.sites_of(name)
         for title, application in department.applications.items():
             sites = tuple(site for site in there if cloud.servers_of(application, site))
             path = ("departments", name, "applications", title)
-            yield Promised(path, application.tier, cloud.tiers[application.tier], sites)
+            yield TieredWorkload(path, application.tier, cloud.tiers[application.tier], sites)
 
 
-def _server_sets(cloud: Cloud) -> Iterator[ServerSet]:
+def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
     for name, department in cloud.departments.items():
         for site in cloud.sites_of(name):
             for title, application in department.applications.items():
@@ -177,14 +177,14 @@ def _server_sets(cloud: Cloud) -> Iterator[ServerSet]:
                     shape.floating,
                     application.tier,
                 )
-    situation = Situation(cloud)
+    context = ReviewContext(cloud)
     for name, service in cloud.services.items():
-        for site in situation.homes(service):
+        for site in context.sites_of(service):
             yield ServerSet(
                 ("services", name),
                 service.department,
                 site,
-                situation.zone(service),
+                context.zone(service),
                 service.placement[site],
                 service.flavor,
                 service.volume_gb,

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.derived.timings import LEAST_RTO, SAFE_RTO, has_fast_failover
-from topology.diagnostics.check import Flaw
+from topology.derived.timings import MIN_RTO, SAFE_RTO, has_fast_failover
+from topology.diagnostics.check import Problem
 from topology.language.values import duration
-from topology.review.context import Situation, doubt
+from topology.review.context import ReviewContext, warning_rule
 
 UNATTENDED_SCENARIO = "site-network-loss-unattended"
 
 
-def _find_rto_below_lease(situation: Situation) -> Iterator[Flaw]:
-    databases = {service.tier: name for name, service in situation.cloud.of_kind("postgresql").items() if service.tier}
+def _find_rto_below_lease(context: ReviewContext) -> Iterator[Problem]:
+    databases = {service.tier: name for name, service in context.cloud.of_kind("postgresql").items() if service.tier}
     for tier, database in databases.items():
-        if LEAST_RTO <= (rto := situation.cloud.tiers[tier].rto) < SAFE_RTO:
+        if MIN_RTO <= (rto := context.cloud.tiers[tier].rto) < SAFE_RTO:
             message = Text(
                 f"{database} has an RTO of {duration(rto)}, but a failover that waits for the lease can take longer, "
                 "and `failover: fast` falls back to the lease when the primary hangs",
@@ -24,23 +24,23 @@ def _find_rto_below_lease(situation: Situation) -> Iterator[Flaw]:
                 "主库挂起时，`failover: fast` 也须等待租约到期",
             )
             fix = Text(f"set an rto of at least {SAFE_RTO}s", f"请将 rto 设为不低于 {SAFE_RTO}s")
-            yield Flaw(("tiers", tier, "rto"), message, fix)
+            yield Problem(("tiers", tier, "rto"), message, fix)
 
 
-def _find_fast_without_sync(situation: Situation) -> Iterator[Flaw]:
-    for name, service in situation.cloud.of_kind("postgresql").items():
-        tier = situation.tier(service.tier)
-        if tier and tier.failover == "fast" and not has_fast_failover(situation.cloud, name):
+def _find_fast_without_sync(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.of_kind("postgresql").items():
+        tier = context.tier(service.tier)
+        if tier and tier.failover == "fast" and not has_fast_failover(context.cloud, name):
             message = Text(
                 "its tier has `failover: fast`, but without synchronous commits it fails over by the lease",
                 "其等级为 `failover: fast`，但没有同步提交时只能在租约到期后切换",
             )
             fix = Text("set sync: city, or choose another tier", "请设置 sync: city，或选用其他等级")
-            yield Flaw(("services", name, "sync"), message, fix)
+            yield Problem(("services", name, "sync"), message, fix)
 
 
-def _find_drills_without_agents(situation: Situation) -> Iterator[Flaw]:
-    cloud = situation.cloud
+def _find_drills_without_agents(context: ReviewContext) -> Iterator[Problem]:
+    cloud = context.cloud
     has_agents = any(has_fast_failover(cloud, name) for name in cloud.of_kind("postgresql"))
     for name, drill in cloud.drills.items():
         if drill.scenario == UNATTENDED_SCENARIO and not has_agents:
@@ -49,23 +49,23 @@ def _find_drills_without_agents(situation: Situation) -> Iterator[Flaw]:
                 "set it in a database's tier, or rehearse site-network-loss",
                 "请在数据库的等级中设置该项，或改为演练 site-network-loss",
             )
-            yield Flaw(("drills", name, "scenario"), message, fix)
+            yield Problem(("drills", name, "scenario"), message, fix)
 
 
 FAILOVER_REVIEWS = (
-    doubt(
+    warning_rule(
         "T595",
         f"The RTO of a database allows {SAFE_RTO} s for a failover that waits for the lease to expire.",
         f"数据库的 RTO 须为等待租约到期的切换留出 {SAFE_RTO} 秒。",
         _find_rto_below_lease,
     ),
-    doubt(
+    warning_rule(
         "T596",
         "`failover: fast` needs synchronous commits: otherwise a false alarm could lose writes.",
         "`failover: fast` 需要同步提交：否则误报可能导致写入丢失。",
         _find_fast_without_sync,
     ),
-    doubt(
+    warning_rule(
         "T597",
         "A drill of the unattended failover needs a database with `failover: fast`.",
         "无人值守切换演练需要有使用 `failover: fast` 的数据库。",

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from topology.model import Cloud
 
-QCOW2 = b"QFI\xfb"
+QCOW2_MAGIC = b"QFI\xfb"
 
 
 @dataclass(frozen=True)
@@ -23,19 +23,19 @@ class ImageFile:
     qcow2: bool = False
 
 
-def image_files(cloud: Cloud, folder: Path) -> Mapping[str, ImageFile]:
+def inspect_image_files(cloud: Cloud, folder: Path) -> Mapping[str, ImageFile]:
     """Inspect the file of each image. Images whose directory does not exist on this machine are omitted."""
     named = {name: image.path_in(folder) for name, image in cloud.images.items()}
-    return {name: _look(path, folder) for name, path in named.items() if path and path.parent.is_dir()}
+    return {name: _inspect_file(path, folder) for name, path in named.items() if path and path.parent.is_dir()}
 
 
-def _look(path: Path, folder: Path) -> ImageFile:
+def _inspect_file(path: Path, folder: Path) -> ImageFile:
     try:
         real = path.resolve(strict=True)
         outside = None if real.is_relative_to(folder.resolve()) else real
         if not real.is_file():
             return ImageFile(there=False, outside=outside)
         with real.open("rb") as stream:
-            return ImageFile(there=True, outside=outside, qcow2=stream.read(len(QCOW2)) == QCOW2)
+            return ImageFile(there=True, outside=outside, qcow2=stream.read(len(QCOW2_MAGIC)) == QCOW2_MAGIC)
     except (OSError, RuntimeError):
         return ImageFile(there=False)

@@ -5,27 +5,27 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.diagnostics.check import Flaw
+from topology.diagnostics.check import Problem
 from topology.language.values import duration
-from topology.review.context import Situation, doubt
+from topology.review.context import ReviewContext, warning_rule
 
-LIMITS = {"api": (3, 120), "boot": (60, 3600)}
+TIMEOUT_RANGES = {"api": (3, 120), "boot": (60, 3600)}
 """Timeout ranges in seconds. On a stock OpenStack a token took up to 2.9 s, and an emulated boot 12 minutes."""
 
 
-def _no_site_to_spare(situation: Situation) -> Iterator[Flaw]:
-    least, active = situation.cloud.rules.min_active_sites, len(situation.active)
+def _find_no_spare_site(context: ReviewContext) -> Iterator[Problem]:
+    least, active = context.cloud.rules.min_active_sites, len(context.active_sites)
     if least == active > 1:
         message = Text(
             f"all {active} active sites must stay in service, so none can be taken out for a drill or for repair",
             f"{active} 个生产中心须始终在用，因此无法为演练或维修停用任何一个",
         )
-        yield Flaw(("rules", "min_active_sites"), message, Text(f"set it to {active - 1}", f"请写 {active - 1}"))
+        yield Problem(("rules", "min_active_sites"), message, Text(f"set it to {active - 1}", f"请写 {active - 1}"))
 
 
-def _odd_limits(situation: Situation) -> Iterator[Flaw]:
-    for name, site in situation.cloud.sites.items():
-        for key, (least, most) in LIMITS.items():
+def _find_unusual_timeouts(context: ReviewContext) -> Iterator[Problem]:
+    for name, site in context.cloud.sites.items():
+        for key, (least, most) in TIMEOUT_RANGES.items():
             mine = getattr(site.limits, key)
             if not least <= mine <= most:
                 message = Text(
@@ -41,20 +41,20 @@ def _odd_limits(situation: Situation) -> Iterator[Flaw]:
                     f"set it between {duration(least)} and {duration(most)}",
                     f"请写 {duration(least)} 至 {duration(most)}",
                 )
-                yield Flaw(("sites", name, "limits", key), message, fix)
+                yield Problem(("sites", name, "limits", key), message, fix)
 
 
-def _no_packages(situation: Situation) -> Iterator[Flaw]:
-    kinds = {service.kind for service in situation.cloud.services.values()}
+def _find_missing_repository(context: ReviewContext) -> Iterator[Problem]:
+    kinds = {service.kind for service in context.cloud.services.values()}
     if kinds and "repository" not in kinds:
         message = Text("there is no service of kind repository", "没有 repository 类型的服务")
         fix = Text("add one at each site", "请在每个中心添加一个")
-        yield Flaw(("services",), message, fix)
+        yield Problem(("services",), message, fix)
 
 
-def _one_host_for_all(situation: Situation) -> Iterator[Flaw]:
+def _find_shared_hosts(context: ReviewContext) -> Iterator[Problem]:
     """Yield a problem if all sites depend on the same jump host or on the same single time server."""
-    sites = situation.cloud.sites
+    sites = context.cloud.sites
     jumps = set[str].intersection(*(set(site.access.jump) for site in sites.values()))
     clocks = {frozenset(site.time_servers) for site in sites.values()}
     last = list(sites)[-1]
@@ -64,29 +64,29 @@ def _one_host_for_all(situation: Situation) -> Iterator[Flaw]:
             f"operators reach every site through {host}: if it fails, no site is accessible",
             f"运维人员进入每个中心都须经过 {host}：它一旦失效，任何中心都无法进入",
         )
-        yield Flaw(("sites", last, "access", "jump"), message, _OWN_HOST)
+        yield Problem(("sites", last, "access", "jump"), message, _SEPARATE_HOST_FIX)
     if len(sites) > 1 and len(clocks) == 1 and len(next(iter(clocks))) == 1:
         host = min(next(iter(clocks)))
         message = Text(f"{host} is the only time server of all sites", f"所有中心都只从 {host} 获取时间")
-        yield Flaw(("sites", last, "time_servers"), message, _OWN_HOST)
+        yield Problem(("sites", last, "time_servers"), message, _SEPARATE_HOST_FIX)
 
 
-_OWN_HOST = Text("use a different host for at least one site", "请至少为一个中心另行指定")
+_SEPARATE_HOST_FIX = Text("use a different host for at least one site", "请至少为一个中心另行指定")
 
 
-def _missing_files(situation: Situation) -> Iterator[Flaw]:
-    for name, file in situation.images.items():
+def _find_missing_images(context: ReviewContext) -> Iterator[Problem]:
+    for name, file in context.images.items():
         if not file.there:
             message = Text(
-                f"{situation.cloud.images[name].file} does not exist or cannot be read",
-                f"{situation.cloud.images[name].file} 不存在或无法读取",
+                f"{context.cloud.images[name].file} does not exist or cannot be read",
+                f"{context.cloud.images[name].file} 不存在或无法读取",
             )
             fix = Text("put the image there, or correct the path", "请放置镜像文件，或更正路径")
-            yield Flaw(("images", name, "file"), message, fix)
+            yield Problem(("images", name, "file"), message, fix)
 
 
-def _files_elsewhere(situation: Situation) -> Iterator[Flaw]:
-    for name, file in situation.images.items():
+def _find_external_images(context: ReviewContext) -> Iterator[Problem]:
+    for name, file in context.images.items():
         if file.outside:
             message = Text(
                 f"a symbolic link points outside the topology's directory, to {file.outside}",
@@ -96,55 +96,55 @@ def _files_elsewhere(situation: Situation) -> Iterator[Flaw]:
                 "make sure that every tenant may read it, or copy it here",
                 "请确认所有租户都可读取该文件，或将其复制到此处",
             )
-            yield Flaw(("images", name, "file"), message, fix)
+            yield Problem(("images", name, "file"), message, fix)
 
 
-def _other_format(situation: Situation) -> Iterator[Flaw]:
-    for name, file in situation.images.items():
-        declared = situation.cloud.images[name].disk_format
+def _find_format_mismatches(context: ReviewContext) -> Iterator[Problem]:
+    for name, file in context.images.items():
+        declared = context.cloud.images[name].disk_format
         if file.there and file.qcow2 != (declared == "qcow2"):
             real = "qcow2" if file.qcow2 else "raw"
             message = Text(f"the file is {real}, not {declared}", f"该文件是 {real} 格式，而非 {declared}")
             fix = Text(f"write disk_format: {real}", f"请写 disk_format: {real}")
-            yield Flaw(("images", name, "disk_format"), message, fix)
+            yield Problem(("images", name, "disk_format"), message, fix)
 
 
 LIMIT_REVIEWS = (
-    doubt(
+    warning_rule(
         "T571",
         "A site can be taken out of service, for a drill or for repair.",
         "须能为演练或维修停用一个中心。",
-        _no_site_to_spare,
+        _find_no_spare_site,
     ),
-    doubt(
+    warning_rule(
         "T572",
         "Timeouts suit a typical OpenStack, where a token took up to 2.9 s and an emulated server 12 minutes to boot.",
         "实测普通 OpenStack 签发令牌最长 2.9 秒，模拟的服务器启动需 12 分钟。",
-        _odd_limits,
+        _find_unusual_timeouts,
     ),
-    doubt(
+    warning_rule(
         "T573",
         "Service hosts get their packages and their time from the cloud's own repository service.",
         "服务主机从云内软件源安装软件包并同步时间。",
-        _no_packages,
+        _find_missing_repository,
     ),
-    doubt(
+    warning_rule(
         "T574",
         "No single host failure blocks access to all sites or disrupts all their clocks.",
         "单台主机失效不应导致所有中心都无法进入，或所有时钟同时出错。",
-        _one_host_for_all,
+        _find_shared_hosts,
     ),
-    doubt("T611", "Every image file exists and is readable.", "镜像文件须存在且可读。", _missing_files),
-    doubt(
+    warning_rule("T611", "Every image file exists and is readable.", "镜像文件须存在且可读。", _find_missing_images),
+    warning_rule(
         "T612",
         "An uploaded image is readable by all tenants, even if it is a symbolic link to a file elsewhere.",
         "镜像会上传供所有租户读取，链接所指的文件也不例外。",
-        _files_elsewhere,
+        _find_external_images,
     ),
-    doubt(
+    warning_rule(
         "T613",
         "An image has its declared format; otherwise servers do not boot, and recent Glance rejects it.",
         "镜像格式与声明不符时服务器无法启动，较新的 Glance 会直接拒绝。",
-        _other_format,
+        _find_format_mismatches,
     ),
 )

@@ -10,40 +10,40 @@ from pathlib import Path
 from typing import NamedTuple
 
 from govcloud.text import Text
-from topology.derived.service_kind import kind_of
+from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS
-from topology.kinds import NAMES
+from topology.kinds import SERVICE_KIND_NAMES
 from topology.language.positions import Places
 from topology.model import Cloud
-from topology.review.calendars import MOST, schedules
-from topology.review.context import Review, Situation
-from topology.review.copies import COPY_REVIEWS
-from topology.review.drills import DRILL_REVIEWS, clock
+from topology.review.calendars import MAX_EXPRESSIONS, evaluate_schedules
+from topology.review.capacity import CAPACITY_REVIEWS
+from topology.review.context import ReviewContext, ReviewRule
+from topology.review.drills import DRILL_REVIEWS, format_local_time
 from topology.review.failover import FAILOVER_REVIEWS
-from topology.review.image_files import image_files
+from topology.review.image_files import inspect_image_files
+from topology.review.ingress import INGRESS_REVIEWS
 from topology.review.limits import LIMIT_REVIEWS
-from topology.review.lines import LINE_REVIEWS
-from topology.review.openings import OPENING_REVIEWS
+from topology.review.links import LINK_REVIEWS
+from topology.review.objectives import OBJECTIVE_REVIEWS
 from topology.review.parties import PARTY_REVIEWS
-from topology.review.promises import PROMISE_REVIEWS
-from topology.review.room import ROOM_REVIEWS
+from topology.review.redundancy import REDUNDANCY_REVIEWS
 
-REVIEWS = (
-    *LINE_REVIEWS,
-    *PROMISE_REVIEWS,
+REVIEW_RULES = (
+    *LINK_REVIEWS,
+    *OBJECTIVE_REVIEWS,
     *FAILOVER_REVIEWS,
-    *COPY_REVIEWS,
-    *ROOM_REVIEWS,
-    *OPENING_REVIEWS,
+    *REDUNDANCY_REVIEWS,
+    *CAPACITY_REVIEWS,
+    *INGRESS_REVIEWS,
     *PARTY_REVIEWS,
     *LIMIT_REVIEWS,
     *DRILL_REVIEWS,
-    *(row for name in NAMES for row in kind_of(name).reviews),
+    *(row for name in SERVICE_KIND_NAMES for row in get_kind_spec(name).reviews),
 )
 
 
-class Unseen(NamedTuple):
+class SkippedCheck(NamedTuple):
     """Something that could not be checked on this machine, with the IDs of the rules that depend on it."""
 
     what: Text
@@ -51,51 +51,54 @@ class Unseen(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Reviewed:
+class ReviewResult:
     """The result of a review: findings, skipped checks, and informational `remarks` such as the next drill."""
 
     findings: tuple[Finding, ...]
-    unseen: tuple[Unseen, ...] = ()
+    unseen: tuple[SkippedCheck, ...] = ()
     remarks: tuple[Text, ...] = ()
 
 
-def review(cloud: Cloud, folder: Path, places: Places, now: datetime | None = None) -> Reviewed:
+def review_topology(cloud: Cloud, folder: Path, places: Places, now: datetime | None = None) -> ReviewResult:
     """Run all review rules on a validated cloud. Image file paths are relative to `folder`."""
     expressions = (drill.schedule for drill in cloud.drills.values() if drill.schedule)
-    times = schedules(expressions, now or datetime.now(UTC), cloud.time_zone)
-    situation = Situation(cloud, times, image_files(cloud, folder))
-    flaws = ((row.rule, flaw) for row in REVIEWS for flaw in islice(row.run(situation), MAX_FINDINGS))
-    findings = tuple(rule.found(places.value(f.path), f.path, f.message, f.fix) for rule, f in flaws)
-    return Reviewed(findings, tuple(_unseen(situation)), tuple(_next_drill(situation)))
+    times = evaluate_schedules(expressions, now or datetime.now(UTC), cloud.time_zone)
+    context = ReviewContext(cloud, times, inspect_image_files(cloud, folder))
+    problems = ((row.rule, problem) for row in REVIEW_RULES for problem in islice(row.run(context), MAX_FINDINGS))
+    findings = tuple(rule.make_finding(places.value(f.path), f.path, f.message, f.fix) for rule, f in problems)
+    return ReviewResult(findings, tuple(_list_skipped_checks(context)), tuple(_describe_next_drill(context)))
 
 
-def _unseen(situation: Situation) -> Iterator[Unseen]:
-    if situation.schedules is None:
+def _list_skipped_checks(context: ReviewContext) -> Iterator[SkippedCheck]:
+    if context.schedules is None:
         what = Text("drill schedules (systemd-analyze is not available)", "演练时间（本机没有 systemd-analyze）")
-        yield Unseen(what, _ids(DRILL_REVIEWS))
-    elif sum(drill.schedule is not None for drill in situation.cloud.drills.values()) > MOST:
-        yield Unseen(Text(f"schedules after the first {MOST}", f"前 {MOST} 个之后的演练时间"), _ids(DRILL_REVIEWS))
-    absent = [name for name, image in situation.cloud.images.items() if image.file and name not in situation.images]
+        yield SkippedCheck(what, _collect_rule_ids(DRILL_REVIEWS))
+    elif sum(drill.schedule is not None for drill in context.cloud.drills.values()) > MAX_EXPRESSIONS:
+        yield SkippedCheck(
+            Text(f"schedules after the first {MAX_EXPRESSIONS}", f"前 {MAX_EXPRESSIONS} 个之后的演练时间"),
+            _collect_rule_ids(DRILL_REVIEWS),
+        )
+    absent = [name for name, image in context.cloud.images.items() if image.file and name not in context.images]
     if absent:
         names = ", ".join(absent)
         what = Text(
             f"image files ({names}: their directory is not on this machine)", f"镜像文件（{names}：所在目录不在本机）"
         )
-        yield Unseen(what, _ids(LIMIT_REVIEWS))
+        yield SkippedCheck(what, _collect_rule_ids(LIMIT_REVIEWS))
 
 
-def _ids(rows: Iterable[Review]) -> frozenset[str]:
+def _collect_rule_ids(rows: Iterable[ReviewRule]) -> frozenset[str]:
     return frozenset(row.rule.id for row in rows)
 
 
-def _next_drill(situation: Situation) -> Iterator[Text]:
+def _describe_next_drill(context: ReviewContext) -> Iterator[Text]:
     """Yield the time of the next drill with its time zone, which may differ from the reader's."""
     coming = [
         (known.times[0], name)
-        for name, drill in situation.cloud.drills.items()
-        if (known := (situation.schedules or {}).get(drill.schedule or "")) and known.times
+        for name, drill in context.cloud.drills.items()
+        if (known := (context.schedules or {}).get(drill.schedule or "")) and known.times
     ]
     if coming:
         time, name = min(coming)
-        when = clock(situation.cloud, time)
+        when = format_local_time(context.cloud, time)
         yield Text(f"next drill: {name}, {when}", f"下次演练：{name}，{when}")

@@ -3,44 +3,44 @@
 from __future__ import annotations
 
 from govcloud.text import Text
-from topology.standards.requirement import Requirement
-from topology.standards.shown import goes_on_by_itself, is_copied, takes_over
-from topology.standards.source import Source
+from topology.standards.criteria import fails_over_in_real_time, is_replicated, recovers_automatically
+from topology.standards.requirement import StandardRequirement
+from topology.standards.source import StandardSource
 
 STANDARD = "GB/T 22239"
 EDITION = "2019"
-_ITEM = Source(
+_SOURCE = StandardSource(
     Text("item 8.1.4.9, quoted identically in several public programs", "8.1.4.9 条，多个公开程序引文一致"), ""
 )
 """The official text was not accessible."""
 
-SITE_LOST = (
-    Requirement(
+SITE_LOSS_REQUIREMENTS = (
+    StandardRequirement(
         "hot-redundancy",
         3,
         Text("systems that process important data are redundant while they run", "重要数据处理系统的热冗余"),
         EDITION,
-        _ITEM,
-        goes_on_by_itself,
+        _SOURCE,
+        recovers_automatically,
     ),
 )
 """The requirements that are evaluated for the loss of one active site."""
-CITY_LOST = (
-    Requirement(
+CITY_LOSS_REQUIREMENTS = (
+    StandardRequirement(
         "remote-copy",
         3,
         Text("important data is copied to another place in real time", "异地实时备份"),
         EDITION,
-        _ITEM,
-        is_copied,
+        _SOURCE,
+        is_replicated,
     ),
-    Requirement(
+    StandardRequirement(
         "remote-centre",
         4,
         Text("a remote recovery centre takes over in real time", "异地灾难备份中心，业务应用实时切换"),
         EDITION,
-        _ITEM,
-        takes_over,
+        _SOURCE,
+        fails_over_in_real_time,
     ),
 )
 """The requirements that are evaluated for the loss of all active sites."""

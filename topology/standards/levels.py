@@ -6,29 +6,29 @@ from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
-from topology.assess.assessment import Assessment, Outcome
-from topology.planning.world import Seen, all_seen, negated
+from topology.assess.assessment import Assessment, SubjectOutcome
+from topology.planning.cluster_state import Tristate, tristate_all, tristate_not
 from topology.standards import gbt20988, gbt22239
 from topology.standards.recovery_levels import LEVELS
-from topology.standards.requirement import Requirement
+from topology.standards.requirement import StandardRequirement
 
 
-class Lost(StrEnum):
+class LossScope(StrEnum):
     """The scope of the loss for which a level is evaluated: one active site, or all of them."""
 
     SITE = "site"
     CITY = "city"
 
 
-class Standing(NamedTuple):
+class RequirementResult(NamedTuple):
     """Whether a requirement is met. `by` names the subjects that fail it, or for which that is unknown."""
 
-    requirement: Requirement
-    met: Seen
+    requirement: StandardRequirement
+    met: Tristate
     by: tuple[str, ...]
 
 
-class Graded(NamedTuple):
+class TierLevel(NamedTuple):
     """The highest level, `at_most`, that a tier's topology supports for one scope of loss.
 
     `missing` lists the unmet requirements of the next level. `unknown` lists the requirements up to `at_most` that
@@ -36,58 +36,58 @@ class Graded(NamedTuple):
     """
 
     tier: str
-    lost: Lost
+    lost: LossScope
     claimed: int
     at_most: int
-    missing: tuple[Standing, ...]
-    unknown: tuple[Standing, ...]
+    missing: tuple[RequirementResult, ...]
+    unknown: tuple[RequirementResult, ...]
 
 
-def graded(assessment: Assessment) -> tuple[Graded, ...]:
+def grade_tiers(assessment: Assessment) -> tuple[TierLevel, ...]:
     """Return the supported level of each tier in use, for the loss of one active site and of all of them."""
-    after = outcomes_by_loss(assessment)
+    after = group_outcomes_by_loss(assessment)
     return tuple(
-        _graded(name, tier.gbt20988, lost, [one for one in after[lost] if one[0].tier == name])
+        _grade_tier(name, tier.gbt20988, lost, [one for one in after[lost] if one[0].tier == name])
         for name, tier in assessment.cloud.tiers.items()
-        for lost in Lost
+        for lost in LossScope
         if any(one[0].tier == name for one in after[lost])
     )
 
 
-def items(assessment: Assessment) -> tuple[tuple[Lost, Standing], ...]:
+def evaluate_gbt22239(assessment: Assessment) -> tuple[tuple[LossScope, RequirementResult], ...]:
     """Evaluate the GB/T 22239 requirements for all subjects that have a tier."""
-    after = outcomes_by_loss(assessment)
-    rows = ((Lost.SITE, gbt22239.SITE_LOST), (Lost.CITY, gbt22239.CITY_LOST))
-    return tuple((lost, _standing(row, after[lost])) for lost, requirements in rows for row in requirements)
+    after = group_outcomes_by_loss(assessment)
+    rows = ((LossScope.SITE, gbt22239.SITE_LOSS_REQUIREMENTS), (LossScope.CITY, gbt22239.CITY_LOSS_REQUIREMENTS))
+    return tuple((lost, _evaluate_requirement(row, after[lost])) for lost, requirements in rows for row in requirements)
 
 
-def outcomes_by_loss(assessment: Assessment) -> dict[Lost, tuple[Outcome, ...]]:
+def group_outcomes_by_loss(assessment: Assessment) -> dict[LossScope, tuple[SubjectOutcome, ...]]:
     """Return the outcomes of all graded subjects with a tier, for the loss of each active site and of all of them."""
     return {
-        Lost.SITE: tuple(_promised(one for outcomes in assessment.site_lost.values() for one in outcomes)),
-        Lost.CITY: tuple(_promised(assessment.city_lost)),
+        LossScope.SITE: tuple(_filter_tiered(one for outcomes in assessment.site_lost.values() for one in outcomes)),
+        LossScope.CITY: tuple(_filter_tiered(assessment.city_lost)),
     }
 
 
-def _promised(outcomes: Iterable[Outcome]) -> Iterator[Outcome]:
+def _filter_tiered(outcomes: Iterable[SubjectOutcome]) -> Iterator[SubjectOutcome]:
     return (one for one in outcomes if one[0].tier)
 
 
-def _graded(tier: str, claimed: int, lost: Lost, outcomes: Sequence[Outcome]) -> Graded:
-    standings = [_standing(row, outcomes) for row in gbt20988.REQUIREMENTS]
-    failed = [one for one in standings if one.met is Seen.NO]
+def _grade_tier(tier: str, claimed: int, lost: LossScope, outcomes: Sequence[SubjectOutcome]) -> TierLevel:
+    standings = [_evaluate_requirement(row, outcomes) for row in gbt20988.REQUIREMENTS]
+    failed = [one for one in standings if one.met is Tristate.NO]
     lowest = min((one.requirement.level for one in failed), default=max(LEVELS) + 1)
     missing = tuple(one for one in failed if one.requirement.level == lowest)
-    unknown = tuple(one for one in standings if one.met is Seen.UNKNOWN and one.requirement.level < lowest)
-    return Graded(tier, lost, claimed, lowest - 1, missing, unknown)
+    unknown = tuple(one for one in standings if one.met is Tristate.UNKNOWN and one.requirement.level < lowest)
+    return TierLevel(tier, lost, claimed, lowest - 1, missing, unknown)
 
 
-def _standing(row: Requirement, outcomes: Sequence[Outcome]) -> Standing:
+def _evaluate_requirement(row: StandardRequirement, outcomes: Sequence[SubjectOutcome]) -> RequirementResult:
     if row.show is None:
-        return Standing(row, Seen.UNKNOWN, ())
+        return RequirementResult(row, Tristate.UNKNOWN, ())
     shown = [(subject, row.show(subject, judged)) for subject, judged in outcomes]
-    met = all_seen(seen for _, seen in shown)
+    met = tristate_all(seen for _, seen in shown)
     if row.any_will_do:
-        met = negated(all_seen(negated(seen) for _, seen in shown))
+        met = tristate_not(tristate_all(tristate_not(seen) for _, seen in shown))
     names = (name for subject, seen in shown if seen is met for name in subject.members)
-    return Standing(row, met, () if met is Seen.YES else tuple(dict.fromkeys(names)))
+    return RequirementResult(row, met, () if met is Tristate.YES else tuple(dict.fromkeys(names)))

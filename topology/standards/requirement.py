@@ -6,17 +6,17 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from govcloud.text import Text
-from topology.assess.judge import Judged
-from topology.assess.subjects import Subject
-from topology.planning.world import Seen
-from topology.standards.source import Source
+from topology.assess.grading import GradedOutcome
+from topology.assess.subjects import AssessedSubject
+from topology.planning.cluster_state import Tristate
+from topology.standards.source import StandardSource
 
-Show = Callable[[Subject, Judged], Seen]
+RequirementTest = Callable[[AssessedSubject, GradedOutcome], Tristate]
 """Returns whether a subject meets a requirement, given its outcome after a loss."""
 
 
 @dataclass(frozen=True)
-class Requirement:
+class StandardRequirement:
     """One requirement of a level of a standard.
 
     `show` evaluates it, and is None if a topology cannot show it, such as staff on duty. With `any_will_do` one
@@ -27,6 +27,6 @@ class Requirement:
     level: int
     text: Text
     edition: str
-    source: Source
-    show: Show | None = None
+    source: StandardSource
+    show: RequirementTest | None = None
     any_will_do: bool = False

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from govcloud.text import Text
 
 
-class Source(NamedTuple):
+class StandardSource(NamedTuple):
     """The source of a text. `at` is its URL, or empty if the text is widely quoted but no original was accessible."""
 
     name: Text

@@ -11,34 +11,34 @@ from dr_drills.drills.scenarios.scenario import Scenario
 from govcloud.errors import WrongUsage
 from govcloud.text import Text
 
-FOLDER = Path(__file__).parent
+SCENARIO_DIRECTORY = Path(__file__).parent
 SUFFIXES = (".yaml", ".yml")
 
 
-def names() -> tuple[str, ...]:
+def list_scenario_names() -> tuple[str, ...]:
     """Return the names of the built-in scenarios, sorted."""
-    return tuple(sorted(path.stem for path in FOLDER.glob("*.yaml")))
+    return tuple(sorted(path.stem for path in SCENARIO_DIRECTORY.glob("*.yaml")))
 
 
 def is_scenario(name: str) -> bool:
-    return name.endswith(SUFFIXES) or name in names()
+    return name.endswith(SUFFIXES) or name in list_scenario_names()
 
 
-def find(name: str, drills: Iterable[str] = ()) -> Path:
+def find_scenario_file(name: str, drills: Iterable[str] = ()) -> Path:
     """Return the file for a built-in scenario's name or a YAML path. `drills` are extra suggestions for a typo."""
     if name.endswith(SUFFIXES):
         return Path(name)
-    if name not in names():
-        known = (*names(), *drills)
+    if name not in list_scenario_names():
+        known = (*list_scenario_names(), *drills)
         near = ", ".join(get_close_matches(name, known) or known)
         raise WrongUsage(
             Text(f"unknown scenario: {name}", f"没有名为 {name} 的场景"),
             code="scenario-unknown",
             fix=Text(f"did you mean: {near}? See `govcloud drill list`", f"可选：{near}；见 `govcloud drill list`"),
         )
-    return FOLDER / f"{name}.yaml"
+    return SCENARIO_DIRECTORY / f"{name}.yaml"
 
 
-def named(name: str) -> Scenario:
+def load_named_scenario(name: str) -> Scenario:
     """Load a scenario by its name or path. Raises WrongUsage for an unknown name."""
-    return load_scenario(find(name))
+    return load_scenario(find_scenario_file(name))

@@ -7,10 +7,10 @@ from typing import Literal, NamedTuple, Protocol
 
 from govcloud.text import Text
 
-TargetKind = Literal["site", "link", "carrier", "feed", "host"]
+FaultTargetKind = Literal["site", "link", "carrier", "feed", "host"]
 
 
-class InForce(NamedTuple):
+class ActiveFault(NamedTuple):
     """Identifies an injected fault: its ID, the kind of its target, and the target's name."""
 
     fault: str
@@ -18,51 +18,51 @@ class InForce(NamedTuple):
     name: str
 
 
-class Injector(Protocol):
+class FaultInjector(Protocol):
     """Injects and heals faults. Both are idempotent and raise a GovcloudError on failure."""
 
     def inject(self, fault: str, kind: str, name: str) -> None: ...
 
     def heal(self, fault: str, kind: str, name: str) -> None: ...
 
-    def in_force(self) -> set[InForce]:
+    def in_force(self) -> set[ActiveFault]:
         """Return every active fault, whoever injected it."""
 
 
 @dataclass(frozen=True)
-class FaultRow:
+class FaultSpec:
     """One kind of fault: the target kinds it applies to, its effect (`meaning`) and how it is undone (`healing`)."""
 
     id: str
-    kinds: tuple[TargetKind, ...]
+    kinds: tuple[FaultTargetKind, ...]
     meaning: Text
     healing: Text
 
 
-_LINES: tuple[TargetKind, ...] = ("site", "link", "carrier")
-FAULTS: tuple[FaultRow, ...] = (
-    FaultRow(
+_NETWORK_TARGETS: tuple[FaultTargetKind, ...] = ("site", "link", "carrier")
+FAULTS: tuple[FaultSpec, ...] = (
+    FaultSpec(
         "cut",
-        (*_LINES, "host"),
+        (*_NETWORK_TARGETS, "host"),
         Text(
             "all traffic in and out is silently dropped; traffic inside the target is not affected",
             "进出均不通且双方无任何提示；内部照常运行",
         ),
         Text("connectivity is restored", "恢复连通"),
     ),
-    FaultRow(
+    FaultSpec(
         "slow-50ms",
-        _LINES,
+        _NETWORK_TARGETS,
         Text("every packet is delayed by 50 ms in each direction", "每个报文单程增加 50 毫秒"),
         Text("the link's declared latency is restored", "恢复线路声明的时延"),
     ),
-    FaultRow(
+    FaultSpec(
         "lossy-2pct",
-        _LINES,
+        _NETWORK_TARGETS,
         Text("2 % of packets are dropped at random in each direction", "单程随机丢失 2% 的报文"),
         Text("the injected packet loss is removed", "不再人为丢包"),
     ),
-    FaultRow(
+    FaultSpec(
         "power",
         ("site", "feed", "host"),
         Text(
@@ -74,7 +74,7 @@ FAULTS: tuple[FaultRow, ...] = (
             "恢复供电，并重新启动断电前运行的一切",
         ),
     ),
-    FaultRow(
+    FaultSpec(
         "freeze",
         ("host",),
         Text(
@@ -83,7 +83,7 @@ FAULTS: tuple[FaultRow, ...] = (
         ),
         Text("the processes are resumed", "进程恢复运行"),
     ),
-    FaultRow(
+    FaultSpec(
         "crash-database",
         ("host",),
         Text(
@@ -92,13 +92,13 @@ FAULTS: tuple[FaultRow, ...] = (
         ),
         Text("the database is started if it is not running", "数据库未运行则启动"),
     ),
-    FaultRow(
+    FaultSpec(
         "stop-database",
         ("host",),
         Text("the database is shut down cleanly and stays stopped", "数据库正常停止并保持停止"),
         Text("the database is started", "启动数据库"),
     ),
-    FaultRow(
+    FaultSpec(
         "disk-full",
         ("host",),
         Text(
@@ -110,7 +110,7 @@ FAULTS: tuple[FaultRow, ...] = (
             "删除该文件，数据库未运行则启动",
         ),
     ),
-    FaultRow(
+    FaultSpec(
         "clock-step",
         ("host",),
         Text(
@@ -122,7 +122,7 @@ FAULTS: tuple[FaultRow, ...] = (
             "PostgreSQL and Patroni are killed and restarted with the correct time", "再次强制终止，重启后恢复正确时间"
         ),
     ),
-    FaultRow(
+    FaultSpec(
         "api-outage",
         ("site",),
         Text(
@@ -132,4 +132,4 @@ FAULTS: tuple[FaultRow, ...] = (
         Text("the OpenStack API responds again", "OpenStack 恢复应答"),
     ),
 )
-BY_ID = {row.id: row for row in FAULTS}
+FAULTS_BY_ID = {row.id: row for row in FAULTS}

@@ -8,12 +8,12 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, StringConstraints, model_validator
 from pydantic_core import PydanticCustomError
 
-from dr_drills.drills.scenarios.faults import BY_ID
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID
 from topology.language.values import Duration, Name, Strict, Title
-from topology.planning.steps import Kind
+from topology.planning.steps import PlanKind
 
 
-class Aim(StrEnum):
+class SymbolicTarget(StrEnum):
     """A symbolic target of a fault or plan. Before a run, it is resolved from the topology and the observed state."""
 
     SITE = "site"
@@ -30,53 +30,55 @@ class Aim(StrEnum):
     SYNC_HOST = "sync-host"
 
 
-KIND_OF = {
-    Aim.SITE: "site",
-    Aim.OTHER_SITE: "site",
-    Aim.ACTIVE_SITES: "site",
-    Aim.DR_SITE: "site",
-    Aim.LINK: "link",
-    Aim.DIRECT_LINKS: "link",
-    Aim.DR_LINKS: "link",
-    Aim.CARRIER: "carrier",
-    Aim.FEED: "feed",
-    Aim.HOST: "host",
-    Aim.PRIMARY_HOST: "host",
-    Aim.SYNC_HOST: "host",
+KIND_BY_TARGET = {
+    SymbolicTarget.SITE: "site",
+    SymbolicTarget.OTHER_SITE: "site",
+    SymbolicTarget.ACTIVE_SITES: "site",
+    SymbolicTarget.DR_SITE: "site",
+    SymbolicTarget.LINK: "link",
+    SymbolicTarget.DIRECT_LINKS: "link",
+    SymbolicTarget.DR_LINKS: "link",
+    SymbolicTarget.CARRIER: "carrier",
+    SymbolicTarget.FEED: "feed",
+    SymbolicTarget.HOST: "host",
+    SymbolicTarget.PRIMARY_HOST: "host",
+    SymbolicTarget.SYNC_HOST: "host",
 }
-SITES = frozenset(aim for aim, kind in KIND_OF.items() if kind == "site")
-Level = Literal["tabletop", "functional", "full"]
-Need = Literal["site", "link", "carrier", "feed", "host", "service"]
+SITE_TARGETS = frozenset(aim for aim, kind in KIND_BY_TARGET.items() if kind == "site")
+DrillLevel = Literal["tabletop", "functional", "full"]
+TargetOption = Literal["site", "link", "carrier", "feed", "host", "service"]
 
 
-class Words(Strict):
+class BilingualTitle(Strict):
     """A title in Chinese and English; both are required."""
 
     zh: Title
     en: Title
 
 
-class Sentences(Strict):
+class BilingualParagraph(Strict):
     """A paragraph in Chinese and English; both are required."""
 
     zh: Annotated[str, StringConstraints(min_length=1, max_length=600)]
     en: Annotated[str, StringConstraints(min_length=1, max_length=600)]
 
 
-class Injection(Strict):
+class FaultInjection(Strict):
     """One fault, injected `after` seconds into the drill. It is healed after `lasts`, or else in the heal phase."""
 
     fault: Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]{1,30}$")]
-    target: Aim
+    target: SymbolicTarget
     after: Duration = 0
     lasts: Duration | None = None
 
     @model_validator(mode="after")
-    def _fits(self) -> Self:
-        row = BY_ID.get(self.fault)
+    def _validate_fault(self) -> Self:
+        row = FAULTS_BY_ID.get(self.fault)
         if row is None:
-            raise PydanticCustomError("fault", "unknown fault; choose one of: {known}", {"known": ", ".join(BY_ID)})
-        kind = KIND_OF[self.target]
+            raise PydanticCustomError(
+                "fault", "unknown fault; choose one of: {known}", {"known": ", ".join(FAULTS_BY_ID)}
+            )
+        kind = KIND_BY_TARGET[self.target]
         if kind not in row.kinds:
             raise PydanticCustomError(
                 "target", "{fault} cannot be applied to a {kind}", {"fault": self.fault, "kind": kind}
@@ -84,22 +86,22 @@ class Injection(Strict):
         return self
 
 
-class Course(Strict):
+class ScenarioPlan(Strict):
     """A plan that a scenario executes: `lost` are the sites treated as lost, and `to` is the new primary's site."""
 
-    plan: Kind
-    lost: tuple[Aim, ...] = ()
-    to: Aim = Aim.OTHER_SITE
+    plan: PlanKind
+    lost: tuple[SymbolicTarget, ...] = ()
+    to: SymbolicTarget = SymbolicTarget.OTHER_SITE
 
     @model_validator(mode="after")
-    def _sites(self) -> Self:
-        wrong = [aim for aim in (*self.lost, self.to) if aim not in SITES]
+    def _validate_sites(self) -> Self:
+        wrong = [aim for aim in (*self.lost, self.to) if aim not in SITE_TARGETS]
         if wrong:
             raise PydanticCustomError("sites", "{aim} is not a site", {"aim": str(wrong[0])})
         return self
 
 
-class Recovery(Strict):
+class ScenarioRecovery(Strict):
     """How a scenario recovers from its faults.
 
     `by` is `none` (the drill does nothing), `lease` (Patroni fails over and the drill watches), `plan` (the drill
@@ -111,21 +113,21 @@ class Recovery(Strict):
 
     by: Literal["none", "agent", "lease", "plan"]
     decided: Literal["observers", "person"] = "observers"
-    courses: tuple[Course, ...] = ()
-    afterwards: tuple[Course, ...] = ()
+    courses: tuple[ScenarioPlan, ...] = ()
+    afterwards: tuple[ScenarioPlan, ...] = ()
 
     @model_validator(mode="after")
-    def _courses(self) -> Self:
+    def _validate_courses(self) -> Self:
         if (self.by in {"none", "agent"}) == bool(self.courses):
             raise PydanticCustomError(
                 "recovery", "`courses` is required with `by: lease` or `by: plan`, and not allowed otherwise"
             )
-        if self.by == "lease" and any(course.plan is not Kind.FAILOVER_BY_LEASE for course in self.courses):
+        if self.by == "lease" and any(course.plan is not PlanKind.FAILOVER_BY_LEASE for course in self.courses):
             raise PydanticCustomError("recovery", "`by: lease` allows only the plan failover-by-lease")
         return self
 
 
-class Expectation(Strict):
+class ScenarioExpectation(Strict):
     """The outcome that a drill must achieve to pass.
 
     `outage` is `none` (clients notice nothing), `tier` (they recover within the tier's RTO) or `healed` (within the RTO
@@ -144,18 +146,18 @@ class Scenario(Strict):
     """
 
     scenario: Name
-    title: Words
-    meaning: Sentences
-    needs: tuple[Need, ...] = ()
-    levels: Annotated[tuple[Level, ...], Field(min_length=1)] = ("tabletop", "functional", "full")
-    faults: tuple[Injection, ...] = ()
-    recovery: Recovery
-    expect: Expectation
+    title: BilingualTitle
+    meaning: BilingualParagraph
+    needs: tuple[TargetOption, ...] = ()
+    levels: Annotated[tuple[DrillLevel, ...], Field(min_length=1)] = ("tabletop", "functional", "full")
+    faults: tuple[FaultInjection, ...] = ()
+    recovery: ScenarioRecovery
+    expect: ScenarioExpectation
     hold: Duration = 10
     mends: bool = False
 
     @model_validator(mode="after")
-    def _mends(self) -> Self:
+    def _validate_mends(self) -> Self:
         if self.mends and (self.faults or self.recovery.by != "plan"):
             raise PydanticCustomError("mends", "a scenario with `mends: true` needs `recovery.by: plan` and no faults")
         return self

@@ -9,15 +9,15 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from dr_drills.evidence.approvals.approvers import Approvers, stranger
-from dr_drills.evidence.approvals.signing import sign, signed_by, verified
-from dr_drills.evidence.approvals.statement import Statement
+from dr_drills.evidence.approvals.approvers import Approvers, describe_unlisted_key
+from dr_drills.evidence.approvals.signing import find_signing_key, is_signed_by_approver, sign_text
+from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 
-VALID = timedelta(hours=24)
-SKEW = timedelta(minutes=5)
-LARGEST = 64 << 10
+APPROVAL_LIFETIME = timedelta(hours=24)
+MAX_CLOCK_SKEW = timedelta(minutes=5)
+MAX_FILE_BYTES = 64 << 10
 
 
 @dataclass(frozen=True)
@@ -32,17 +32,17 @@ class Approval:
         return json.dumps(vars(self), ensure_ascii=False, indent=1) + "\n"
 
     @property
-    def said(self) -> Statement:
+    def parsed_statement(self) -> ApprovalStatement:
         """Return the parsed statement. Raises InputInvalid if the text is not an approval statement."""
         try:
-            return Statement.parse(self.statement)
+            return ApprovalStatement.parse(self.statement)
         except ValueError as error:
             what = Text(f"the approval is malformed: {error}", f"批准文件格式错误：{error}")
             raise InputInvalid(what, code="approval-malformed") from error
 
 
 @dataclass(frozen=True)
-class Agreement:
+class VerifiedApproval:
     """An approval whose signature has been verified.
 
     `key` is the fingerprint of the signing key, `names` and `keys` are all names and keys of the signer, and
@@ -57,17 +57,17 @@ class Agreement:
 
     @property
     def who(self) -> str:
-        return self.approval.said.who
+        return self.approval.parsed_statement.who
 
     def document(self) -> dict[str, Any]:
         """Return the JSON form that is stored in the journal's approval event."""
-        said = self.approval.said
-        facts = {"who": said.who, "key": self.key, "names": list(self.names), "signed_at": said.signed_at}
-        return {**facts, "approvers": dict(self.approvers), "plan_sha256": said.plan_sha256, **vars(self.approval)}
+        statement = self.approval.parsed_statement
+        facts = {"who": statement.who, "key": self.key, "names": list(self.names), "signed_at": statement.signed_at}
+        return {**facts, "approvers": dict(self.approvers), "plan_sha256": statement.plan_sha256, **vars(self.approval)}
 
 
 @dataclass(frozen=True)
-class Due:
+class ApprovalRequirement:
     """What an approval must match to be valid for a run.
 
     It must name the current cloud, plan and topology. Its signer must not be one of `operators` or hold any of
@@ -82,15 +82,15 @@ class Due:
     used: Collection[str] = ()
 
 
-def approve(statement: Statement, key: Path) -> Approval:
+def sign_approval(statement: ApprovalStatement, key: Path) -> Approval:
     """Sign a statement with a private key and return the approval. Raises InputInvalid if signing fails."""
-    return Approval(statement.text, sign(statement.text, key))
+    return Approval(statement.text, sign_text(statement.text, key))
 
 
 def read_approval(path: Path) -> Approval:
     """Read an approval file. Raises InputInvalid if it is malformed."""
     with path.open("rb") as file:
-        raw = file.read(LARGEST)
+        raw = file.read(MAX_FILE_BYTES)
     try:
         found = json.loads(raw.decode("utf-8"))
         return Approval(str(found["statement"]), str(found["signature"]))
@@ -107,29 +107,29 @@ def find_approval(path: Path, plan: str) -> Approval | None:
     """Read an approval file or, given a directory, return its newest approval of the plan (None if it has none)."""
     if not path.is_dir():
         return read_approval(path)
-    found = (_of_plan(file, plan) for file in path.iterdir() if file.is_file())
-    return max((one for one in found if one), key=lambda one: one.said.signed_at, default=None)
+    found = (_read_if_for_plan(file, plan) for file in path.iterdir() if file.is_file())
+    return max((one for one in found if one), key=lambda one: one.parsed_statement.signed_at, default=None)
 
 
-def _of_plan(file: Path, plan: str) -> Approval | None:
+def _read_if_for_plan(file: Path, plan: str) -> Approval | None:
     """Return the file's approval if it is for the plan, else None. Unrelated files in a directory are not errors."""
     try:
         found = read_approval(file)
-        signed = found.said.plan_sha256
+        signed = found.parsed_statement.plan_sha256
     except InputInvalid:
         return None
     return found if signed == plan else None
 
 
-def agreement(approval: Approval, approvers: Approvers) -> Agreement:
+def verify_approval(approval: Approval, approvers: Approvers) -> VerifiedApproval:
     """Verify an approval's signature. Raises GateRefused if it is forged or the signer is not an approver."""
-    key, names, keys = signer(approval, approval.said.who, approvers)
-    return Agreement(approval, key, tuple(sorted(names)), keys, approvers.document())
+    key, names, keys = verify_signer(approval, approval.parsed_statement.who, approvers)
+    return VerifiedApproval(approval, key, tuple(sorted(names)), keys, approvers.document())
 
 
-def signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str, frozenset[str], frozenset[str]]:
+def verify_signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str, frozenset[str], frozenset[str]]:
     """Verify that `who` signed; return the signing key and all names and keys of the signer. Raises GateRefused."""
-    key = signed_by(signed.statement, signed.signature)
+    key = find_signing_key(signed.statement, signed.signature)
     if key is None:
         raise GateRefused(
             Text(
@@ -139,48 +139,56 @@ def signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str, froze
             code="approval-signature-invalid",
             where=who,
         )
-    approvers.refuse(who, key, datetime.now(UTC))
-    if not verified(signed.statement, signed.signature, who, approvers.text):
-        raise approvers.refusal(stranger(who))
-    return key, *approvers.holder(key, who)
+    approvers.require_valid_key(who, key, datetime.now(UTC))
+    if not is_signed_by_approver(signed.statement, signed.signature, who, approvers.text):
+        raise approvers.build_refusal(describe_unlisted_key(who))
+    return key, *approvers.find_identities(key, who)
 
 
-def refuse(found: Agreement, due: Due, now: datetime | None) -> None:
+def require_valid_approval(
+    verified_approval: VerifiedApproval, required: ApprovalRequirement, now: datetime | None
+) -> None:
     """Raise GateRefused if an approval is not valid for this run. Pass `now=None` to skip the expiry check."""
-    said = found.approval.said
-    ages = now is not None and not -SKEW <= now - said.at <= VALID
-    rows = (
-        (said.cloud != due.cloud, Text(f"it was issued for cloud {said.cloud}", f"它针对的是云 {said.cloud}")),
-        (said.plan_sha256 != due.plan_sha256, Text("it was signed for a different plan", "已失效：针对另一份计划")),
+    statement = verified_approval.approval.parsed_statement
+    is_expired = now is not None and not -MAX_CLOCK_SKEW <= now - statement.at <= APPROVAL_LIFETIME
+    checks = (
         (
-            said.topology_sha256 != due.topology_sha256,
+            statement.cloud != required.cloud,
+            Text(f"it was issued for cloud {statement.cloud}", f"它针对的是云 {statement.cloud}"),
+        ),
+        (
+            statement.plan_sha256 != required.plan_sha256,
+            Text("it was signed for a different plan", "已失效：针对另一份计划"),
+        ),
+        (
+            statement.topology_sha256 != required.topology_sha256,
             Text("the topology has changed since it was signed", "已失效：拓扑已变化"),
         ),
         (
-            bool({said.who, *found.names} & due.operators),
+            bool({statement.who, *verified_approval.names} & required.operators),
             Text("the signer is the operator; a second person must approve", "签名人就是操作员，须由第二人批准"),
         ),
         (
-            bool({found.key, *found.keys} & due.own_keys),
+            bool({verified_approval.key, *verified_approval.keys} & required.own_keys),
             Text("it was signed with one of the operator's own keys", "使用了操作员自己的密钥签名"),
         ),
         (
-            ages,
+            is_expired,
             Text(
-                f"it was signed at {said.signed_at} and is only valid for 24 hours from then",
-                f"已过期：签于 {said.signed_at}，有效 24 小时",
+                f"it was signed at {statement.signed_at} and is only valid for 24 hours from then",
+                f"已过期：签于 {statement.signed_at}，有效 24 小时",
             ),
         ),
-        (said.text in due.used, Text("another run has already used it", "已被另一次演练使用")),
+        (statement.text in required.used, Text("another run has already used it", "已被另一次演练使用")),
     )
-    for refused, why in rows:
+    for refused, why in checks:
         if refused:
             raise GateRefused(
                 Text(f"approval rejected: {why.en}", f"批准无效：{why.zh}"),
                 code="approval-rejected",
-                where=said.who,
+                where=statement.who,
                 fix=Text(
-                    f"govcloud drill approve TOPOLOGY --plan {due.plan_sha256} --as NAME --key FILE",
-                    f"govcloud drill approve 拓扑文件 --plan {due.plan_sha256} --as 姓名 --key 密钥",
+                    f"govcloud drill approve TOPOLOGY --plan {required.plan_sha256} --as NAME --key FILE",
+                    f"govcloud drill approve 拓扑文件 --plan {required.plan_sha256} --as 姓名 --key 密钥",
                 ),
             )

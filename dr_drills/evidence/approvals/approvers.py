@@ -10,20 +10,20 @@ from functools import cached_property
 from hashlib import sha256
 from typing import Any
 
-from dr_drills.evidence.approvals.signing import fingerprint
+from dr_drills.evidence.approvals.signing import compute_fingerprint
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 
-LINE = re.compile(
+ENTRY_PATTERN = re.compile(
     r'\s*(?P<names>"[^"]*"|[^\s"#]\S*)\s+(?:(?P<options>(?:[^\s"]|"[^"]*")+)\s+)?'
     r"(?P<key>(?:sk-)?(?:ssh|ecdsa)-\S+\s+[A-Za-z0-9+/]+=*)"
 )
-UNTIL = re.compile(r'valid-before="?(\d{8}(?:\d{4}(?:\d\d)?)?)(Z?)\b', re.IGNORECASE)
-MOMENTS = {8: "%Y%m%d", 12: "%Y%m%d%H%M", 14: "%Y%m%d%H%M%S"}
+VALID_BEFORE_PATTERN = re.compile(r'valid-before="?(\d{8}(?:\d{4}(?:\d\d)?)?)(Z?)\b', re.IGNORECASE)
+TIME_FORMATS_BY_LENGTH = {8: "%Y%m%d", 12: "%Y%m%d%H%M", 14: "%Y%m%d%H%M%S"}
 
 
 @dataclass(frozen=True)
-class Entry:
+class ApproverEntry:
     """One line of the approvers list: names, key fingerprint and expiry time (None if the key never expires)."""
 
     names: tuple[str, ...]
@@ -47,15 +47,15 @@ class Approvers:
     parties: frozenset[str] = frozenset()
 
     @cached_property
-    def entries(self) -> tuple[Entry, ...]:
-        return tuple(_entries(self.text.decode("utf-8", "replace")))
+    def entries(self) -> tuple[ApproverEntry, ...]:
+        return tuple(_parse_entries(self.text.decode("utf-8", "replace")))
 
     @property
     def sha256(self) -> str:
         return sha256(self.text).hexdigest()
 
     @property
-    def worth(self) -> Text:
+    def trust_note(self) -> Text:
         """Return a note on how far the list can be trusted: who signed it, or that it is unsigned."""
         if self.party:
             return Text(f"approvers list signed by {self.party}", f"批准人名单：由 {self.party} 签署")
@@ -64,27 +64,27 @@ class Approvers:
             f"{self.where} 未经签署：可能由演练操作员自行写入（见 docs/report.md#who-may-approve）",
         )
 
-    def holder(self, key: str, who: str) -> tuple[frozenset[str], frozenset[str]]:
+    def find_identities(self, key: str, who: str) -> tuple[frozenset[str], frozenset[str]]:
         """Return all names and keys of a signer. Entries that share a name or a key belong to the same person."""
-        names, keys, known = {who, person(who)}, {key}, 0
+        names, keys, known = {who, strip_party(who)}, {key}, 0
         while len(names) + len(keys) > known:
             known = len(names) + len(keys)
-            mine = [one for one in self.entries if one.key in keys or names & set(map(person, one.names))]
-            names |= {name for one in mine for whole in one.names for name in (whole, person(whole))}
+            mine = [one for one in self.entries if one.key in keys or names & set(map(strip_party, one.names))]
+            names |= {name for one in mine for whole in one.names for name in (whole, strip_party(whole))}
             keys |= {one.key for one in mine}
         return frozenset(names), frozenset(keys)
 
-    def refuse(self, who: str, key: str, now: datetime) -> None:
+    def require_valid_key(self, who: str, key: str, now: datetime) -> None:
         """Raise GateRefused if the key is not valid for the name. Overlaps OpenSSH's checks to give clearer errors."""
-        ends = [one.until for one in self.entries if one.key == key and who in one.names]
-        last = max((end for end in ends if end), default=None)
-        over = f"{last:%Y-%m-%d}" if last and last <= now and None not in ends else ""
+        expiries = [one.until for one in self.entries if one.key == key and who in one.names]
+        last = max((end for end in expiries if end), default=None)
+        expired_on = f"{last:%Y-%m-%d}" if last and last <= now and None not in expiries else ""
         signed = bool(self.party)
-        rows = (
-            (signed and not ends, stranger(who)),
-            (bool(over), Text(f"{who}'s key expired on {over}", f"{who} 的密钥已于 {over} 过期")),
+        checks = (
+            (signed and not expiries, describe_unlisted_key(who)),
+            (bool(expired_on), Text(f"{who}'s key expired on {expired_on}", f"{who} 的密钥已于 {expired_on} 过期")),
             (
-                signed and None in ends,
+                signed and None in expiries,
                 Text(f"{who} is listed without an expiry date (valid-before)", f"{who} 未注明有效期（valid-before）"),
             ),
             (
@@ -95,10 +95,10 @@ class Approvers:
                 ),
             ),
         )
-        if why := next((why for wrong, why in rows if wrong), None):
-            raise self.refusal(why)
+        if why := next((why for wrong, why in checks if wrong), None):
+            raise self.build_refusal(why)
 
-    def refusal(self, why: Text) -> GateRefused:
+    def build_refusal(self, why: Text) -> GateRefused:
         names = ", ".join(dict.fromkeys(name for one in self.entries for name in one.names)) or "-"
         fix = Text(
             f"check the keys and expiry dates in the approvers file; it lists: {names}",
@@ -113,26 +113,28 @@ class Approvers:
         return {**facts, "list": text, "signature": self.signature} if self.party else facts
 
 
-def stranger(who: str) -> Text:
+def describe_unlisted_key(who: str) -> Text:
     return Text(f"the signing key is not listed for {who}", f"签名所用的密钥不属于 {who}")
 
 
-def person(name: str) -> str:
+def strip_party(name: str) -> str:
     """Return the NAME part of NAME@PARTY."""
     return name.partition("@")[0]
 
 
-def _entries(text: str) -> Iterator[Entry]:
-    for found in filter(None, map(LINE.match, text.splitlines())):
-        key, until = fingerprint(found["key"]), UNTIL.search(found["options"] or "")
+def _parse_entries(text: str) -> Iterator[ApproverEntry]:
+    for found in filter(None, map(ENTRY_PATTERN.match, text.splitlines())):
+        key, until = compute_fingerprint(found["key"]), VALID_BEFORE_PATTERN.search(found["options"] or "")
         if key:
-            yield Entry(tuple(found["names"].strip('"').split(",")), key, _moment(*until.groups()) if until else None)
+            yield ApproverEntry(
+                tuple(found["names"].strip('"').split(",")), key, _parse_expiry(*until.groups()) if until else None
+            )
 
 
-def _moment(digits: str, zone: str) -> datetime:
+def _parse_expiry(digits: str, zone: str) -> datetime:
     """Parse a valid-before timestamp as OpenSSH does: local time unless it ends with Z."""
     try:
-        found = datetime.strptime(digits, MOMENTS[len(digits)])  # noqa: DTZ007 - the next line sets the time zone
+        found = datetime.strptime(digits, TIME_FORMATS_BY_LENGTH[len(digits)])  # noqa: DTZ007 - the next line sets the time zone
         return found.replace(tzinfo=UTC) if zone else found.astimezone()
     except ValueError:
         return datetime.min.replace(tzinfo=UTC)

@@ -15,42 +15,42 @@ from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
 
 NAMESPACE = "govcloud-drill-approval"
-SIGN_S = 120.0
+SIGN_TIMEOUT_S = 120.0
 """Long enough for a person to type a passphrase or touch a hardware token."""
-CHECK_S = 10.0
-KEY = re.compile(r" key (SHA256:\S+)")
+VERIFY_TIMEOUT_S = 10.0
+FINGERPRINT_PATTERN = re.compile(r" key (SHA256:\S+)")
 
 
-def sign(text: str, key: Path) -> str:
+def sign_text(text: str, key: Path) -> str:
     """Return the ASCII-armoured SSH signature of a text. Raises InputInvalid if signing fails."""
-    done = _keygen(["-Y", "sign", "-q", "-f", str(key), "-n", NAMESPACE], text, SIGN_S)
-    if done.returncode or not done.stdout:
-        reason = done.stderr.strip().splitlines()[-1:] or ["-"]
+    result = _run_ssh_keygen(["-Y", "sign", "-q", "-f", str(key), "-n", NAMESPACE], text, SIGN_TIMEOUT_S)
+    if result.returncode or not result.stdout:
+        reason = result.stderr.strip().splitlines()[-1:] or ["-"]
         raise InputInvalid(
             Text(f"cannot sign with this key: {reason[0]}", f"密钥无法签名：{reason[0]}"),
             code="signing-key-unusable",
             where=str(key),
             fix=Text("pass an OpenSSH private key: --key ~/.ssh/id_ed25519", "请指定 OpenSSH 私钥文件"),
         )
-    return done.stdout
+    return result.stdout
 
 
-def signed_by(text: str, signature: str, space: str = NAMESPACE) -> str | None:
+def find_signing_key(text: str, signature: str, namespace: str = NAMESPACE) -> str | None:
     """Return the signing key's fingerprint, or None if the signature is invalid. Does not check who owns the key."""
-    with _as_files(signature) as (signed, _):
-        done = _keygen(["-Y", "check-novalidate", "-n", space, "-s", str(signed)], text, CHECK_S)
-    found = KEY.search(done.stdout)
-    return found[1] if done.returncode == 0 and found else None
+    with _write_temp_files(signature) as (signed, _):
+        result = _run_ssh_keygen(["-Y", "check-novalidate", "-n", namespace, "-s", str(signed)], text, VERIFY_TIMEOUT_S)
+    found = FINGERPRINT_PATTERN.search(result.stdout)
+    return found[1] if result.returncode == 0 and found else None
 
 
-def verified(text: str, signature: str, who: str, approvers: bytes) -> bool:
+def is_signed_by_approver(text: str, signature: str, who: str, approvers: bytes) -> bool:
     """Return whether OpenSSH accepts the signature as made by `who` with a key in the approvers list."""
-    with _as_files(signature, approvers) as (signed, allowed):
-        words = ["-Y", "verify", "-f", str(allowed), "-I", who, "-n", NAMESPACE, "-s", str(signed)]
-        return _keygen(words, text, CHECK_S).returncode == 0
+    with _write_temp_files(signature, approvers) as (signed, allowed):
+        argv = ["-Y", "verify", "-f", str(allowed), "-I", who, "-n", NAMESPACE, "-s", str(signed)]
+        return _run_ssh_keygen(argv, text, VERIFY_TIMEOUT_S).returncode == 0
 
 
-def fingerprint(public: str) -> str | None:
+def compute_fingerprint(public: str) -> str | None:
     """Return the SHA-256 fingerprint of an OpenSSH public key line, or None if the line is malformed."""
     parts = public.split()
     try:
@@ -60,7 +60,7 @@ def fingerprint(public: str) -> str | None:
 
 
 @contextmanager
-def _as_files(signature: str, approvers: bytes = b"") -> Iterator[tuple[Path, Path]]:
+def _write_temp_files(signature: str, approvers: bytes = b"") -> Iterator[tuple[Path, Path]]:
     with TemporaryDirectory(prefix="govcloud-approval-") as folder:
         signed, allowed = Path(folder, "signature"), Path(folder, "approvers")
         signed.write_text(signature, encoding="utf-8")
@@ -68,10 +68,10 @@ def _as_files(signature: str, approvers: bytes = b"") -> Iterator[tuple[Path, Pa
         yield signed, allowed
 
 
-def _keygen(words: Sequence[str], text: str, seconds: float) -> subprocess.CompletedProcess[str]:
+def _run_ssh_keygen(argv: Sequence[str], text: str, timeout_s: float) -> subprocess.CompletedProcess[str]:
     try:
         return subprocess.run(
-            ["ssh-keygen", *words], input=text, capture_output=True, text=True, timeout=seconds, check=False
+            ["ssh-keygen", *argv], input=text, capture_output=True, text=True, timeout=timeout_s, check=False
         )
     except (OSError, subprocess.SubprocessError) as error:
         raise OutsideFailed(

@@ -9,17 +9,17 @@ from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from typing import Self
 
-from dr_drills.evidence.journal.event import canonical
+from dr_drills.evidence.journal.event import encode_canonical_json
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 
-WHAT = "govcloud drill approval: rows may be lost"
-NAME = re.compile(r"\w[\w.@-]{0,63}")
-DIGEST = re.compile(r"[0-9a-f]{64}")
+APPROVAL_PURPOSE = "govcloud drill approval: rows may be lost"
+APPROVER_NAME_PATTERN = re.compile(r"\w[\w.@-]{0,63}")
+DIGEST_PATTERN = re.compile(r"[0-9a-f]{64}")
 
 
 @dataclass(frozen=True)
-class Statement:
+class ApprovalStatement:
     """The signed content of an approval. `signed_at` is ISO 8601 UTC; `nonce` makes each approval unique."""
 
     cloud: str
@@ -28,18 +28,18 @@ class Statement:
     who: str
     signed_at: str
     nonce: str
-    what: str = WHAT
+    what: str = APPROVAL_PURPOSE
 
     @classmethod
     def new(cls, cloud: str, plan_sha256: str, topology_sha256: str, who: str) -> Self:
         """Create a statement dated now. Raises InputInvalid for a malformed approver name or plan digest."""
-        if not NAME.fullmatch(who):
+        if not APPROVER_NAME_PATTERN.fullmatch(who):
             what = Text(
                 "invalid approver name: use up to 64 letters, digits or _.@-",
                 "批准人姓名无效：最多 64 个字母、数字或 _.@-",
             )
             raise InputInvalid(what, code="approver-name-invalid", where=who)
-        if not DIGEST.fullmatch(plan_sha256):
+        if not DIGEST_PATTERN.fullmatch(plan_sha256):
             raise InputInvalid(
                 Text("invalid plan digest: expected 64 hexadecimal digits", "计划摘要无效：应为 64 位十六进制数"),
                 code="plan-digest-invalid",
@@ -52,7 +52,7 @@ class Statement:
     @property
     def text(self) -> str:
         """Return the canonical JSON text, which is what gets signed."""
-        return canonical(asdict(self)).decode()
+        return encode_canonical_json(asdict(self)).decode()
 
     @property
     def at(self) -> datetime:
@@ -66,6 +66,11 @@ class Statement:
             moment = found.at
         except (TypeError, AttributeError) as error:
             raise ValueError("missing or unexpected fields") from error
-        if found.text != text or found.what != WHAT or moment.tzinfo is None or not NAME.fullmatch(found.who):
+        if (
+            found.text != text
+            or found.what != APPROVAL_PURPOSE
+            or moment.tzinfo is None
+            or not APPROVER_NAME_PATTERN.fullmatch(found.who)
+        ):
             raise ValueError("the statement is not in the expected format")
         return found

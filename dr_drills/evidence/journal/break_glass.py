@@ -12,23 +12,28 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Protocol
 
-from dr_drills.evidence.journal.clock import Clock
-from dr_drills.evidence.journal.elsewhere import HEADS, Met, open_heads
-from dr_drills.evidence.journal.event import JSON, Event, EventKind, canonical
-from dr_drills.evidence.journal.file import Journal, for_resuming, settle
-from dr_drills.evidence.journal.joining import Joined, join
-from dr_drills.evidence.journal.local import JOURNAL, FileStore
-from dr_drills.evidence.journal.quorum import Quorum, Row
-from dr_drills.evidence.journal.relay import Reach
-from dr_drills.evidence.journal.shared import LOCK, events_under, lines_in, sound
+from dr_drills.evidence.journal.clock import JournalClock
+from dr_drills.evidence.journal.etcd_client import EtcdClient, EtcdKeyValue
+from dr_drills.evidence.journal.etcd_store import (
+    DRILL_LOCK_KEY,
+    build_events_prefix,
+    join_event_lines,
+    parse_intact_events,
+)
+from dr_drills.evidence.journal.event import JSON, Event, EventKind, encode_canonical_json
+from dr_drills.evidence.journal.event_replicator import JournalSyncStatus
+from dr_drills.evidence.journal.file import Journal, read_for_resume, write_merged_journal
+from dr_drills.evidence.journal.local import JOURNAL, LocalJournalStore
+from dr_drills.evidence.journal.merge import MergedEvents, merge_events
+from dr_drills.evidence.journal.replication import HEADS_PREFIX, JournalSyncResult, select_unfinished_runs
 from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 
-SIGNATURES = 2
+REQUIRED_SIGNATURES = 2
 
 
-class Signed(Protocol):
+class VerifiedSignature(Protocol):
     """A verified signature: the signer, the signing key and the signed digest in hexadecimal."""
 
     @property
@@ -40,7 +45,7 @@ class Signed(Protocol):
 
 
 @dataclass(frozen=True)
-class Seen:
+class MemberJournal:
     """A run's events as one etcd member has them; `revision` is that member's latest revision."""
 
     address: str
@@ -48,39 +53,47 @@ class Seen:
     events: tuple[Event, ...]
 
 
-def last_seen(quorum: Quorum, run: str) -> Seen:
+def read_newest_member_journal(etcd: EtcdClient, run: str) -> MemberJournal:
     """Read a run from the most up-to-date reachable etcd member, without needing quorum. Raises NoAnswer."""
     found = [
-        Seen(address, revision, sound(lines_in(rows), f"{address}:{events_under(run)}"))
-        for address, revision, rows in _remembered(quorum, events_under(run))
+        MemberJournal(
+            address, revision, parse_intact_events(join_event_lines(rows), f"{address}:{build_events_prefix(run)}")
+        )
+        for address, revision, rows in _read_each_member(etcd, build_events_prefix(run))
     ]
     if not found:
-        what = Text(
-            f"no member of etcd cluster {quorum.name} is reachable", f"etcd 集群 {quorum.name} 的所有成员均不可达"
-        )
+        what = Text(f"no member of etcd cluster {etcd.name} is reachable", f"etcd 集群 {etcd.name} 的所有成员均不可达")
         raise NoAnswer(what, code="journal-etcd-unavailable")
     return max(found, key=lambda seen: seen.revision)
 
 
-def open_runs(quorum: Quorum) -> tuple[str, ...]:
+def list_unfinished_runs_without_quorum(etcd: EtcdClient) -> tuple[str, ...]:
     """Return the unfinished runs known to any reachable etcd member; empty if no member is reachable."""
-    return tuple(dict.fromkeys(run for _, _, heads in _remembered(quorum, HEADS) for run in open_heads(heads)))
+    return tuple(
+        dict.fromkeys(
+            run for _, _, heads in _read_each_member(etcd, HEADS_PREFIX) for run in select_unfinished_runs(heads)
+        )
+    )
 
 
-def _remembered(quorum: Quorum, prefix: str) -> Iterator[tuple[str, int, tuple[Row, ...]]]:
+def _read_each_member(etcd: EtcdClient, prefix: str) -> Iterator[tuple[str, int, tuple[EtcdKeyValue, ...]]]:
     """Yield each reachable member's address, revision and local key-value pairs under a prefix."""
-    for address in quorum.addresses:
+    for address in etcd.addresses:
         with suppress(NoAnswer):
-            yield address, *quorum.remembered(address, prefix)
+            yield address, *etcd.get_prefix_from_member(address, prefix)
 
 
 def digest_to_sign(run: str, last: Event | None) -> str:
     """Return the digest that two people sign to let this run continue from this event without the shared etcd."""
-    return sha256(canonical({"break-glass": run, "after": last.digest if last else ""})).hexdigest()
+    return sha256(encode_canonical_json({"break-glass": run, "after": last.digest if last else ""})).hexdigest()
 
 
-def break_glass(
-    folder: Path, quorum: Quorum, signed: Sequence[Signed], facts: Mapping[str, JSON], clock: Clock | None = None
+def resume_without_quorum(
+    folder: Path,
+    etcd: EtcdClient,
+    signed: Sequence[VerifiedSignature],
+    facts: Mapping[str, JSON],
+    clock: JournalClock | None = None,
 ) -> Journal:
     """Open a local journal from the newest events that an etcd member has, or from the local file if that is longer.
 
@@ -92,39 +105,41 @@ def break_glass(
         InputInvalid: the stored journal is corrupt or was modified.
     """
     run = folder.name
-    _refuse_majority(quorum)
-    seen = last_seen(quorum, run)
+    _require_quorum_lost(etcd)
+    seen = read_newest_member_journal(etcd, run)
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    store = FileStore(folder, f"drill {run}")
+    store = LocalJournalStore(folder, f"drill {run}")
     try:
-        here, torn = for_resuming(folder) if (folder / JOURNAL).is_file() else ((), b"")
-        joined = join(here, seen.events)
-        names = _signers(run, joined, signed, quorum.name)
-        aside = settle(store, joined, here, torn=bool(torn))
+        local_events, torn = read_for_resume(folder) if (folder / JOURNAL).is_file() else ((), b"")
+        joined = merge_events(local_events, seen.events)
+        names = _require_two_signers(run, joined, signed, etcd.name)
+        aside = write_merged_journal(store, joined, local_events, torn=bool(torn))
     except BaseException:
         store.close()
         raise
-    journal = Journal(store, Met(None, joined, 0, Reach.AWAY), clock or Clock())
-    told = {"store": quorum.name, "member": seen.address, "revision": seen.revision, "seen": len(seen.events)}
-    journal.append(EventKind.BREAK_GLASS, "", **told, signed=list(names), digest=digest_to_sign(run, joined.last))
-    journal.tell_resumed(joined.aside, torn, {**aside, **facts})
+    journal = Journal(store, JournalSyncResult(None, joined, 0, JournalSyncStatus.UNREACHABLE), clock or JournalClock())
+    details = {"store": etcd.name, "member": seen.address, "revision": seen.revision, "seen": len(seen.events)}
+    journal.append(EventKind.BREAK_GLASS, "", **details, signed=list(names), digest=digest_to_sign(run, joined.last))
+    journal.record_resume(joined.aside, torn, {**aside, **facts})
     return journal
 
 
-def _refuse_majority(quorum: Quorum) -> None:
+def _require_quorum_lost(etcd: EtcdClient) -> None:
     try:
-        quorum.row(LOCK)
+        etcd.get_key(DRILL_LOCK_KEY)
     except NoAnswer:
         return
     raise GateRefused(
         Text("etcd has quorum, so --break-glass is not needed", "etcd 仍有多数派，无需应急接管"),
         code="break-glass-unnecessary",
-        where=quorum.name,
+        where=etcd.name,
         fix=Text("run `govcloud drill resume` without --break-glass", "请用 govcloud drill resume，不带 --break-glass"),
     )
 
 
-def _signers(run: str, joined: Joined, signed: Sequence[Signed], where: str) -> tuple[str, ...]:
+def _require_two_signers(
+    run: str, joined: MergedEvents, signed: Sequence[VerifiedSignature], where: str
+) -> tuple[str, ...]:
     if joined.last is None:
         what = Text(
             f"run {run} was not found locally or on any reachable etcd member",
@@ -132,9 +147,9 @@ def _signers(run: str, joined: Joined, signed: Sequence[Signed], where: str) -> 
         )
         raise GateRefused(what, code="break-glass-run-unknown", where=where)
     digest = digest_to_sign(run, joined.last)
-    true = [one for one in signed if one.digest == digest and one.who]
-    names = tuple(dict.fromkeys(one.who for one in true))
-    if min(len(names), len({one.key for one in true})) < SIGNATURES:
+    valid = [one for one in signed if one.digest == digest and one.who]
+    names = tuple(dict.fromkeys(one.who for one in valid))
+    if min(len(names), len({one.key for one in valid})) < REQUIRED_SIGNATURES:
         have = ", ".join(names) or "-"
         raise GateRefused(
             Text(

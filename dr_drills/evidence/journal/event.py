@@ -11,7 +11,7 @@ from typing import Any
 
 JSON = Any
 """What json.loads returns: None, bool, int, float, str, list or dict of these."""
-FIRST = "0" * 64
+GENESIS_DIGEST = "0" * 64
 """The value of `previous` in the first event of a journal."""
 
 
@@ -59,17 +59,17 @@ class Event:
     previous: str
     digest: str
 
-    def line(self) -> bytes:
+    def to_line(self) -> bytes:
         """Return the event as a journal line, including the newline."""
-        return canonical({name: getattr(self, name) for name in NAMES}) + b"\n"
+        return encode_canonical_json({name: getattr(self, name) for name in EVENT_FIELDS}) + b"\n"
 
     @property
-    def true_digest(self) -> str:
+    def computed_digest(self) -> str:
         """Return the digest recomputed from the other fields."""
-        return digest_of({name: getattr(self, name) for name in NAMES if name != "digest"})
+        return compute_digest({name: getattr(self, name) for name in EVENT_FIELDS if name != "digest"})
 
 
-def struck(events: Iterable[Event]) -> Event | None:
+def find_outage_start_event(events: Iterable[Event]) -> Event | None:
     """Return the event from which outages are measured: the first fault intent, else the first disruptive step.
 
     If no step is disruptive (all have `serves` set), use the first step; if there are no steps, the start of the hold
@@ -86,48 +86,48 @@ def struck(events: Iterable[Event]) -> Event | None:
     return found[min(found)] if found else None
 
 
-NAMES = tuple(field.name for field in fields(Event))
-_TYPES = {**dict.fromkeys(NAMES, str), "seq": int, "clock_s": float, "data": dict}
+EVENT_FIELDS = tuple(field.name for field in fields(Event))
+_TYPES = {**dict.fromkeys(EVENT_FIELDS, str), "seq": int, "clock_s": float, "data": dict}
 
 
-def lines_of(events: Iterable[Event]) -> bytes:
+def encode_events(events: Iterable[Event]) -> bytes:
     """Return events as journal lines."""
-    return b"".join(event.line() for event in events)
+    return b"".join(event.to_line() for event in events)
 
 
-def canonical(value: JSON) -> bytes:
+def encode_canonical_json(value: JSON) -> bytes:
     """Encode a value as canonical JSON: sorted keys, no spaces, UTF-8. Raises ValueError for NaN and infinity."""
     text = json.dumps(value, ensure_ascii=False, sort_keys=True, separators=(",", ":"), allow_nan=False)
     # A lone surrogate cannot be encoded in UTF-8. Its backslash escape is valid JSON and decodes to the same text.
     return text.encode("utf-8", "backslashreplace")
 
 
-def digest_of(rest: Mapping[str, JSON]) -> str:
-    return hashlib.sha256(canonical(rest)).hexdigest()
+def compute_digest(unsigned_fields: Mapping[str, JSON]) -> str:
+    return hashlib.sha256(encode_canonical_json(unsigned_fields)).hexdigest()
 
 
-def next_event(last: Event | None, at: str, clock_s: float, kind: EventKind, row: str, data: JSON) -> Event:
+def build_next_event(last: Event | None, at: str, clock_s: float, kind: EventKind, row: str, data: JSON) -> Event:
     """Return the event that follows `last`; ValueError or TypeError when `data` is not JSON."""
-    rest: dict[str, JSON] = {
+    unsigned_fields: dict[str, JSON] = {
         "seq": last.seq + 1 if last else 0,
         "at": at,
         "clock_s": float(clock_s),
         "kind": str(kind),
         "row": row,
-        "data": json.loads(canonical(data)),
-        "previous": last.digest if last else FIRST,
+        "data": json.loads(encode_canonical_json(data)),
+        "previous": last.digest if last else GENESIS_DIGEST,
     }
-    return Event(**rest, digest=digest_of(rest))
+    return Event(**unsigned_fields, digest=compute_digest(unsigned_fields))
 
 
-def parse(line: bytes) -> Event:
+def parse_event(line: bytes) -> Event:
     """Parse an untrusted journal line without its newline. Raises ValueError if it is not an event."""
     try:
         found = json.loads(line.decode("utf-8"))
-        canonical(found)
+        encode_canonical_json(found)
     except RecursionError as error:
         raise ValueError("the JSON is nested too deeply") from error
-    if not isinstance(found, dict) or set(found) != set(NAMES):
+    if not isinstance(found, dict) or set(found) != set(EVENT_FIELDS):
         raise ValueError("missing or unexpected event fields")
     if any(type(found[name]) is not kind for name, kind in _TYPES.items()):
         raise ValueError("an event field has the wrong type")

@@ -9,35 +9,39 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from dr_drills.evidence.journal.clock import Clock, boot_id
-from dr_drills.evidence.journal.copies import Copies
-from dr_drills.evidence.journal.elsewhere import NOWHERE, Elsewhere, Met, meet
-from dr_drills.evidence.journal.event import JSON, Event, EventKind, lines_of, next_event
-from dr_drills.evidence.journal.heads import head_of, put_text, put_whole, read_head
-from dr_drills.evidence.journal.joining import Joined, carried_over
-from dr_drills.evidence.journal.local import JOURNAL, FileStore
-from dr_drills.evidence.journal.relay import Reach, Relay
-from dr_drills.evidence.journal.verify import Finding, Head, check, sound_events, split
+from dr_drills.evidence.journal.clock import JournalClock, read_boot_id
+from dr_drills.evidence.journal.event import JSON, Event, EventKind, build_next_event, encode_events
+from dr_drills.evidence.journal.event_replicator import EventReplicator, JournalSyncStatus
+from dr_drills.evidence.journal.head_replicator import HeadReplicator
+from dr_drills.evidence.journal.heads import build_head, read_head, write_json_atomically, write_text_atomically
+from dr_drills.evidence.journal.local import JOURNAL, LocalJournalStore
+from dr_drills.evidence.journal.merge import MergedEvents, select_discarded_faults
+from dr_drills.evidence.journal.replication import NO_REPLICATION, JournalSyncResult, ReplicationTargets, sync_with_etcd
+from dr_drills.evidence.journal.verify import (
+    JournalFinding,
+    JournalHead,
+    read_intact_prefix,
+    split_lines,
+    verify_journal,
+)
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
-from govcloud.interrupts import interruptions
+from govcloud.interrupts import allow_interrupts
 from govcloud.text import Text
-from stacks.engine.journal import no_room
-
-__all__ = ["HEAD", "JOURNAL", "Journal", "read_events"]
+from stacks.engine.journal import state_write_error
 
 HEAD = "head.json"
-TORN_SHOWN = 200
+TORN_PREVIEW_BYTES = 200
 INTENT_WAIT_S = 0.25
 BEGIN_WAIT_S = 3.0
 END_WAIT_S = 5.0
-WAITS_S: Mapping[EventKind, float] = {
+REPLICATION_WAITS_S: Mapping[EventKind, float] = {
     EventKind.RUN_BEGAN: BEGIN_WAIT_S,
     EventKind.RESUMED: BEGIN_WAIT_S,
     EventKind.FAULT_INTENT: INTENT_WAIT_S,
     EventKind.STEP_INTENT: INTENT_WAIT_S,
 }
 """How long to wait for an event to reach the shared etcd before its action starts. Healing never waits."""
-_HEADS_AT = frozenset({EventKind.PHASE_ENDED, EventKind.RUN_ENDED})
+_HEAD_COPY_EVENTS = frozenset({EventKind.PHASE_ENDED, EventKind.RUN_ENDED})
 
 
 class Journal:
@@ -46,13 +50,15 @@ class Journal:
     Set `undoing` once only rollback remains. From then on a full disk no longer stops the run.
     """
 
-    def __init__(self, store: FileStore, met: Met, clock: Clock) -> None:
+    def __init__(self, store: LocalJournalStore, sync: JournalSyncResult, clock: JournalClock) -> None:
         self.folder, self._store, self._clock = store.folder, store, clock
-        self._events = list(met.joined.events)
-        self._turn = threading.Lock()
-        self._copies = Copies(met.copies)
-        self._relay = Relay(met.shared, self._events, met.kept, met.reach, met.reason) if met.shared else None
-        self._said = met.reach
+        self._events = list(sync.joined.events)
+        self._lock = threading.Lock()
+        self._head_replicator = HeadReplicator(sync.copies)
+        self._replicator = (
+            EventReplicator(sync.shared, self._events, sync.kept, sync.reach, sync.reason) if sync.shared else None
+        )
+        self._recorded_status = sync.reach
         self.undoing = False
 
     @classmethod
@@ -61,8 +67,8 @@ class Journal:
         folder: Path,
         run: str,
         facts: Mapping[str, JSON],
-        clock: Clock | None = None,
-        elsewhere: Elsewhere = NOWHERE,
+        clock: JournalClock | None = None,
+        targets: ReplicationTargets = NO_REPLICATION,
     ) -> Self:
         """Create the run directory and its journal. The first event holds {run, boot_id, store, stores, **facts}.
 
@@ -70,20 +76,24 @@ class Journal:
             GateRefused: the journal already exists (evidence is never overwritten), or another controller has the lock.
         """
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        store = FileStore(folder, f"drill {run}")
+        store = LocalJournalStore(folder, f"drill {run}")
         try:
-            met = _fresh(store, elsewhere, run)
+            sync = _sync_new_run(store, targets, run)
         except BaseException:
             store.close()
             raise
-        journal = cls(store, met, clock or Clock())
-        told = {"run": run, "boot_id": boot_id(), "store": met.document(elsewhere), "stores": elsewhere.document()}
-        journal.append(EventKind.RUN_BEGAN, "", **{**told, **facts})
+        journal = cls(store, sync, clock or JournalClock())
+        details = {"run": run, "boot_id": read_boot_id(), "store": sync.document(targets), "stores": targets.document()}
+        journal.append(EventKind.RUN_BEGAN, "", **{**details, **facts})
         return journal
 
     @classmethod
     def resume(
-        cls, folder: Path, facts: Mapping[str, JSON], clock: Clock | None = None, elsewhere: Elsewhere = NOWHERE
+        cls,
+        folder: Path,
+        facts: Mapping[str, JSON],
+        clock: JournalClock | None = None,
+        targets: ReplicationTargets = NO_REPLICATION,
     ) -> Self:
         """Reopen a journal, drop and record any incomplete last line, and append a resumed event.
 
@@ -95,20 +105,20 @@ class Journal:
             InputInvalid: the journal is missing, corrupt or modified; the message names the line.
         """
         if not (folder / JOURNAL).is_file():
-            raise _none(folder)
-        store = FileStore(folder, f"drill {folder.name}")
+            raise _build_missing_error(folder)
+        store = LocalJournalStore(folder, f"drill {folder.name}")
         try:
-            events, torn = for_resuming(folder)
+            events, torn = read_for_resume(folder)
             # A journal written on this machine has a head file next to it; one fetched from etcd does not.
             fetched = not (folder / HEAD).is_file()
-            met = meet(elsewhere, folder.name, events)
-            aside = settle(store, met.joined, events, torn=bool(torn))
+            sync = sync_with_etcd(targets, folder.name, events)
+            aside = write_merged_journal(store, sync.joined, events, torn=bool(torn))
         except BaseException:
             store.close()
             raise
-        journal = cls(store, met, clock or Clock())
-        told: dict[str, JSON] = {"from_store": True} if fetched or len(met.joined.events) > len(events) else {}
-        journal.tell_resumed(met.joined.aside, torn, {"store": met.document(elsewhere), **told, **aside, **facts})
+        journal = cls(store, sync, clock or JournalClock())
+        details: dict[str, JSON] = {"from_store": True} if fetched or len(sync.joined.events) > len(events) else {}
+        journal.record_resume(sync.joined.aside, torn, {"store": sync.document(targets), **details, **aside, **facts})
         return journal
 
     @property
@@ -116,9 +126,9 @@ class Journal:
         return tuple(self._events)
 
     @property
-    def head(self) -> Head:
+    def head(self) -> JournalHead:
         """Return the journal's head: the sequence number and digest of its last event."""
-        return head_of(self._events)
+        return build_head(self._events)
 
     def append(self, kind: EventKind, row: str, /, **data: JSON) -> Event:
         """Append an event. On return it is on disk, and also in the shared etcd if that responded in time.
@@ -127,34 +137,34 @@ class Journal:
             OutsideFailed: the disk is full (not raised while `undoing`).
             Superseded: another controller has taken over the run; the caller must not perform the event's action.
         """
-        with interruptions(0), self._turn:
-            self._refuse()
-            self._tell_reach()
-            event = self._record(kind, row, data, WAITS_S.get(kind, 0.0))
-            if kind in _HEADS_AT:
-                self._copies.put(self.head)
-            self._refuse()
+        with allow_interrupts(0), self._lock:
+            self._raise_if_superseded()
+            self._record_status_change()
+            event = self._record(kind, row, data, REPLICATION_WAITS_S.get(kind, 0.0))
+            if kind in _HEAD_COPY_EVENTS:
+                self._head_replicator.put(self.head)
+            self._raise_if_superseded()
         return event
 
-    def tell_resumed(self, aside: Sequence[Event], torn: bytes, facts: Mapping[str, JSON]) -> None:
+    def record_resume(self, aside: Sequence[Event], torn: bytes, facts: Mapping[str, JSON]) -> None:
         """Record any dropped incomplete line, the resumed event, and discarded faults that may still be active."""
         if torn:
-            shown, digest = torn[:TORN_SHOWN].decode("utf-8", "replace"), hashlib.sha256(torn).hexdigest()
+            shown, digest = torn[:TORN_PREVIEW_BYTES].decode("utf-8", "replace"), hashlib.sha256(torn).hexdigest()
             self.append(EventKind.TORN_TAIL, "", bytes=len(torn), sha256=digest, begins_with=shown)
-        self.append(EventKind.RESUMED, "", **{"boot_id": boot_id(), **facts})
-        for event in carried_over(aside):
+        self.append(EventKind.RESUMED, "", **{"boot_id": read_boot_id(), **facts})
+        for event in select_discarded_faults(aside):
             self.append(EventKind.FAULT_INTENT, event.row, **{**event.data, "set_aside": event.seq})
 
-    def settle(self, wait_s: float = END_WAIT_S) -> tuple[str, ...]:
+    def flush(self, wait_s: float = END_WAIT_S) -> tuple[str, ...]:
         """Wait up to `wait_s` for replication; return the names of the targets that have the newest head."""
-        kept = (self._relay.name,) if self._relay and self._relay.settle(wait_s) else ()
-        return kept + self._copies.settle(wait_s)
+        kept = (self._replicator.name,) if self._replicator and self._replicator.flush(wait_s) else ()
+        return kept + self._head_replicator.flush(wait_s)
 
     def close(self) -> None:
-        with self._turn:
-            self._copies.close(END_WAIT_S)
-            if self._relay:
-                self._relay.close(END_WAIT_S)
+        with self._lock:
+            self._head_replicator.close(END_WAIT_S)
+            if self._replicator:
+                self._replicator.close(END_WAIT_S)
             self._store.close()
 
     def __enter__(self) -> Self:
@@ -167,36 +177,36 @@ class Journal:
 
     def _record(self, kind: EventKind, row: str, data: Mapping[str, JSON], wait_s: float) -> Event:
         last = self._events[-1] if self._events else None
-        event = next_event(last, self._clock.now(), self._clock.seconds(), kind, row, data)
+        event = build_next_event(last, self._clock.now(), self._clock.seconds(), kind, row, data)
         try:
             self._store.write([event])
         except OutsideFailed:
             if not self.undoing:
                 raise
         self._events.append(event)
-        if self._relay:
-            self._relay.offer(event, wait_s)
+        if self._replicator:
+            self._replicator.submit(event, wait_s)
         full = self._store.full
         try:
-            put_text(self.folder / HEAD, self.head.document())
+            write_json_atomically(self.folder / HEAD, self.head.document())
         except OSError as error:
             full = error
         if full and not self.undoing:
-            raise no_room(self.folder, full) from full
+            raise state_write_error(self.folder, full) from full
         return event
 
-    def _refuse(self) -> None:
-        if self._relay and self._relay.refusal:
-            raise self._relay.refusal
+    def _raise_if_superseded(self) -> None:
+        if self._replicator and self._replicator.refusal:
+            raise self._replicator.refusal
 
-    def _tell_reach(self) -> None:
+    def _record_status_change(self) -> None:
         """Record one event when the shared etcd becomes unreachable, and one when it has caught up."""
-        relay = self._relay
-        if relay is None or not self._events or relay.reach is self._said:
+        relay = self._replicator
+        if relay is None or not self._events or relay.reach is self._recorded_status:
             return
-        self._said = relay.reach
-        if self._said is Reach.AWAY:
-            why = {"missing": relay.missing, "why": relay.reason.en}
+        self._recorded_status = relay.reach
+        if self._recorded_status is JournalSyncStatus.UNREACHABLE:
+            why = {"missing": relay.pending_count, "why": relay.reason.en}
             self._record(EventKind.STORE_LOST, "", {"store": relay.name, **why}, 0.0)
         else:
             self._record(EventKind.STORE_BACK, "", {"store": relay.name}, 0.0)
@@ -210,60 +220,62 @@ def read_events(path: Path) -> tuple[Event, ...]:
     """
     file = path / JOURNAL if path.is_dir() else path
     raw = file.read_bytes()
-    wrong = next(_real(check(raw, None)), None)
-    if wrong:
-        raise _damaged(file, wrong)
-    return sound_events(raw)
+    problem = next(_filter_corruption(verify_journal(raw, None)), None)
+    if problem:
+        raise _build_corrupt_error(file, problem)
+    return read_intact_prefix(raw)
 
 
-def for_resuming(folder: Path) -> tuple[tuple[Event, ...], bytes]:
+def read_for_resume(folder: Path) -> tuple[tuple[Event, ...], bytes]:
     """Return a run's events and its incomplete last line. Raises InputInvalid if the journal is empty or corrupt."""
     raw = (folder / JOURNAL).read_bytes()
-    wrong = next(_real(check(raw, read_head(folder / HEAD))), None)
-    if wrong:
-        raise _damaged(folder / JOURNAL, wrong)
-    if not (events := sound_events(raw)):
-        raise _none(folder)
-    return events, split(raw)[1]
+    problem = next(_filter_corruption(verify_journal(raw, read_head(folder / HEAD))), None)
+    if problem:
+        raise _build_corrupt_error(folder / JOURNAL, problem)
+    if not (events := read_intact_prefix(raw)):
+        raise _build_missing_error(folder)
+    return events, split_lines(raw)[1]
 
 
-def settle(store: FileStore, joined: Joined, here: Sequence[Event], *, torn: bool) -> dict[str, JSON]:
+def write_merged_journal(
+    store: LocalJournalStore, joined: MergedEvents, local_events: Sequence[Event], *, torn: bool
+) -> dict[str, JSON]:
     """Rewrite the journal file with the merged events, and save discarded events in a separate file.
 
     Return the details to record in the resumed event.
     """
-    said: dict[str, JSON] = {}
+    details: dict[str, JSON] = {}
     if joined.aside:
         name = f"aside-{joined.aside[-1].digest[:12]}.jsonl"
-        put_whole(store.folder / name, lines_of(joined.aside).decode())
-        said = {"set_aside": {"file": name, "events": len(joined.aside), "after": joined.same - 1}}
-    if torn or joined.events != tuple(here):
+        write_text_atomically(store.folder / name, encode_events(joined.aside).decode())
+        details = {"set_aside": {"file": name, "events": len(joined.aside), "after": joined.same - 1}}
+    if torn or joined.events != tuple(local_events):
         if joined.same:
             # Move the head to the common prefix first, so that after a crash it matches both the old and the new file.
-            put_text(store.folder / HEAD, head_of(joined.events[: joined.same]).document())
+            write_json_atomically(store.folder / HEAD, build_head(joined.events[: joined.same]).document())
         else:
             (store.folder / HEAD).unlink(missing_ok=True)
         store.replace(joined.events)
-    return said
+    return details
 
 
-def _fresh(store: FileStore, elsewhere: Elsewhere, run: str) -> Met:
+def _sync_new_run(store: LocalJournalStore, targets: ReplicationTargets, run: str) -> JournalSyncResult:
     """Synchronise with the shared etcd for a new run. Raises GateRefused if the run already has a journal."""
     if store.exists:
-        raise _already(str(store.folder))
-    met = meet(elsewhere, run, ())
-    if met.joined.events:
-        met.close()
-        raise _already(elsewhere.name)
-    return met
+        raise _build_exists_error(str(store.folder))
+    sync = sync_with_etcd(targets, run, ())
+    if sync.joined.events:
+        sync.close()
+        raise _build_exists_error(targets.name)
+    return sync
 
 
-def _real(findings: Iterable[Finding]) -> Iterator[Finding]:
+def _filter_corruption(findings: Iterable[JournalFinding]) -> Iterator[JournalFinding]:
     """Yield the findings that indicate corruption: all but a missing head (V08) and a line cut by a crash (V09)."""
     return (finding for finding in findings if finding.rule not in {"V08", "V09"})
 
 
-def _already(where: str) -> GateRefused:
+def _build_exists_error(where: str) -> GateRefused:
     return GateRefused(
         Text("this run already has a journal, and evidence is never overwritten", "该演练已有日志，证据不允许覆盖"),
         code="journal-already-exists",
@@ -272,7 +284,7 @@ def _already(where: str) -> GateRefused:
     )
 
 
-def _none(folder: Path) -> InputInvalid:
+def _build_missing_error(folder: Path) -> InputInvalid:
     return InputInvalid(
         Text("no drill journal found in this directory", "该目录中没有演练日志"),
         code="journal-missing",
@@ -280,7 +292,7 @@ def _none(folder: Path) -> InputInvalid:
     )
 
 
-def _damaged(file: Path, finding: Finding) -> InputInvalid:
+def _build_corrupt_error(file: Path, finding: JournalFinding) -> InputInvalid:
     return InputInvalid(
         finding.message,
         code="journal-corrupt",

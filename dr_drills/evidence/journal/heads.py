@@ -9,12 +9,12 @@ from pathlib import Path
 from typing import Protocol
 
 from dr_drills.evidence.journal.event import JSON, Event
-from dr_drills.evidence.journal.verify import Head
+from dr_drills.evidence.journal.verify import JournalHead
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 
 
-class Destination(Protocol):
+class HeadDestination(Protocol):
     """An off-site location that stores journal heads."""
 
     @property
@@ -24,47 +24,47 @@ class Destination(Protocol):
         """Store the text atomically under a name. Raises GovcloudError or OSError."""
 
 
-def head_of(events: Sequence[Event]) -> Head:
+def build_head(events: Sequence[Event]) -> JournalHead:
     """Return the head of a journal, given its events from the first one on."""
     last = events[-1]
-    return Head(str(events[0].data.get("run", "")), last.seq, last.digest, last.at)
+    return JournalHead(str(events[0].data.get("run", "")), last.seq, last.digest, last.at)
 
 
-def put_text(path: Path, document: Mapping[str, JSON]) -> None:
+def write_json_atomically(path: Path, document: Mapping[str, JSON]) -> None:
     """Write a JSON document to a file atomically."""
-    put_whole(path, json.dumps(document, ensure_ascii=False, indent=1) + "\n")
+    write_text_atomically(path, json.dumps(document, ensure_ascii=False, indent=1) + "\n")
 
 
-def read_head(path: Path) -> Head | None:
+def read_head(path: Path) -> JournalHead | None:
     """Read a head file; return None if it does not exist. Raises InputInvalid if it is malformed."""
     try:
         return parse_head(path.read_text(encoding="utf-8"), str(path))
     except FileNotFoundError:
         return None
     except UnicodeDecodeError as error:
-        raise _no_head(str(path)) from error
+        raise _build_malformed_error(str(path)) from error
 
 
-def parse_head(text: str, where: str) -> Head:
+def parse_head(text: str, where: str) -> JournalHead:
     """Parse a head from JSON text. Raises InputInvalid if it is malformed."""
     try:
         found = json.loads(text)
-        return Head(str(found["run"]), int(found["seq"]), str(found["digest"]), str(found["at"]))
+        return JournalHead(str(found["run"]), int(found["seq"]), str(found["digest"]), str(found["at"]))
     except (ValueError, TypeError, KeyError) as error:
-        raise _no_head(where) from error
+        raise _build_malformed_error(where) from error
 
 
-def _no_head(where: str) -> InputInvalid:
+def _build_malformed_error(where: str) -> InputInvalid:
     return InputInvalid(
         Text("not a valid journal head", "不是有效的日志链头"), code="journal-head-malformed", where=where
     )
 
 
-def put_whole(path: Path, text: str) -> None:
+def write_text_atomically(path: Path, text: str) -> None:
     """Write a file atomically: readers see either the old or the new content, even after a crash."""
-    fresh = path.with_name(f".{path.name}.{os.getpid()}")
-    with os.fdopen(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
+    temporary = path.with_name(f".{path.name}.{os.getpid()}")
+    with os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(text)
         file.flush()
         os.fsync(file.fileno())
-    fresh.replace(path)
+    temporary.replace(path)

@@ -8,31 +8,31 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
-from dr_drills.evidence.journal.event import Event, lines_of
-from dr_drills.evidence.journal.heads import put_whole
+from dr_drills.evidence.journal.event import Event, encode_events
+from dr_drills.evidence.journal.heads import write_text_atomically
 from govcloud.files import sync_folder
-from govcloud.locks import hold
-from stacks.engine.journal import no_room
+from govcloud.locks import hold_cloud_lock
+from stacks.engine.journal import state_write_error
 
 JOURNAL, LOCK = "journal.jsonl", "lock"
-RESERVE, RESERVED = "reserve", 64 << 10
+RESERVE_FILE, RESERVE_BYTES = "reserve", 64 << 10
 """A preallocated file in the run directory. It is deleted when the disk is full, so rollback can still be recorded."""
 
 
-class FileStore:
+class LocalJournalStore:
     """The local journal file. Locks the run directory until closed; raises GateRefused if it is already locked."""
 
     def __init__(self, folder: Path, command: str) -> None:
         self.folder, self.path, self.name = folder, folder / JOURNAL, str(folder / JOURNAL)
         self._lock = ExitStack()
-        self._lock.enter_context(hold(folder / LOCK, command))
+        self._lock.enter_context(hold_cloud_lock(folder / LOCK, command))
         self._fd = -1
-        self._broken: OSError | None = None
+        self._write_error: OSError | None = None
         self.full: OSError | None = None
 
     @property
     def _reserve(self) -> Path:
-        return self.folder / RESERVE
+        return self.folder / RESERVE_FILE
 
     @property
     def exists(self) -> bool:
@@ -47,29 +47,29 @@ class FileStore:
         Raises OutsideFailed if the write fails; every later write then fails too.
         """
         try:
-            self._append(lines_of(events))
+            self._append(encode_events(events))
         except OSError as error:
-            raise no_room(self.path, error) from error
+            raise state_write_error(self.path, error) from error
 
     def replace(self, events: Sequence[Event]) -> None:
         """Atomically replace the file's content with these events."""
-        self._shut()
-        put_whole(self.path, lines_of(events).decode())
+        self._close_file()
+        write_text_atomically(self.path, encode_events(events).decode())
         sync_folder(self.folder)
 
     def close(self) -> None:
-        self._shut()
+        self._close_file()
         self._reserve.unlink(missing_ok=True)
         self._lock.close()
 
     def _append(self, raw: bytes) -> None:
-        if self._broken:
-            raise self._broken
+        if self._write_error:
+            raise self._write_error
         try:
-            self._write(self._opened(), raw)
+            self._write(self._ensure_open(), raw)
         except OSError as error:
             if error.errno not in {errno.ENOSPC, errno.EDQUOT} or not self._reserve.exists():
-                self._broken = error
+                self._write_error = error
                 raise
             self._reserve.unlink()
             self.full = error
@@ -87,15 +87,15 @@ class FileStore:
             os.ftruncate(fd, size)
             raise
 
-    def _opened(self) -> int:
+    def _ensure_open(self) -> int:
         if self._fd < 0:
             self._fd = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600)
             with self._reserve.open("wb") as reserve:
-                os.posix_fallocate(reserve.fileno(), 0, RESERVED)
+                os.posix_fallocate(reserve.fileno(), 0, RESERVE_BYTES)
             sync_folder(self.folder)
         return self._fd
 
-    def _shut(self) -> None:
+    def _close_file(self) -> None:
         if self._fd >= 0:
             os.close(self._fd)
             self._fd = -1

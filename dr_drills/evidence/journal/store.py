@@ -10,7 +10,7 @@ from govcloud.errors import GateRefused
 from govcloud.text import Text
 
 
-class Store(Protocol):
+class JournalStore(Protocol):
     """Storage for the hash-chained events of one run, with one writer at a time."""
 
     @property

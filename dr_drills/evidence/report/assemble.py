@@ -6,15 +6,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from dr_drills.evidence.journal.event import Event
-from dr_drills.evidence.journal.heads import head_of
-from dr_drills.evidence.journal.verify import Finding
-from dr_drills.evidence.report.lanes import lanes
-from dr_drills.evidence.report.record import Record
-from dr_drills.evidence.report.rules import Case, judged
+from dr_drills.evidence.journal.heads import build_head
+from dr_drills.evidence.journal.verify import JournalFinding
+from dr_drills.evidence.report.client_lanes import build_client_lanes
+from dr_drills.evidence.report.record import RunRecord
+from dr_drills.evidence.report.rules import VerdictInput, evaluate_verdict
 from dr_drills.workloads.attempts import Attempt
 
-FORMAT = 1
-FACTS = (
+REPORT_FORMAT = 1
+RUN_METADATA_KEYS = (
     "run",
     "cloud",
     "scenario",
@@ -33,9 +33,9 @@ FACTS = (
 )
 
 
-def report_of(
+def build_drill_report(
     events: Sequence[Event],
-    findings: Sequence[Finding] = (),
+    findings: Sequence[JournalFinding] = (),
     attempts: Sequence[Attempt] = (),
     copies: Iterable[str] = (),
 ) -> dict[str, Any]:
@@ -45,15 +45,15 @@ def report_of(
     its head. Times (`t`, `*_t`) are seconds since the run began. The verdict is never "pass" if the run is unfinished,
     a fault is not confirmed as healed, or the journal is corrupt.
     """
-    record = Record(tuple(events))
-    verdict, reasons = judged(Case(record, findings, attempts))
+    record = RunRecord(tuple(events))
+    verdict, reasons = evaluate_verdict(VerdictInput(record, findings, attempts))
     measured = record.measured
     return {
-        "format": FORMAT,
-        **{name: record.facts.get(name) for name in FACTS},
+        "format": REPORT_FORMAT,
+        **{name: record.facts.get(name) for name in RUN_METADATA_KEYS},
         "verdict": str(verdict),
         "reasons": reasons,
-        **_span(record),
+        **_get_run_times(record),
         "fault_t": record.fault_t,
         "whole": measured.get("whole"),
         "outages": measured.get("outages") or [],
@@ -67,20 +67,20 @@ def report_of(
         "faults": list(record.faults),
         "approvals": list(record.approvals),
         "decisions": list(record.decisions),
-        "clients": lanes(attempts, measured.get("outages") or (), record.began_clock_s),
-        "chain": chain_of(record.events, findings, copies),
-        "events": [_told(record, event) for event in record.events],
+        "clients": build_client_lanes(attempts, measured.get("outages") or (), record.began_clock_s),
+        "chain": build_chain_section(record.events, findings, copies),
+        "events": [_build_event_entry(record, event) for event in record.events],
     }
 
 
-def verdict_of(events: Sequence[Event], attempts: Sequence[Attempt]) -> tuple[str, list[dict[str, str]]]:
+def compute_final_verdict(events: Sequence[Event], attempts: Sequence[Attempt]) -> tuple[str, list[dict[str, str]]]:
     """Return the verdict to record in the run-ended event, and {rule, en, zh} for each rule that did not pass."""
-    verdict, rows = judged(Case(Record(tuple(events)), (), attempts), ended=False)
-    left = [{name: row[name] for name in ("rule", "en", "zh")} for row in rows if row["verdict"] != "pass"]
-    return str(verdict), left
+    verdict, rows = evaluate_verdict(VerdictInput(RunRecord(tuple(events)), (), attempts), ended=False)
+    not_passed = [{name: row[name] for name in ("rule", "en", "zh")} for row in rows if row["verdict"] != "pass"]
+    return str(verdict), not_passed
 
 
-def _span(record: Record) -> dict[str, Any]:
+def _get_run_times(record: RunRecord) -> dict[str, Any]:
     first, last = (record.events[0], record.events[-1]) if record.events else (None, None)
     return {
         "began": first.at if first else None,
@@ -89,29 +89,31 @@ def _span(record: Record) -> dict[str, Any]:
     }
 
 
-def chain_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iterable[str]) -> dict[str, Any]:
+def build_chain_section(
+    events: Sequence[Event], findings: Sequence[JournalFinding], copies: Iterable[str]
+) -> dict[str, Any]:
     """Build the report's section on journal integrity."""
     return {
         "events": len(events),
-        "head": head_of(events).document() if events else None,
+        "head": build_head(events).document() if events else None,
         "copies": sorted(copies),
         "findings": [finding.document() for finding in findings],
     }
 
 
-def _told(record: Record, event: Event) -> Mapping[str, Any]:
+def _build_event_entry(record: RunRecord, event: Event) -> Mapping[str, Any]:
     return {
         "seq": event.seq,
-        "t": record.time(event),
+        "t": record.get_elapsed_s(event),
         "at": event.at,
         "kind": event.kind,
         "row": event.row,
-        "what": _what(event.data),
+        "what": _summarize_event(event.data),
         "digest": event.digest,
     }
 
 
-def _what(data: Mapping[str, Any]) -> str:
+def _summarize_event(data: Mapping[str, Any]) -> str:
     """Return a one-line summary of an event: the phase, fault, step, person or target that it names."""
     target = data.get("target")
     named = [data.get(name) for name in ("phase", "fault", "step", "rule", "who", "by", "answer", "verdict")]

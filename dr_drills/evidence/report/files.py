@@ -9,16 +9,16 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from dr_drills.evidence.journal.event import Event, EventKind, lines_of
+from dr_drills.evidence.journal.event import Event, EventKind, encode_events
 from dr_drills.evidence.journal.file import HEAD, JOURNAL
-from dr_drills.evidence.journal.heads import put_text, put_whole, read_head
-from dr_drills.evidence.journal.verify import Finding, Head, check, sound_events
+from dr_drills.evidence.journal.heads import read_head, write_json_atomically, write_text_atomically
+from dr_drills.evidence.journal.verify import JournalFinding, JournalHead, read_intact_prefix, verify_journal
 from dr_drills.evidence.report import restores, signatures
-from dr_drills.evidence.report.assemble import report_of
-from dr_drills.evidence.report.page import render
-from dr_drills.evidence.report.signatures import signature_findings
+from dr_drills.evidence.report.assemble import build_drill_report
+from dr_drills.evidence.report.page import render_report_html
+from dr_drills.evidence.report.signatures import verify_approval_signatures
+from dr_drills.workloads.attempt_log import ATTEMPTS_FILE, OBJECT_ATTEMPTS_FILE, read_attempt_log
 from dr_drills.workloads.attempts import Attempt
-from dr_drills.workloads.record import ATTEMPTS, OBJECTS, read_record
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from health.verdicts import Verdict
@@ -33,34 +33,36 @@ REASONS: dict[str, Text] = {
 }
 
 
-def document_of(folder: Path, copies: Iterable[str] = (), head: Head | None = None) -> dict[str, Any]:
+def document_of(folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None) -> dict[str, Any]:
     """Return the report of a run's folder as its journal gives it now, `head` in place of one that is not beside it.
 
     Raises InputInvalid where there is no journal.
     """
     raw = _journal(folder)
-    events = sound_events(raw)
+    events = read_intact_prefix(raw)
     findings = [
-        *check(raw, read_head(folder / HEAD) or head),
+        *verify_journal(raw, read_head(folder / HEAD) or head),
         *_attempt_findings(folder, events),
-        *signature_findings(events),
+        *verify_approval_signatures(events),
     ]
     if restores.is_restore(events):
-        document = restores.report_of(events, findings, copies)
+        document = restores.build_restore_report(events, findings, copies)
     else:
-        document = report_of(events, findings, attempts_of(folder), copies)
+        document = build_drill_report(events, findings, attempts_of(folder), copies)
     return {**document, "made_by": made_by()}
 
 
 def write_report(folder: Path, copies: Iterable[str] = ()) -> dict[str, Any]:
     """Write report.json and report.html into a run's folder, each whole or not at all; return the document."""
     document = document_of(folder, copies)
-    put_text(folder / DOCUMENT, document)
-    put_whole(folder / PAGE, render(document))
+    write_json_atomically(folder / DOCUMENT, document)
+    write_text_atomically(folder / PAGE, render_report_html(document))
     return document
 
 
-def audit(path: Path, head: Path | None = None, kept: Iterable[Head] = (), supervisor: str = "") -> tuple[Finding, ...]:
+def audit(
+    path: Path, head: Path | None = None, kept: Iterable[JournalHead] = (), supervisor: str = ""
+) -> tuple[JournalFinding, ...]:
     """Return what speaks against a run's folder, or a journal alone; offline.
 
     Only `head`, a copy from elsewhere, and `kept`, heads of other places, vouch for the journal: who can write it can
@@ -69,13 +71,15 @@ def audit(path: Path, head: Path | None = None, kept: Iterable[Head] = (), super
     """
     folder = path if path.is_dir() else path.parent
     raw = _journal(path)
-    events = sound_events(raw)
+    events = read_intact_prefix(raw)
     outside = (*_given(head, folder), *kept)
     heads = (*outside, *filter(None, [read_head(folder / HEAD)]))
-    found = dict.fromkeys(finding for one in heads for finding in _against(folder, events, check(raw, one), one))
+    found = dict.fromkeys(
+        finding for one in heads for finding in _against(folder, events, verify_journal(raw, one), one)
+    )
     if not outside:
-        found.update(dict.fromkeys(check(raw, None)))
-    found.update(dict.fromkeys(signature_findings(events, supervisor)))
+        found.update(dict.fromkeys(verify_journal(raw, None)))
+    found.update(dict.fromkeys(verify_approval_signatures(events, supervisor)))
     if path.is_dir():
         found.update(dict.fromkeys(_attempt_findings(folder, events)))
         if heads and not any(finding.verdict is Verdict.FAIL for finding in found):
@@ -83,7 +87,7 @@ def audit(path: Path, head: Path | None = None, kept: Iterable[Head] = (), super
     return tuple(found)
 
 
-def _given(head: Path | None, folder: Path) -> tuple[Head, ...]:
+def _given(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
     """Return the head in a file; none for the very one beside the journal."""
     if head is None:
         return ()
@@ -92,24 +96,28 @@ def _given(head: Path | None, folder: Path) -> tuple[Head, ...]:
     return () if head.resolve() == (folder / HEAD).resolve() else (found,)
 
 
-def _against(folder: Path, events: Sequence[Event], found: Iterable[Finding], head: Head) -> Iterator[Finding]:
+def _against(
+    folder: Path, events: Sequence[Event], found: Iterable[JournalFinding], head: JournalHead
+) -> Iterator[JournalFinding]:
     """Yield what a head says against a journal; events that another controller's outranked are told, not accused."""
     for finding in found:
         if finding.rule in {"V06", "V07"} and (name := _aside_with(folder, events, head)):
             what = f"event {head.seq} was set aside when the run went on elsewhere: {name}"
-            yield Finding("V15", Verdict.UNKNOWN, 0, Text(what, f"第 {head.seq} 号事件在他处接续时被搁置：{name}"))
+            yield JournalFinding(
+                "V15", Verdict.UNKNOWN, 0, Text(what, f"第 {head.seq} 号事件在他处接续时被搁置：{name}")
+            )
         else:
             yield finding
 
 
-def _aside_with(folder: Path, events: Sequence[Event], head: Head) -> str:
+def _aside_with(folder: Path, events: Sequence[Event], head: JournalHead) -> str:
     """Return the file with events that were set aside and have a head as they continue the journal; "" for none."""
     for told in (event.data.get("set_aside") for event in events):
         after, name = (told.get("after"), str(told.get("file"))) if isinstance(told, dict) else (None, "")
         file = folder / Path(name).name
         if not isinstance(after, int) or not -1 <= after < len(events) or not file.is_file():
             continue
-        whole = sound_events(lines_of(events[: after + 1]) + file.read_bytes())
+        whole = read_intact_prefix(encode_events(events[: after + 1]) + file.read_bytes())
         if head.seq < len(whole) and whole[head.seq].digest == head.digest:
             return file.name
     return ""
@@ -117,7 +125,7 @@ def _aside_with(folder: Path, events: Sequence[Event], head: Head) -> str:
 
 def attempts_of(folder: Path) -> tuple[Attempt, ...]:
     """Return the attempts in a run's folder, none where there is no record. Raises GovcloudError for a damaged one."""
-    return read_record(folder / ATTEMPTS) if (folder / ATTEMPTS).is_file() else ()
+    return read_attempt_log(folder / ATTEMPTS_FILE) if (folder / ATTEMPTS_FILE).is_file() else ()
 
 
 @cache
@@ -138,15 +146,15 @@ def _journal(path: Path) -> bytes:
     return file.read_bytes()
 
 
-def _attempt_findings(folder: Path, events: tuple[Event, ...]) -> Iterator[Finding]:
+def _attempt_findings(folder: Path, events: tuple[Event, ...]) -> Iterator[JournalFinding]:
     """Compare the attempts with the digest that was measured with them, where one was."""
-    for name, key in ((ATTEMPTS, "attempts_sha256"), (OBJECTS, "objects_sha256")):
+    for name, key in ((ATTEMPTS_FILE, "attempts_sha256"), (OBJECT_ATTEMPTS_FILE, "objects_sha256")):
         told, file = [e.data[key] for e in events if e.kind == EventKind.MEASURED and key in e.data], folder / name
         if told and (not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != told[-1]):
             yield _finding("V10", f"{name} is not the one that was measured", f"{name} 不是测量所用的记录")
 
 
-def _report_findings(folder: Path, head: Head) -> Iterator[Finding]:
+def _report_findings(folder: Path, head: JournalHead) -> Iterator[JournalFinding]:
     if not (folder / DOCUMENT).is_file():
         return
     try:
@@ -159,10 +167,10 @@ def _report_findings(folder: Path, head: Head) -> Iterator[Finding]:
     yield from _compared(document, document_of(folder, copies, head), page)
 
 
-def _compared(document: Mapping[str, Any], due: Mapping[str, Any], page: str | None) -> Iterator[Finding]:
-    says, shows = {**document, "made_by": due["made_by"]} == due, page is None or page == render(due)
+def _compared(document: Mapping[str, Any], due: Mapping[str, Any], page: str | None) -> Iterator[JournalFinding]:
+    says, shows = {**document, "made_by": due["made_by"]} == due, page is None or page == render_report_html(due)
     if not (says and shows) and document.get("made_by", due["made_by"]) != due["made_by"]:
-        yield Finding(
+        yield JournalFinding(
             "V11",
             Verdict.UNKNOWN,
             0,
@@ -178,5 +186,5 @@ def _compared(document: Mapping[str, Any], due: Mapping[str, Any], page: str | N
         yield _finding("V12", f"{PAGE} does not show what the journal says", f"{PAGE} 与日志不符")
 
 
-def _finding(rule: str, en: str, zh: str) -> Finding:
-    return Finding(rule, Verdict.FAIL, 0, Text(en, zh))
+def _finding(rule: str, en: str, zh: str) -> JournalFinding:
+    return JournalFinding(rule, Verdict.FAIL, 0, Text(en, zh))

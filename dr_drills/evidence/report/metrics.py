@@ -7,34 +7,34 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
-from dr_drills.evidence.report.kept import kept_rehearsals, kept_reports
-from govcloud.home import Home
+from dr_drills.evidence.report.history import read_drill_reports, read_rehearsal_reports
+from govcloud.home import StateDirectory
 
 Report = Mapping[str, Any]
-Metrics = Mapping[str, Callable[[Report], float | None]]
-ANY_RUN: Metrics = {
+MetricReaders = Mapping[str, Callable[[Report], float | None]]
+COMMON_METRICS: MetricReaders = {
     "passed": lambda report: int(report.get("verdict") == "pass"),
     "timestamp_seconds": lambda report: datetime.fromisoformat(report["ended"]).timestamp(),
 }
-DRILLS: Metrics = {
-    **ANY_RUN,
+DRILL_METRICS: MetricReaders = {
+    **COMMON_METRICS,
     "outage_seconds": lambda report: (report.get("whole") or {}).get("seconds"),
     "lost_rows": lambda report: (report.get("ledger") or {}).get("lost"),
 }
-REHEARSALS: Metrics = {
-    **ANY_RUN,
+REHEARSAL_METRICS: MetricReaders = {
+    **COMMON_METRICS,
     "seconds": lambda report: max((copy["seconds"] for copy in report["copies"]), default=None),
 }
 
 
-def metrics_of(home: Home) -> str:
+def render_report_metrics(home: StateDirectory) -> str:
     # Use the label `database`, because Prometheus already adds `service` to every target.
-    rehearsals = ({**report, "database": report["service"]} for report in kept_rehearsals(home))
-    drills = metric_lines("drill", "scenario", DRILLS, kept_reports(home))
-    return "".join((*drills, *metric_lines("restore_rehearsal", "database", REHEARSALS, rehearsals)))
+    rehearsals = ({**report, "database": report["service"]} for report in read_rehearsal_reports(home))
+    drills = render_metric_lines("drill", "scenario", DRILL_METRICS, read_drill_reports(home))
+    return "".join((*drills, *render_metric_lines("restore_rehearsal", "database", REHEARSAL_METRICS, rehearsals)))
 
 
-def metric_lines(prefix: str, label: str, metrics: Metrics, reports: Iterable[Report]) -> Iterator[str]:
+def render_metric_lines(prefix: str, label: str, metrics: MetricReaders, reports: Iterable[Report]) -> Iterator[str]:
     """Yield metric lines for the latest finished run of each label value, omitting values it did not measure."""
     ended = sorted((one for one in reports if one.get("ended") and one.get(label)), key=lambda one: str(one["ended"]))
     last = {one[label]: one for one in ended}

@@ -8,16 +8,16 @@ from datetime import datetime
 from functools import cached_property
 from typing import Any
 
-from dr_drills.evidence.journal.event import JSON, Event, EventKind, struck
+from dr_drills.evidence.journal.event import JSON, Event, EventKind, find_outage_start_event
 
-Row = dict[str, JSON]
-DECISIONS = frozenset({"two-observers", "by-cluster", "by-person"})
+ReportEntry = dict[str, JSON]
+DECISION_GATES = frozenset({"two-observers", "by-cluster", "by-person"})
 """Ids of the gates that record a failover decision, as opposed to the health gate."""
 _FAULT_KINDS = frozenset({EventKind.FAULT_INTENT, EventKind.FAULT_INJECTED, EventKind.HEAL_INTENT, EventKind.HEALED})
 
 
 @dataclass(frozen=True)
-class Record:
+class RunRecord:
     """A read-only view of one run's events. Times (`*_t`) are seconds since it began, or None if not reached."""
 
     events: tuple[Event, ...]
@@ -30,42 +30,42 @@ class Record:
 
     @cached_property
     def ended(self) -> Event | None:
-        return self.last(EventKind.RUN_ENDED)
+        return self.find_last(EventKind.RUN_ENDED)
 
     @cached_property
     def measured(self) -> Mapping[str, JSON]:
-        event = self.last(EventKind.MEASURED)
+        event = self.find_last(EventKind.MEASURED)
         return event.data if event else {}
 
     @cached_property
     def times(self) -> tuple[float, ...]:
-        return tuple(_times(self.events))
+        return tuple(_compute_elapsed_times(self.events))
 
     @property
     def began_clock_s(self) -> float:
         return self.events[0].clock_s if self.events else 0.0
 
-    def last(self, kind: EventKind) -> Event | None:
+    def find_last(self, kind: EventKind) -> Event | None:
         return next((event for event in reversed(self.events) if event.kind == kind), None)
 
-    def time(self, event: Event) -> float:
+    def get_elapsed_s(self, event: Event) -> float:
         return self.times[event.seq]
 
-    def of(self, *kinds: EventKind) -> Iterator[Event]:
+    def select_events(self, *kinds: EventKind) -> Iterator[Event]:
         return (event for event in self.events if event.kind in kinds)
 
     @cached_property
     def fault_t(self) -> float | None:
         """Return the time from which outages are measured."""
-        found = struck(self.events)
-        return self.time(found) if found else None
+        found = find_outage_start_event(self.events)
+        return self.get_elapsed_s(found) if found else None
 
     @cached_property
-    def phases(self) -> tuple[Row, ...]:
+    def phases(self) -> tuple[ReportEntry, ...]:
         """Return {phase, began_t, ended_t, seconds, verdict} for each phase, in the order in which they began."""
-        rows: list[Row] = []
-        for event in self.of(EventKind.PHASE_BEGAN, EventKind.PHASE_ENDED):
-            name, now = event.data.get("phase", ""), self.time(event)
+        rows: list[ReportEntry] = []
+        for event in self.select_events(EventKind.PHASE_BEGAN, EventKind.PHASE_ENDED):
+            name, now = event.data.get("phase", ""), self.get_elapsed_s(event)
             if event.kind == EventKind.PHASE_BEGAN:
                 rows.append({"phase": name, "began_t": now, "ended_t": None, "seconds": None, "verdict": None})
             elif row := next((r for r in reversed(rows) if r["phase"] == name and r["ended_t"] is None), None):
@@ -75,15 +75,15 @@ class Record:
         return tuple(rows)
 
     @cached_property
-    def faults(self) -> tuple[Row, ...]:
+    def faults(self) -> tuple[ReportEntry, ...]:
         """Return {fault, target, meaning, intent_t, injected_t, healed_t, healed} for each fault.
 
         `healed` is True if healing succeeded, False if it failed, and None if no result was recorded.
         """
-        rows: dict[tuple[str, ...], Row] = {}
-        for event in self.of(*_FAULT_KINDS):
-            row = rows.setdefault(_fault_key(event.data), _fault_row(event.data))
-            now = self.time(event)
+        rows: dict[tuple[str, ...], ReportEntry] = {}
+        for event in self.select_events(*_FAULT_KINDS):
+            row = rows.setdefault(_fault_key(event.data), _new_fault_entry(event.data))
+            now = self.get_elapsed_s(event)
             if event.kind == EventKind.FAULT_INTENT:
                 row.update(intent_t=now, healed_t=None, healed=None)
             elif event.kind == EventKind.FAULT_INJECTED:
@@ -93,27 +93,31 @@ class Record:
         return tuple(rows.values())
 
     @cached_property
-    def steps(self) -> tuple[Row, ...]:
+    def steps(self) -> tuple[ReportEntry, ...]:
         """Return {step, rule, target, reason, predicted_s, budget_s, measured_s, answer, began_t, doubted} per step."""
-        rows = {str(step.get("id", "")): _step_row(step) for step in self.facts.get("steps", ())}
-        for event in self.of(EventKind.STEP_INTENT, EventKind.STEP_DONE, EventKind.STEP_DOUBT):
-            row = rows.setdefault(str(event.data.get("step", "")), _step_row(event.data))
+        rows = {str(step.get("id", "")): _new_step_entry(step) for step in self.facts.get("steps", ())}
+        for event in self.select_events(EventKind.STEP_INTENT, EventKind.STEP_DONE, EventKind.STEP_DOUBT):
+            row = rows.setdefault(str(event.data.get("step", "")), _new_step_entry(event.data))
             row.update({name: event.data[name] for name in ("predicted_s", "budget_s") if name in event.data})
             if event.kind == EventKind.STEP_INTENT:
-                row.update(began_t=self.time(event), answer=None, measured_s=None)
+                row.update(began_t=self.get_elapsed_s(event), answer=None, measured_s=None)
             else:
                 row.update(measured_s=event.data.get("seconds"), answer=event.data.get("answer", "unknown"))
                 row["doubted"] = row["doubted"] or event.kind == EventKind.STEP_DOUBT
         return tuple(rows.values())
 
     @cached_property
-    def saved(self) -> tuple[Row, ...]:
+    def saved(self) -> tuple[ReportEntry, ...]:
         """Return {service, copies, en, zh} per service whose writes after the timeline fork were counted."""
-        events = {event.data["service"]: event.data for event in self.of(EventKind.STEP_DONE) if "saved" in event.data}
+        events = {
+            event.data["service"]: event.data
+            for event in self.select_events(EventKind.STEP_DONE)
+            if "saved" in event.data
+        }
         return tuple({"service": name, "copies": data["saved"], **data["detail"]} for name, data in events.items())
 
     @cached_property
-    def decisions(self) -> tuple[Row, ...]:
+    def decisions(self) -> tuple[ReportEntry, ...]:
         """Return {rule, passed, t, seconds, who, sites, observers, reason} for each failover decision.
 
         `seconds` runs from the fault to the decision; it is None if the decision did not wait for observers.
@@ -122,20 +126,20 @@ class Record:
             {
                 "rule": event.row,
                 "passed": event.data.get("passed") is True,
-                "t": self.time(event),
+                "t": self.get_elapsed_s(event),
                 **{name: event.data.get(name) for name in ("seconds", "who", "reason")},
                 **{name: event.data.get(name) or [] for name in ("sites", "observers")},
             }
-            for event in self.of(EventKind.GATE)
-            if event.row in DECISIONS
+            for event in self.select_events(EventKind.GATE)
+            if event.row in DECISION_GATES
         )
 
     @cached_property
-    def approvals(self) -> tuple[Row, ...]:
+    def approvals(self) -> tuple[ReportEntry, ...]:
         """Return the data of each approval event, with {who, at, t} added."""
         return tuple(
-            {**e.data, "who": e.data.get("who") or e.data.get("by"), "at": e.at, "t": self.time(e)}
-            for e in self.of(EventKind.APPROVAL)
+            {**e.data, "who": e.data.get("who") or e.data.get("by"), "at": e.at, "t": self.get_elapsed_s(e)}
+            for e in self.select_events(EventKind.APPROVAL)
         )
 
 
@@ -144,13 +148,13 @@ def _fault_key(data: Mapping[str, Any]) -> tuple[str, ...]:
     return str(data.get("fault", "")), str(target.get("kind", "")), str(target.get("name", ""))
 
 
-def _fault_row(data: Mapping[str, Any]) -> Row:
+def _new_fault_entry(data: Mapping[str, Any]) -> ReportEntry:
     fault, kind, name = _fault_key(data)
-    times: Row = {"intent_t": None, "injected_t": None, "healed_t": None, "healed": None}
+    times: ReportEntry = {"intent_t": None, "injected_t": None, "healed_t": None, "healed": None}
     return {"fault": fault, "target": {"kind": kind, "name": name}, "meaning": data.get("meaning"), **times}
 
 
-def _step_row(data: Mapping[str, Any]) -> Row:
+def _new_step_entry(data: Mapping[str, Any]) -> ReportEntry:
     return {
         "step": str(data.get("id", data.get("step", ""))),
         "rule": data.get("rule", ""),
@@ -166,14 +170,14 @@ def _step_row(data: Mapping[str, Any]) -> Row:
     }
 
 
-def _times(events: Sequence[Event]) -> Iterator[float]:
+def _compute_elapsed_times(events: Sequence[Event]) -> Iterator[float]:
     """Yield each event's seconds since the first. A reboot resets the monotonic clock, so the wall clock bridges it."""
     boot, base, last, wall = None, 0.0, 0.0, ""
     for event in events:
-        told = event.data.get("boot_id") if event.kind in {EventKind.RUN_BEGAN, EventKind.RESUMED} else None
-        if not wall or (told and told != boot):
+        event_boot = event.data.get("boot_id") if event.kind in {EventKind.RUN_BEGAN, EventKind.RESUMED} else None
+        if not wall or (event_boot and event_boot != boot):
             last += _wall_seconds(wall, event.at) if wall else 0.0
-            base, boot = event.clock_s - last, told
+            base, boot = event.clock_s - last, event_boot
         last, wall = max(last, event.clock_s - base), event.at
         yield round(last, 4)
 

@@ -6,56 +6,63 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from dr_drills.evidence.journal.event import Event, EventKind
-from dr_drills.evidence.journal.verify import Finding
-from dr_drills.evidence.report.assemble import chain_of
+from dr_drills.evidence.journal.verify import JournalFinding
+from dr_drills.evidence.report.assemble import build_chain_section
 from govcloud.errors import AnswerNo, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
-from health.verdicts import Verdict, worst
+from health.verdicts import Verdict, combine_verdicts
 
-FORMAT = 1
-REASONS = {
+REPORT_FORMAT = 1
+RULE_DESCRIPTIONS = {
     "B01": Text("The run finished without errors.", "执行完毕且没有错误。"),
     "B02": Text("Every restored table matches the original.", "恢复出的每个表都与原表一致。"),
     "B03": Text("Every change that was started has completed.", "已开始的变更均已完成。"),
     "B04": Text("The journal is complete and unmodified.", "日志完整且未被改动。"),
 }
-FAILURES = frozenset({AnswerNo.exit_code, InputInvalid.exit_code, OutsideFailed.exit_code})
+FAILING_EXIT_CODES = frozenset({AnswerNo.exit_code, InputInvalid.exit_code, OutsideFailed.exit_code})
 """Exit codes that fail the verdict. A refused or interrupted run says nothing about the backups, so it is unknown."""
-Said = tuple[str, Verdict, Text]
+RestoreRuleResult = tuple[str, Verdict, Text]
 
 
 def is_restore(events: Sequence[Event]) -> bool:
     return bool(events) and "restore" in events[0].data
 
 
-def state_of(events: Sequence[Event]) -> dict[str, Any]:
+def get_restore_state(events: Sequence[Event]) -> dict[str, Any]:
     """Return the latest progress recorded in a run's events, with defaults for anything missing."""
-    nothing: dict[str, Any] = {"seconds": None, "plan_sha256": None, "approval": None, "copies": [], "changes": []}
-    told: dict[str, Any] = next((event.data["state"] for event in reversed(events) if "state" in event.data), {})
-    return {**nothing, "exit_code": OutcomeUnknown.exit_code, "errors": [], **told}
+    defaults: dict[str, Any] = {"seconds": None, "plan_sha256": None, "approval": None, "copies": [], "changes": []}
+    recorded: dict[str, Any] = next((event.data["state"] for event in reversed(events) if "state" in event.data), {})
+    return {**defaults, "exit_code": OutcomeUnknown.exit_code, "errors": [], **recorded}
 
 
-def report_of(events: Sequence[Event], findings: Sequence[Finding], copies: Iterable[str]) -> dict[str, Any]:
+def build_restore_report(
+    events: Sequence[Event], findings: Sequence[JournalFinding], copies: Iterable[str]
+) -> dict[str, Any]:
     """Build a restore report. `findings` are the journal's integrity problems, `copies` the locations of its head."""
-    first, last, state = events[0], events[-1], state_of(events)
+    first, last, state = events[0], events[-1], get_restore_state(events)
     ended = last.at if last.kind == EventKind.RUN_ENDED else None
-    said = [_ending(state, ended), *_tables(state, first.data["restore"]), *_changes(state), _journal(findings)]
+    results = [
+        _check_finished(state, ended),
+        *_check_tables(state, first.data["restore"]),
+        *_check_changes(state),
+        _check_journal(findings),
+    ]
     return {
-        "format": FORMAT,
+        "format": REPORT_FORMAT,
         **{name: first.data[name] for name in ("run", "restore", "cloud", "service", "operator", "topology_sha256")},
-        "verdict": str(worst(verdict for _, verdict, _ in said)),
+        "verdict": str(combine_verdicts(verdict for _, verdict, _ in results)),
         "reasons": [
-            {"rule": rule, "verdict": str(verdict), "reason": REASONS[rule]._asdict(), **message._asdict()}
-            for rule, verdict, message in said
+            {"rule": rule, "verdict": str(verdict), "reason": RULE_DESCRIPTIONS[rule]._asdict(), **message._asdict()}
+            for rule, verdict, message in results
         ],
         "began": first.at,
         "ended": ended,
         **state,
-        "chain": chain_of(events, findings, copies),
+        "chain": build_chain_section(events, findings, copies),
     }
 
 
-def _ending(state: Mapping[str, Any], ended: str | None) -> Said:
+def _check_finished(state: Mapping[str, Any], ended: str | None) -> RestoreRuleResult:
     if not ended:
         return (
             "B01",
@@ -63,29 +70,32 @@ def _ending(state: Mapping[str, Any], ended: str | None) -> Said:
             Text("the run has not finished: it was killed or is still running", "没有结束：已被终止或仍在进行"),
         )
     if errors := state["errors"]:
-        verdict = Verdict.FAIL if state["exit_code"] in FAILURES else Verdict.UNKNOWN
+        verdict = Verdict.FAIL if state["exit_code"] in FAILING_EXIT_CODES else Verdict.UNKNOWN
         return "B01", verdict, Text("; ".join(one["en"] for one in errors), "；".join(one["zh"] for one in errors))
     return "B01", Verdict.PASS, Text(f"finished in {state['seconds']:g} s", f"用时 {state['seconds']:g} 秒")
 
 
-def _tables(state: Mapping[str, Any], kind: str) -> Iterator[Said]:
+def _check_tables(state: Mapping[str, Any], kind: str) -> Iterator[RestoreRuleResult]:
     """Check table checksums, for rehearsals only: a real restore compares with live tables that have changed since."""
     if kind == "rehearsal":
         tables = [table for copy in state["copies"] for table in copy["tables"]]
-        same, places = sum(one["state"] == "same" for one in tables), len({c["repository"] for c in state["copies"]})
+        same, repositories = (
+            sum(one["state"] == "same" for one in tables),
+            len({c["repository"] for c in state["copies"]}),
+        )
         verdict = Verdict.FAIL if same < len(tables) else Verdict.PASS if tables else Verdict.UNKNOWN
-        en = f"{same} of {len(tables)} tables from {places} repositories have the same checksum"
-        yield "B02", verdict, Text(en, f"取自 {places} 个备份库的 {len(tables)} 个表中，{same} 个校验和一致")
+        en = f"{same} of {len(tables)} tables from {repositories} repositories have the same checksum"
+        yield "B02", verdict, Text(en, f"取自 {repositories} 个备份库的 {len(tables)} 个表中，{same} 个校验和一致")
 
 
-def _changes(state: Mapping[str, Any]) -> Iterator[Said]:
+def _check_changes(state: Mapping[str, Any]) -> Iterator[RestoreRuleResult]:
     if begun := [change["state"] for change in state["changes"] if change["state"] != "not-done"]:
         done = begun.count("done")
         verdict = Verdict.PASS if done == len(begun) else Verdict.UNKNOWN
         yield "B03", verdict, Text(f"{done} of {len(begun)} changes completed", f"{len(begun)} 项中已完成 {done} 项")
 
 
-def _journal(findings: Sequence[Finding]) -> Said:
+def _check_journal(findings: Sequence[JournalFinding]) -> RestoreRuleResult:
     first = min(findings, key=lambda finding: finding.verdict is not Verdict.FAIL, default=None)
     return (
         ("B04", first.verdict, first.message)

@@ -6,29 +6,29 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from dr_drills.evidence.approvals.statement import Statement
+from dr_drills.evidence.approvals.statement import ApprovalStatement
 from dr_drills.evidence.journal.event import JSON, EventKind
-from dr_drills.evidence.journal.verify import Finding
+from dr_drills.evidence.journal.verify import JournalFinding
 from dr_drills.evidence.report.bounds import bound_longest_outage
-from dr_drills.evidence.report.lanes import SILENCE_S, by_client, longest_silence
-from dr_drills.evidence.report.record import Record
-from dr_drills.failover.detection.witnesses import AGREEING
+from dr_drills.evidence.report.client_lanes import MAX_ATTEMPT_GAP_S, find_longest_attempt_gap, group_by_client
+from dr_drills.evidence.report.record import RunRecord
+from dr_drills.failover.detection.site_loss import REQUIRED_OBSERVERS
 from dr_drills.workloads.attempts import Attempt
 from govcloud.text import Text
-from health.verdicts import Verdict, worst
+from health.verdicts import Verdict, combine_verdicts
 
 RESOLUTION_S, RESOLUTION_SHARE = 0.5, 0.02
 """An outage measurement is too coarse if its resolution exceeds both this many seconds and this share of the RTO."""
 SECOND_PERSON = "second-person"
-FAST, BY_PERSON = "release-lease", "by-person"
+FAST_FAILOVER_RULE, BY_PERSON = "release-lease", "by-person"
 
 
 @dataclass(frozen=True)
-class Case:
+class VerdictInput:
     """The input to the verdict rules: the run's events, its journal's integrity problems, and the clients' attempts."""
 
-    record: Record
-    findings: Sequence[Finding] = ()
+    record: RunRecord
+    findings: Sequence[JournalFinding] = ()
     attempts: Sequence[Attempt] = field(default=())
 
     @property
@@ -50,10 +50,10 @@ class Case:
         Always false for runs measured without `observed`, so that their saved reports still verify.
         """
         is_bounded = "observed" in self.whole and self.expect.get("outage") != "none"
-        return is_bounded and _within_rto(self).verdict is not Verdict.UNKNOWN
+        return is_bounded and _check_rto(self).verdict is not Verdict.UNKNOWN
 
 
-class Said(NamedTuple):
+class RuleResult(NamedTuple):
     """The result of one verdict rule, with the evidence for it."""
 
     verdict: Verdict
@@ -66,51 +66,51 @@ class VerdictRule:
 
     id: str
     reason: Text
-    judge: Callable[[Case], Said]
+    judge: Callable[[VerdictInput], RuleResult]
 
 
-def judged(case: Case, *, ended: bool = True) -> tuple[Verdict, list[dict[str, Any]]]:
+def evaluate_verdict(case: VerdictInput, *, ended: bool = True) -> tuple[Verdict, list[dict[str, Any]]]:
     """Return the overall verdict, which is the worst of all rules, and {rule, verdict, reason, en, zh} for each rule.
 
     Pass `ended=False` to evaluate a run before its run-ended event is written.
     """
-    rules = (*RULES, OBJECTS_KEPT) if case.record.measured.get("objects") else RULES
-    rows = [(rule, rule.judge(case)) for rule in rules if ended or rule.judge is not _came_to_its_end]
-    verdict = worst(said.verdict for _, said in rows)
+    rules = (*VERDICT_RULES, OBJECT_RULE) if case.record.measured.get("objects") else VERDICT_RULES
+    rows = [(rule, rule.judge(case)) for rule in rules if ended or rule.judge is not _check_finished]
+    verdict = combine_verdicts(result.verdict for _, result in rows)
     return verdict, [
-        {"rule": rule.id, "verdict": str(said.verdict), "reason": rule.reason._asdict(), **said.message._asdict()}
-        for rule, said in rows
+        {"rule": rule.id, "verdict": str(result.verdict), "reason": rule.reason._asdict(), **result.message._asdict()}
+        for rule, result in rows
     ]
 
 
-def _said(verdict: Verdict, en: str, zh: str) -> Said:
-    return Said(verdict, Text(en, zh))
+def _build_result(verdict: Verdict, en: str, zh: str) -> RuleResult:
+    return RuleResult(verdict, Text(en, zh))
 
 
-def _passed(en: str, zh: str) -> Said:
-    return _said(Verdict.PASS, en, zh)
+def _passed(en: str, zh: str) -> RuleResult:
+    return _build_result(Verdict.PASS, en, zh)
 
 
-def _failed(en: str, zh: str) -> Said:
-    return _said(Verdict.FAIL, en, zh)
+def _failed(en: str, zh: str) -> RuleResult:
+    return _build_result(Verdict.FAIL, en, zh)
 
 
-def _unknown(en: str, zh: str) -> Said:
-    return _said(Verdict.UNKNOWN, en, zh)
+def _unknown(en: str, zh: str) -> RuleResult:
+    return _build_result(Verdict.UNKNOWN, en, zh)
 
 
-def _within_rto(case: Case) -> Said:
+def _check_rto(case: VerdictInput) -> RuleResult:
     whole, limit = case.whole, case.expect.get("rto_s")
     if not whole or whole.get("attempts") == 0:
         return _unknown("no outage was measured", "没有测得中断时间")
     if case.expect.get("outage") == "none":
-        return _unnoticed(whole)
+        return _check_no_outage(whole)
     if limit is None:
         return _unknown("the run has no RTO to compare the outage with", "演练未给出中断时间上限")
-    return _compared(whole, case.record.measured.get("early") or (), float(limit))
+    return _compare_with_rto(whole, case.record.measured.get("early") or (), float(limit))
 
 
-def _compared(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]], limit: float) -> Said:
+def _compare_with_rto(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]], limit: float) -> RuleResult:
     if whole.get("seconds") is None:
         return _failed("the service did not recover during the observation period", "观测期内服务未恢复")
     if not whole.get("held"):
@@ -124,7 +124,7 @@ def _compared(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]], li
     return _passed(en, zh) if high <= limit else _failed(en, zh)
 
 
-def _unnoticed(whole: Mapping[str, JSON]) -> Said:
+def _check_no_outage(whole: Mapping[str, JSON]) -> RuleResult:
     failed, tried = int(whole.get("failed") or 0), int(whole.get("attempts") or 0)
     if failed or whole.get("seconds") is None:
         return _failed(
@@ -134,25 +134,25 @@ def _unnoticed(whole: Mapping[str, JSON]) -> Said:
     return _passed(f"none of {tried} attempts failed", f"{tried} 次尝试无一失败")
 
 
-def _within_rpo(case: Case) -> Said:
-    lost, told, limit = case.ledger.get("lost"), case.ledger.get("acknowledged"), case.expect.get("rpo_rows")
-    if lost is None or not told:
+def _check_rpo(case: VerdictInput) -> RuleResult:
+    lost, acknowledged, limit = case.ledger.get("lost"), case.ledger.get("acknowledged"), case.expect.get("rpo_rows")
+    if lost is None or not acknowledged:
         return _unknown("no acknowledged rows were counted", "没有统计到已确认的记录")
-    en, zh = f"{lost} of {told} acknowledged rows lost", f"{told} 条已确认记录中丢失 {lost} 条"
+    en, zh = f"{lost} of {acknowledged} acknowledged rows lost", f"{acknowledged} 条已确认记录中丢失 {lost} 条"
     if limit is None:
-        return _lost_lately(case, en, zh) if lost else _passed(en, zh)
+        return _check_rpo_seconds(case, en, zh) if lost else _passed(en, zh)
     en, zh = f"{en}, limit {limit}", f"{zh}，上限 {limit} 条"
     return _passed(en, zh) if lost <= limit else _failed(en, zh)
 
 
-def _lost_lately(case: Case, en: str, zh: str) -> Said:
+def _check_rpo_seconds(case: VerdictInput, en: str, zh: str) -> RuleResult:
     """Check an RPO in seconds: how long before the last fault the oldest lost row was acknowledged.
 
     The time between the first and the last fault is added to the limit, because a replica that the drill had already
     cut off could not receive those writes.
     """
     limit, since = case.expect.get("rpo_s"), case.ledger.get("lost_since_s")
-    faults = [event.clock_s for event in case.record.of(EventKind.FAULT_INTENT)]
+    faults = [event.clock_s for event in case.record.select_events(EventKind.FAULT_INTENT)]
     if limit is None or since is None or not faults:
         return _unknown(f"{en}; their age is unknown", f"{zh}；其写入时间未知")
     oldest, cut_before = max(0.0, faults[-1] - float(since)), faults[-1] - faults[0]
@@ -164,7 +164,7 @@ def _lost_lately(case: Case, en: str, zh: str) -> Said:
     return _passed(en, zh) if oldest <= limit + cut_before else _failed(en, zh)
 
 
-def _all_healed(case: Case) -> Said:
+def _check_faults_healed(case: VerdictInput) -> RuleResult:
     left = [row for row in case.record.faults if row["healed"] is not True]
     if not left:
         count = len(case.record.faults)
@@ -173,7 +173,7 @@ def _all_healed(case: Case) -> Said:
     return _failed(f"not healed, or not recorded as healed: {names}", f"未恢复或未记录恢复：{names}")
 
 
-def _fine_enough(case: Case) -> Said:
+def _check_resolution(case: VerdictInput) -> RuleResult:
     found, limit = case.whole.get("resolution_s"), case.expect.get("rto_s") or 0.0
     if found is None:
         return _unknown("the measurement resolution is unknown", "测量分辨率未知")
@@ -187,16 +187,16 @@ def _fine_enough(case: Case) -> Said:
     return _passed(en, zh) if found <= most else _unknown(en, zh)
 
 
-def _always_watched(case: Case) -> Said:
+def _check_client_gaps(case: VerdictInput) -> RuleResult:
     """Check that no client paused from its first attempt (or the fault, if earlier) to the end of the hold phase."""
-    zero, tried = case.record.began_clock_s, by_client(case.attempts)
+    zero, tried = case.record.began_clock_s, group_by_client(case.attempts)
     held = next((row["ended_t"] for row in reversed(case.record.phases) if row["phase"] == "hold"), None)
     if not tried or held is None:
         return _unknown("there is no record of client attempts to check", "没有可供核对的客户端尝试记录")
     fault = zero + (held if case.record.fault_t is None else case.record.fault_t)
-    worst = {name: longest_silence(of, min(of[0].began_s, fault), zero + held) for name, of in tried.items()}
+    worst = {name: find_longest_attempt_gap(of, min(of[0].began_s, fault), zero + held) for name, of in tried.items()}
     measured = {str(row.get("client")) for row in case.record.measured.get("outages") or ()}
-    quiet = [f"{name} {seconds:.1f} s" for name, seconds in worst.items() if seconds > SILENCE_S]
+    quiet = [f"{name} {seconds:.1f} s" for name, seconds in worst.items() if seconds > MAX_ATTEMPT_GAP_S]
     absent = sorted(measured - set(tried))
     # A client that stopped for longer than the objective may have missed a whole outage.
     if quiet and not absent and case.tolerates_pauses and max(worst.values()) <= float(case.expect["rto_s"]):
@@ -206,7 +206,8 @@ def _always_watched(case: Case) -> Said:
     if quiet:
         names = ", ".join(quiet)
         return _unknown(
-            f"no attempt for more than {SILENCE_S:g} s: {names}", f"超过 {SILENCE_S:g} 秒没有发起尝试：{names}"
+            f"no attempt for more than {MAX_ATTEMPT_GAP_S:g} s: {names}",
+            f"超过 {MAX_ATTEMPT_GAP_S:g} 秒没有发起尝试：{names}",
         )
     most = max(worst.values())
     return _passed(
@@ -215,15 +216,15 @@ def _always_watched(case: Case) -> Said:
     )
 
 
-def _chain(case: Case) -> Said:
-    wrong = next((f for f in case.findings if f.verdict is Verdict.FAIL), None) or next(iter(case.findings), None)
-    if wrong:
-        return Said(wrong.verdict, wrong.message)
+def _check_journal(case: VerdictInput) -> RuleResult:
+    problem = next((f for f in case.findings if f.verdict is Verdict.FAIL), None) or next(iter(case.findings), None)
+    if problem:
+        return RuleResult(problem.verdict, problem.message)
     count = len(case.record.events)
     return _passed(f"{count} events, hash chain intact", f"共 {count} 个事件，哈希链完整")
 
 
-def _one_side(case: Case) -> Said:
+def _check_no_split_brain(case: VerdictInput) -> RuleResult:
     watcher = case.record.measured.get("watcher") or {}
     dual, samples = watcher.get("dual_acknowledging"), watcher.get("samples")
     if dual is None or not samples:
@@ -236,7 +237,7 @@ def _one_side(case: Case) -> Said:
     return _passed(f"no split-brain in {samples} samples", f"{samples} 次采样均未发现脑裂")
 
 
-def _came_to_its_end(case: Case) -> Said:
+def _check_finished(case: VerdictInput) -> RuleResult:
     ended = case.record.ended
     if ended is None:
         return _unknown("the run has not ended", "演练尚未结束")
@@ -245,16 +246,16 @@ def _came_to_its_end(case: Case) -> Said:
     if claimed == Verdict.PASS:
         return _passed("all phases completed", "已执行到最后阶段")
     verdict = Verdict.FAIL if claimed == Verdict.FAIL else Verdict.UNKNOWN
-    return _said(verdict, f"ended as {claimed}: {why.get('en', '')}", f"以“{claimed}”结束：{why.get('zh', '')}")
+    return _build_result(verdict, f"ended as {claimed}: {why.get('en', '')}", f"以“{claimed}”结束：{why.get('zh', '')}")
 
 
-def _steps_done(case: Case) -> Said:
+def _check_steps_done(case: VerdictInput) -> RuleResult:
     """Check the steps that were started. The others were not needed: plans are recomputed from the observed state."""
     begun = [row for row in case.record.steps if row["began_t"] is not None]
     for verdict, answers in ((Verdict.FAIL, {"no"}), (Verdict.UNKNOWN, {"unknown", None})):
         left = ", ".join(f"{row['rule']} {row['target']}" for row in begun if row["answer"] in answers)
         if left:
-            return _said(verdict, f"not verified as done: {left}", f"未证实完成：{left}")
+            return _build_result(verdict, f"not verified as done: {left}", f"未证实完成：{left}")
     idle = len(case.record.steps) - len(begun)
     return _passed(
         f"{len(begun)} steps verified as done; {idle} more were planned but not needed",
@@ -262,7 +263,7 @@ def _steps_done(case: Case) -> Said:
     )
 
 
-def _agreed(case: Case) -> Said:
+def _check_second_person(case: VerdictInput) -> RuleResult:
     """Check that a second person signed this plan before the first step that needs approval. A name is not enough."""
     facts = case.record.facts
     needed = [row for row in case.record.steps if row["consent"] == SECOND_PERSON and row["began_t"] is not None]
@@ -278,34 +279,34 @@ def _agreed(case: Case) -> Said:
     ]
     if not others:
         return _failed("no second person approved before the step started", "执行之前除操作员外无人批准")
-    signed = [row for row in others if row.get("key") and row.get("signature") and _says(row)]
+    signed = [row for row in others if row.get("key") and row.get("signature") and _matches_statement(row)]
     names = ", ".join(f"{row['who']} ({row['key']})" for row in signed)
     if signed:
         return _passed(f"signed by {names}", f"已由 {names} 签名批准")
     return _failed("the approval has a name but no valid signature", "批准只有姓名而无有效签名")
 
 
-def _says(approval: Mapping[str, JSON]) -> bool:
+def _matches_statement(approval: Mapping[str, JSON]) -> bool:
     """Return whether the signed statement names the same person and plan as the approval event."""
     try:
-        said = Statement.parse(str(approval.get("statement")))
+        statement = ApprovalStatement.parse(str(approval.get("statement")))
     except ValueError:
         return False
-    return (said.who, said.plan_sha256) == (approval["who"], approval.get("plan_sha256"))
+    return (statement.who, statement.plan_sha256) == (approval["who"], approval.get("plan_sha256"))
 
 
-def _decided(case: Case) -> Said:
+def _check_failover_decision(case: VerdictInput) -> RuleResult:
     """Check that a fast failover was decided by a person, or by two observer locations that lost sight of the site."""
-    handed = [row for row in case.record.steps if row["rule"] == FAST and row["began_t"] is not None]
-    if not handed:
+    failovers = [row for row in case.record.steps if row["rule"] == FAST_FAILOVER_RULE and row["began_t"] is not None]
+    if not failovers:
         return _passed("no fast failover was started", "未执行快速切换")
-    first_t = min(row["began_t"] for row in handed)
-    told = [row for row in case.record.decisions if row["passed"] and row["t"] <= first_t]
-    people = [row for row in told if row["rule"] == BY_PERSON]
-    places = {str(o["where"]) for row in told for o in row["observers"] if o.get("sees") == "no"}
-    seeing = {str(o["where"]) for row in told for o in row["observers"] if o.get("sees") == "yes"}
-    if len(places) >= AGREEING and not seeing:
-        seconds, names = told[-1]["seconds"], ", ".join(sorted(places))
+    first_t = min(row["began_t"] for row in failovers)
+    decisions = [row for row in case.record.decisions if row["passed"] and row["t"] <= first_t]
+    people = [row for row in decisions if row["rule"] == BY_PERSON]
+    places = {str(o["where"]) for row in decisions for o in row["observers"] if o.get("sees") == "no"}
+    seeing = {str(o["where"]) for row in decisions for o in row["observers"] if o.get("sees") == "yes"}
+    if len(places) >= REQUIRED_OBSERVERS and not seeing:
+        seconds, names = decisions[-1]["seconds"], ", ".join(sorted(places))
         return _passed(
             f"unreachable from {names}, {seconds:.2f} s after the fault",
             f"从 {names} 均不可达，故障后 {seconds:.2f} 秒",
@@ -315,7 +316,7 @@ def _decided(case: Case) -> Said:
     return _failed("the failover started before two observers agreed", "在两处观察点一致之前即已执行")
 
 
-def _nothing_unexpected(case: Case) -> Said:
+def _check_refused_rows(case: VerdictInput) -> RuleResult:
     found = case.ledger.get("unexpected")
     if found is None:
         return _unknown("the database was not checked for refused rows", "未查找被拒绝的记录")
@@ -323,14 +324,14 @@ def _nothing_unexpected(case: Case) -> Said:
     return _failed(en, zh) if found else _passed("no refused row is in the database", "没有被拒绝却存在的记录")
 
 
-def _objects_kept(case: Case) -> Said:
+def _check_objects(case: VerdictInput) -> RuleResult:
     """Check that no acknowledged object was lost. Refused writes are only reported: they are correct without quorum."""
     stores = case.record.measured["objects"]
-    told, lost, few, unverified, refused = (
+    acknowledged, lost, few, unverified, refused = (
         sum(store[name] for store in stores)
         for name in ("acknowledged", "lost", "too_few_copies", "unverified", "not_acknowledged")
     )
-    en, zh = f"{lost} of {told} acknowledged objects lost", f"{told} 个已确认对象中丢失 {lost} 个"
+    en, zh = f"{lost} of {acknowledged} acknowledged objects lost", f"{acknowledged} 个已确认对象中丢失 {lost} 个"
     if lost or few:
         return _failed(f"{en}, {few} stored at too few sites", f"{zh}，{few} 个副本不足")
     if unverified:
@@ -343,41 +344,45 @@ def _objects_kept(case: Case) -> Said:
     return _passed(en, zh)
 
 
-OBJECTS_KEPT = VerdictRule(
-    "R13", Text("Every acknowledged object can be read back.", "每个已确认的对象均可读回。"), _objects_kept
+OBJECT_RULE = VerdictRule(
+    "R13", Text("Every acknowledged object can be read back.", "每个已确认的对象均可读回。"), _check_objects
 )
 """Applies only to runs that wrote objects."""
-RULES: tuple[VerdictRule, ...] = (
+VERDICT_RULES: tuple[VerdictRule, ...] = (
     VerdictRule(
         "R01",
         Text("The outage is within the tier's RTO.", "中断时间在该等级的 RTO 目标之内。"),
-        _within_rto,
+        _check_rto,
     ),
-    VerdictRule("R02", Text("Data loss is within the RPO.", "数据丢失在 RPO 目标之内。"), _within_rpo),
-    VerdictRule("R03", Text("Every fault was healed.", "所有故障均已恢复。"), _all_healed),
-    VerdictRule("R04", Text("The outage was measured precisely enough.", "测量分辨率足够。"), _fine_enough),
+    VerdictRule("R02", Text("Data loss is within the RPO.", "数据丢失在 RPO 目标之内。"), _check_rpo),
+    VerdictRule("R03", Text("Every fault was healed.", "所有故障均已恢复。"), _check_faults_healed),
+    VerdictRule("R04", Text("The outage was measured precisely enough.", "测量分辨率足够。"), _check_resolution),
     VerdictRule(
-        "R05", Text("The test clients sent requests continuously.", "客户端持续发起请求，没有停顿。"), _always_watched
+        "R05",
+        Text("The test clients sent requests continuously.", "客户端持续发起请求，没有停顿。"),
+        _check_client_gaps,
     ),
-    VerdictRule("R06", Text("The journal is complete and unmodified.", "日志完整且未被改动。"), _chain),
+    VerdictRule("R06", Text("The journal is complete and unmodified.", "日志完整且未被改动。"), _check_journal),
     VerdictRule(
         "R07",
         Text("Two sites never acknowledged writes at once (no split-brain).", "从未有两个中心同时确认写入（无脑裂）。"),
-        _one_side,
+        _check_no_split_brain,
     ),
-    VerdictRule("R08", Text("The run finished.", "演练执行到结束。"), _came_to_its_end),
-    VerdictRule("R09", Text("Every step was verified as done.", "每个步骤均被证实完成。"), _steps_done),
+    VerdictRule("R08", Text("The run finished.", "演练执行到结束。"), _check_finished),
+    VerdictRule("R09", Text("Every step was verified as done.", "每个步骤均被证实完成。"), _check_steps_done),
     VerdictRule(
-        "R10", Text("A second person approved any step that can lose data.", "可能丢失数据时须有第二人批准。"), _agreed
+        "R10",
+        Text("A second person approved any step that can lose data.", "可能丢失数据时须有第二人批准。"),
+        _check_second_person,
     ),
     VerdictRule(
-        "R11", Text("No refused write is in the database.", "被拒绝的写入没有出现在数据库中。"), _nothing_unexpected
+        "R11", Text("No refused write is in the database.", "被拒绝的写入没有出现在数据库中。"), _check_refused_rows
     ),
     VerdictRule(
         "R12",
         Text(
             "Any fast failover was decided by two observers at different locations.", "快速切换由两处观察点一致判定。"
         ),
-        _decided,
+        _check_failover_decision,
     ),
 )

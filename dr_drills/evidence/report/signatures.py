@@ -6,10 +6,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from dr_drills.evidence.approvals.approvers import Approvers
-from dr_drills.evidence.approvals.pinning import space_of
-from dr_drills.evidence.approvals.signing import signed_by
+from dr_drills.evidence.approvals.approvers_file import get_signature_namespace
+from dr_drills.evidence.approvals.signing import find_signing_key
 from dr_drills.evidence.journal.event import Event, EventKind
-from dr_drills.evidence.journal.verify import Finding
+from dr_drills.evidence.journal.verify import JournalFinding
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from health.verdicts import Verdict
@@ -20,7 +20,7 @@ REASONS: dict[str, Text] = {
 }
 
 
-def signature_findings(events: Iterable[Event], supervisor: str = "") -> Iterator[Finding]:
+def verify_approval_signatures(events: Iterable[Event], supervisor: str = "") -> Iterator[JournalFinding]:
     """Verify each approval, and the approvers list recorded with it, using ssh-keygen.
 
     `supervisor` is the fingerprint of the key that must have signed the list; without it, any valid signature is
@@ -29,26 +29,26 @@ def signature_findings(events: Iterable[Event], supervisor: str = "") -> Iterato
     cloud = ""
     for event in events:
         cloud = cloud or str(event.data.get("cloud", ""))
-        for approval in _approvals(event):
+        for approval in _list_signed_items(event):
             try:
-                wrong = next(_wrong(approval, cloud, supervisor), None)
+                problem = next(_find_problems(approval, cloud, supervisor), None)
             except OutsideFailed as error:
-                yield Finding("V13", Verdict.UNKNOWN, event.seq + 1, error.what)
+                yield JournalFinding("V13", Verdict.UNKNOWN, event.seq + 1, error.what)
                 continue
-            if wrong:
-                yield Finding(wrong[0], Verdict.FAIL, event.seq + 1, wrong[1])
+            if problem:
+                yield JournalFinding(problem[0], Verdict.FAIL, event.seq + 1, problem[1])
 
 
-def _approvals(event: Event) -> Iterator[Mapping[str, Any]]:
+def _list_signed_items(event: Event) -> Iterator[Mapping[str, Any]]:
     """Yield the signed items of an event: a plan approval, or break-glass signatures."""
     if event.kind == EventKind.APPROVAL and event.data.get("signature"):
         yield event.data
     yield from event.data.get("signatures") or ()
 
 
-def _wrong(approval: Mapping[str, Any], cloud: str, supervisor: str) -> Iterator[tuple[str, Text]]:
+def _find_problems(approval: Mapping[str, Any], cloud: str, supervisor: str) -> Iterator[tuple[str, Text]]:
     key, who = approval.get("key"), str(approval.get("who"))
-    if signed_by(str(approval.get("statement", "")), str(approval.get("signature"))) != key or not key:
+    if find_signing_key(str(approval.get("statement", "")), str(approval.get("signature"))) != key or not key:
         yield "V13", Text("the approval is not signed with the key it names", "批准并非由其所列密钥签名")
     listed: Mapping[str, Any] = approval.get("approvers") or {}
     if not listed.get("party"):
@@ -56,7 +56,7 @@ def _wrong(approval: Mapping[str, Any], cloud: str, supervisor: str) -> Iterator
             yield "V14", Text(f"{who} was not on a list signed by a supervising party", f"监督方未将 {who} 列入名单")
         return
     text = str(listed.get("list"))
-    signer = signed_by(text, str(listed.get("signature")), space_of(cloud))
+    signer = find_signing_key(text, str(listed.get("signature")), get_signature_namespace(cloud))
     if signer is None or signer != listed.get("key"):
         yield "V14", Text("the approvers list does not match its signature", "批准人名单与签署时不符")
     elif supervisor not in {"", signer}:

@@ -7,10 +7,10 @@ from typing import Any
 
 from dr_drills.evidence import phases
 from govcloud.text import Text
-from topology.language import labels as words
+from topology.language import labels
 
-VERDICTS = {name: Text(word.en.upper(), word.zh) for name, word in words.VERDICTS.items()}
-PHASES, TARGETS = phases.TITLES, words.TARGETS
+VERDICTS = {name: Text(word.en.upper(), word.zh) for name, word in labels.VERDICTS.items()}
+PHASES, TARGETS = phases.PHASE_TITLES, labels.TARGETS
 SIGNS: dict[str, str] = {"pass": "✓", "fail": "✗", "unknown": "?"}
 ANSWERS: dict[str, Text] = {
     "yes": Text("done", "已完成"),

@@ -5,46 +5,51 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from dr_drills.failover.actions.lease import same_revision, transact
-from dr_drills.failover.actions.patroni import build_dr_source, follow_dr, reserve_city_slot, running
-from dr_drills.failover.actions.refused import Refused
-from dr_drills.failover.actions.servers import start_all
-from dr_drills.failover.actions.tools import CALL_SECONDS, Tools
-from dr_drills.failover.observe.keys import StoreKeys, path_of, read_first
+from dr_drills.failover.actions.errors import Refused
+from dr_drills.failover.actions.lease import build_revision_check, run_transaction
+from dr_drills.failover.actions.patroni import (
+    build_dr_source,
+    make_city_standby,
+    query_running_members,
+    reserve_city_slot,
+)
+from dr_drills.failover.actions.servers import start_databases
+from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
+from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_from_first_member
 from govcloud.text import Text
-from health.probes.etcd import coded
-from topology.planning.steps import Case, Step
-from topology.planning.world import World
+from health.probes.etcd import encode_base64
+from topology.planning.cluster_state import ClusterState
+from topology.planning.steps import PlanContext, PlanStep
 
 
-def attach_city(tools: Tools, world: World, case: Case, step: Step) -> None:
+def attach_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Configure the city cluster to replicate from the DR site, then start its stopped databases.
 
     A running cluster is reconfigured through Patroni, which shuts its primary down cleanly; a stopped one directly in
     etcd. Raises Refused, OutsideFailed, NoAnswer.
     """
-    del world, step
+    del state, step
     reserve_city_slot(tools)
-    told = running(tools, tools.database.city)
-    if told:
-        follow_dr(tools)
+    running_hosts = query_running_members(tools, tools.database.city)
+    if running_hosts:
+        make_city_standby(tools)
     else:
-        _write_settings(tools, case)
-    stopped = [place for place in tools.database.city.places if place not in told]
+        _write_standby_config(tools, context)
+    stopped = [host for host in tools.database.city.places if host not in running_hosts]
     if stopped:
-        start_all(tools, stopped)
+        start_databases(tools, stopped)
 
 
-def _write_settings(tools: Tools, case: Case) -> None:
-    web = tools.web(CALL_SECONDS)
-    address, keys = read_first(web, tools.database.city, case.to)
-    if keys.follows is None:
+def _write_standby_config(tools: ActionTools, context: PlanContext) -> None:
+    web = tools.create_client(API_TIMEOUT_S)
+    address, keys = read_from_first_member(web, tools.database.city, context.to)
+    if keys.is_standby_cluster is None:
         raise Refused(
             Text("the cluster has no Patroni configuration in etcd", "etcd 中没有该集群的 Patroni 配置"),
             code="patroni-config-missing",
             where=keys.scope,
         )
-    if not transact(web, address, attached(keys, build_dr_source(tools))):
+    if not run_transaction(web, address, build_attach_transaction(keys, build_dr_source(tools))):
         raise Refused(
             Text(
                 "the Patroni configuration in etcd was modified concurrently; nothing was changed",
@@ -55,15 +60,17 @@ def _write_settings(tools: Tools, case: Case) -> None:
         )
 
 
-def attached(keys: StoreKeys, source: dict[str, Any]) -> dict[str, Any]:
+def build_attach_transaction(keys: PatroniKeys, source: dict[str, Any]) -> dict[str, Any]:
     """Return the etcd transaction that makes a stopped cluster a standby of `source` and clears its leader key."""
-    settings = {**keys.document("config"), "standby_cluster": source}
+    settings = {**keys.get_json("config"), "standby_cluster": source}
     settings.pop("pause", None)  # The pause kept databases from starting before their upstream was configured.
-    config, leader, failover = (coded(path_of(keys.scope, name)) for name in ("config", "leader", "failover"))
+    config, leader, failover = (
+        encode_base64(build_key_path(keys.scope, name)) for name in ("config", "leader", "failover")
+    )
     return {
-        "compare": [same_revision(config, keys.held["config"].revision)],
+        "compare": [build_revision_check(config, keys.entries["config"].revision)],
         "success": [
-            {"requestPut": {"key": config, "value": coded(json.dumps(settings))}},
+            {"requestPut": {"key": config, "value": encode_base64(json.dumps(settings))}},
             {"requestDeleteRange": {"key": leader}},
             {"requestDeleteRange": {"key": failover}},
         ],

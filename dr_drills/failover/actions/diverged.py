@@ -7,45 +7,45 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import Any
 
-from dr_drills.failover.actions.forks import History, read_histories
-from dr_drills.failover.actions.refused import NeedsOperator
-from dr_drills.failover.actions.tools import Tools
+from dr_drills.failover.actions.errors import NeedsOperator
+from dr_drills.failover.actions.timelines import TimelineHistory, read_timeline_histories
+from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.hosts.diverged import parse_lsn
-from dr_drills.failover.hosts.postgresql import PATHS, build_command
+from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT, build_script_command
 from dr_drills.failover.observe.progress import format_bytes, join_texts
-from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from topology.planning.steps import Case, Step
-from topology.planning.world import World
+from topology.planning.cluster_state import ClusterState
+from topology.planning.steps import PlanContext, PlanStep
 
-CALL_S = 20.0
+CALL_TIMEOUT_S = 20.0
 """Timeout for one SSH call. The work continues on the host, and the step polls again."""
-RUN = f'{PATHS}verb=$1 history=$2; shift 2; exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$history"'
-REPORTED = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
-Answers = Mapping[str, Mapping[str, Any]]
+RUN_SCRIPT = f'{POSTGRESQL_PATHS_SCRIPT}verb=$1 history=$2; shift 2; exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$history"'
+REPORTED_FIELDS = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
+DivergenceReports = Mapping[str, Mapping[str, Any]]
 """The JSON output of hosts/diverged.py, by host."""
 
 
-def save_diverged(tools: Tools, world: World, case: Case, step: Step) -> None:
+def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Count the commits after the timeline fork on every city server, and copy the data of servers that have any.
 
     Raises NoAnswer while a host is working or unreachable, NeedsOperator when one cannot save its data.
     """
-    del world, case, step
+    del state, context, step
     assert tools.database.dr is not None
-    history = max(read_histories(tools, tools.database.dr), key=lambda one: one.now)
-    if not history.now:
+    history = max(read_timeline_histories(tools, tools.database.dr), key=lambda one: one.current)
+    if not history.current:
         raise NoAnswer(
             Text("cannot read the timeline history of the DR site", "无法读取灾备中心的时间线历史"),
             code="timeline-history-unreadable",
         )
-    counts = _request(tools, "count", history, (place.host for place in tools.database.city.places))
-    saved = _request(tools, "save", history, choose_hosts(counts))
-    rows = tuple({"host": host, **{key: copy[key] for key in REPORTED}} for host, copy in saved.items())
-    tools.note(tools.proven.with_saved(rows))
+    counts = _run_on_hosts(tools, "count", history, (place.host for place in tools.database.city.places))
+    saved = _run_on_hosts(tools, "save", history, choose_hosts_to_copy(counts))
+    rows = tuple({"host": host, **{key: copy[key] for key in REPORTED_FIELDS}} for host, copy in saved.items())
+    tools.record_evidence(tools.service_evidence.with_saved(rows))
 
 
-def choose_hosts(counts: Answers) -> list[str]:
+def choose_hosts_to_copy(counts: DivergenceReports) -> list[str]:
     """Return the hosts to copy: for each timeline history with commits after the fork, the host with the most WAL.
 
     A count that is not exact may have missed commits, so it is treated as if there were some.
@@ -55,7 +55,7 @@ def choose_hosts(counts: Answers) -> list[str]:
     return sorted({json.dumps(needed[host]["history"]): host for host in ranked}.values())
 
 
-def describe_saved(copies: Iterable[Mapping[str, Any]]) -> Text:
+def describe_saved_writes(copies: Iterable[Mapping[str, Any]]) -> Text:
     """Return a message that says how much was saved and which command queries it."""
     texts = []
     for copy in copies:
@@ -77,12 +77,14 @@ def describe_saved(copies: Iterable[Mapping[str, Any]]) -> Text:
     )
 
 
-def _request(tools: Tools, verb: str, history: History, names: Iterable[str]) -> Answers:
+def _run_on_hosts(tools: ActionTools, verb: str, history: TimelineHistory, names: Iterable[str]) -> DivergenceReports:
     assert tools.hosts is not None
-    ends = history.timelines.get(history.now, ())
-    timelines = zip([*(one for one, _ in ends), history.now], [0, *(parse_lsn(at) for _, at in ends)], strict=True)
-    words = ("sh", "-c", RUN, "diverged", verb, json.dumps(list(timelines)), *build_command("diverged"))
-    outputs = ask({host: partial(tools.hosts.run, host, words, CALL_S) for host in names}, CALL_S + 1)
+    ends = history.timelines.get(history.current, ())
+    timelines = zip([*(one for one, _ in ends), history.current], [0, *(parse_lsn(at) for _, at in ends)], strict=True)
+    argv = ("sh", "-c", RUN_SCRIPT, "diverged", verb, json.dumps(list(timelines)), *build_script_command("diverged"))
+    outputs = call_parallel(
+        {host: partial(tools.hosts.run, host, argv, CALL_TIMEOUT_S) for host in names}, CALL_TIMEOUT_S + 1
+    )
     answers = {host: json.loads(output) for host, output in outputs.items() if isinstance(output, str)}
     for host, answer in answers.items():
         if "error" in answer:

@@ -8,28 +8,28 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from dr_drills.failover.actions.diverged import describe_saved
-from dr_drills.failover.actions.refused import NeedsOperator, Refused
-from dr_drills.failover.actions.safety import Violation, violations
-from dr_drills.failover.actions.table import ROWS, Watched
-from dr_drills.failover.actions.tools import Tools
+from dr_drills.failover.actions.diverged import describe_saved_writes
+from dr_drills.failover.actions.errors import NeedsOperator, Refused
+from dr_drills.failover.actions.registry import ACTION_SPECS, WatchedServers
+from dr_drills.failover.actions.safety import InvariantViolation, find_violations
+from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.observe.progress import ProgressWatch, join_texts, watch_servers
 from govcloud.errors import GovcloudError, OutcomeUnknown
 from govcloud.parallel import BackgroundCalls, describe_unexpected
 from govcloud.text import Text
-from topology.planning.conditions import unmet
-from topology.planning.steps import Action, Case, Step
-from topology.planning.world import Seen, World
+from topology.planning.cluster_state import ClusterState, Tristate
+from topology.planning.condition_texts import describe_unmet_conditions
+from topology.planning.steps import PlanContext, PlanStep, StepAction
 
-PAUSE = 0.2
-PATIENCE = 15.0
+POLL_INTERVAL_S = 0.2
+GUARD_WAIT_S = 15.0
 """How long to wait for a step's guard: an etcd election takes up to 3 s, and demoting a primary takes longer."""
-CONCLUSIVE_S = 60.0
+FINAL_STALL_S = 60.0
 """A step that made no progress for this long is not repeated."""
-PAUSED_S = 20.0
+PAUSED_REPLAY_WAIT_S = 20.0
 """The longest wait without progress while a watched standby's replay is paused."""
-WELL_DONE = Text("done", "已完成")
-DONE_BEFORE = Text("already done", "此前已完成")
+DONE_TEXT = Text("done", "已完成")
+ALREADY_DONE_TEXT = Text("already done", "此前已完成")
 
 
 @dataclass(frozen=True)
@@ -41,24 +41,24 @@ class StepResult:
     step cannot help. `facts` are recorded in the journal with the outcome.
     """
 
-    answer: Seen
+    answer: Tristate
     seconds: float
     detail: Text
-    world: World
+    world: ClusterState
     acted: bool
     is_final: bool = False
     facts: Mapping[str, Any] = field(default_factory=dict)
 
 
-Observe = Callable[[], World]
+ObserveState = Callable[[], ClusterState]
 
 
 @dataclass
-class _Run:
-    step: Step
-    case: Case
-    tools: Tools
-    observe: Observe
+class _StepRun:
+    step: PlanStep
+    case: PlanContext
+    tools: ActionTools
+    observe: ObserveState
     began: float
     progress: ProgressWatch
     advanced_s: float = 0.0
@@ -71,112 +71,114 @@ class _Run:
         return time.monotonic() - max(self.began, self.advanced_s)
 
     @property
-    def left(self) -> float:
+    def remaining_s(self) -> float:
         limit = self.step.rule.timeout_s
         # Shorten the wait only while clients are served: during an outage, giving up early would not end it sooner.
         is_blocked = self.step.rule.serves and self.progress.is_paused
-        return (min(limit, PAUSED_S) if is_blocked else limit) - self.idle_s
+        return (min(limit, PAUSED_REPLAY_WAIT_S) if is_blocked else limit) - self.idle_s
 
-    def result(self, answer: Seen, detail: Text, world: World, *, acted: bool) -> StepResult:
-        return StepResult(answer, time.monotonic() - self.began, detail, world, acted)
+    def build_result(self, answer: Tristate, detail: Text, state: ClusterState, *, acted: bool) -> StepResult:
+        return StepResult(answer, time.monotonic() - self.began, detail, state, acted)
 
-    def done(self, world: World) -> bool:
-        return self.step.rule.done(world, self.case, self.step.target) is Seen.YES
+    def is_done(self, state: ClusterState) -> bool:
+        return self.step.rule.done(state, self.case, self.step.target) is Tristate.YES
 
-    def guard(self, world: World) -> Seen:
-        return self.step.rule.guard(world, self.case, self.step.target)
+    def check_guard(self, state: ClusterState) -> Tristate:
+        return self.step.rule.guard(state, self.case, self.step.target)
 
 
-def watch_progress(tools: Tools, step: Step) -> ProgressWatch:
+def watch_progress(tools: ActionTools, step: PlanStep) -> ProgressWatch:
     """Return a progress watch on the servers that a step or its guard waits for."""
     database = tools.database
     watched = {
-        Watched.NONE: (),
-        Watched.TARGET: database.at(step.target),
-        Watched.CITY: database.city.places,
-        Watched.ALL: database.places,
-    }[ROWS[step.rule.action].watched]
+        WatchedServers.NONE: (),
+        WatchedServers.TARGET: database.list_hosts_at(step.target),
+        WatchedServers.CITY: database.city.places,
+        WatchedServers.ALL: database.places,
+    }[ACTION_SPECS[step.rule.action].watched]
     if not watched:
         return ProgressWatch()
     return watch_servers(tools.keys, tools.hosts, database.places, watched, tools.show)
 
 
-def run_step(step: Step, case: Case, tools: Tools, observe: Observe, world: World | None = None) -> StepResult:
+def run_step(
+    step: PlanStep, context: PlanContext, tools: ActionTools, observe: ObserveState, state: ClusterState | None = None
+) -> StepResult:
     """Run a step and wait for as long as it makes progress. `state` is a fresh observation, if the caller has one.
 
     A completed step is not repeated. Nothing is changed if the guard stays unmet for GUARD_WAIT_S, or if the step would
     violate a safety invariant.
     """
-    run = _Run(step, case, tools, observe, time.monotonic(), watch_progress(tools, step))
-    world = _admitted(run, world or observe())
-    if run.done(world):
-        return run.result(Seen.YES, DONE_BEFORE, world, acted=False)
-    if run.guard(world) is not Seen.YES:
-        why = unmet(step, world, case)
+    run = _StepRun(step, context, tools, observe, time.monotonic(), watch_progress(tools, step))
+    state = _wait_for_guard(run, state or observe())
+    if run.is_done(state):
+        return run.build_result(Tristate.YES, ALREADY_DONE_TEXT, state, acted=False)
+    if run.check_guard(state) is not Tristate.YES:
+        why = describe_unmet_conditions(step, state, context)
         what = Text(f"precondition not met: {why.en}", f"前提条件不满足：{why.zh}")
-        return run.result(Seen.NO, what, world, acted=False)
-    if broken := violations(world, case, step, before=True):
-        return run.result(Seen.NO, _told(broken), world, acted=False)
-    return _act(run, world)
+        return run.build_result(Tristate.NO, what, state, acted=False)
+    if broken := find_violations(state, context, step, before=True):
+        return run.build_result(Tristate.NO, _describe_violations(broken), state, acted=False)
+    return _act_until_done(run, state)
 
 
-def _admitted(run: _Run, world: World) -> World:
+def _wait_for_guard(run: _StepRun, state: ClusterState) -> ClusterState:
     """Poll until the step is complete, its guard is met, or the wait times out; return the last observed state."""
-    patience = min(PATIENCE, run.step.rule.timeout_s / 2)
-    while not run.done(world) and run.guard(world) is not Seen.YES:
-        if run.idle_s > patience:
+    timeout_s = min(GUARD_WAIT_S, run.step.rule.timeout_s / 2)
+    while not run.is_done(state) and run.check_guard(state) is not Tristate.YES:
+        if run.idle_s > timeout_s:
             break
-        time.sleep(PAUSE)
-        world = run.observe()
-    return world
+        time.sleep(POLL_INTERVAL_S)
+        state = run.observe()
+    return state
 
 
-def _act(run: _Run, world: World) -> StepResult:
-    row = ROWS[run.step.rule.action]
+def _act_until_done(run: _StepRun, state: ClusterState) -> StepResult:
+    spec = ACTION_SPECS[run.step.rule.action]
     detail, tried = Text("", ""), False
-    while run.left > 0:
-        if row.again or not tried:
+    while run.remaining_s > 0:
+        if spec.repeats or not tried:
             tried = True
-            told = _once(run, world)
-            if isinstance(told, Refused):
-                refused = run.result(Seen.NO, told.what, run.observe(), acted=row.again)
-                return replace(refused, is_final=isinstance(told, NeedsOperator))
-            detail = told.what if told else detail
-        world = run.observe()
-        if broken := violations(world, run.case, run.step, before=False):
-            return run.result(Seen.NO, _told(broken), world, acted=True)
-        if run.done(world):
-            return _report_done(run, world)
-        time.sleep(PAUSE)
-    return _report_stall(run, world, detail)
+            error = _act_once(run, state)
+            if isinstance(error, Refused):
+                refused = run.build_result(Tristate.NO, error.what, run.observe(), acted=spec.repeats)
+                return replace(refused, is_final=isinstance(error, NeedsOperator))
+            detail = error.what if error else detail
+        state = run.observe()
+        if broken := find_violations(state, run.case, run.step, before=False):
+            return run.build_result(Tristate.NO, _describe_violations(broken), state, acted=True)
+        if run.is_done(state):
+            return _report_done(run, state)
+        time.sleep(POLL_INTERVAL_S)
+    return _report_stall(run, state, detail)
 
 
-def _report_done(run: _Run, world: World) -> StepResult:
-    result = run.result(Seen.YES, WELL_DONE, world, acted=True)
-    if run.step.rule.action is not Action.SAVE_DIVERGED:
+def _report_done(run: _StepRun, state: ClusterState) -> StepResult:
+    result = run.build_result(Tristate.YES, DONE_TEXT, state, acted=True)
+    if run.step.rule.action is not StepAction.SAVE_DIVERGED:
         return result
-    copies = list(run.tools.proven.saved or ())
-    return replace(result, detail=describe_saved(copies), facts={"saved": copies})
+    copies = list(run.tools.service_evidence.saved or ())
+    return replace(result, detail=describe_saved_writes(copies), facts={"saved": copies})
 
 
-def _report_stall(run: _Run, world: World, detail: Text) -> StepResult:
-    idle_s, is_preparation = run.idle_s, run.step.rule.action is Action.PREPARE_MOVE
+def _report_stall(run: _StepRun, state: ClusterState, detail: Text) -> StepResult:
+    idle_s, is_preparation = run.idle_s, run.step.rule.action is StepAction.PREPARE_MOVE
     texts = [Text(f"no progress for {idle_s:.0f} s", f"{idle_s:.0f} 秒内没有进展")]
     if is_preparation:  # The action's error already names the standby.
         texts += [detail, Text("the primary was not stopped", "主库未被停止")]
     else:
         texts += [detail, run.progress.describe_stall()]
-    result = run.result(Seen.UNKNOWN, join_texts([text for text in texts if text.en]), world, acted=True)
+    result = run.build_result(Tristate.UNKNOWN, join_texts([text for text in texts if text.en]), state, acted=True)
     is_futile = is_preparation or (run.progress.is_paused and run.step.rule.serves)
-    return replace(result, is_final=is_futile or idle_s >= CONCLUSIVE_S)
+    return replace(result, is_final=is_futile or idle_s >= FINAL_STALL_S)
 
 
-def _once(run: _Run, world: World) -> GovcloudError | None:
+def _act_once(run: _StepRun, state: ClusterState) -> GovcloudError | None:
     """Perform the action once and wait while the step makes progress; return its error, if any."""
-    act = partial(ROWS[run.step.rule.action].act, run.tools, world, run.case, run.step)
+    act = partial(ACTION_SPECS[run.step.rule.action].act, run.tools, state, run.case, run.step)
     calls = BackgroundCalls({"action": act})
-    while (finished := calls.take_next(max(PAUSE, 0.1))) is None:
-        if run.left <= 0:
+    while (finished := calls.take_next(max(POLL_INTERVAL_S, 0.1))) is None:
+        if run.remaining_s <= 0:
             return None
     _, error = finished
     if error is None or isinstance(error, GovcloudError):
@@ -184,7 +186,7 @@ def _once(run: _Run, world: World) -> GovcloudError | None:
     return OutcomeUnknown(describe_unexpected(error), code="step-outcome-unknown")
 
 
-def _told(broken: tuple[Violation, ...]) -> Text:
+def _describe_violations(broken: tuple[InvariantViolation, ...]) -> Text:
     rows = [(v.invariant.id, v.invariant.reason, v.answer) for v in broken]
     return Text(
         "; ".join(f"{id_} {reason.en} ({answer})" for id_, reason, answer in rows),

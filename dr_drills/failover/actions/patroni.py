@@ -7,55 +7,59 @@ from functools import partial
 from http import HTTPStatus
 from typing import Any
 
-from dr_drills.failover.actions.refused import Refused
-from dr_drills.failover.actions.tools import CALL_SECONDS, Tools
-from dr_drills.failover.observe.keys import StoreKeys, read_first
-from dr_drills.failover.observe.services import Cluster
-from govcloud.parallel import NoAnswer, ask
+from dr_drills.failover.actions.errors import Refused
+from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
+from dr_drills.failover.observe.keys import PatroniKeys, read_from_first_member
+from dr_drills.failover.observe.services import PatroniCluster
+from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
-from health.kinds.postgresql import LEADERS
-from health.probes.fleet import Place
+from health.kinds.postgresql import LEADER_ROLES
+from health.probes.fleet import Host
 from health.probes.patroni import PORT, PatroniReading, read_patroni
-from inventories.clusters import sql
-from topology.planning.steps import Case, Step
-from topology.planning.world import NOBODY, World
+from inventories.clusters import sql_identifier
+from topology.planning.cluster_state import NO_SITE, ClusterState
+from topology.planning.steps import PlanContext, PlanStep
 
-ACCOUNT = "patroni"
-PASSWORD = "restapi"  # noqa: S105 - the key under which the password is stored, not the password
-DONE = frozenset({200, 202})
+REST_USER = "patroni"
+REST_PASSWORD_KEY = "restapi"  # noqa: S105 - the key under which the password is stored, not the password
+SUCCESS_STATUSES = frozenset({200, 202})
 POSTGRESQL_PORT = 5432
 
 
-def act(tools: Tools, place: Place, method: str, path: str, document: dict[str, Any], seconds: float) -> None:
+def send_patroni_request(
+    tools: ActionTools, place: Host, method: str, path: str, document: dict[str, Any], seconds: float
+) -> None:
     """Send a change request to a server's Patroni. Raises Refused if rejected, NoAnswer if the outcome is unknown."""
-    for password in tools.keys.passwords_of(PASSWORD):
-        page = tools.web(seconds).send(method, f"https://{place.address}:{PORT}{path}", document, (ACCOUNT, password))
-        if page.status != HTTPStatus.UNAUTHORIZED:
+    for password in tools.keys.passwords_of(REST_PASSWORD_KEY):
+        response = tools.create_client(seconds).send_authenticated(
+            method, f"https://{place.address}:{PORT}{path}", document, (REST_USER, password)
+        )
+        if response.status != HTTPStatus.UNAUTHORIZED:
             break
-    if page.status in DONE:
+    if response.status in SUCCESS_STATUSES:
         return
-    said = " ".join(page.body.decode(errors="replace").split())[:200]
+    message = " ".join(response.body.decode(errors="replace").split())[:200]
     what = Text(
-        f"{place.host}: Patroni rejected {path} (HTTP {page.status}): {said}",
-        f"{place.host}：Patroni 拒绝了 {path}（HTTP {page.status}）：{said}",
+        f"{place.host}: Patroni rejected {path} (HTTP {response.status}): {message}",
+        f"{place.host}：Patroni 拒绝了 {path}（HTTP {response.status}）：{message}",
     )
     # After a 5xx response, a busy Patroni may still apply the change.
     raise (
         NoAnswer(what, code="patroni-server-error")
-        if page.status >= 500
+        if response.status >= 500
         else Refused(what, code="patroni-request-rejected")
     )
 
 
-def switch(tools: Tools, world: World, case: Case, step: Step) -> None:
+def switch_over(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Switch the primary over to a synchronous standby at the target site."""
-    del world, step
-    _hand_over(tools, tools.database.city, case.to, promised=True)
+    del state, step
+    _move_leader(tools, tools.database.city, context.to, synchronous=True)
 
 
-def _hand_over(tools: Tools, cluster: Cluster, site: str, *, promised: bool) -> None:
-    _, keys = read_first(tools.web(CALL_SECONDS), cluster, site)
-    leader = next((place for place in cluster.places if place.own["patroni_name"] == keys.leader), None)
+def _move_leader(tools: ActionTools, cluster: PatroniCluster, site: str, *, synchronous: bool) -> None:
+    _, keys = read_from_first_member(tools.create_client(API_TIMEOUT_S), cluster, site)
+    leader = next((place for place in cluster.places if place.variables["patroni_name"] == keys.leader), None)
     if leader is None:
         raise Refused(
             Text("cannot switch over: no server holds the leader lease", "无法切换：没有服务器持有主库租约"),
@@ -64,18 +68,22 @@ def _hand_over(tools: Tools, cluster: Cluster, site: str, *, promised: bool) -> 
         )
     if leader.site == site:
         return
-    wanted = candidate(cluster, keys, site, promised=promised)
-    body = {"leader": keys.leader, "candidate": wanted.own["patroni_name"]}
-    act(tools, leader, "POST", "/switchover", body, 60.0)
+    wanted = choose_candidate(cluster, keys, site, synchronous=synchronous)
+    body = {"leader": keys.leader, "candidate": wanted.variables["patroni_name"]}
+    send_patroni_request(tools, leader, "POST", "/switchover", body, 60.0)
 
 
-def candidate(cluster: Cluster, keys: StoreKeys, site: str, *, promised: bool) -> Place:
+def choose_candidate(cluster: PatroniCluster, keys: PatroniKeys, site: str, *, synchronous: bool) -> Host:
     """Return the server to promote at a site; with `synchronous`, only a synchronous standby. Raises Refused."""
-    leader, copies = keys.promised
+    leader, standbys = keys.sync_state
     here = [place for place in cluster.places if place.site == site]
-    fit = [p for p in here if not promised or (keys.leader in {leader, NOBODY} and p.own["patroni_name"] in copies)]
-    if not fit:
-        names = ", ".join(sorted(copies)) or "-"
+    eligible = [
+        p
+        for p in here
+        if not synchronous or (keys.leader in {leader, NO_SITE} and p.variables["patroni_name"] in standbys)
+    ]
+    if not eligible:
+        names = ", ".join(sorted(standbys)) or "-"
         raise Refused(
             Text(
                 f"this site has no synchronous standby of {keys.leader or leader or '?'} (synchronous: {names})",
@@ -84,89 +92,112 @@ def candidate(cluster: Cluster, keys: StoreKeys, site: str, *, promised: bool) -
             code="sync-standby-missing",
             where=site,
         )
-    return fit[0]
+    return eligible[0]
 
 
-def promote_dr(tools: Tools, world: World, case: Case, step: Step) -> None:
+def promote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Promote the DR standby cluster, and discard earlier timeline comparisons because a new timeline begins."""
-    del world, case
-    tools.note(tools.proven.compared(forked=None).with_saved(None))
-    act(
+    del state, context
+    tools.record_evidence(tools.service_evidence.with_fork_result(forked=None).with_saved(None))
+    send_patroni_request(
         tools,
-        _answering(tools, tools.cluster_at(step.target)),
+        _pick_responding_member(tools, tools.get_cluster_at(step.target)),
         "PATCH",
         "/config",
-        {"standby_cluster": None, "slots": _city_slots(tools)},
-        CALL_SECONDS,
+        {"standby_cluster": None, "slots": _build_city_slots(tools)},
+        API_TIMEOUT_S,
     )
 
 
-def demote_dr(tools: Tools, world: World, case: Case, step: Step) -> None:
+def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Turn the DR cluster back into a standby cluster of the city, as the inventory declares it."""
-    del world, case
-    cluster = tools.cluster_at(step.target)
-    own = cluster.places[0].own
-    source = {**source_of(tools.database.city), "primary_slot_name": own["patroni_standby_slot"] or None}
-    act(tools, _answering(tools, cluster), "PATCH", "/config", {"standby_cluster": source}, CALL_SECONDS)
+    del state, context
+    cluster = tools.get_cluster_at(step.target)
+    variables = cluster.places[0].variables
+    source = {
+        **build_standby_source(tools.database.city),
+        "primary_slot_name": variables["patroni_standby_slot"] or None,
+    }
+    send_patroni_request(
+        tools, _pick_responding_member(tools, cluster), "PATCH", "/config", {"standby_cluster": source}, API_TIMEOUT_S
+    )
 
 
-def promote_city(tools: Tools, world: World, case: Case, step: Step) -> None:
+def promote_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Promote the city's standby cluster, with its primary at the target site."""
     del step
     city = tools.database.city
-    if world.holder not in {case.to, NOBODY}:
-        _hand_over(tools, city, case.to, promised=False)
+    if state.holder not in {context.to, NO_SITE}:
+        _move_leader(tools, city, context.to, synchronous=False)
     # The city has all WAL now, so its slot would only retain WAL. If this fails, the next deployment removes the slot.
     with suppress(NoAnswer, Refused):
-        act(tools, _answering(tools, tools.cluster_at(world.dr)), "PATCH", "/config", {"slots": None}, CALL_SECONDS)
-    act(tools, _answering(tools, city), "PATCH", "/config", {"standby_cluster": None}, CALL_SECONDS)
-
-
-def follow_dr(tools: Tools) -> None:
-    """Make the running city cluster a standby of the DR site; its clean shutdown ships all its WAL. Raises Refused."""
-    act(
-        tools,
-        _answering(tools, tools.database.city),
-        "PATCH",
-        "/config",
-        {"standby_cluster": build_dr_source(tools)},
-        CALL_SECONDS,
+        send_patroni_request(
+            tools,
+            _pick_responding_member(tools, tools.get_cluster_at(state.dr)),
+            "PATCH",
+            "/config",
+            {"slots": None},
+            API_TIMEOUT_S,
+        )
+    send_patroni_request(
+        tools, _pick_responding_member(tools, city), "PATCH", "/config", {"standby_cluster": None}, API_TIMEOUT_S
     )
 
 
-def reserve_city_slot(tools: Tools) -> None:
+def make_city_standby(tools: ActionTools) -> None:
+    """Make the running city cluster a standby of the DR site; its clean shutdown ships all its WAL. Raises Refused."""
+    send_patroni_request(
+        tools,
+        _pick_responding_member(tools, tools.database.city),
+        "PATCH",
+        "/config",
+        {"standby_cluster": build_dr_source(tools)},
+        API_TIMEOUT_S,
+    )
+
+
+def reserve_city_slot(tools: ActionTools) -> None:
     """Create a permanent replication slot on the DR cluster to retain WAL for the city. Raises NoAnswer, Refused."""
     assert tools.database.dr is not None
-    act(tools, _answering(tools, tools.database.dr), "PATCH", "/config", {"slots": _city_slots(tools)}, CALL_SECONDS)
+    send_patroni_request(
+        tools,
+        _pick_responding_member(tools, tools.database.dr),
+        "PATCH",
+        "/config",
+        {"slots": _build_city_slots(tools)},
+        API_TIMEOUT_S,
+    )
 
 
-def build_dr_source(tools: Tools) -> dict[str, Any]:
+def build_dr_source(tools: ActionTools) -> dict[str, Any]:
     """Return the `standby_cluster` settings with which the city streams from its slot at the DR site."""
     assert tools.database.dr is not None
-    return {**source_of(tools.database.dr), "primary_slot_name": next(iter(_city_slots(tools)))}
+    return {**build_standby_source(tools.database.dr), "primary_slot_name": next(iter(_build_city_slots(tools)))}
 
 
-def _city_slots(tools: Tools) -> dict[str, dict[str, str]]:
-    return {sql(f"{tools.database.city.scope}-city"): {"type": "physical"}}
+def _build_city_slots(tools: ActionTools) -> dict[str, dict[str, str]]:
+    return {sql_identifier(f"{tools.database.city.scope}-city"): {"type": "physical"}}
 
 
-def source_of(cluster: Cluster) -> dict[str, Any]:
+def build_standby_source(cluster: PatroniCluster) -> dict[str, Any]:
     """Return the `standby_cluster` settings with which another cluster replicates from this one."""
     addresses = ",".join(place.address for place in cluster.places)
     return {"host": addresses, "port": POSTGRESQL_PORT, "create_replica_methods": ["basebackup"]}
 
 
-def running(tools: Tools, cluster: Cluster) -> dict[Place, PatroniReading]:
+def query_running_members(tools: ActionTools, cluster: PatroniCluster) -> dict[Host, PatroniReading]:
     """Return the Patroni status of each server of a cluster that responds."""
-    web = tools.web(CALL_SECONDS)
-    told = ask({place: partial(read_patroni, web, place.address) for place in cluster.places}, CALL_SECONDS)
-    return {place: said for place, said in told.items() if isinstance(said, PatroniReading)}
+    web = tools.create_client(API_TIMEOUT_S)
+    statuses = call_parallel(
+        {place: partial(read_patroni, web, place.address) for place in cluster.places}, API_TIMEOUT_S
+    )
+    return {place: status for place, status in statuses.items() if isinstance(status, PatroniReading)}
 
 
-def _answering(tools: Tools, cluster: Cluster) -> Place:
+def _pick_responding_member(tools: ActionTools, cluster: PatroniCluster) -> Host:
     """Return a server of the cluster whose Patroni responds, preferring the leader. Raises NoAnswer."""
-    told = running(tools, cluster)
-    places = sorted(told, key=lambda place: told[place].role not in LEADERS)
+    statuses = query_running_members(tools, cluster)
+    places = sorted(statuses, key=lambda place: statuses[place].role not in LEADER_ROLES)
     if not places:
         raise NoAnswer(
             Text(f"no Patroni member of {cluster.scope} responds", f"{cluster.scope} 的 Patroni 均无应答"),

@@ -5,18 +5,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from govcloud.text import Text
-from topology.planning import looks
-from topology.planning.steps import Action, Case, Look, Step
-from topology.planning.world import Role, Seen, World, all_seen, negated, seen
+from topology.planning import predicates
+from topology.planning.cluster_state import ClusterState, NodeRole, Tristate, to_tristate, tristate_all, tristate_not
+from topology.planning.steps import Condition, PlanContext, PlanStep, StepAction
 
-EVERY_OTHER = frozenset(Action) - {Action.PROVE_OFF}
+ALL_BUT_PROVE_OFF = frozenset(StepAction) - {StepAction.PROVE_OFF}
 """All actions except PROVE_OFF, which ends a split-brain by stopping the lost side and so must run during one."""
-TAKING = frozenset({Action.SWITCH, Action.RELEASE_LEASE, Action.PROMOTE_DR, Action.FORCE_STORE})
+PROMOTING_ACTIONS = frozenset(
+    {StepAction.SWITCH, StepAction.RELEASE_LEASE, StepAction.PROMOTE_DR, StepAction.FORCE_STORE}
+)
 """Actions after which a different server accepts writes, possibly while some sites are declared lost."""
 
 
 @dataclass(frozen=True)
-class Invariant:
+class SafetyInvariant:
     """A safety condition that `holds` evaluates before and after each of `actions`.
 
     Unless `allows_unknown` is set, it must be known to be true before the action runs.
@@ -24,80 +26,82 @@ class Invariant:
 
     id: str
     reason: Text
-    actions: frozenset[Action]
-    holds: Look
-    unknown_is_enough: bool
+    actions: frozenset[StepAction]
+    holds: Condition
+    allows_unknown: bool
 
 
 @dataclass(frozen=True)
-class Violation:
+class InvariantViolation:
     """An invariant that does not hold. `answer` is NO, or UNKNOWN if the invariant must be known to be true."""
 
-    invariant: Invariant
-    answer: Seen
+    invariant: SafetyInvariant
+    answer: Tristate
 
 
-def one_side_writes(world: World, _case: Case, _target: str) -> Seen:
+def has_single_writer(state: ClusterState, _case: PlanContext, _target: str) -> Tristate:
     """Return whether at most one cluster has a primary. Within one cluster, the leader lease prevents split-brain."""
-    city = seen(any(world.nodes[site].role is Role.PRIMARY for site in world.city))
-    dr = seen(bool(world.dr) and world.nodes[world.dr].role is Role.PRIMARY)
-    return negated(all_seen((city, dr)))
+    city = to_tristate(any(state.nodes[site].role is NodeRole.PRIMARY for site in state.city))
+    dr = to_tristate(bool(state.dr) and state.nodes[state.dr].role is NodeRole.PRIMARY)
+    return tristate_not(tristate_all((city, dr)))
 
 
-def nobody_given_up_leads(world: World, case: Case, _target: str) -> Seen:
+def is_target_not_lost(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
     """Return whether the site of the new primary is not declared lost."""
-    del world
-    return seen(case.to not in case.lost)
+    del state
+    return to_tristate(context.to not in context.lost)
 
 
 INVARIANTS = (
-    Invariant(
+    SafetyInvariant(
         "X01",
         Text("The active sites and the DR site never both acknowledge writes.", "生产中心与灾备中心不得同时确认写入。"),
-        EVERY_OTHER,
-        one_side_writes,
-        unknown_is_enough=True,
+        ALL_BUT_PROVE_OFF,
+        has_single_writer,
+        allows_unknown=True,
     ),
-    Invariant(
+    SafetyInvariant(
         "X02",
         Text("Lost sites must be fenced before a new primary is promoted.", "提升新主库之前，失联中心须已隔离。"),
-        TAKING,
-        looks.lost_are_fenced,
-        unknown_is_enough=False,
+        PROMOTING_ACTIONS,
+        predicates.lost_are_fenced,
+        allows_unknown=False,
     ),
-    Invariant(
+    SafetyInvariant(
         "X03",
         Text("The new primary must not be at a site declared lost.", "新主库不得位于已判定失联的中心。"),
-        TAKING,
-        nobody_given_up_leads,
-        unknown_is_enough=False,
+        PROMOTING_ACTIONS,
+        is_target_not_lost,
+        allows_unknown=False,
     ),
-    Invariant(
+    SafetyInvariant(
         "X04",
         Text("The holder of the leader lease must be known before it is moved.", "转移主库租约之前须知道其持有者。"),
-        frozenset({Action.SWITCH, Action.RELEASE_LEASE}),
-        looks.lease_is_known,
-        unknown_is_enough=False,
+        frozenset({StepAction.SWITCH, StepAction.RELEASE_LEASE}),
+        predicates.lease_is_known,
+        allows_unknown=False,
     ),
-    Invariant(
+    SafetyInvariant(
         "X05",
         Text(
             "etcd must not be forced into a single-member cluster while a quorum may still be running.",
             "多数派可能仍在运行时，不得将 etcd 强制重建为单成员集群。",
         ),
-        frozenset({Action.FORCE_STORE}),
-        looks.lost_are_off,
-        unknown_is_enough=False,
+        frozenset({StepAction.FORCE_STORE}),
+        predicates.lost_are_off,
+        allows_unknown=False,
     ),
 )
 
 
-def violations(world: World, case: Case, step: Step, *, before: bool) -> tuple[Violation, ...]:
+def find_violations(
+    state: ClusterState, context: PlanContext, step: PlanStep, *, before: bool
+) -> tuple[InvariantViolation, ...]:
     """Return the invariants that a step violates. After the step, only those known to be false count."""
-    rows = (row for row in INVARIANTS if step.rule.action in row.actions)
-    found = (Violation(row, row.holds(world, case, step.target)) for row in rows)
+    invariants = (invariant for invariant in INVARIANTS if step.rule.action in invariant.actions)
+    found = (InvariantViolation(invariant, invariant.holds(state, context, step.target)) for invariant in invariants)
     return tuple(
         v
         for v in found
-        if v.answer is Seen.NO or (before and v.answer is not Seen.YES and not v.invariant.unknown_is_enough)
+        if v.answer is Tristate.NO or (before and v.answer is not Tristate.YES and not v.invariant.allows_unknown)
     )

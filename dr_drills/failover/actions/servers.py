@@ -5,74 +5,80 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import partial
 
-from dr_drills.failover.actions.tools import Tools
-from dr_drills.failover.hosts.postgresql import PATHS
-from dr_drills.failover.observe.evidence import Proof, ProofKind
-from dr_drills.failover.observe.keys import path_of, read_first
+from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
+from dr_drills.failover.observe.evidence import OffProof, OffProofKind
+from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
 from govcloud.errors import OutcomeUnknown, OutsideFailed
-from govcloud.parallel import NoAnswer, Unknown, ask
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import NOTHING, Text
 from health.probes.etcd import delete
-from health.probes.fleet import Place
-from topology.planning.steps import Case, Consent, Step
-from topology.planning.world import World
+from health.probes.fleet import Host
+from topology.planning.cluster_state import ClusterState
+from topology.planning.steps import PlanContext, PlanStep, RequiredApproval
 
 STOP_SECONDS = 60.0
 START_SECONDS = 60.0
 WIPE_SECONDS = 600.0
-PROOF_SECONDS = 240.0
+CONFIRM_OFF_TIMEOUT_S = 240.0
 """Covers three attempts in turn, each with its own timeout: SSH, the Nova API, and the site's power-off command."""
-NOTHING_RUNS = "! systemctl is-active --quiet patroni && ! pgrep -u postgres -x postgres >/dev/null"
-KEPT_DOWN = "/etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
-DROP_INS = KEPT_DOWN.rpartition("/")[0]
+CHECK_STOPPED_SCRIPT = "! systemctl is-active --quiet patroni && ! pgrep -u postgres -x postgres >/dev/null"
+STOP_DROP_IN = "/etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
+DROP_IN_DIRECTORY = STOP_DROP_IN.rpartition("/")[0]
 # A killed Patroni leaves PostgreSQL running, so both are stopped. The unit is disabled so that a reboot does not start
 # it, and the drop-in file makes every start fail, so that an Ansible run does not start it either.
-STOP = (
-    f"mkdir -p {DROP_INS} && "
+STOP_SCRIPT = (
+    f"mkdir -p {DROP_IN_DIRECTORY} && "
     "printf '# kept down by a plan, until the plan that takes it back starts it\\n[Unit]\\nAssertPathExists=!%s\\n' "
-    f"{KEPT_DOWN} > {KEPT_DOWN} && sync {KEPT_DOWN} {DROP_INS} {DROP_INS}/.. && systemctl daemon-reload || exit 1; "
+    f"{STOP_DROP_IN} > {STOP_DROP_IN} && sync {STOP_DROP_IN} {DROP_IN_DIRECTORY} {DROP_IN_DIRECTORY}/.. && systemctl daemon-reload || exit 1; "
     "systemctl disable --now patroni; "
-    f"{PATHS}if [ -e $data/postmaster.pid ]; then runuser -u postgres -- "
+    f"{POSTGRESQL_PATHS_SCRIPT}if [ -e $data/postmaster.pid ]; then runuser -u postgres -- "
     "$bin/pg_ctl -D $data -m fast -w -t 30 stop; fi; "
-    f"{NOTHING_RUNS}"
+    f"{CHECK_STOPPED_SCRIPT}"
 )
 # Remove pg_control first, so that an interrupted wipe leaves nothing that looks like a valid database.
-WIPE = f"{PATHS}{NOTHING_RUNS} && rm -f -- $data/global/pg_control && rm -rf -- $data"
+WIPE_SCRIPT = f"{POSTGRESQL_PATHS_SCRIPT}{CHECK_STOPPED_SCRIPT} && rm -f -- $data/global/pg_control && rm -rf -- $data"
 # The plan has already observed the leader, so the marker file skips the leader check that a host runs after a boot.
-START = (
-    f"rm -f {KEPT_DOWN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "
+START_SCRIPT = (
+    f"rm -f {STOP_DROP_IN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "
     "systemctl enable --now patroni && "
-    f"for folder in {DROP_INS} {DROP_INS}/../multi-user.target.wants; do [ ! -d $folder ] || sync $folder; done"
+    f"for folder in {DROP_IN_DIRECTORY} {DROP_IN_DIRECTORY}/../multi-user.target.wants; do [ ! -d $folder ] || sync $folder; done"
 )
-BY_HOST = Text("Patroni is disabled and PostgreSQL is not running", "Patroni 已停用，且 PostgreSQL 未运行")
-BY_POWER = Text("the server is powered off", "云服务器已关机")
+STOPPED_TEXT = Text("Patroni is disabled and PostgreSQL is not running", "Patroni 已停用，且 PostgreSQL 未运行")
+POWERED_OFF_TEXT = Text("the server is powered off", "云服务器已关机")
 
 
-def prove_off(tools: Tools, world: World, case: Case, step: Step) -> None:
+def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Make sure a site's databases are down: stop them over SSH, else power them off, else accept an attestation.
 
     Servers are powered off only in steps approved by a second person. Raises OutcomeUnknown if none of the three
     confirms it, and OutsideFailed if a reachable host fails to stop its database.
     """
-    del world, case
-    shuts = step.rule.consent is Consent.SECOND_PERSON
-    if not tools.database.at(step.target):
+    del state, context
+    may_power_off = step.rule.consent is RequiredApproval.SECOND_PERSON
+    if not tools.database.list_hosts_at(step.target):
         raise OutcomeUnknown(
             Text("the site has no database server to stop", "该中心没有可停止的数据库服务器"),
             code="site-without-database",
             where=step.target,
         )
-    told = ask({p: partial(_stopped, tools, p, shuts=shuts) for p in tools.database.at(step.target)}, PROOF_SECONDS)
-    if runs := next((said for said in told.values() if isinstance(said, OutsideFailed)), None):
-        raise runs
-    proofs = [said for said in told.values() if isinstance(said, Proof)]
-    if len(proofs) == len(told):
-        tools.note(tools.proven.proven_off(step.target, proofs[0]))
+    results = call_parallel(
+        {
+            p: partial(_stop_or_power_off, tools, p, may_power_off=may_power_off)
+            for p in tools.database.list_hosts_at(step.target)
+        },
+        CONFIRM_OFF_TIMEOUT_S,
+    )
+    if still_running := next((result for result in results.values() if isinstance(result, OutsideFailed)), None):
+        raise still_running
+    proofs = [result for result in results.values() if isinstance(result, OffProof)]
+    if len(proofs) == len(results):
+        tools.record_evidence(tools.service_evidence.with_off_proof(step.target, proofs[0]))
         return
-    if step.target in tools.vouched:
-        tools.note(tools.proven.proven_off(step.target, tools.vouched[step.target]))
+    if step.target in tools.attestations:
+        tools.record_evidence(tools.service_evidence.with_off_proof(step.target, tools.attestations[step.target]))
         return
-    reasons = [said.reason for said in told.values() if isinstance(said, Unknown)]
+    reasons = [result.reason for result in results.values() if isinstance(result, Unknown)]
     raise OutcomeUnknown(
         reasons[0] if reasons else NOTHING,
         code="power-off-unconfirmed",
@@ -84,71 +90,73 @@ def prove_off(tools: Tools, world: World, case: Case, step: Step) -> None:
     )
 
 
-def _stopped(tools: Tools, place: Place, *, shuts: bool) -> Proof | OutsideFailed:
+def _stop_or_power_off(tools: ActionTools, place: Host, *, may_power_off: bool) -> OffProof | OutsideFailed:
     """Return proof that the database is down, or the host's error if stopping it failed, which overrides any proof."""
     try:
-        return _stopped_by_host(tools, place)
+        return _stop_over_ssh(tools, place)
     except NoAnswer:
         power = tools.power
-        if power is None or not (power.shut_off if shuts else power.off)(place.host):
+        if power is None or not (power.shut_off if may_power_off else power.off)(place.host):
             raise
-        return Proof(ProofKind.POWER, place.site, BY_POWER)
+        return OffProof(OffProofKind.POWER, place.site, POWERED_OFF_TEXT)
     except OutsideFailed as error:
         return error
 
 
-def _stopped_by_host(tools: Tools, place: Place) -> Proof:
+def _stop_over_ssh(tools: ActionTools, place: Host) -> OffProof:
     if tools.hosts is None:
         raise NoAnswer(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")
-    tools.hosts.run(place.host, ("sh", "-c", STOP), STOP_SECONDS)
-    return Proof(ProofKind.HOST, place.host, BY_HOST)
+    tools.hosts.run(place.host, ("sh", "-c", STOP_SCRIPT), STOP_SECONDS)
+    return OffProof(OffProofKind.HOST, place.host, STOPPED_TEXT)
 
 
-def start(tools: Tools, world: World, case: Case, step: Step) -> None:
+def start_site_databases(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Start the databases of a site. Raises OutsideFailed if one fails to start."""
-    del world, case
-    start_all(tools, tools.database.at(step.target))
+    del state, context
+    start_databases(tools, tools.database.list_hosts_at(step.target))
 
 
-def start_all(tools: Tools, places: Iterable[Place]) -> None:
+def start_databases(tools: ActionTools, places: Iterable[Host]) -> None:
     """Start and enable Patroni on these servers, powering on any that are shut off.
 
     Raises OutsideFailed, NoAnswer.
     """
     wanted = tuple(places)
-    tools.note(tools.proven.started(*(place.site for place in wanted)))
-    _insist(ask({place: partial(_start, tools, place) for place in wanted}, START_SECONDS + 1))
+    tools.record_evidence(tools.service_evidence.with_started(*(place.site for place in wanted)))
+    _require_success(
+        call_parallel({place: partial(_start_database, tools, place) for place in wanted}, START_SECONDS + 1)
+    )
 
 
-def _start(tools: Tools, place: Place) -> str:
+def _start_database(tools: ActionTools, place: Host) -> str:
     assert tools.hosts is not None
     try:
-        return tools.hosts.run(place.host, ("sh", "-c", START), START_SECONDS)
+        return tools.hosts.run(place.host, ("sh", "-c", START_SCRIPT), START_SECONDS)
     except NoAnswer:
         if tools.power is not None:
             tools.power.start(place.host)
         raise
 
 
-def rebuild_city(tools: Tools, world: World, case: Case, step: Step) -> None:
+def rebuild_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Wipe the city's stopped databases, so that Patroni re-creates them from the DR primary.
 
     The `initialize` key is deleted too: with that key and no data, every member waits for another one to bootstrap.
     Raises OutsideFailed if a database is running.
     """
-    del world, step
+    del state, step
     hosts, city = tools.hosts, tools.database.city
     assert hosts is not None
-    questions = {p: partial(hosts.run, p.host, ("sh", "-c", WIPE), WIPE_SECONDS) for p in city.places}
-    _insist(ask(questions, WIPE_SECONDS + 10))
-    web = tools.web(5.0)
-    address, keys = read_first(web, city, case.to)
-    delete(web, address, path_of(keys.scope, "initialize"))
-    tools.note(tools.proven.compared(forked=False))
+    calls = {p: partial(hosts.run, p.host, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS) for p in city.places}
+    _require_success(call_parallel(calls, WIPE_SECONDS + 10))
+    web = tools.create_client(5.0)
+    address, keys = read_from_first_member(web, city, context.to)
+    delete(web, address, build_key_path(keys.scope, "initialize"))
+    tools.record_evidence(tools.service_evidence.with_fork_result(forked=False))
 
 
-def _insist(told: dict[Place, str | Unknown]) -> None:
-    failed = {place.host: said.reason for place, said in told.items() if isinstance(said, Unknown)}
+def _require_success(results: dict[Host, str | Unknown]) -> None:
+    failed = {place.host: result.reason for place, result in results.items() if isinstance(result, Unknown)}
     if failed:
         raise OutsideFailed(
             Text(

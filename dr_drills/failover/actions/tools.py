@@ -6,26 +6,26 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from dr_drills.failover.hosts.borders import Borders
-from dr_drills.failover.observe.evidence import Evidence, Proof
-from dr_drills.failover.observe.services import Cluster, Database, databases
+from dr_drills.failover.hosts.fencer import SiteFencer
+from dr_drills.failover.observe.evidence import OffProof, StepEvidence
+from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster, find_databases
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from health.probes.fleet import Fleet, Place
-from health.probes.trust import Keys
-from health.probes.web import Web
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import ProbeClient
 
-CALL_SECONDS = 5.0
+API_TIMEOUT_S = 5.0
 
 
-class Hosts(Protocol):
+class CommandRunner(Protocol):
     """Runs commands on hosts as root, each with a timeout."""
 
     def run(self, host: str, words: Sequence[str], seconds: float) -> str:
         """Return a command's output. Raises NoAnswer if the login fails, OutsideFailed if the command fails."""
 
 
-class Power(Protocol):
+class PowerControl(Protocol):
     """Controls the power of hosts through their cloud's API. Every call raises OutsideFailed if the API is down."""
 
     def off(self, host: str) -> bool:
@@ -39,7 +39,7 @@ class Power(Protocol):
 
 
 @dataclass
-class Tools:
+class ActionTools:
     """Everything that plan actions need to operate on one database service.
 
     `attestations` holds the power-off attestations by site. `evidence`, by service, is shared with the observer.
@@ -47,19 +47,19 @@ class Tools:
     """
 
     fleet: Fleet
-    database: Database
-    keys: Keys
-    borders: Borders | None = None
-    hosts: Hosts | None = None
-    power: Power | None = None
-    vouched: Mapping[str, Proof] = field(default_factory=dict)
-    evidence: dict[str, Evidence] = field(default_factory=dict)
+    database: DatabaseTopology
+    keys: ProbeCredentials
+    borders: SiteFencer | None = None
+    hosts: CommandRunner | None = None
+    power: PowerControl | None = None
+    attestations: Mapping[str, OffProof] = field(default_factory=dict)
+    evidence: dict[str, StepEvidence] = field(default_factory=dict)
     show: Callable[[Text], None] = lambda _: None
 
     @classmethod
-    def of(cls, fleet: Fleet, service: str, keys: Keys) -> Tools:
+    def for_service(cls, fleet: Fleet, service: str, keys: ProbeCredentials) -> ActionTools:
         """Return the tools for one database service. Raises InputInvalid if there is no such service."""
-        found = databases(fleet)
+        found = find_databases(fleet)
         if service not in found:
             names = ", ".join(found) or "-"
             raise InputInvalid(
@@ -70,25 +70,27 @@ class Tools:
         return cls(fleet, found[service], keys)
 
     @property
-    def proven(self) -> Evidence:
-        return self.evidence.get(self.database.name, Evidence())
+    def service_evidence(self) -> StepEvidence:
+        return self.evidence.get(self.database.name, StepEvidence())
 
-    def note(self, evidence: Evidence) -> None:
+    def record_evidence(self, evidence: StepEvidence) -> None:
         """Replace the evidence recorded for the service."""
         self.evidence[self.database.name] = evidence
 
-    def web(self, seconds: float) -> Web:
+    def create_client(self, seconds: float) -> ProbeClient:
         """Return an HTTPS client whose calls time out after `seconds`."""
-        return Web(self.keys, seconds)
+        return ProbeClient(self.keys, seconds)
 
-    def cluster_at(self, site: str) -> Cluster:
+    def get_cluster_at(self, site: str) -> PatroniCluster:
         """Return the cluster that a site's servers belong to."""
         if self.database.dr and site == self.database.dr_site:
             return self.database.dr
         return self.database.city
 
     @property
-    def apps(self) -> tuple[Place, ...]:
+    def app_hosts(self) -> tuple[Host, ...]:
         """The application hosts that use this database service."""
-        names = {row["name"] for place in self.database.places for row in place.own["patroni_databases"]}
-        return tuple(place for place in self.fleet.running("app_database") if place.own["app_database"] in names)
+        names = {row["name"] for place in self.database.places for row in place.variables["patroni_databases"]}
+        return tuple(
+            place for place in self.fleet.hosts_with("app_database") if place.variables["app_database"] in names
+        )

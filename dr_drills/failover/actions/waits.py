@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dr_drills.failover.actions.tools import Tools
-from topology.planning.steps import Case, Step
-from topology.planning.world import World
+from dr_drills.failover.actions.tools import ActionTools
+from topology.planning.cluster_state import ClusterState
+from topology.planning.steps import PlanContext, PlanStep
 
 
-def wait(tools: Tools, world: World, case: Case, step: Step) -> None:
+def wait_for_patroni(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Do nothing: Patroni acquires the lease, or a standby joins, without intervention."""

@@ -8,60 +8,77 @@ from functools import partial
 import psycopg
 from psycopg.errors import Diagnostic
 
-from dr_drills.failover.actions.tools import Tools
-from dr_drills.failover.observe.evidence import Wrote
-from govcloud.parallel import NoAnswer, Unknown, ask
+from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.observe.evidence import VerifiedWrite
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from health.probes.database import Login, connected
-from health.probes.fleet import Place
-from health.probes.trust import Keys
-from topology.planning.steps import Case, Step
-from topology.planning.world import World
+from health.probes.credentials import ProbeCredentials
+from health.probes.database import DatabaseLogin, open_connection
+from health.probes.fleet import Host
+from topology.planning.cluster_state import ClusterState
+from topology.planning.steps import PlanContext, PlanStep
 
-SECONDS = 4.0
+WRITE_TIMEOUT_S = 4.0
 """Timeout for one write through one proxy. Losing a synchronous standby blocks commits for about this long."""
-MARKER = "govcloud"
-WRITE = (
+MESSAGE_PREFIX = "govcloud"
+TEST_WRITE_SQL = (
     "SELECT host(inet_server_addr()), left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), "
-    f"pg_logical_emit_message(true, '{MARKER}', 'verify')"
+    f"pg_logical_emit_message(true, '{MESSAGE_PREFIX}', 'verify')"
 )
 """A logical WAL message makes the transaction a write that is acknowledged like any other, but stores no row."""
 
 
 @dataclass(frozen=True)
-class Written:
+class AcknowledgedWrite:
     """An acknowledged test write: the address of the server that committed it, and that server's timeline ID."""
 
     address: str
     timeline: int
 
 
-def verify_write(tools: Tools, world: World, case: Case, step: Step) -> None:
+def verify_write(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Make a test write through the proxies, or on the new primary if no application uses it. Raises NoAnswer."""
-    del world, step
-    tools.note(tools.proven.with_write(_through_proxies(tools, case) if tools.apps else _on_host(tools, case)))
+    del state, step
+    tools.record_evidence(
+        tools.service_evidence.with_write(
+            _write_through_proxies(tools, context) if tools.app_hosts else _write_on_host(tools, context)
+        )
+    )
 
 
-def _on_host(tools: Tools, case: Case) -> Wrote:
+def _write_on_host(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
     assert tools.hosts is not None
-    psql = ("runuser", "-u", "postgres", "--", "psql", "-XAtc", WRITE)
-    told = ask({p: partial(tools.hosts.run, p.host, psql, SECONDS) for p in tools.database.at(case.to)}, SECONDS + 1)
-    for said in told.values():
-        if isinstance(said, str):
-            return Wrote(case.to, int(said.split("|")[1], 16))
-    raise NoAnswer(next(said.reason for said in told.values() if isinstance(said, Unknown)), code="test-write-failed")
+    psql = ("runuser", "-u", "postgres", "--", "psql", "-XAtc", TEST_WRITE_SQL)
+    results = call_parallel(
+        {p: partial(tools.hosts.run, p.host, psql, WRITE_TIMEOUT_S) for p in tools.database.list_hosts_at(context.to)},
+        WRITE_TIMEOUT_S + 1,
+    )
+    for result in results.values():
+        if isinstance(result, str):
+            return VerifiedWrite(context.to, int(result.split("|")[1], 16))
+    raise NoAnswer(
+        next(result.reason for result in results.values() if isinstance(result, Unknown)), code="test-write-failed"
+    )
 
 
-def _through_proxies(tools: Tools, case: Case) -> Wrote:
+def _write_through_proxies(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
     """Write through the proxies of the surviving sites; prefer the result from the target site's proxy."""
-    app = tools.apps[0]
-    every = sorted(app.own["app_entrances"], key=lambda way: way["site"] != case.to)
-    ways = [way for way in every if way["site"] == case.to or way["site"] not in case.lost] or every
-    told = ask({n: partial(write, _login(app, way), tools.keys, SECONDS) for n, way in enumerate(ways)}, SECONDS + 1)
-    written = next((said for n in range(len(ways)) if isinstance(said := told[n], Written)), None)
+    app = tools.app_hosts[0]
+    all_proxies = sorted(app.variables["app_entrances"], key=lambda proxy: proxy["site"] != context.to)
+    proxies = [
+        proxy for proxy in all_proxies if proxy["site"] == context.to or proxy["site"] not in context.lost
+    ] or all_proxies
+    results = call_parallel(
+        {
+            n: partial(make_test_write, _build_login(app, proxy), tools.keys, WRITE_TIMEOUT_S)
+            for n, proxy in enumerate(proxies)
+        },
+        WRITE_TIMEOUT_S + 1,
+    )
+    written = next((result for n in range(len(proxies)) if isinstance(result := results[n], AcknowledgedWrite)), None)
     if written is None:
         raise NoAnswer(
-            next(said.reason for said in told.values() if isinstance(said, Unknown)), code="test-write-failed"
+            next(result.reason for result in results.values() if isinstance(result, Unknown)), code="test-write-failed"
         )
     place = next((p for p in tools.database.places if p.address == written.address), None)
     if place is None:
@@ -70,10 +87,10 @@ def _through_proxies(tools: Tools, case: Case) -> Wrote:
             f"测试写入到达了不属于本服务的 {written.address}",
         )
         raise NoAnswer(what, code="test-write-misrouted")
-    return Wrote(place.site, written.timeline)
+    return VerifiedWrite(place.site, written.timeline)
 
 
-def write(login: Login, keys: Keys, seconds: float) -> Written:
+def make_test_write(login: DatabaseLogin, keys: ProbeCredentials, seconds: float) -> AcknowledgedWrite:
     """Make one test write. Raises NoAnswer if it fails, or if no synchronous standby confirms the commit."""
     warnings: list[str] = []
 
@@ -81,9 +98,9 @@ def write(login: Login, keys: Keys, seconds: float) -> Written:
         warnings.append(said.message_primary or "")
 
     try:
-        with connected(login, keys, seconds, writes=True) as connection:
+        with open_connection(login, keys, seconds, writes=True) as connection:
             connection.add_notice_handler(heard)
-            row = connection.execute(WRITE).fetchone()
+            row = connection.execute(TEST_WRITE_SQL).fetchone()
     except psycopg.Error as error:
         detail = " ".join(str(error).split())
         raise NoAnswer(
@@ -97,9 +114,9 @@ def write(login: Login, keys: Keys, seconds: float) -> Written:
             Text(f"no standby confirmed the test write: {detail}", f"没有备库确认测试写入：{detail}"),
             code="test-write-unreplicated",
         )
-    return Written(str(row[0]), int(row[1], 16))
+    return AcknowledgedWrite(str(row[0]), int(row[1], 16))
 
 
-def _login(app: Place, way: dict[str, object]) -> Login:
-    database, user = str(app.own["app_database"]), str(app.own["app_database_user"])
-    return Login(str(way["address"]), database, user, int(str(way["port"])), proxied=True)
+def _build_login(app: Host, proxy: dict[str, object]) -> DatabaseLogin:
+    database, user = str(app.variables["app_database"]), str(app.variables["app_database_user"])
+    return DatabaseLogin(str(proxy["address"]), database, user, int(str(proxy["port"])), proxied=True)

@@ -21,14 +21,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-History = list[tuple[int, int]]
+TimelineAncestry = list[tuple[int, int]]
 """A server's timeline and its ancestors, oldest first, each with the WAL position at which it begins."""
-ENDLESS = 1 << 64
-RESERVE = 1 << 30
+MAX_LSN = 1 << 64
+RESERVED_BYTES = 1 << 30
 """Free space that must remain, for the rewind and for WAL."""
-WEEK = 7 * 86400
+COMMAND_TIMEOUT_S = 7 * 86400
 MANIFEST = "diverged.json"
-SETTINGS = """\
+COPY_SETTINGS = """\
 listen_addresses = ''
 autovacuum = off
 max_logical_replication_workers = 0
@@ -38,7 +38,7 @@ wal_retrieve_retry_interval = 1h
 max_prepared_transactions = {prepared}
 max_locks_per_transaction = {locks}
 """
-QUERY = """\
+QUERY_SCRIPT = """\
 #!/bin/sh
 # Opens this copy read-only on a private socket, runs psql with the given arguments, and stops the server again.
 set -eu
@@ -75,7 +75,7 @@ def format_lsn(position: int) -> str:
     return f"{position >> 32:X}/{position & 0xFFFFFFFF:X}"
 
 
-def find_fork(own: History, remote: History) -> int:
+def find_fork(own: TimelineAncestry, remote: TimelineAncestry) -> int:
     """Return the position up to which two histories hold the same WAL.
 
     The DR site created its newest timeline, so a local one with the same number and start is still a different one.
@@ -84,7 +84,7 @@ def find_fork(own: History, remote: History) -> int:
     for index, (mine, theirs) in enumerate(zip(own, remote[:-1], strict=False)):
         if mine != theirs:
             break
-        fork = min(own[index + 1][1] if index + 1 < len(own) else ENDLESS, remote[index + 1][1])
+        fork = min(own[index + 1][1] if index + 1 < len(own) else MAX_LSN, remote[index + 1][1])
     return fork
 
 
@@ -96,20 +96,20 @@ class StoppedServer:
     data: Path
     lock: int
 
-    def run(self, *words: str | Path, check: bool = True) -> subprocess.CompletedProcess[str]:
+    def run(self, *argv: str | Path, check: bool = True) -> subprocess.CompletedProcess[str]:
         done = subprocess.run(
-            words,
+            argv,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
             errors="replace",
             env={"PATH": f"{self.programs}:/usr/bin:/bin", "LC_ALL": "C"},
             pass_fds=(self.lock,),
-            timeout=WEEK,
+            timeout=COMMAND_TIMEOUT_S,
             check=False,
         )
         if check and done.returncode:
-            raise SaveError(f"{words[0]}: {(done.stderr or done.stdout).strip()[-400:]}")
+            raise SaveError(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-400:]}")
         return done
 
     def read_control(self) -> dict[str, str]:
@@ -132,14 +132,14 @@ class StoppedServer:
                         found[int(name[1], 16), number] = file
         return found
 
-    def read_history(self, timeline: int) -> History:
+    def read_history(self, timeline: int) -> TimelineAncestry:
         text = (self.data / f"pg_wal/{timeline:08X}.history").read_text() if timeline > 1 else ""
         ends = re.findall(r"^(\d+)\s+(\w+/\w+)", text, re.MULTILINE)
         return list(
             zip([*(int(one) for one, _ in ends), timeline], [0, *(parse_lsn(at) for _, at in ends)], strict=True)
         )
 
-    def count(self, remote: History) -> dict[str, Any]:
+    def count(self, remote: TimelineAncestry) -> dict[str, Any]:
         """Return the WAL and the commits beyond the fork; `exact` is false when some of that WAL is gone."""
         control = self.read_control()
         size = int(control["Bytes per WAL segment"])
@@ -169,8 +169,8 @@ class StoppedServer:
             while file := files.get(start // size + len(names)):
                 names.append(f"00000001{file.name[8:]}")
                 Path(folder, names[-1]).symlink_to(file)
-            words = ("--stats=record", f"--path={folder}", f"--start={format_lsn(start)}", names[0], names[-1])
-            done = self.run("pg_waldump", *words, check=False)  # it always fails at the end of the WAL
+            argv = ("--stats=record", f"--path={folder}", f"--start={format_lsn(start)}", names[0], names[-1])
+            done = self.run("pg_waldump", *argv, check=False)  # it always fails at the end of the WAL
         if span := re.search(r"^WAL statistics between \S+ and (\w+/\w+):", done.stdout, re.MULTILINE):
             commits = re.findall(r"^Transaction/COMMIT(?:_PREPARED)? +(\d+)", done.stdout, re.MULTILINE)
             return parse_lsn(span[1]), sum(map(int, commits))
@@ -183,8 +183,8 @@ class StoppedServer:
         draft = target.parent / "incomplete"
         shutil.rmtree(draft, ignore_errors=True)
         size = int(self.run("du", "-sbL", self.data).stdout.split()[0])
-        if (free := shutil.disk_usage(target.parent).free) < size + RESERVE:
-            raise SaveError("not enough free space", needed=size + RESERVE, free=free)
+        if (free := shutil.disk_usage(target.parent).free) < size + RESERVED_BYTES:
+            raise SaveError("not enough free space", needed=size + RESERVED_BYTES, free=free)
         draft.mkdir(mode=0o700)
         try:
             # Links are followed: a link to a tablespace would let the copy's recovery write to the original.
@@ -195,7 +195,7 @@ class StoppedServer:
             shutil.rmtree(draft)
             raise
         saved = {**counted, "path": str(target), "size_bytes": size}
-        (draft / "query").write_text(QUERY.format(bin=self.programs))
+        (draft / "query").write_text(QUERY_SCRIPT.format(bin=self.programs))
         (draft / "query").chmod(0o700)
         (draft / MANIFEST).write_text(json.dumps(saved))
         self.run("sync", draft / "query", draft / MANIFEST, draft / "data/standby.signal", draft / "data", draft)
@@ -211,7 +211,7 @@ class StoppedServer:
         for slot in (copy / "pg_replslot").iterdir():
             shutil.rmtree(slot)
         limits = {"prepared": control["max_prepared_xacts setting"], "locks": control["max_locks_per_xact setting"]}
-        (copy / "postgresql.conf").write_text(SETTINGS.format(**limits))
+        (copy / "postgresql.conf").write_text(COPY_SETTINGS.format(**limits))
         (copy / "pg_hba.conf").write_text("local all all peer\n")
         (copy / "recovery.signal").touch()
         # PostgreSQL flushes the whole directory before a recovery, but not after a clean shutdown.
@@ -221,7 +221,7 @@ class StoppedServer:
         (copy / "standby.signal").touch()
 
 
-def answer_request(server: StoppedServer, verb: str, remote: History, folder: Path) -> dict[str, Any]:
+def answer_request(server: StoppedServer, verb: str, remote: TimelineAncestry, folder: Path) -> dict[str, Any]:
     """Return the count or the saved copy; each is made once for one state of the data."""
     control = server.data / "global/pg_control"
     if not control.exists():  # wiped by a rebuild that was interrupted

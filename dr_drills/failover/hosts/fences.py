@@ -9,30 +9,30 @@ from functools import partial
 from ipaddress import IPv4Network
 from typing import Any
 
-from dr_drills.failover.actions.tools import Hosts
-from dr_drills.failover.hosts.borders import Fences, Refusing
-from dr_drills.failover.hosts.impatient import Impatient
+from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
+from dr_drills.failover.hosts.fencer import FenceStatus, FenceStatusBySite
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.probes.fleet import Fleet, Place
-from inventories.fences import MARK, Networks, rules_of, table_of
+from health.probes.fleet import Fleet, Host
+from inventories.fences import FENCE_TABLE_PREFIX, SiteNetworks, fence_table_name, render_fence_rules
 
-Rules = dict[str, set[IPv4Network]]
+BlockedNetworks = dict[str, set[IPv4Network]]
 """The networks that a host blocks, by the nftables table of each fence."""
-Listed = Mapping[Place, Rules | Unknown]
-DECIDING = ("patroni_scope", "etcd_cluster")
+RulesByHost = Mapping[Host, BlockedNetworks | Unknown]
+CRITICAL_HOST_VARIABLES = ("patroni_scope", "etcd_cluster")
 """Inventory variables of hosts that elect the primary or acknowledge writes. A fence must cover all such hosts."""
-PARTS = (*DECIDING, "haproxy_clusters", "app_database")
+FENCING_HOST_VARIABLES = (*CRITICAL_HOST_VARIABLES, "haproxy_clusters", "app_database")
 """Inventory variables of all hosts that a lost site connects to."""
-ORDER_S = 4.0
-LOOK_S = 1.5
+COMMAND_TIMEOUT_S = 4.0
+POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the rules. A host that responds later is waited for in the next poll."""
-FRESH_S = 1.0
+CACHE_TTL_S = 1.0
 """How long the rules are cached, unless a fence is set or lifted. They do not change by themselves."""
-FOLDER = "/var/lib/govcloud/fences"
+FENCE_DIRECTORY = "/var/lib/govcloud/fences"
 """The hosts' nftables.conf includes this directory, so fences survive a reboot or a reload of the rules."""
-SET = """
+FENCE_SCRIPT = """
 set -e
 printf %s "$3" | nft -f -
 ss -HK "$4" >/dev/null 2>&1 || :
@@ -48,82 +48,101 @@ nft -j list ruleset
 The file is written outside the directory first, because a partial file there would stop all rules from loading. It is
 flushed before the fence is reported, so that a power cut cannot lift the fence.
 """
-LIFT = """
+UNFENCE_SCRIPT = """
 set -e
 rm -f "$1/$2"
 [ ! -d "$1" ] || sync "$1"
 printf 'add table inet %s\\ndelete table inet %s\\n' "$2" "$2" | nft -f -
 nft -j list ruleset
 """
-LIST = ("nft", "-j", "list", "ruleset")
+LIST_RULES_COMMAND = ("nft", "-j", "list", "ruleset")
 
 
-class HostFences:
+class HostFirewallFencer:
     """Implements SiteFencer with host firewalls, so that fencing needs no access to routers."""
 
-    def __init__(self, fleet: Fleet, hosts: Hosts, networks: Networks) -> None:
-        self._places = tuple(place for place in fleet.places if any(part in place.own for part in PARTS))
+    def __init__(self, fleet: Fleet, hosts: CommandRunner, networks: SiteNetworks) -> None:
+        self._places = tuple(
+            place for place in fleet.hosts if any(part in place.variables for part in FENCING_HOST_VARIABLES)
+        )
         self._hosts, self._networks = hosts, networks
         self.hosts = tuple(place.host for place in self._places)
-        self.is_missed: Callable[[str], bool] = lambda _: False
+        self.is_site_unreachable: Callable[[str], bool] = lambda _: False
         """Returns whether all observers find a site unreachable; its hosts are then not waited for."""
-        self._ask = Impatient(LOOK_S, lambda place: self.is_missed(place.site))
-        self._orders = 0
-        self._awake = set(networks)
-        self._seen: tuple[int, float, Fences] = (-1, 0.0, {})
+        self._poll = AdaptivePoller(POLL_TIMEOUT_S, lambda place: self.is_site_unreachable(place.site))
+        self._change_count = 0
+        self._reachable_sites = set(networks)
+        self._cache: tuple[int, float, FenceStatusBySite] = (-1, 0.0, {})
         """The cached status: (change count, time, status). A read that overlapped a change has an outdated count."""
 
-    def fence(self, site: str) -> Refusing:
+    def fence(self, site: str) -> FenceStatus:
         """Block the site's networks on the hosts of every other site, and return which hosts confirm the rules.
 
         Raises OutsideFailed if a database or etcd host at a reachable site fails to do so.
         """
-        rules = rules_of(site, self._networks)
-        there = f"( {' or '.join(f'dst {network}' for network in self._networks[site])} )"
-        told = self._order(site, ("sh", "-c", SET, "fence", FOLDER, table_of(site), rules, there))
-        if site not in self._awake:  # If the site is reachable, the cache also needs the rules of its own hosts.
-            self._seen = self._orders, time.monotonic(), self._fences(told)
-        return self._refusing(site, told)
+        rules = render_fence_rules(site, self._networks)
+        socket_filter = f"( {' or '.join(f'dst {network}' for network in self._networks[site])} )"
+        results = self._change_rules(
+            site, ("sh", "-c", FENCE_SCRIPT, "fence", FENCE_DIRECTORY, fence_table_name(site), rules, socket_filter)
+        )
+        if (
+            site not in self._reachable_sites
+        ):  # If the site is reachable, the cache also needs the rules of its own hosts.
+            self._cache = self._change_count, time.monotonic(), self._build_status_by_site(results)
+        return self._build_status(site, results)
 
-    def unfence(self, site: str) -> Refusing:
+    def unfence(self, site: str) -> FenceStatus:
         """Lift the fence and return which hosts still block the site. Raises OutsideFailed as `fence` does."""
-        return self._refusing(site, self._order(site, ("sh", "-c", LIFT, "unfence", FOLDER, table_of(site))))
+        return self._build_status(
+            site,
+            self._change_rules(site, ("sh", "-c", UNFENCE_SCRIPT, "unfence", FENCE_DIRECTORY, fence_table_name(site))),
+        )
 
-    def fenced(self) -> Fences:
+    def read_fences(self) -> FenceStatusBySite:
         """Return, for each site, whether each host at the other reachable sites blocks it.
 
         An unresponsive database or etcd host has the value None; other unresponsive hosts are left out.
         """
-        orders, at, found = self._seen
-        if orders != self._orders or time.monotonic() > at + FRESH_S:
-            orders, at, found = self._seen = self._orders, time.monotonic(), self._listed()
+        orders, at, found = self._cache
+        if orders != self._change_count or time.monotonic() > at + CACHE_TTL_S:
+            orders, at, found = self._cache = self._change_count, time.monotonic(), self._poll_fences()
         return found
 
-    def _listed(self) -> Fences:
-        told = self._ask({place: partial(self._rules, place, LIST, ORDER_S) for place in self._places}, LOOK_S)
-        self._awake = _answering(told)
-        return self._fences(told)
+    def _poll_fences(self) -> FenceStatusBySite:
+        results = self._poll(
+            {
+                place: partial(self._run_and_parse_rules, place, LIST_RULES_COMMAND, COMMAND_TIMEOUT_S)
+                for place in self._places
+            },
+            POLL_TIMEOUT_S,
+        )
+        self._reachable_sites = _list_responding_sites(results)
+        return self._build_status_by_site(results)
 
-    def _fences(self, told: Listed) -> Fences:
-        rules = {place: None if isinstance(said, Unknown) else said for place, said in told.items()}
-        awake = _answering(told)
+    def _build_status_by_site(self, results: RulesByHost) -> FenceStatusBySite:
+        rules = {place: None if isinstance(result, Unknown) else result for place, result in results.items()}
+        reachable = _list_responding_sites(results)
         return {
             site: {
-                place.host: None if found is None else self._refuses(site, found)
+                place.host: None if found is None else self._blocks_site(site, found)
                 for place, found in rules.items()
-                if place.site != site and place.site in awake and (found is not None or _decides(place))
+                if place.site != site and place.site in reachable and (found is not None or _is_critical_host(place))
             }
             for site in self._networks
         }
 
-    def _order(self, site: str, words: Sequence[str]) -> Listed:
-        asked = {p: partial(self._rules, p, words, ORDER_S) for p in self._places if p.site != site}
-        told = self._ask(asked, ORDER_S)
-        self._orders += 1
-        awake = _answering(told)
-        silent = {p: said.reason for p, said in told.items() if isinstance(said, Unknown) and _decides(p)}
-        failed = {place.host: reason for place, reason in silent.items() if place.site in awake}
-        if failed or not awake:
+    def _change_rules(self, site: str, argv: Sequence[str]) -> RulesByHost:
+        calls = {
+            p: partial(self._run_and_parse_rules, p, argv, COMMAND_TIMEOUT_S) for p in self._places if p.site != site
+        }
+        results = self._poll(calls, COMMAND_TIMEOUT_S)
+        self._change_count += 1
+        reachable = _list_responding_sites(results)
+        unresponsive = {
+            p: result.reason for p, result in results.items() if isinstance(result, Unknown) and _is_critical_host(p)
+        }
+        failed = {place.host: reason for place, reason in unresponsive.items() if place.site in reachable}
+        if failed or not reachable:
             en = "; ".join(f"{host}: {reason.en}" for host, reason in failed.items())
             zh = "；".join(f"{host}：{reason.zh}" for host, reason in failed.items())
             raise OutsideFailed(
@@ -131,29 +150,35 @@ class HostFences:
                 code="fence-change-failed",
                 where=site,
             )
-        return told
+        return results
 
-    def _refusing(self, site: str, told: Listed) -> Refusing:
-        return {p.host: self._refuses(site, said) for p, said in told.items() if not isinstance(said, Unknown)}
+    def _build_status(self, site: str, results: RulesByHost) -> FenceStatus:
+        return {
+            p.host: self._blocks_site(site, result) for p, result in results.items() if not isinstance(result, Unknown)
+        }
 
-    def _rules(self, place: Place, words: Sequence[str], seconds: float) -> Rules:
-        return refused(self._hosts.run(place.host, words, seconds))
+    def _run_and_parse_rules(self, place: Host, argv: Sequence[str], seconds: float) -> BlockedNetworks:
+        return parse_blocked_networks(self._hosts.run(place.host, argv, seconds))
 
-    def _refuses(self, site: str, rules: Rules) -> bool:
-        return set(self._networks[site]) <= rules.get(table_of(site), set())
+    def _blocks_site(self, site: str, rules: BlockedNetworks) -> bool:
+        return set(self._networks[site]) <= rules.get(fence_table_name(site), set())
 
 
-def refused(listed: str) -> Rules:
+def parse_blocked_networks(listed: str) -> BlockedNetworks:
     """Parse `nft -j list ruleset` and return the blocked networks by fence table."""
-    found: Rules = {}
+    found: BlockedNetworks = {}
     for row in json.loads(listed)["nftables"]:
         rule = row.get("rule", {})
-        if rule.get("table", "").startswith(MARK) and rule["chain"] == "input" and {"drop": None} in rule["expr"]:
-            found.setdefault(rule["table"], set()).update(_sources(rule["expr"]))
+        if (
+            rule.get("table", "").startswith(FENCE_TABLE_PREFIX)
+            and rule["chain"] == "input"
+            and {"drop": None} in rule["expr"]
+        ):
+            found.setdefault(rule["table"], set()).update(_parse_source_networks(rule["expr"]))
     return found
 
 
-def _sources(expressions: Sequence[Mapping[str, Any]]) -> Iterator[IPv4Network]:
+def _parse_source_networks(expressions: Sequence[Mapping[str, Any]]) -> Iterator[IPv4Network]:
     for expression in expressions:
         match = expression.get("match", {})
         if match.get("left", {}).get("payload", {}).get("field") == "saddr":
@@ -163,10 +188,10 @@ def _sources(expressions: Sequence[Mapping[str, Any]]) -> Iterator[IPv4Network]:
                 yield IPv4Network(f"{prefix['addr']}/{prefix['len']}")
 
 
-def _answering(told: Listed) -> set[str]:
+def _list_responding_sites(results: RulesByHost) -> set[str]:
     """Return the sites at which any host answered."""
-    return {place.site for place, said in told.items() if not isinstance(said, Unknown)}
+    return {place.site for place, result in results.items() if not isinstance(result, Unknown)}
 
 
-def _decides(place: Place) -> bool:
-    return any(part in place.own for part in DECIDING)
+def _is_critical_host(place: Host) -> bool:
+    return any(part in place.variables for part in CRITICAL_HOST_VARIABLES)

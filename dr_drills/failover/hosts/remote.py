@@ -9,14 +9,23 @@ import time
 from threading import Lock, Thread
 from typing import Any
 
-CLEAN = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
+CLEAN_ENVIRONMENT = {
+    "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+    "HOME": "/root",
+    "LANG": "C.UTF-8",
+}
 
 
-def done(words: list[str], seconds: float) -> dict[str, Any]:
+def run_command(argv: list[str], seconds: float) -> dict[str, Any]:
     """Run a command and return its result. After `seconds` it keeps running, and the exit code is None."""
     try:
         process = subprocess.Popen(
-            words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=CLEAN, cwd="/"
+            argv,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            env=CLEAN_ENVIRONMENT,
+            cwd="/",
         )
         out, err = process.communicate(timeout=seconds)
     except subprocess.TimeoutExpired:
@@ -26,7 +35,7 @@ def done(words: list[str], seconds: float) -> dict[str, Any]:
     return {"code": process.returncode, "out": out.decode(errors="replace"), "err": err.decode(errors="replace")}
 
 
-def serve() -> None:
+def serve_requests() -> None:
     """Run the JSON requests on stdin concurrently and print one response line each. Expired requests are not run.
 
     The first output line reports this host's monotonic clock, in which requests express their deadlines.
@@ -38,10 +47,10 @@ def serve() -> None:
             sys.stdout.write(json.dumps(answer) + "\n")
             sys.stdout.flush()
 
-    def answer(order: dict[str, Any]) -> None:
-        left = order["until"] - time.monotonic()
+    def answer(request: dict[str, Any]) -> None:
+        left = request["until"] - time.monotonic()
         if left > 0:
-            say({"id": order["id"], **done(order["words"], left)})
+            say({"id": request["id"], **run_command(request["words"], left)})
 
     say({"clock": time.monotonic()})
     for line in sys.stdin:
@@ -49,4 +58,4 @@ def serve() -> None:
 
 
 if __name__ == "__main__":
-    serve()
+    serve_requests()

@@ -18,66 +18,67 @@ from typing import Any
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
-from inventories.ansible import Door
-from inventories.jumps import environment
-from playbooks.controller.readiness import command
+from inventories.ansible import SshTarget
+from inventories.jumps import ssh_environment
+from playbooks.controller.readiness import ssh_command
 
-ALIVE = ("-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=3")
+KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=3")
 """After 6 s without a response the connection is closed: pending commands fail, and the next command reconnects."""
 GRACE_S = 0.5
 """Extra time after a command's deadline for the host's timeout response to arrive."""
-PAUSE_S = 1.0
+RECONNECT_DELAY_S = 1.0
 """After a failed login, the delay before reconnecting and the longest wait for the new connection."""
-OPEN_S, PATIENCE, STEP_S = 8.0, 4.0, 0.02
-TAIL = 800
-_BARRED = Text("SSH login did not succeed", "SSH 登录未成功")
+CONNECT_TIMEOUT_S, SLOW_HOST_FACTOR, POLL_INTERVAL_S = 8.0, 4.0, 0.02
+MAX_ERROR_CHARACTERS = 800
+_LOGIN_FAILED = Text("SSH login did not succeed", "SSH 登录未成功")
 
 
-class Connection:
+class SshConnection:
     """One SSH connection to a host, on which any number of commands can run concurrently."""
 
-    def __init__(self, host: str, words: Sequence[str], patience_s: float = inf) -> None:
+    def __init__(self, host: str, argv: Sequence[str], connect_timeout_s: float = inf) -> None:
         """Start ssh. `connect_timeout_s` limits how long a command waits for the connection to be established."""
-        self._host, self._patience_s = host, patience_s
+        self._host, self._connect_timeout_s = host, connect_timeout_s
         self._ssh = subprocess.Popen(
-            words,
+            argv,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
-            env=environment(),
+            env=ssh_environment(),
             start_new_session=True,  # ssh must survive Ctrl-C, because govcloud needs it to clean up.
         )
         self._lock, self._open, self._count = Lock(), Event(), 0
         self._waiting: dict[int, SimpleQueue[dict[str, Any] | None]] = {}
         self._ahead_s = 0.0
         """How far the host's clock is ahead of ours."""
-        self.served = False
+        self.was_established = False
         """Whether the connection was ever established."""
         self._reason = ""
         self.ended_s: float | None = None
-        Thread(target=self._hear, daemon=True).start()
+        Thread(target=self._read_responses, daemon=True).start()
 
-    def run(self, words: Sequence[str], seconds: float) -> str:
+    def run(self, argv: Sequence[str], seconds: float) -> str:
         """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
         until = time.monotonic() + seconds
-        if not self._open.wait(min(seconds, self._patience_s)):
+        if not self._open.wait(min(seconds, self._connect_timeout_s)):
             raise NotReached(
-                Text(f"{self._host}: {_BARRED.en}", f"{self._host}：{_BARRED.zh}"), code="ssh-connect-timeout"
+                Text(f"{self._host}: {_LOGIN_FAILED.en}", f"{self._host}：{_LOGIN_FAILED.zh}"),
+                code="ssh-connect-timeout",
             )
-        told = self._ask(words, until)
-        if told["code"] is None:
-            raise self._silent(seconds)
-        if told["code"]:
-            said = (told["err"] or told["out"]).strip()[-TAIL:]
+        response = self._send_request(argv, until)
+        if response["code"] is None:
+            raise self._build_timeout_error(seconds)
+        if response["code"]:
+            output = (response["err"] or response["out"]).strip()[-MAX_ERROR_CHARACTERS:]
             raise OutsideFailed(
-                Text(f"exit code {told['code']}: {said}", f"退出码 {told['code']}：{said}"),
+                Text(f"exit code {response['code']}: {output}", f"退出码 {response['code']}：{output}"),
                 code="host-command-failed",
                 where=self._host,
             )
-        return str(told["out"])
+        return str(response["out"])
 
     @property
-    def settled(self) -> bool:
+    def is_login_finished(self) -> bool:
         """Whether the login attempt has finished, successfully or not."""
         return self._open.is_set()
 
@@ -85,98 +86,98 @@ class Connection:
     def reason(self) -> Text | None:
         """Why the connection is unusable, or None while it is established."""
         if self.ended_s is None:
-            return None if self.served else _BARRED
+            return None if self.was_established else _LOGIN_FAILED
         return Text(self._reason, self._reason)
 
     def close(self) -> None:
         """Close the connection. Commands that are running on the host continue."""
         self._ssh.kill()
 
-    def _ask(self, words: Sequence[str], until: float) -> dict[str, Any]:
+    def _send_request(self, argv: Sequence[str], until: float) -> dict[str, Any]:
         answers: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
         with self._lock:
             if self.ended_s is not None:
-                raise self._barred()
+                raise self._build_closed_error()
             self._count += 1
             self._waiting[self._count] = answers
-            order = {"id": self._count, "words": list(words), "until": until + self._ahead_s}
+            request = {"id": self._count, "words": list(argv), "until": until + self._ahead_s}
             assert self._ssh.stdin
             with suppress(OSError, ValueError):  # The connection has just closed; `_read_responses` reports that.
-                self._ssh.stdin.write(json.dumps(order).encode() + b"\n")
+                self._ssh.stdin.write(json.dumps(request).encode() + b"\n")
                 self._ssh.stdin.flush()
         try:
-            told = answers.get(timeout=max(0.0, until - time.monotonic()) + GRACE_S)
+            response = answers.get(timeout=max(0.0, until - time.monotonic()) + GRACE_S)
         except Empty:
-            raise self._silent(GRACE_S) from None
-        if told is None:
-            raise self._barred()
-        return told
+            raise self._build_timeout_error(GRACE_S) from None
+        if response is None:
+            raise self._build_closed_error()
+        return response
 
-    def _hear(self) -> None:
-        said = ""
+    def _read_responses(self) -> None:
+        output = ""
         with suppress(OSError), self._ssh as ssh:  # A request may still be buffered when the connection closes.
             assert ssh.stdout
             assert ssh.stderr
             for line in ssh.stdout:
                 try:
-                    told = json.loads(line)
+                    response = json.loads(line)
                 except ValueError:  # Skip a login banner from the host's shell.
                     continue
-                if "clock" in told:
-                    self._ahead_s, self.served = told["clock"] - time.monotonic(), True
+                if "clock" in response:
+                    self._ahead_s, self.was_established = response["clock"] - time.monotonic(), True
                     self._open.set()
-                elif waiting := self._waiting.pop(told["id"], None):
-                    waiting.put(told)
-            said = ssh.stderr.read().decode(errors="replace").strip()
+                elif waiting := self._waiting.pop(response["id"], None):
+                    waiting.put(response)
+            output = ssh.stderr.read().decode(errors="replace").strip()
         with self._lock:
-            self._reason = said.splitlines()[-1] if said else "the connection ended"
+            self._reason = output.splitlines()[-1] if output else "the connection ended"
             self.ended_s = time.monotonic()
         self._open.set()
         for waiting in self._waiting.values():
             waiting.put(None)
 
-    def _silent(self, seconds: float) -> NoAnswer:
+    def _build_timeout_error(self, seconds: float) -> NoAnswer:
         host = self._host
         return NoAnswer(
             Text(f"{host}: no answer within {seconds:g} s", f"{host}：{seconds:g} 秒内没有应答"),
             code="host-command-timeout",
         )
 
-    def _barred(self) -> NoAnswer:
+    def _build_closed_error(self) -> NoAnswer:
         return NoAnswer(
             Text(f"{self._host}: {self._reason}", f"{self._host}：{self._reason}"), code="ssh-connection-closed"
         )
 
 
-class SshHosts:
+class SshCommandRunner:
     """Runs commands on a cloud's hosts over SSH. `targets` maps each host to its address and SSH settings."""
 
-    def __init__(self, doors: Mapping[str, tuple[str, Door]]) -> None:
-        self._doors = doors
+    def __init__(self, targets: Mapping[str, tuple[str, SshTarget]]) -> None:
+        self._targets = targets
         self._lock = Lock()
-        self._connections: dict[str, Connection] = {}
+        self._connections: dict[str, SshConnection] = {}
 
-    def open(self, hosts: Iterable[str], seconds: float = OPEN_S) -> bool:
+    def open(self, hosts: Iterable[str], seconds: float = CONNECT_TIMEOUT_S) -> bool:
         """Connect to hosts in advance and return whether any login succeeded.
 
         Hosts that take much longer than the first one are not waited for, because their site may be unreachable.
         """
         began = time.monotonic()
-        until, found = began + seconds, [self._connection(host) for host in hosts]
-        while (now := time.monotonic()) < until and not all(connection.settled for connection in found):
-            if any(connection.served for connection in found):
-                until = min(until, now + PAUSE_S + PATIENCE * (now - began))
-            time.sleep(STEP_S)
-        return any(connection.served for connection in found)
+        until, found = began + seconds, [self._get_connection(host) for host in hosts]
+        while (now := time.monotonic()) < until and not all(connection.is_login_finished for connection in found):
+            if any(connection.was_established for connection in found):
+                until = min(until, now + RECONNECT_DELAY_S + SLOW_HOST_FACTOR * (now - began))
+            time.sleep(POLL_INTERVAL_S)
+        return any(connection.was_established for connection in found)
 
-    def run(self, host: str, words: Sequence[str], seconds: float) -> str:
+    def run(self, host: str, argv: Sequence[str], seconds: float) -> str:
         """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
-        return self._connection(host).run(words, seconds)
+        return self._get_connection(host).run(argv, seconds)
 
-    def silent(self) -> dict[str, Text]:
+    def list_login_failures(self) -> dict[str, Text]:
         """Return the reason for each host whose connection has failed or is not established yet."""
         with self._lock:
-            return {host: made.reason for host, made in self._connections.items() if made.reason}
+            return {host: connection.reason for host, connection in self._connections.items() if connection.reason}
 
     def close(self) -> None:
         """Close all connections."""
@@ -184,23 +185,25 @@ class SshHosts:
             for connection in self._connections.values():
                 connection.close()
 
-    def _connection(self, host: str) -> Connection:
+    def _get_connection(self, host: str) -> SshConnection:
         with self._lock:
             found = self._connections.get(host)
-            if found is None or (found.ended_s is not None and time.monotonic() > found.ended_s + PAUSE_S):
-                patience_s = PAUSE_S if found and not found.served else inf
-                found = self._connections[host] = Connection(host, entry(*self._doors[host]), patience_s)
+            if found is None or (found.ended_s is not None and time.monotonic() > found.ended_s + RECONNECT_DELAY_S):
+                connect_timeout_s = RECONNECT_DELAY_S if found and not found.was_established else inf
+                found = self._connections[host] = SshConnection(
+                    host, build_ssh_command(*self._targets[host]), connect_timeout_s
+                )
             return found
 
 
-def entry(address: str, door: Door) -> Sequence[str]:
+def build_ssh_command(address: str, target: SshTarget) -> Sequence[str]:
     """Return the ssh command that starts the command server (remote.py) as root on a host."""
-    root = "" if door.user == "root" else "sudo -n "
-    first, *rest = command(address, door, f"{root}python3 -I -S -c {quote(program())}")
-    return (first, *ALIVE, *rest)
+    root = "" if target.user == "root" else "sudo -n "
+    first, *rest = ssh_command(address, target, f"{root}python3 -I -S -c {quote(read_server_script())}")
+    return (first, *KEEPALIVE_OPTIONS, *rest)
 
 
 @cache
-def program() -> str:
+def read_server_script() -> str:
     """Return the source of the command server that is sent to hosts."""
     return (Path(__file__).parent / "remote.py").read_text(encoding="utf-8")

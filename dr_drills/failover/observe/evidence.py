@@ -10,7 +10,7 @@ from typing import Any
 from govcloud.text import Text
 
 
-class ProofKind(StrEnum):
+class OffProofKind(StrEnum):
     """What confirms that a database is stopped: its host, the server's power state, or a person's attestation."""
 
     HOST = "host"
@@ -19,16 +19,16 @@ class ProofKind(StrEnum):
 
 
 @dataclass(frozen=True)
-class Proof:
+class OffProof:
     """Proof that a site's databases are off. `by` is the host, site or person that confirmed it; `detail` says how."""
 
-    kind: ProofKind
+    kind: OffProofKind
     by: str
-    words: Text
+    detail: Text
 
 
 @dataclass(frozen=True)
-class Wrote:
+class VerifiedWrite:
     """A test write that was acknowledged while this site was primary on this timeline."""
 
     site: str
@@ -36,7 +36,7 @@ class Wrote:
 
 
 @dataclass(frozen=True)
-class Evidence:
+class StepEvidence:
     """Facts about one database service that plan steps have established and that polling cannot observe.
 
     `off` holds the power-off proofs by site. `forked` says whether the timelines of the city and the DR site have
@@ -45,44 +45,44 @@ class Evidence:
     copies of the city's writes after the fork; it is empty if there were none, and None until they are counted.
     """
 
-    off: Mapping[str, Proof] = field(default_factory=dict)
+    off: Mapping[str, OffProof] = field(default_factory=dict)
     forked: bool | None = None
-    wrote: Wrote | None = None
+    wrote: VerifiedWrite | None = None
     forced: str = ""
     wiped: frozenset[str] = frozenset()
     prepared: str = ""
     checkpointed: bool = False
     saved: tuple[Mapping[str, Any], ...] | None = None
 
-    def with_checkpoint(self) -> Evidence:
+    def with_checkpoint(self) -> StepEvidence:
         return replace(self, checkpointed=True)
 
-    def with_prepared(self, site: str) -> Evidence:
+    def with_prepared(self, site: str) -> StepEvidence:
         return replace(self, prepared=site, checkpointed=False)
 
-    def with_saved(self, copies: tuple[Mapping[str, Any], ...] | None) -> Evidence:
+    def with_saved(self, copies: tuple[Mapping[str, Any], ...] | None) -> StepEvidence:
         return replace(self, saved=copies)
 
-    def proven_off(self, site: str, proof: Proof) -> Evidence:
+    def with_off_proof(self, site: str, proof: OffProof) -> StepEvidence:
         return replace(self, off={**self.off, site: proof})
 
-    def with_write(self, wrote: Wrote | None) -> Evidence:
+    def with_write(self, wrote: VerifiedWrite | None) -> StepEvidence:
         """Return the evidence after a verified write. That ends a switchover, so the next one is prepared again."""
         return replace(self, wrote=wrote, prepared="")
 
-    def compared(self, *, forked: bool | None) -> Evidence:
+    def with_fork_result(self, *, forked: bool | None) -> StepEvidence:
         return replace(self, forked=forked)
 
-    def with_forced(self, site: str) -> Evidence:
+    def with_forced(self, site: str) -> StepEvidence:
         return replace(self, forced=site, wiped=frozenset())
 
-    def with_wiped(self, site: str) -> Evidence:
+    def with_wiped(self, site: str) -> StepEvidence:
         return replace(self, wiped=self.wiped | {site})
 
-    def with_joined(self, site: str) -> Evidence:
+    def with_joined(self, site: str) -> StepEvidence:
         return replace(self, wiped=self.wiped - {site})
 
-    def started(self, *sites: str) -> Evidence:
+    def with_started(self, *sites: str) -> StepEvidence:
         """Return the evidence without the facts that starting these sites' databases invalidates."""
         off = {site: proof for site, proof in self.off.items() if site not in sites}
         return replace(self, off=off, forked=None, saved=None)

@@ -9,17 +9,17 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from dr_drills.failover.observe.services import Cluster
-from govcloud.parallel import NoAnswer, Unknown, ask
+from dr_drills.failover.observe.services import PatroniCluster
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from health.probes.etcd import call, coded
-from health.probes.web import Web
-from health.status.readings import Ask
-from topology.planning.world import NOBODY
+from health.probes.etcd import call_etcd, encode_base64
+from health.probes.http_client import ProbeClient
+from health.status.readings import ParallelCaller
+from topology.planning.cluster_state import NO_SITE
 
 
 @dataclass(frozen=True)
-class Held:
+class EtcdValue:
     """The value of an etcd key, and the revision at which it was last modified."""
 
     text: str
@@ -27,22 +27,22 @@ class Held:
 
 
 @dataclass(frozen=True)
-class StoreKeys:
+class PatroniKeys:
     """A Patroni cluster's keys in etcd at one revision. `members` are the names of the etcd members."""
 
     scope: str
     revision: int
-    held: Mapping[str, Held] = field(default_factory=dict)
+    entries: Mapping[str, EtcdValue] = field(default_factory=dict)
     members: tuple[str, ...] = ()
 
-    def text(self, name: str) -> str:
+    def get_text(self, name: str) -> str:
         """Return the value of one of the cluster's keys, such as `leader`, or an empty string if it is missing."""
-        return self.held[name].text if name in self.held else ""
+        return self.entries[name].text if name in self.entries else ""
 
-    def document(self, name: str) -> Any:
+    def get_json(self, name: str) -> Any:
         """Return a key's value parsed as JSON, or None if it is missing. Raises NoAnswer if it is not JSON."""
         try:
-            return json.loads(self.text(name)) if name in self.held else None
+            return json.loads(self.get_text(name)) if name in self.entries else None
         except ValueError as error:
             raise NoAnswer(
                 Text(
@@ -55,52 +55,52 @@ class StoreKeys:
     @property
     def leader(self) -> str:
         """The name of the member that holds the leader lease, or NOBODY."""
-        return self.text("leader") or NOBODY
+        return self.get_text("leader") or NO_SITE
 
     @property
-    def promised(self) -> tuple[str, frozenset[str]]:
+    def sync_state(self) -> tuple[str, frozenset[str]]:
         """The leader and its synchronous standbys according to the `sync` key; both are empty if it is missing."""
-        said = self.document("sync") or {}
-        names = str(said.get("sync_standby") or "").split(",")
-        return str(said.get("leader") or NOBODY), frozenset(name.strip() for name in names if name.strip())
+        response = self.get_json("sync") or {}
+        names = str(response.get("sync_standby") or "").split(",")
+        return str(response.get("leader") or NO_SITE), frozenset(name.strip() for name in names if name.strip())
 
     @property
-    def follows(self) -> bool | None:
+    def is_standby_cluster(self) -> bool | None:
         """Whether the cluster is configured as a standby cluster; None if it has no configuration yet."""
-        said = self.document("config")
-        return bool(said.get("standby_cluster")) if isinstance(said, dict) else None
+        response = self.get_json("config")
+        return bool(response.get("standby_cluster")) if isinstance(response, dict) else None
 
 
-def path_of(scope: str, name: str) -> str:
+def build_key_path(scope: str, name: str) -> str:
     return f"/service/{scope}/{name}"
 
 
-def read_keys(web: Web, address: str, scope: str, *, alone: bool = False) -> StoreKeys:
+def read_patroni_keys(web: ProbeClient, address: str, scope: str, *, serializable: bool = False) -> PatroniKeys:
     """Read a cluster's keys through the etcd member at `address`. Raises NoAnswer.
 
     With `serializable`, that member answers from its own data without a quorum.
     """
-    first = path_of(scope, "")
-    asked = {"key": coded(first), "range_end": coded(first[:-1] + "0"), "serializable": alone}
-    said = call(web, address, "kv/range", asked)
-    rows = said.get("kvs") or []
-    members = call(web, address, "cluster/member/list", {}).get("members") or []
+    first = build_key_path(scope, "")
+    request = {"key": encode_base64(first), "range_end": encode_base64(first[:-1] + "0"), "serializable": serializable}
+    response = call_etcd(web, address, "kv/range", request)
+    rows = response.get("kvs") or []
+    members = call_etcd(web, address, "cluster/member/list", {}).get("members") or []
     held = {
-        b64decode(row["key"]).decode().removeprefix(first): Held(
+        b64decode(row["key"]).decode().removeprefix(first): EtcdValue(
             b64decode(row.get("value", "")).decode(), int(row.get("mod_revision") or 0)
         )
         for row in rows
     }
     names = tuple(sorted(str(row.get("name", "")) for row in members))
-    return StoreKeys(scope, int((said.get("header") or {}).get("revision") or 0), held, names)
+    return PatroniKeys(scope, int((response.get("header") or {}).get("revision") or 0), held, names)
 
 
-def read_first(web: Web, cluster: Cluster, site: str) -> tuple[str, StoreKeys]:
+def read_from_first_member(web: ProbeClient, cluster: PatroniCluster, site: str) -> tuple[str, PatroniKeys]:
     """Return the address and keys of the first etcd member that responds, trying `site` first. Raises NoAnswer."""
     reason = Text("no members are configured", "未配置任何成员")
-    for address in cluster.stores_from(site):
+    for address in cluster.sort_etcd_addresses(site):
         try:
-            return address, read_keys(web, address, cluster.scope)
+            return address, read_patroni_keys(web, address, cluster.scope)
         except NoAnswer as error:
             reason = error.what
     raise NoAnswer(
@@ -109,36 +109,38 @@ def read_first(web: Web, cluster: Cluster, site: str) -> tuple[str, StoreKeys]:
     )
 
 
-def read_everywhere(
-    web: Web,
-    clusters: tuple[Cluster, ...],
+def read_from_all_members(
+    web: ProbeClient,
+    clusters: tuple[PatroniCluster, ...],
     seconds: float,
-    asking: Ask = ask,
+    run_calls: ParallelCaller = call_parallel,
     trusted: Collection[str] = (),
     *,
-    alone: bool = False,
-) -> dict[str, StoreKeys | Unknown]:
+    serializable: bool = False,
+) -> dict[str, PatroniKeys | Unknown]:
     """Query all etcd members of each cluster in parallel; return the newest keys, or the error, by scope.
 
     If a member at a `trusted` address responds, the others are ignored: they may belong to a replaced etcd cluster.
     With `serializable`, each member answers from its own data, which may be stale.
     """
-    questions = {
-        (cluster.scope, address): partial(read_keys, web, address, cluster.scope, alone=alone)
+    calls = {
+        (cluster.scope, address): partial(read_patroni_keys, web, address, cluster.scope, serializable=serializable)
         for cluster in clusters
-        for address in cluster.stores
+        for address in cluster.etcd_addresses
     }
-    told = asking(questions, seconds)
+    responses = run_calls(calls, seconds)
     return {
-        cluster.scope: _newest({address: told[cluster.scope, address] for address in cluster.stores}, trusted)
+        cluster.scope: _pick_newest(
+            {address: responses[cluster.scope, address] for address in cluster.etcd_addresses}, trusted
+        )
         for cluster in clusters
     }
 
 
-def _newest(answers: Mapping[str, StoreKeys | Unknown], trusted: Collection[str]) -> StoreKeys | Unknown:
-    known = {address: said for address, said in answers.items() if isinstance(said, StoreKeys)}
+def _pick_newest(answers: Mapping[str, PatroniKeys | Unknown], trusted: Collection[str]) -> PatroniKeys | Unknown:
+    known = {address: response for address, response in answers.items() if isinstance(response, PatroniKeys)}
     if known:
-        believed = [said for address, said in known.items() if address in trusted] or list(known.values())
-        return max(believed, key=lambda said: said.revision)
-    silent = next((said for said in answers.values() if isinstance(said, Unknown)), None)
-    return silent or Unknown(Text("no etcd members are configured", "未配置任何 etcd 成员"))
+        candidates = [response for address, response in known.items() if address in trusted] or list(known.values())
+        return max(candidates, key=lambda response: response.revision)
+    failure = next((response for response in answers.values() if isinstance(response, Unknown)), None)
+    return failure or Unknown(Text("no etcd members are configured", "未配置任何 etcd 成员"))

@@ -8,15 +8,15 @@ from datetime import datetime
 from functools import partial
 from math import ceil
 
-from dr_drills.failover.actions.tools import Hosts
-from dr_drills.failover.hosts.postgresql import PATHS
-from govcloud.parallel import Unknown, ask
-from health.probes.fleet import Place
+from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
+from govcloud.parallel import Unknown, call_parallel
+from health.probes.fleet import Host
+from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
-from health.probes.web import Web
 
-ASK_S = 3.0
-COUNT = r"""
+QUERY_TIMEOUT_S = 3.0
+COUNT_ROWS_SCRIPT = r"""
 cd "$1" || exit 1
 for file in $(ls -t | grep -E '^[0-9A-F]{24}$' | head -2 | sort); do TZ=UTC "$2" "$file" 2>/dev/null; done |
 awk -F 'desc: ' '
@@ -30,7 +30,7 @@ awk -F 'desc: ' '
 
 
 @dataclass(frozen=True)
-class Loss:
+class DataLossEstimate:
     """A data loss estimate: only writes after `newest` can be lost. `rows_per_s` is the write rate, if known."""
 
     newest: datetime
@@ -45,21 +45,27 @@ class Loss:
         return None if self.rows_per_s is None else ceil(self.rows_per_s * self.seconds(now))
 
 
-def possible_loss(places: Sequence[Place], web: Web, hosts: Hosts | None) -> Loss | None:
+def estimate_data_loss(
+    places: Sequence[Host], web: ProbeClient, hosts: CommandRunner | None
+) -> DataLossEstimate | None:
     """Estimate the loss if these servers are promoted; None unless each reports its last replayed transaction."""
-    told = ask({place: partial(read_patroni, web, place.address) for place in places}, ASK_S)
-    times = [said.replayed_at for said in told.values() if not isinstance(said, Unknown) and said.replayed_at]
+    statuses = call_parallel({place: partial(read_patroni, web, place.address) for place in places}, QUERY_TIMEOUT_S)
+    times = [
+        result.replayed_at for result in statuses.values() if not isinstance(result, Unknown) and result.replayed_at
+    ]
     if not times or len(times) < len(places):
         return None
     if hosts is None:
-        return Loss(min(times))
-    words = ("sh", "-c", f"{PATHS}set -- $data/pg_wal $bin/pg_waldump; {COUNT}")
-    counts = ask({place.service: partial(hosts.run, place.host, words, ASK_S) for place in places}, ASK_S)
-    rates = [None if isinstance(said, Unknown) else rate_of(said) for said in counts.values()]
-    return Loss(min(times), None if None in rates else sum(filter(None, rates)))
+        return DataLossEstimate(min(times))
+    argv = ("sh", "-c", f"{POSTGRESQL_PATHS_SCRIPT}set -- $data/pg_wal $bin/pg_waldump; {COUNT_ROWS_SCRIPT}")
+    counts = call_parallel(
+        {place.service: partial(hosts.run, place.host, argv, QUERY_TIMEOUT_S) for place in places}, QUERY_TIMEOUT_S
+    )
+    rates = [None if isinstance(result, Unknown) else parse_write_rate(result) for result in counts.values()]
+    return DataLossEstimate(min(times), None if None in rates else sum(filter(None, rates)))
 
 
-def rate_of(counted: str) -> float | None:
+def parse_write_rate(counted: str) -> float | None:
     """Return rows per second from the output of COUNT_ROWS_SCRIPT; None if it found fewer than two commits."""
     try:
         rows, first, last = counted.split()

@@ -7,134 +7,143 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
-from dr_drills.failover.hosts.borders import Borders
-from dr_drills.failover.hosts.impatient import Impatient
-from dr_drills.failover.observe.evidence import Evidence
-from dr_drills.failover.observe.keys import StoreKeys, read_everywhere
-from dr_drills.failover.observe.nodes import Written, written
-from dr_drills.failover.observe.services import Cluster, databases
-from dr_drills.failover.observe.world import Sight, unfenceable, worlds
-from govcloud.parallel import Unknown, ask
+from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
+from dr_drills.failover.hosts.fencer import SiteFencer
+from dr_drills.failover.observe.cluster_state import PollSnapshot, build_cluster_states, build_unfenced_status
+from dr_drills.failover.observe.evidence import StepEvidence
+from dr_drills.failover.observe.keys import PatroniKeys, read_from_all_members
+from dr_drills.failover.observe.nodes import WalPositions, collect_wal_positions
+from dr_drills.failover.observe.services import PatroniCluster, find_databases
+from govcloud.parallel import Unknown, call_parallel
+from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import read_etcd
 from health.probes.exporter import read_host
 from health.probes.fleet import Fleet
+from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
-from health.probes.trust import Keys
-from health.probes.web import Web
-from health.status.readings import Readings, read_all
-from topology.planning.world import World
+from health.status.readings import Readings, probe_fleet
+from topology.planning.cluster_state import ClusterState
 
-PARTS = frozenset({"patroni_scope", "etcd_cluster", "haproxy_clusters"})
+POLLED_HOST_VARIABLES = frozenset({"patroni_scope", "etcd_cluster", "haproxy_clusters"})
 """Only hosts with one of these inventory variables affect a database's state, so only they are polled."""
 READERS = (read_patroni, read_etcd, read_proxy, read_host)
-LOOK_SECONDS = 1.5
+POLL_TIMEOUT_S = 1.5
 """Timeout for one poll. Only the first poll waits this long for an unreachable site."""
-SHARE = 0.9
+CALL_TIMEOUT_FRACTION = 0.9
 """The fraction of the poll timeout that one call gets, so that it fails with its own error before the poll ends."""
-SPARE = 1.0
-RECENT_S = 0.3
+TIMEOUT_MARGIN_S = 1.0
+MAX_STATE_AGE_S = 0.3
 
 
-class Observer:
+class ClusterObserver:
     """Polls the database clusters. `evidence`, by service, is shared with the actions; `seconds` limits one poll."""
 
     def __init__(
         self,
         fleet: Fleet,
-        keys: Keys,
-        borders: Borders | None = None,
-        evidence: dict[str, Evidence] | None = None,
-        seconds: float = LOOK_SECONDS,
+        keys: ProbeCredentials,
+        borders: SiteFencer | None = None,
+        evidence: dict[str, StepEvidence] | None = None,
+        seconds: float = POLL_TIMEOUT_S,
     ) -> None:
-        self.fleet = Fleet(tuple(place for place in fleet.places if PARTS & set(place.own)))
-        self.databases = databases(self.fleet)
+        self.fleet = Fleet(tuple(place for place in fleet.hosts if POLLED_HOST_VARIABLES & set(place.variables)))
+        self.databases = find_databases(self.fleet)
         self.borders, self.seconds = borders, seconds
         self.evidence = {} if evidence is None else evidence
-        self._web = Web(keys, seconds * SHARE)
-        self.is_missed: Callable[[str], bool] = lambda _: False
+        self._web = ProbeClient(keys, seconds * CALL_TIMEOUT_FRACTION)
+        self.is_site_unreachable: Callable[[str], bool] = lambda _: False
         """Returns whether all site observers find a site unreachable; its hosts are then not waited for."""
-        self._sites = {name: place.site for place in self.fleet.places for name in (place.host, place.address)}
+        self._sites = {name: place.site for place in self.fleet.hosts for name in (place.host, place.address)}
         # A host that responded last time gets the full timeout, so that a busy primary is not taken for unreachable.
-        self._hosts, self._stores, self._members = (Impatient(seconds, self._is_gone) for _ in range(3))
-        self._database_hosts = {place.host for place in self.fleet.running("patroni_scope")}
+        self._hosts, self._stores, self._members = (
+            AdaptivePoller(seconds, self._is_target_unreachable) for _ in range(3)
+        )
+        self._database_hosts = {place.host for place in self.fleet.hosts_with("patroni_scope")}
         self._serving: set[str] = set()
-        self._before: dict[str, Written] = {}
-        self._last: dict[str, World] = {}
-        self._looked_s = -RECENT_S
-        self._silent: tuple[Cluster, ...] = ()
+        self._before: dict[str, WalPositions] = {}
+        self._last: dict[str, ClusterState] = {}
+        self._polled_s = -MAX_STATE_AGE_S
+        self._without_quorum: tuple[PatroniCluster, ...] = ()
         """Clusters whose etcd did not respond in the last poll; their members are also read without a quorum."""
 
-    def look(self) -> dict[str, World]:
+    def observe_all(self) -> dict[str, ClusterState]:
         """Poll and return the current state of each database service, within about `seconds`."""
-        self._last = self._judged(self._told())
-        self._looked_s = time.monotonic()
+        self._last = self._derive_states(self._poll_sources())
+        self._polled_s = time.monotonic()
         return self._last
 
-    def recent(self) -> dict[str, World]:
+    def observe_unless_fresh(self) -> dict[str, ClusterState]:
         """Return the last poll's result if it is fresh, as it is between consecutive steps; otherwise poll again."""
-        return self._last if time.monotonic() < self._looked_s + RECENT_S else self.look()
+        return self._last if time.monotonic() < self._polled_s + MAX_STATE_AGE_S else self.observe_all()
 
-    def world(self, service: str) -> World:
+    def observe_service(self, service: str) -> ClusterState:
         """Poll and return the current state of one service."""
-        return self.look()[service]
+        return self.observe_all()[service]
 
-    def _is_gone(self, question: tuple[Any, Any]) -> bool:
+    def _is_target_unreachable(self, key: tuple[Any, Any]) -> bool:
         """Return whether a call's target, a host name or an address, is at a site that is known to be unreachable."""
-        asked = question[1] if isinstance(question[1], str) else question[1][0]
-        return asked in self._sites and self.is_missed(self._sites[asked])
+        target = key[1] if isinstance(key[1], str) else key[1][0]
+        return target in self._sites and self.is_site_unreachable(self._sites[target])
 
-    def _ask_hosts(self, questions: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
+    def _poll_hosts(self, calls: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
         """Poll hosts, reading node metrics only where no service responded: they are costly and only show liveness."""
-        wanted = {key: one for key, one in questions.items() if key[0] is not read_host or key[1] not in self._serving}
-        told = self._hosts(wanted, seconds)
+        wanted = {key: one for key, one in calls.items() if key[0] is not read_host or key[1] not in self._serving}
+        results = self._hosts(wanted, seconds)
         self._serving = {
-            key[1] for key, said in told.items() if self._shows_host(*key) and not isinstance(said, Unknown)
+            key[1] for key, result in results.items() if self._proves_liveness(*key) and not isinstance(result, Unknown)
         }
-        return told
+        return results
 
-    def _shows_host(self, reader: object, host: str) -> bool:
+    def _proves_liveness(self, reader: object, host: str) -> bool:
         """Return whether a response makes node metrics unnecessary.
 
         On a database host only Patroni's does, because a power-off proof is checked against Patroni and the metrics.
         """
         return reader is read_patroni if host in self._database_hosts else reader is not read_host
 
-    def _told(self) -> Mapping[str, Any]:
+    def _poll_sources(self) -> Mapping[str, Any]:
         clusters = tuple(cluster for database in self.databases.values() for cluster in database.clusters)
-        questions: dict[str, Callable[[], Any]] = {
-            "readings": partial(read_all, self.fleet, self._web, self.seconds, self._ask_hosts, READERS),
-            "keys": partial(read_everywhere, self._web, clusters, self.seconds, self._stores, self._trusted()),
+        calls: dict[str, Callable[[], Any]] = {
+            "readings": partial(probe_fleet, self.fleet, self._web, self.seconds, self._poll_hosts, READERS),
+            "keys": partial(
+                read_from_all_members, self._web, clusters, self.seconds, self._stores, self._list_trusted_addresses()
+            ),
         }
-        if self._silent:
-            asked = partial(read_everywhere, self._web, self._silent, self.seconds, self._members)
-            questions["records"] = partial(asked, alone=True)
+        if self._without_quorum:
+            target = partial(read_from_all_members, self._web, self._without_quorum, self.seconds, self._members)
+            calls["records"] = partial(target, alone=True)
         if self.borders:
-            questions["fences"] = self.borders.fenced
-        return ask(questions, self.seconds + SPARE)
+            calls["fences"] = self.borders.read_fences
+        return call_parallel(calls, self.seconds + TIMEOUT_MARGIN_S)
 
-    def _trusted(self) -> frozenset[str]:
+    def _list_trusted_addresses(self) -> frozenset[str]:
         """Return the addresses of etcd members forced into a new cluster. Only that cluster is trusted."""
         forced = {name: evidence.forced for name, evidence in self.evidence.items()}
         return frozenset(
-            str(place.own["etcd_address"])
+            str(place.variables["etcd_address"])
             for name, database in self.databases.items()
             for place in database.city.members
             if place.site == forced.get(name)
         )
 
-    def _judged(self, told: Mapping[str, Any]) -> dict[str, World]:
-        readings = told["readings"] if isinstance(told["readings"], Readings) else Readings()
-        keys = {} if isinstance(told["keys"], Unknown) else told["keys"]
-        records = told.get("records", {})
+    def _derive_states(self, results: Mapping[str, Any]) -> dict[str, ClusterState]:
+        readings = results["readings"] if isinstance(results["readings"], Readings) else Readings()
+        keys = {} if isinstance(results["keys"], Unknown) else results["keys"]
+        records = results.get("records", {})
         records = {} if isinstance(records, Unknown) else records
-        self._silent = tuple(
+        self._without_quorum = tuple(
             database.city
             for database in self.databases.values()
-            if not isinstance(keys.get(database.city.scope), StoreKeys)
+            if not isinstance(keys.get(database.city.scope), PatroniKeys)
         )
-        fences = told["fences"] if self.borders else unfenceable(self.fleet)
+        fences = results["fences"] if self.borders else build_unfenced_status(self.fleet)
         fences = None if isinstance(fences, Unknown) else fences
-        found = worlds(self.fleet, Sight(readings, keys, fences, dict(self.evidence), self._before, records))
-        self._before = {name: written(database, readings.of(read_patroni)) for name, database in self.databases.items()}
+        found = build_cluster_states(
+            self.fleet, PollSnapshot(readings, keys, fences, dict(self.evidence), self._before, records)
+        )
+        self._before = {
+            name: collect_wal_positions(database, readings.of(read_patroni))
+            for name, database in self.databases.items()
+        }
         return found

@@ -12,20 +12,20 @@ from math import inf
 from threading import Thread
 from typing import Any
 
-from dr_drills.failover.actions.tools import Hosts
-from dr_drills.failover.hosts.postgresql import build_command
-from dr_drills.failover.observe.nodes import SMALL_LAG
-from govcloud.parallel import Unknown, ask
+from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.hosts.postgresql import build_script_command
+from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
+from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import NOTHING, Text
-from health.probes.fleet import Place
-from health.probes.patroni import PORT, parsed
-from health.probes.trust import Keys
-from health.probes.web import Web
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Host
+from health.probes.http_client import ProbeClient
+from health.probes.patroni import PORT, parse_patroni_status
 
-SAMPLE_S = 2.0
-ANSWER_S = 4.0
+SAMPLE_INTERVAL_S = 2.0
+RESPONSE_TIMEOUT_S = 4.0
 """Generous, because a host that is busy with the watched work responds slowly."""
-REPORT_S = 10.0
+REPORT_INTERVAL_S = 10.0
 MIN_BYTES = 256 << 10
 """The least I/O per sample that counts as progress. A process that only polls for a missing file reads less."""
 MAX_RESTARTS = 3
@@ -43,7 +43,7 @@ ACTIVITIES = {
 
 
 @dataclass(frozen=True)
-class Replay:
+class ReplayStatus:
     """The WAL replay of a standby: its position, and the bytes by which it trails the most advanced server."""
 
     position: int
@@ -64,7 +64,7 @@ class Replay:
 class ProgressSample:
     """One observation, by host: the replay of standbys, and the processes that hosts/activity.py lists."""
 
-    replays: Mapping[str, Replay] = field(default_factory=dict)
+    replays: Mapping[str, ReplayStatus] = field(default_factory=dict)
     activities: Mapping[str, Sequence[Mapping[str, Any]]] = field(default_factory=dict)
 
 
@@ -80,31 +80,39 @@ def join_texts(texts: Sequence[Text]) -> Text:
     return Text("; ".join(text.en for text in texts), "；".join(text.zh for text in texts))
 
 
-def read_replays(web: Web, places: Sequence[Place]) -> dict[str, Replay]:
+def read_replays(web: ProbeClient, places: Sequence[Host]) -> dict[str, ReplayStatus]:
     """Return the replay of each standby among the servers that answer."""
-    answers = ask({place.host: partial(_read_status, web, place) for place in places}, ANSWER_S)
+    answers = call_parallel({place.host: partial(_read_status, web, place) for place in places}, RESPONSE_TIMEOUT_S)
     documents = {host: answer for host, answer in answers.items() if not isinstance(answer, Unknown)}
-    readings = {host: parsed(document, datetime.now(UTC)) for host, document in documents.items()}
+    readings = {host: parse_patroni_status(document, datetime.now(UTC)) for host, document in documents.items()}
     written = [one.written for one in readings.values() if one.written]
     newest = max(written or [max(one.received or 0, one.replayed or 0) for one in readings.values()], default=0)
     return {
-        host: Replay(one.replayed, max(0, newest - one.replayed), bool(documents[host]["xlog"].get("paused")))
+        host: ReplayStatus(one.replayed, max(0, newest - one.replayed), bool(documents[host]["xlog"].get("paused")))
         for host, one in readings.items()
         if one.replayed is not None
     }
 
 
-def _read_status(web: Web, place: Place) -> dict[str, Any]:
-    return dict(web.get(f"https://{place.address}:{PORT}/patroni").document())
+def _read_status(web: ProbeClient, place: Host) -> dict[str, Any]:
+    return dict(web.get(f"https://{place.address}:{PORT}/patroni").parse_json())
 
 
-def take_sample(web: Web, hosts: Hosts | None, places: Sequence[Place], watched: Sequence[Place]) -> ProgressSample:
+def take_sample(
+    web: ProbeClient, hosts: CommandRunner | None, places: Sequence[Host], watched: Sequence[Host]
+) -> ProgressSample:
     """Return a sample of the `watched` servers; all `places` of the service are read to find their lag."""
     names = [place.host for place in watched]
     probes: dict[str, Callable[[], Any]] = {"": partial(read_replays, web, places)}
     if hosts is not None:
-        probes |= {host: partial(hosts.run, host, build_command("activity"), ANSWER_S) for host in names}
-    answers = {key: answer for key, answer in ask(probes, ANSWER_S + 1).items() if not isinstance(answer, Unknown)}
+        probes |= {
+            host: partial(hosts.run, host, build_script_command("activity"), RESPONSE_TIMEOUT_S) for host in names
+        }
+    answers = {
+        key: answer
+        for key, answer in call_parallel(probes, RESPONSE_TIMEOUT_S + 1).items()
+        if not isinstance(answer, Unknown)
+    }
     replays = {host: replay for host, replay in answers.pop("", {}).items() if host in names}
     return ProgressSample(replays, {host: json.loads(output) for host, output in answers.items()})
 
@@ -123,13 +131,13 @@ class ProgressWatch:
         self._lowest_lag: dict[str, int] = {}
         self._pids: dict[tuple[str, str], set[int]] = {}
         self._advances, self._polled = 0, 0
-        self._due_s, self._reported_s = time.monotonic() + SAMPLE_S / 2, -inf
+        self._due_s, self._reported_s = time.monotonic() + SAMPLE_INTERVAL_S / 2, -inf
         self._sampler: Thread | None = None
 
     def has_advanced(self) -> bool:
         """Return whether there was progress since the last call; never blocks."""
         if time.monotonic() >= self._due_s and not (self._sampler and self._sampler.is_alive()):
-            self._due_s = time.monotonic() + SAMPLE_S
+            self._due_s = time.monotonic() + SAMPLE_INTERVAL_S
             self._sampler = Thread(target=lambda: self.record(self._sample()), daemon=True)
             self._sampler.start()
         before, self._polled = self._polled, self._advances
@@ -142,7 +150,7 @@ class ProgressWatch:
         self._last = ProgressSample(sample.replays, {**self._last.activities, **sample.activities})
         if advancing:
             self._advances += 1
-            if time.monotonic() >= self._reported_s + REPORT_S:
+            if time.monotonic() >= self._reported_s + REPORT_INTERVAL_S:
                 self._reported_s, text = time.monotonic(), join_texts(advancing)
                 self._note(Text(f"in progress: {text.en}", f"进行中：{text.zh}"))
 
@@ -154,7 +162,7 @@ class ProgressWatch:
     def describe_stall(self) -> Text:
         """Return which standbys are paused or far behind; empty when none is."""
         replays = self._last.replays.items()
-        found = [replay.describe(host) for host, replay in replays if replay.paused or replay.lag > SMALL_LAG]
+        found = [replay.describe(host) for host, replay in replays if replay.paused or replay.lag > CAUGHT_UP_LAG_BYTES]
         return join_texts(found) if found else NOTHING
 
     def _compare_replays(self, sample: ProgressSample) -> Iterator[Text]:
@@ -164,7 +172,7 @@ class ProgressWatch:
             self._lowest_lag[host] = min(lowest, now.lag)
             if before is None or now.position <= before.position:
                 continue
-            if now.lag < lowest or SMALL_LAG < now.lag < before.lag:
+            if now.lag < lowest or CAUGHT_UP_LAG_BYTES < now.lag < before.lag:
                 yield now.describe(host)
 
     def _compare_activities(self, sample: ProgressSample) -> Iterator[Text]:
@@ -183,10 +191,14 @@ class ProgressWatch:
 
 
 def watch_servers(
-    keys: Keys, hosts: Hosts | None, places: Sequence[Place], watched: Sequence[Place], note: Callable[[Text], None]
+    keys: ProbeCredentials,
+    hosts: CommandRunner | None,
+    places: Sequence[Host],
+    watched: Sequence[Host],
+    note: Callable[[Text], None],
 ) -> ProgressWatch:
     """Return a watch on some of the servers of one database service."""
-    return ProgressWatch(partial(take_sample, Web(keys, ANSWER_S), hosts, places, watched), note)
+    return ProgressWatch(partial(take_sample, ProbeClient(keys, RESPONSE_TIMEOUT_S), hosts, places, watched), note)
 
 
 def _is_working(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:

@@ -6,79 +6,94 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
-from dr_drills.failover.actions.tools import Hosts
-from dr_drills.failover.actions.write import WRITE, write
-from dr_drills.failover.observe.services import Database, databases
+from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.actions.write import TEST_WRITE_SQL, make_test_write
+from dr_drills.failover.observe.services import DatabaseTopology, find_databases
 from dr_drills.failover.repair.state import ClientImpact
-from dr_drills.workloads.markers import login_through
-from govcloud.parallel import NoAnswer, Unknown, ask
+from dr_drills.workloads.markers import build_proxy_login
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from health.probes.application import look_up, read_health
-from health.probes.entrance import resolve
-from health.probes.fleet import Fleet, Place
-from health.probes.trust import Keys
-from health.probes.web import Web
+from health.probes.application import look_up_receipt, read_health
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Fleet, Host
+from health.probes.gslb import resolve_name
+from health.probes.http_client import ProbeClient
 from health.status.report import HealthReport
-from stacks.budget import REACH_SECONDS
-from topology.planning.world import Seen
+from stacks.budget import SITE_CONNECT_TIMEOUT_S
+from topology.planning.cluster_state import Tristate
 
-PROBE_S = 5.0
+PROBE_TIMEOUT_S = 5.0
 UNUSED_RECEIPT = "0"
-Routes = Mapping[str, Callable[[], object]]
+ClientRoutes = Mapping[str, Callable[[], object]]
 """The routes that a client may choose from, by the host that each goes through."""
 
 
-def probe_clients(fleet: Fleet, keys: Keys, hosts: Hosts | None) -> tuple[ClientImpact, ...]:
+def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | None) -> tuple[ClientImpact, ...]:
     """Return whether each database acknowledges a write and each application answers a request."""
     probes = dict(_list_probes(fleet, keys, hosts))
     calls = {(impact, host): call for impact, routes in probes.items() for host, call in routes.items()}
-    results = ask(calls, 2 * PROBE_S)
-    return tuple(_judge(impact, {host: results[impact, host] for host in routes}) for impact, routes in probes.items())
+    results = call_parallel(calls, 2 * PROBE_TIMEOUT_S)
+    return tuple(
+        _summarize_results(impact, {host: results[impact, host] for host in routes})
+        for impact, routes in probes.items()
+    )
 
 
 def judge_object_stores(report: HealthReport) -> Iterator[ClientImpact]:
     """Yield whether each object store takes writes, from the signed S3 requests that `status` has made."""
-    for view in (one.view for one in report.seen if one.view.kind == "object-store"):
-        yield ClientImpact(view.name, view.kind, Seen.NO if view.may_lose is None else Seen.YES, view.summary())
+    for view in (one.view for one in report.views if one.view.kind == "object-store"):
+        yield ClientImpact(view.name, view.kind, Tristate.NO if view.may_lose is None else Tristate.YES, view.summary())
 
 
-def _list_probes(fleet: Fleet, keys: Keys, hosts: Hosts | None) -> Iterator[tuple[ClientImpact, Routes]]:
-    web = Web(keys, PROBE_S, REACH_SECONDS)
-    for name, database in databases(fleet).items():
-        owned = {row["name"] for row in database.places[0].own["patroni_databases"]}
-        apps = [place for place in fleet.running("app_database") if place.own["app_database"] in owned]
-        impact = ClientImpact(name, "postgresql", Seen.UNKNOWN, Text("a test write", "测试写入"), name)
+def _list_probes(
+    fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | None
+) -> Iterator[tuple[ClientImpact, ClientRoutes]]:
+    web = ProbeClient(keys, PROBE_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S)
+    for name, database in find_databases(fleet).items():
+        owned = {row["name"] for row in database.places[0].variables["patroni_databases"]}
+        apps = [place for place in fleet.hosts_with("app_database") if place.variables["app_database"] in owned]
+        impact = ClientImpact(name, "postgresql", Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
         yield impact, _list_proxy_routes(apps[0], keys) if apps else _list_local_routes(database, hosts)
         for service in dict.fromkeys(app.service for app in apps):
             instances = [app for app in apps if app.service == service]
-            impact = ClientImpact(service, "app", Seen.UNKNOWN, Text("a test request", "测试请求"), name)
+            impact = ClientImpact(service, "app", Tristate.UNKNOWN, Text("a test request", "测试请求"), name)
             yield impact, _list_application_routes(fleet, instances, web)
 
 
-def _list_proxy_routes(app: Place, keys: Keys) -> Routes:
+def _list_proxy_routes(app: Host, keys: ProbeCredentials) -> ClientRoutes:
     return {
-        proxy["name"]: partial(write, login_through(app, proxy["address"], proxy["port"]), keys, PROBE_S)
-        for proxy in app.own["app_entrances"]
+        proxy["name"]: partial(
+            make_test_write, build_proxy_login(app, proxy["address"], proxy["port"]), keys, PROBE_TIMEOUT_S
+        )
+        for proxy in app.variables["app_entrances"]
     }
 
 
-def _list_local_routes(database: Database, hosts: Hosts | None) -> Routes:
+def _list_local_routes(database: DatabaseTopology, hosts: CommandRunner | None) -> ClientRoutes:
     """Return probes that write on the database hosts: without an application, there is no login for the proxies."""
-    psql = ("timeout", f"{PROBE_S:g}", "runuser", "-u", "postgres", "--", "psql", "-XAtc", WRITE)
-    return {place.host: partial(hosts.run, place.host, psql, PROBE_S) for place in database.places} if hosts else {}
+    psql = ("timeout", f"{PROBE_TIMEOUT_S:g}", "runuser", "-u", "postgres", "--", "psql", "-XAtc", TEST_WRITE_SQL)
+    return (
+        {place.host: partial(hosts.run, place.host, psql, PROBE_TIMEOUT_S) for place in database.places}
+        if hosts
+        else {}
+    )
 
 
-def _list_application_routes(fleet: Fleet, instances: list[Place], web: Web) -> Routes:
+def _list_application_routes(fleet: Fleet, instances: list[Host], web: ProbeClient) -> ClientRoutes:
     app = instances[0]
-    servers = [p for p in fleet.running("dns_names") if any(row["name"] == app.service for row in p.own["dns_names"])]
+    servers = [
+        p for p in fleet.hosts_with("dns_names") if any(row["name"] == app.service for row in p.variables["dns_names"])
+    ]
     return {server.host: partial(_request_by_name, web, server, app) for server in servers}
 
 
-def _request_by_name(web: Web, server: Place, app: Place) -> None:
+def _request_by_name(web: ProbeClient, server: Host, app: Host) -> None:
     """Resolve the application's name at one DNS server and use the addresses. Raises NoAnswer if none serves."""
-    name = f"{app.service}.{server.own['dns_domain']}"
-    addresses = resolve(server.address, name, REACH_SECONDS).addresses
-    results = ask({address: partial(_request, web, address, app) for address in addresses}, PROBE_S)
+    name = f"{app.service}.{server.variables['dns_domain']}"
+    addresses = resolve_name(server.address, name, SITE_CONNECT_TIMEOUT_S).addresses
+    results = call_parallel(
+        {address: partial(_request_instance, web, address, app) for address in addresses}, PROBE_TIMEOUT_S
+    )
     failed = [(address, one.reason) for address, one in results.items() if isinstance(one, Unknown)]
     if not addresses:
         raise NoAnswer(Text(f"{name} resolves to no address", f"{name} 未解析出任何地址"), code="app-name-unresolved")
@@ -90,23 +105,23 @@ def _request_by_name(web: Web, server: Place, app: Place) -> None:
         )
 
 
-def _request(web: Web, address: str, app: Place) -> None:
-    state = read_health(web, address, int(app.own["app_health_port"])).state
+def _request_instance(web: ProbeClient, address: str, app: Host) -> None:
+    state = read_health(web, address, int(app.variables["app_health_port"])).state
     if state != "ready":
         raise NoAnswer(Text(f"the instance is {state}", f"该实例状态为 {state}"), code="app-instance-not-ready")
-    look_up(web, address, UNUSED_RECEIPT, int(app.own["app_port"]))
+    look_up_receipt(web, address, UNUSED_RECEIPT, int(app.variables["app_port"]))
 
 
-def _judge(impact: ClientImpact, results: Mapping[str, object]) -> ClientImpact:
+def _summarize_results(impact: ClientImpact, results: Mapping[str, object]) -> ClientImpact:
     probe = impact.detail
     failed = {host: one.reason for host, one in results.items() if isinstance(one, Unknown)}
     if working := ", ".join(host for host in results if host not in failed):
         detail = Text(f"{probe.en} succeeded through {working}", f"{probe.zh}经 {working} 成功")
-        return replace(impact, served=Seen.YES, detail=detail)
+        return replace(impact, served=Tristate.YES, detail=detail)
     if not failed:
         return replace(impact, detail=Text("there is no route to probe", "没有可供探测的路由"))
     host, why = next(iter(failed.items()))
     detail = Text(
         f"{probe.en} failed on every route; {host}: {why.en}", f"{probe.zh}在所有路由上均失败；{host}：{why.zh}"
     )
-    return replace(impact, served=Seen.NO, detail=detail)
+    return replace(impact, served=Tristate.NO, detail=detail)

@@ -5,17 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from dr_drills.failover.repair.guards import Hold, check_database_start, check_etcd_start
+from dr_drills.failover.repair.guards import StartBlocker, check_database_start, check_etcd_start
 from dr_drills.failover.repair.services import diagnose_services, withhold_repair
-from dr_drills.failover.repair.state import CloudState, Component, Finding, HostReport, HostState, Repair, RepairAction
+from dr_drills.failover.repair.state import (
+    CloudState,
+    FailedComponent,
+    HostReport,
+    HostState,
+    Repair,
+    RepairAction,
+    RepairFinding,
+)
 from govcloud.text import Text
-from health.status.upkeep import LEAST_DAYS
-from health.verdicts import Row
-from topology.planning.world import NOBODY, Seen
+from health.status.upkeep import MIN_CERTIFICATE_DAYS
+from health.verdicts import CheckResult
+from topology.planning.cluster_state import NO_SITE, Tristate
 
-FULL_BYTES = 32 << 20
+MIN_FREE_BYTES = 32 << 20
 """A disk with less free space counts as full. This is two WAL segments: PostgreSQL stops before the last byte."""
-DEPLOY, RENEW = "govcloud deploy TOPOLOGY", "govcloud secrets renew TOPOLOGY --due"
+DEPLOY_COMMAND, RENEW_COMMAND = "govcloud deploy TOPOLOGY", "govcloud secrets renew TOPOLOGY --due"
 SERVER_VERBS = {
     "PAUSED": "unpause",
     "SUSPENDED": "resume",
@@ -26,30 +34,30 @@ SERVER_VERBS = {
 }
 """The `openstack server` subcommand that leaves each state. These states are deliberate or need investigation."""
 OPERATOR_RULES = {
-    "S06": DEPLOY,
+    "S06": DEPLOY_COMMAND,
     "S07": "patronictl resume",
     "S08": "",
-    "S14": DEPLOY,
-    "S15": DEPLOY,
-    "S23": DEPLOY,
+    "S14": DEPLOY_COMMAND,
+    "S15": DEPLOY_COMMAND,
+    "S23": DEPLOY_COMMAND,
     "S55": "",
     "S56": "",
     "S72": "chronyc makestep",
-    "S73": RENEW,
+    "S73": RENEW_COMMAND,
 }
 """The `status` checks that need an operator, each with the command that fixes it unless its message names one."""
 RULE_COMPONENTS = {
-    "S55": Component.DISK,
-    "S61": Component.LINK,
-    "S62": Component.LINK,
-    "S71": Component.HOST,
-    "S72": Component.HOST,
-    "S73": Component.CERTIFICATE,
-    "S74": Component.HOST,
+    "S55": FailedComponent.DISK,
+    "S61": FailedComponent.LINK,
+    "S62": FailedComponent.LINK,
+    "S71": FailedComponent.HOST,
+    "S72": FailedComponent.HOST,
+    "S73": FailedComponent.CERTIFICATE,
+    "S74": FailedComponent.HOST,
 }
 
 
-def diagnose(state: CloudState) -> tuple[Finding, ...]:
+def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
     """Return the causes, then the failing checks that no cause explains. Empty only if the cloud is healthy."""
     lost = _find_lost_sites(state)
     causes = list(_diagnose_sites(state, lost))
@@ -67,9 +75,9 @@ def diagnose(state: CloudState) -> tuple[Finding, ...]:
         if one.where not in explained or (one.needs_operator and (one.component, one.where) not in named)
     ]
     clients = [
-        Finding("clients-not-served", Component.SERVICE, one.service, one.detail)
+        RepairFinding("clients-not-served", FailedComponent.SERVICE, one.service, one.detail)
         for one in state.clients
-        if one.served is not Seen.YES
+        if one.served is not Tristate.YES
     ]
     return (*causes, *rest, *clients)
 
@@ -84,32 +92,34 @@ def _find_lost_sites(state: CloudState) -> set[str]:
     return set(state.api_errors) - alive
 
 
-def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[Finding]:
+def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[RepairFinding]:
     for site, error in state.api_errors.items():
         if site in lost:
             cause = Text(
                 "neither the site's hosts nor its OpenStack API respond: it has lost power or its network links",
                 "其主机与 OpenStack 均无应答：该中心已断电或线路中断",
             )
-            yield Finding("site-unreachable", Component.SITE, site, cause, needs_operator=True)
+            yield RepairFinding("site-unreachable", FailedComponent.SITE, site, cause, needs_operator=True)
         else:
             cause = Text(
                 f"the site's OpenStack API does not respond: {error.en}", f"该中心的 OpenStack 接口无应答：{error.zh}"
             )
-            yield Finding("api-unreachable", Component.SITE, site, cause, command="govcloud preflight TOPOLOGY")
+            yield RepairFinding(
+                "api-unreachable", FailedComponent.SITE, site, cause, command="govcloud preflight TOPOLOGY"
+            )
     for site in sorted(state.fenced):
         cause = Text(
             "the site is fenced; only a recovery plan lifts the fence", "该中心已被隔离；只有恢复方案可以解除隔离"
         )
-        yield Finding("site-fenced", Component.SITE, site, cause)
+        yield RepairFinding("site-fenced", FailedComponent.SITE, site, cause)
 
 
-def _diagnose_server(state: CloudState, host: HostState) -> Iterator[Finding]:
+def _diagnose_server(state: CloudState, host: HostState) -> Iterator[RepairFinding]:
     """Yield the reason why a host does not accept SSH; nothing if it still passes every check of `status`."""
-    found = Finding("host-unreachable", Component.HOST, host.name, _explain_silence(host))
+    found = RepairFinding("host-unreachable", FailedComponent.HOST, host.name, _explain_ssh_failure(host))
     if host.server == "DELETED":
         cause = Text("the host's server does not exist in Nova", "Nova 中不存在该主机的云服务器")
-        yield replace(found, id="server-deleted", cause=cause, command=DEPLOY, needs_operator=True)
+        yield replace(found, id="server-deleted", cause=cause, command=DEPLOY_COMMAND, needs_operator=True)
     elif host.server == "SHUTOFF":
         yield _diagnose_stopped_server(state, host)
     elif verb := SERVER_VERBS.get(host.server):
@@ -122,10 +132,12 @@ def _diagnose_server(state: CloudState, host: HostState) -> Iterator[Finding]:
         yield replace(found, command=_format_server_command("reboot", host) if is_hung else "")
 
 
-def _diagnose_stopped_server(state: CloudState, host: HostState) -> Finding:
+def _diagnose_stopped_server(state: CloudState, host: HostState) -> RepairFinding:
     cause, hold = Text("the server is shut off", "云服务器已关机"), _check_server_start(state, host)
-    found = Finding("server-off", Component.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name))
-    if hold is Hold.TAKEOVER and host.is_database and state.worlds[host.place.service].forced == NOBODY:
+    found = RepairFinding(
+        "server-off", FailedComponent.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name)
+    )
+    if hold is StartBlocker.TAKEOVER and host.is_database and state.worlds[host.place.service].forced == NO_SITE:
         cause = Text(
             "the server is shut off, and the DR site has taken over. Start it manually when you want to fail back; "
             "its database stays stopped until the failback plan starts it",
@@ -136,17 +148,17 @@ def _diagnose_stopped_server(state: CloudState, host: HostState) -> Finding:
     return withhold_repair(found, hold)
 
 
-def _check_server_start(state: CloudState, host: HostState) -> Hold | None:
+def _check_server_start(state: CloudState, host: HostState) -> StartBlocker | None:
     if host.is_database:
         return check_database_start(state, host)
-    return check_etcd_start(state, host) if "etcd_cluster" in host.place.own else None
+    return check_etcd_start(state, host) if "etcd_cluster" in host.place.variables else None
 
 
 def _format_server_command(verb: str, host: HostState) -> str:
     return f"openstack server {verb} {host.server_id}"
 
 
-def _explain_silence(host: HostState) -> Text:
+def _explain_ssh_failure(host: HostState) -> Text:
     if host.server:
         return Text(
             f"its server is {host.server} but SSH fails (booting, hung or cut off): {host.error}",
@@ -155,34 +167,40 @@ def _explain_silence(host: HostState) -> Text:
     return Text(f"SSH fails and Nova does not answer: {host.error}", f"SSH 失败且 Nova 无应答：{host.error}")
 
 
-def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[Finding]:
+def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[RepairFinding]:
     for mount, free in report.free_bytes.items():
-        if free < FULL_BYTES:
+        if free < MIN_FREE_BYTES:
             cause = Text(
                 f"{mount} is full: delete unneeded files, or raise the service's volume_gb and deploy",
                 f"{mount} 已满：请删除无关文件，或调大该服务的 volume_gb 后重新部署",
             )
             command = f"du -xh --max-depth=2 {mount}"
-            yield Finding("disk-full", Component.DISK, host.name, cause, command=command, needs_operator=True)
+            yield RepairFinding(
+                "disk-full", FailedComponent.DISK, host.name, cause, command=command, needs_operator=True
+            )
     for mount in report.read_only:
         cause = Text(f"{mount} is mounted read-only", f"{mount} 已变为只读")
-        yield Finding("disk-read-only", Component.DISK, host.name, cause, command="journalctl -k", needs_operator=True)
+        yield RepairFinding(
+            "disk-read-only", FailedComponent.DISK, host.name, cause, command="journalctl -k", needs_operator=True
+        )
     days = report.certificate_days
-    if days is not None and days < LEAST_DAYS:
+    if days is not None and days < MIN_CERTIFICATE_DAYS:
         name, cause = "certificate-expired", Text("its certificate has expired", "其证书已过期")
         if days > 0:
             name = "certificate-expiring"
             cause = Text(f"its certificate expires in {days:.0f} days", f"其证书将在 {days:.0f} 天后过期")
-        yield Finding(name, Component.CERTIFICATE, host.name, cause, command=RENEW, needs_operator=True)
+        yield RepairFinding(
+            name, FailedComponent.CERTIFICATE, host.name, cause, command=RENEW_COMMAND, needs_operator=True
+        )
 
 
-def _describe_check(row: Row, state: CloudState) -> Finding:
+def _describe_check(row: CheckResult, state: CloudState) -> RepairFinding:
     # While a standby rejoins, commits wait for no standby, as they do if an operator has changed the setting. One
     # observation cannot distinguish the two, so the finding is shown but does not end the wait.
     may_clear = row.rule == "S08" and "S02" in state.list_failing_rules(row.where)
-    return Finding(
+    return RepairFinding(
         "cluster-paused" if row.rule == "S07" else "check-failed",
-        RULE_COMPONENTS.get(row.rule, Component.SERVICE),
+        RULE_COMPONENTS.get(row.rule, FailedComponent.SERVICE),
         row.where or row.subject,
         row.message,
         command=OPERATOR_RULES.get(row.rule, "") if row.verdict == "fail" else "",

@@ -10,23 +10,22 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.planning import operator
-from dr_drills.drills.runs import alone as lock_drills
-from dr_drills.drills.runs import drills_folder, refuse_open
+from dr_drills.drills.planning import describe_operator
+from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock, require_no_open_run
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
-from dr_drills.failover.actions.tools import Hosts, Power
-from dr_drills.failover.repair.state import PATRONI, Finding, Repair, RepairAction
+from dr_drills.failover.actions.tools import CommandRunner, PowerControl
+from dr_drills.failover.repair.state import PATRONI_UNIT, Repair, RepairAction, RepairFinding
 from govcloud.errors import InputInvalid
-from govcloud.home import Home
-from govcloud.parallel import Unknown, ask
+from govcloud.home import StateDirectory
+from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
-from stacks.rollout.working import alone as lock_cloud
+from stacks.rollout.locking import lock_cloud
 
-FOLDER = "repairs"
+REPAIRS_DIRECTORY = "repairs"
 COMMAND = "govcloud recover"
-ORDER_S, REPLACE_S = 30.0, 90.0
+COMMAND_TIMEOUT_S, REPLACE_TIMEOUT_S = 30.0, 90.0
 # Without --no-block, an etcd member would wait for a quorum that needs the next repair.
 START_UNIT = 'systemctl reset-failed "$1"; systemctl start --no-block "$1"'
 # A plan may have stopped the database since the diagnosis. It disables the unit when it does.
@@ -57,22 +56,26 @@ class RepairResult:
 
 
 @contextmanager
-def lock_for_repairs(home: Home, note: Callable[[Text], None]) -> Iterator[None]:
+def lock_for_repairs(home: StateDirectory, note: Callable[[Text], None]) -> Iterator[None]:
     """Lock out deployments and plans, which stop services on purpose. Raises GateRefused while one is running."""
-    with lock_cloud(home, COMMAND, note, needed=False), lock_drills(drills_folder(home), COMMAND):
-        refuse_open(drills_folder(home))
+    with lock_cloud(home, COMMAND, note, needed=False), hold_local_drill_lock(get_drills_directory(home), COMMAND):
+        require_no_open_run(get_drills_directory(home))
         yield
 
 
-def run_repairs(findings: Sequence[Finding], hosts: Hosts, power: Power, home: Home) -> list[RepairResult]:
+def run_repairs(
+    findings: Sequence[RepairFinding], hosts: CommandRunner, power: PowerControl, home: StateDirectory
+) -> list[RepairResult]:
     """Execute the repairs of these findings in parallel, recorded in one journal."""
     causes = {one.repair: one.cause for one in findings if one.repair}
     name = f"repair-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
-    folder = home.folder / FOLDER / name
-    with Journal.begin(folder, name, {"cloud": home.cloud, **operator()}) as journal:
+    folder = home.folder / REPAIRS_DIRECTORY / name
+    with Journal.begin(folder, name, {"cloud": home.cloud, **describe_operator()}) as journal:
         for repair, cause in causes.items():
             journal.append(EventKind.STEP_INTENT, repair.action, **repair.document(), cause=cause._asdict())
-        answers = ask({one: partial(apply_repair, one, hosts, power) for one in causes}, REPLACE_S + ORDER_S)
+        answers = call_parallel(
+            {one: partial(apply_repair, one, hosts, power) for one in causes}, REPLACE_TIMEOUT_S + COMMAND_TIMEOUT_S
+        )
         errors = {repair: one.reason if isinstance(one, Unknown) else None for repair, one in answers.items()}
         for repair, error in errors.items():
             kind = EventKind.STEP_DOUBT if error else EventKind.STEP_DONE
@@ -81,25 +84,25 @@ def run_repairs(findings: Sequence[Finding], hosts: Hosts, power: Power, home: H
     return [RepairResult(repair, error, folder / JOURNAL) for repair, error in errors.items()]
 
 
-def apply_repair(repair: Repair, hosts: Hosts, power: Power) -> None:
+def apply_repair(repair: Repair, hosts: CommandRunner, power: PowerControl) -> None:
     """Start one repair. Raises OutsideFailed if the host or Nova rejects it or does not respond."""
     if repair.action is RepairAction.START_SERVER:
         power.start(repair.host)
         return
     script, seconds = {
-        RepairAction.START_SERVICE: (START_PATRONI if repair.unit == PATRONI else START_UNIT, ORDER_S),
-        RepairAction.RESUME_SERVICE: ('systemctl kill --signal=CONT "$1"', ORDER_S),
+        RepairAction.START_SERVICE: (START_PATRONI if repair.unit == PATRONI_UNIT else START_UNIT, COMMAND_TIMEOUT_S),
+        RepairAction.RESUME_SERVICE: ('systemctl kill --signal=CONT "$1"', COMMAND_TIMEOUT_S),
         # The catch-up unit on the host decides whether the data may be replaced; that is not checked again here.
-        RepairAction.RESEED_REPLICA: (START_UNIT, ORDER_S),
-        RepairAction.REPLACE_ETCD_MEMBER: (REPLACE_MEMBER, REPLACE_S),
+        RepairAction.RESEED_REPLICA: (START_UNIT, COMMAND_TIMEOUT_S),
+        RepairAction.REPLACE_ETCD_MEMBER: (REPLACE_MEMBER, REPLACE_TIMEOUT_S),
     }[repair.action]
     hosts.run(repair.host, ("sh", "-c", script, "repair", repair.unit), seconds)
 
 
-def list_interrupted(home: Home) -> list[Path]:
+def list_interrupted_repairs(home: StateDirectory) -> list[Path]:
     """Return the folders of repairs whose controller died. A damaged journal is left as evidence and blocks nothing."""
     found = []
-    for path in sorted((home.folder / FOLDER).glob(f"*/{JOURNAL}")):
+    for path in sorted((home.folder / REPAIRS_DIRECTORY).glob(f"*/{JOURNAL}")):
         try:
             events = read_events(path)
         except InputInvalid:
@@ -109,7 +112,7 @@ def list_interrupted(home: Home) -> list[Path]:
     return found
 
 
-def close_interrupted(folder: Path) -> None:
+def close_interrupted_repair(folder: Path) -> None:
     """End the journal of interrupted repairs. They are not replayed: the next diagnosis finds any remaining work."""
-    with Journal.resume(folder, operator()) as journal:
+    with Journal.resume(folder, describe_operator()) as journal:
         journal.append(EventKind.RUN_ENDED, "", verdict="unknown")

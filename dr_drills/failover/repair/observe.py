@@ -11,106 +11,112 @@ from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 
-from dr_drills.drills.cloud import OpenCloud, hosts_of
-from dr_drills.drills.recovery import list_fenced_sites, observe_worlds
-from dr_drills.failover.actions.servers import KEPT_DOWN
-from dr_drills.failover.hosts.nova import NovaPower, Server
+from dr_drills.drills.cloud import CloudConnection, build_ssh_hosts
+from dr_drills.drills.recovery import list_fenced_sites, observe_stable_states
+from dr_drills.failover.actions.servers import STOP_DROP_IN
+from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.failover.repair.client_probes import judge_object_stores, probe_clients
-from dr_drills.failover.repair.state import CloudState, DatabaseState, HostReport, HostState, UnitState
+from dr_drills.failover.repair.state import CloudState, DatabaseHostState, HostReport, HostState, UnitState
 from dr_drills.failover.repair.units import list_units
 from govcloud.errors import OutsideFailed
-from govcloud.parallel import Unknown, ask
+from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.postgresql import DatabaseView
-from health.probes.fleet import Place
-from health.status.report import health_of
-from inventories.hosts import register
-from inventories.opening import open_hosts
-from stacks.budget import allowed, budget_of
-from stacks.rollout.sites import failures
-from topology.addressing.ledger import plan_for
-from topology.planning.world import Seen
+from health.probes.fleet import Host
+from health.status.report import check_health
+from inventories.hosts import build_host_registry
+from inventories.loading import open_inventory_for_hosts
+from stacks.budget import cloud_budget, site_timeouts
+from stacks.rollout.sites import check_site_logins
+from topology.addressing.ledger import load_address_plan
+from topology.planning.cluster_state import Tristate
 
-REPORT_S = 20.0
-NOVA_S = 15.0
+REPORT_TIMEOUT_S = 20.0
+NOVA_TIMEOUT_S = 15.0
 DAY_S = 86400
 
 
 class CloudInspector:
     """Observes one cloud repeatedly. `reopen` reconnects to it if no host accepted SSH earlier."""
 
-    def __init__(self, reopen: Callable[[], OpenCloud], note: Callable[[Text], None]) -> None:
+    def __init__(self, reopen: Callable[[], CloudConnection], note: Callable[[Text], None]) -> None:
         self._reopen = reopen
         self.opened = opened = reopen()
         cloud = opened.cloud
-        inventory = open_hosts(register(cloud, plan_for(cloud, opened.path)), opened.path, os.environ, note)
-        self.hosts = opened.hosts or hosts_of(inventory)
-        self._ids = inventory.built.servers
-        entries = {place.host: cloud.sites[place.site].openstack for place in opened.fleet.places}
-        self.nova = NovaPower({host: Server(entries[host], id_) for host, id_ in self._ids.items()})
+        inventory = open_inventory_for_hosts(
+            build_host_registry(cloud, load_address_plan(cloud, opened.path)), opened.path, os.environ, note
+        )
+        self.hosts = opened.hosts or build_ssh_hosts(inventory)
+        self._ids = inventory.deployed.servers
+        entries = {place.host: cloud.sites[place.site].openstack for place in opened.fleet.hosts}
+        self.nova = NovaPower({host: NovaServerRef(entries[host], id_) for host, id_ in self._ids.items()})
         self._unconfirmed_apis = {name: site.openstack for name, site in cloud.sites.items()}
 
     def observe(self) -> CloudState:
         """Return the state of the cloud now. Changes nothing."""
         opened = self.opened
         with ThreadPoolExecutor() as pool:
-            health = pool.submit(health_of, opened.cloud, opened.variables, opened.keys, budget_of(opened.cloud))
+            health = pool.submit(check_health, opened.cloud, opened.variables, opened.keys, cloud_budget(opened.cloud))
             probes = pool.submit(probe_clients, opened.fleet, opened.keys, self.hosts)
             api_errors = pool.submit(self._probe_apis)
             hosts = self._inspect_hosts()
             if opened.hosts is None and any(host.report and host.is_database for host in hosts):
                 self.opened = self._reopen()
-            worlds = observe_worlds(self.opened)
+            worlds = observe_stable_states(self.opened)
         report = health.result()
         clients = (*probes.result(), *judge_object_stores(report))
-        silent = {row.where for row in report.remarks if row.rule == "S71"}
-        if not any(host.report or host.server or host.name not in silent for host in hosts):
+        unreachable = {row.where for row in report.findings if row.rule == "S71"}
+        if not any(host.report or host.server or host.name not in unreachable for host in hosts):
             # The fault may be this machine's own network.
-            clients = tuple(replace(one, served=Seen.UNKNOWN) if one.served is Seen.NO else one for one in clients)
-        replicas = [copy for one in report.seen if isinstance(one.view, DatabaseView) for copy in one.view.copies]
+            clients = tuple(
+                replace(one, served=Tristate.UNKNOWN) if one.served is Tristate.NO else one for one in clients
+            )
+        replicas = [copy for one in report.views if isinstance(one.view, DatabaseView) for copy in one.view.members]
         lag = {copy.host: copy.lag_bytes for copy in replicas if copy.lag_bytes is not None}
         fenced = list_fenced_sites(self.opened)
-        return CloudState(hosts, worlds, report.remarks, fenced, api_errors.result(), clients, lag)
+        return CloudState(hosts, worlds, report.findings, fenced, api_errors.result(), clients, lag)
 
     def _probe_apis(self) -> dict[str, Text]:
         """Return the API errors by site. Sites that have responded once, or have no credentials here, are skipped."""
         if not self._unconfirmed_apis:
             return {}
-        errors = failures(self._unconfirmed_apis, allowed(self.opened.cloud))
+        errors = check_site_logins(self._unconfirmed_apis, site_timeouts(self.opened.cloud))
         down = {site: error.what for site, error in errors.items() if isinstance(error, OutsideFailed)}
         self._unconfirmed_apis = {site: self._unconfirmed_apis[site] for site in down}
         return down
 
     def _inspect_hosts(self) -> tuple[HostState, ...]:
-        places = self.opened.fleet.places
+        places = self.opened.fleet.hosts
         self.hosts.open(place.host for place in places)
-        silent = self.hosts.silent()
-        calls = {place: partial(self._inspect_host, place, silent.get(place.host)) for place in places}
-        results = ask(calls, REPORT_S + NOVA_S)
+        unreachable = self.hosts.list_login_failures()
+        calls = {place: partial(self._inspect_host, place, unreachable.get(place.host)) for place in places}
+        results = call_parallel(calls, REPORT_TIMEOUT_S + NOVA_TIMEOUT_S)
         return tuple(
             HostState(place, None, error=one.reason.en) if isinstance(one, Unknown) else one
             for place, one in results.items()
         )
 
-    def _inspect_host(self, place: Place, error: Text | None) -> HostState:
+    def _inspect_host(self, place: Host, error: Text | None) -> HostState:
         if error is None:
             try:
-                return HostState(place, parse_report(self.hosts.run(place.host, build_report_command(place), REPORT_S)))
+                return HostState(
+                    place, parse_host_report(self.hosts.run(place.host, build_report_command(place), REPORT_TIMEOUT_S))
+                )
             except OutsideFailed as failure:
                 error = failure.what
-        server = ask({place: partial(self.nova.read_status, place.host)}, NOVA_S)[place]
+        server = call_parallel({place: partial(self.nova.read_status, place.host)}, NOVA_TIMEOUT_S)[place]
         status = "" if isinstance(server, Unknown) else server
         return HostState(place, None, status, error.en.removeprefix(f"{place.host}: "), self._ids.get(place.host, ""))
 
 
-def build_report_command(place: Place) -> tuple[str, ...]:
+def build_report_command(place: Host) -> tuple[str, ...]:
     """Return the command that prints a host's report. It includes the script, so it works with any deployed version."""
-    paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", place.own.get("disk_path", "/var/lib")]
-    request = {"units": list_units(place), "paths": paths, "kept_down": KEPT_DOWN}
+    paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", place.variables.get("disk_path", "/var/lib")]
+    request = {"units": list_units(place), "paths": paths, "kept_down": STOP_DROP_IN}
     return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)
 
 
-def parse_report(output: str) -> HostReport:
+def parse_host_report(output: str) -> HostReport:
     found = json.loads(output)
     units: Mapping[str, UnitState] = {name: UnitState(**unit) for name, unit in found["units"].items()}
     end = found["certificate_end"]
@@ -120,7 +126,7 @@ def parse_report(output: str) -> HostReport:
         tuple(found["read_only"]),
         None if end is None else (end - time.time()) / DAY_S,
         found["etcd_has_data"],
-        found["database"] and DatabaseState(**found["database"]),
+        found["database"] and DatabaseHostState(**found["database"]),
     )
 
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
-from dr_drills.failover.repair.state import CloudState, Finding, Repair, RepairAction
+from dr_drills.failover.repair.state import CloudState, Repair, RepairAction, RepairFinding
 
 STALL_S = 120.0
 """How long to wait without progress: longer than a lease and the hosts' link and backup reporting intervals."""
 BLOCKED_STALL_S = 30.0
 """The shorter wait used when an operator must act anyway: just long enough for the repairs to take effect."""
-BOOT_S = 300.0
+BOOT_TIMEOUT_S = 300.0
 CONFIRM_S = 15.0
-RETRY_S, ATTEMPTS = 20.0, 3
-COPIED_BYTES = 1 << 20
+RETRY_DELAY_S, MAX_REPAIR_ATTEMPTS = 20.0, 3
+MIN_COPIED_BYTES = 1 << 20
 
 
 class RecoveryProgress:
@@ -32,7 +32,7 @@ class RecoveryProgress:
         self._lowest_lag: dict[str, int] = {}
         self._copied: Mapping[tuple[str, str], int] = {}
 
-    def record_observation(self, state: CloudState, findings: Sequence[Finding], now: float) -> None:
+    def record_observation(self, state: CloudState, findings: Sequence[RepairFinding], now: float) -> None:
         failing = {one.where for one in findings}
         keys = {(one.id, one.rule, one.where, one.unit) for one in findings}
         cleared = self._open - keys - self._cleared
@@ -49,7 +49,7 @@ class RecoveryProgress:
             if host.name not in state.lag_bytes or host.report.database.reseeding
             for process, count in host.report.database.copied.items()
         }
-        is_copying = any(count > self._copied.get(key, count) + COPIED_BYTES for key, count in copied.items())
+        is_copying = any(count > self._copied.get(key, count) + MIN_COPIED_BYTES for key, count in copied.items())
         if cleared or lower or is_copying:
             self._progress_at = now
         self._open, self._cleared = set(keys), self._cleared | cleared
@@ -61,20 +61,24 @@ class RecoveryProgress:
             self._attempts[repair].append(now)
             self._progress_at = now
 
-    def select_due(self, findings: Sequence[Finding], now: float) -> list[Finding]:
+    def select_due(self, findings: Sequence[RepairFinding], now: float) -> list[RepairFinding]:
         """Return the findings whose repair has attempts left and was not tried just now."""
         tried = [(one, self._attempts.get(one.repair, [])) for one in findings if one.repair]
-        return [one for one, times in tried if not times or (len(times) < ATTEMPTS and now - times[-1] >= RETRY_S)]
+        return [
+            one
+            for one, times in tried
+            if not times or (len(times) < MAX_REPAIR_ATTEMPTS and now - times[-1] >= RETRY_DELAY_S)
+        ]
 
     def record_plan(self, now: float) -> None:
         self._progress_at = now
 
-    def is_settling(self, findings: Sequence[Finding], now: float) -> bool:
+    def is_settling(self, findings: Sequence[RepairFinding], now: float) -> bool:
         """Return whether repairs are still taking effect, so that a plan made now could be needless."""
-        is_recent = any(now - times[-1] < RETRY_S for times in self._attempts.values())
+        is_recent = any(now - times[-1] < RETRY_DELAY_S for times in self._attempts.values())
         return is_recent or self._is_booting(findings, now)
 
-    def should_wait(self, findings: Sequence[Finding], now: float) -> bool:
+    def should_wait(self, findings: Sequence[RepairFinding], now: float) -> bool:
         """Return whether the cloud may still improve without an operator."""
         if not findings:
             # The database state is read separately from the checks, so it can briefly lag behind them.
@@ -87,9 +91,9 @@ class RecoveryProgress:
             return bool(self._attempts) and now - self._progress_at < BLOCKED_STALL_S
         # A re-seed continues long after it is started, so it is judged by its progress and not by its attempts.
         starts = (one.repair for one in findings if one.repair and one.repair.action is not RepairAction.RESEED_REPLICA)
-        has_failed = any(len(self._attempts.get(repair, ())) >= ATTEMPTS for repair in starts)
+        has_failed = any(len(self._attempts.get(repair, ())) >= MAX_REPAIR_ATTEMPTS for repair in starts)
         return now - self._progress_at < (BLOCKED_STALL_S if has_failed else STALL_S)
 
-    def _is_booting(self, findings: Sequence[Finding], now: float) -> bool:
+    def _is_booting(self, findings: Sequence[RepairFinding], now: float) -> bool:
         silent = (Repair(RepairAction.START_SERVER, one.where) for one in findings if one.id == "host-unreachable")
-        return any(now - self._attempts[repair][-1] < BOOT_S for repair in silent if repair in self._attempts)
+        return any(now - self._attempts[repair][-1] < BOOT_TIMEOUT_S for repair in silent if repair in self._attempts)

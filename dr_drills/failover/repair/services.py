@@ -5,57 +5,57 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from dr_drills.failover.repair.guards import Hold, check_database_start, check_etcd_start, is_takeover_in_force
+from dr_drills.failover.repair.guards import StartBlocker, check_database_start, check_etcd_start, is_takeover_active
 from dr_drills.failover.repair.state import (
-    CATCHUP,
-    ETCD,
-    PATRONI,
+    CATCHUP_UNIT,
+    ETCD_UNIT,
+    PATRONI_UNIT,
     CloudState,
-    Component,
-    DatabaseState,
-    Finding,
+    DatabaseHostState,
+    FailedComponent,
     HostReport,
     HostState,
     Repair,
     RepairAction,
+    RepairFinding,
     UnitState,
 )
 from govcloud.text import Text
-from topology.planning.recovery import leader
-from topology.planning.world import NOBODY
+from topology.planning.cluster_state import NO_SITE
+from topology.planning.recovery import find_primary_site
 
 REPLICA_RULES = frozenset({"S03", "S04", "S05"})
 CHRONY = "chrony.service"
 
 
-def diagnose_services(state: CloudState, host: HostState, report: HostReport) -> Iterator[Finding]:
+def diagnose_services(state: CloudState, host: HostState, report: HostReport) -> Iterator[RepairFinding]:
     """Yield a finding for each service of a host that does not work."""
     for name, unit in report.units.items():
-        if name == ETCD and report.etcd_has_data is False:
+        if name == ETCD_UNIT and report.etcd_has_data is False:
             yield _diagnose_empty_member(state, host)
-        elif name == PATRONI and report.database:
+        elif name == PATRONI_UNIT and report.database:
             yield from _diagnose_database(state, host, unit, report.database)
         elif name == CHRONY and "S74" not in state.list_failing_rules(host.name):
             continue  # a host without declared time servers may get its time from its hypervisor
         elif found := _diagnose_unit(host, name, unit):
-            yield withhold_repair(found, check_etcd_start(state, host) if name == ETCD and found.repair else None)
+            yield withhold_repair(found, check_etcd_start(state, host) if name == ETCD_UNIT and found.repair else None)
 
 
-def withhold_repair(finding: Finding, hold: Hold | None) -> Finding:
+def withhold_repair(finding: RepairFinding, hold: StartBlocker | None) -> RepairFinding:
     """If a blocker is given, return the finding with its repair removed and the blocker's reason added."""
     if hold is None:
         return finding
     cause = Text(f"{finding.cause.en}; {hold.value.en}", f"{finding.cause.zh}；{hold.value.zh}")
-    return replace(finding, cause=cause, repair=None, command="", needs_operator=hold is Hold.TAKEOVER)
+    return replace(finding, cause=cause, repair=None, command="", needs_operator=hold is StartBlocker.TAKEOVER)
 
 
-def _diagnose_unit(host: HostState, name: str, unit: UnitState) -> Finding | None:
+def _diagnose_unit(host: HostState, name: str, unit: UnitState) -> RepairFinding | None:
     log = Text(f" (last log line: {unit.log})", f"（最后一行日志：{unit.log}）") if unit.log else Text("", "")
 
-    def build_finding(id_: str, en: str, zh: str, action: RepairAction | None = None) -> Finding:
+    def build_finding(id_: str, en: str, zh: str, action: RepairAction | None = None) -> RepairFinding:
         repair = Repair(action, host.name, name) if action else None
         cause = Text(f"{name} {en}", f"{name} {zh}")
-        return Finding(id_, Component.SERVICE, host.name, cause, name, repair, f"journalctl -u {name}")
+        return RepairFinding(id_, FailedComponent.SERVICE, host.name, cause, name, repair, f"journalctl -u {name}")
 
     if unit.is_stopped and unit.file == "masked":
         found = build_finding("service-masked", "is masked", "已被屏蔽")
@@ -72,9 +72,13 @@ def _diagnose_unit(host: HostState, name: str, unit: UnitState) -> Finding | Non
     return None
 
 
-def _diagnose_database(state: CloudState, host: HostState, unit: UnitState, seen: DatabaseState) -> Iterator[Finding]:
-    def build_finding(id_: str, en: str, zh: str) -> Finding:
-        return Finding(id_, Component.SERVICE, host.name, Text(en, zh), PATRONI, command=f"journalctl -u {PATRONI}")
+def _diagnose_database(
+    state: CloudState, host: HostState, unit: UnitState, seen: DatabaseHostState
+) -> Iterator[RepairFinding]:
+    def build_finding(id_: str, en: str, zh: str) -> RepairFinding:
+        return RepairFinding(
+            id_, FailedComponent.SERVICE, host.name, Text(en, zh), PATRONI_UNIT, command=f"journalctl -u {PATRONI_UNIT}"
+        )
 
     is_behind = bool(REPLICA_RULES & state.list_failing_rules(host.name))
     if seen.kept_down and unit.is_stopped:
@@ -88,8 +92,8 @@ def _diagnose_database(state: CloudState, host: HostState, unit: UnitState, seen
         found = build_finding(
             "replica-reseeding", "the replica is catching up or being re-seeded", "副本正在追赶或重建"
         )
-        yield replace(found, command=f"journalctl -u {CATCHUP}")
-    elif stopped := _diagnose_unit(host, PATRONI, unit):
+        yield replace(found, command=f"journalctl -u {CATCHUP_UNIT}")
+    elif stopped := _diagnose_unit(host, PATRONI_UNIT, unit):
         yield withhold_repair(stopped, check_database_start(state, host) if stopped.repair else None)
     elif seen.boot_wait:
         why = seen.boot_wait
@@ -101,19 +105,19 @@ def _diagnose_database(state: CloudState, host: HostState, unit: UnitState, seen
         found = build_finding(
             "replica-cannot-follow", f"the replica cannot follow the primary: {why}", f"副本无法跟随主库：{why}"
         )
-        found = replace(found, command=f"journalctl -u {PATRONI} -u {CATCHUP}")
+        found = replace(found, command=f"journalctl -u {PATRONI_UNIT} -u {CATCHUP_UNIT}")
         world = state.worlds.get(host.place.service)
-        if world and leader(world) != NOBODY:
-            found = replace(found, repair=Repair(RepairAction.RESEED_REPLICA, host.name, CATCHUP))
+        if world and find_primary_site(world) != NO_SITE:
+            found = replace(found, repair=Repair(RepairAction.RESEED_REPLICA, host.name, CATCHUP_UNIT))
         yield withhold_repair(found, check_database_start(state, host))
 
 
-def _diagnose_empty_member(state: CloudState, host: HostState) -> Finding:
+def _diagnose_empty_member(state: CloudState, host: HostState) -> RepairFinding:
     lost = Text("the etcd member has lost its data", "etcd 成员的数据已丢失")
-    found = Finding("etcd-data-lost", Component.SERVICE, host.name, lost, ETCD)
-    if any(is_takeover_in_force(state, service) for service in state.worlds):
-        return withhold_repair(found, Hold.TAKEOVER)
-    names = {member["name"] for member in host.place.own["etcd_members"]} - {host.name}
+    found = RepairFinding("etcd-data-lost", FailedComponent.SERVICE, host.name, lost, ETCD_UNIT)
+    if any(is_takeover_active(state, service) for service in state.worlds):
+        return withhold_repair(found, StartBlocker.TAKEOVER)
+    names = {member["name"] for member in host.place.variables["etcd_members"]} - {host.name}
     others = [other for other in state.hosts if other.name in names]
     # etcd would remove the old member and then refuse the new one while any other member is down.
     if down := ", ".join(one.name for one in others if not one.report or "S13" in state.list_failing_rules(one.name)):
@@ -123,4 +127,4 @@ def _diagnose_empty_member(state: CloudState, host: HostState) -> Finding:
         )
         are_empty = any(one.report and one.report.etcd_has_data is False for one in others)
         return replace(found, cause=cause, command="govcloud deploy TOPOLOGY" * are_empty, needs_operator=are_empty)
-    return replace(found, repair=Repair(RepairAction.REPLACE_ETCD_MEMBER, host.name, ETCD))
+    return replace(found, repair=Repair(RepairAction.REPLACE_ETCD_MEMBER, host.name, ETCD_UNIT))

@@ -8,11 +8,11 @@ from enum import StrEnum
 from typing import Any
 
 from govcloud.text import Text
-from health.probes.fleet import Place
-from health.verdicts import Row
-from topology.planning.world import Seen, World
+from health.probes.fleet import Host
+from health.verdicts import CheckResult
+from topology.planning.cluster_state import ClusterState, Tristate
 
-PATRONI, ETCD, CATCHUP = "patroni.service", "etcd.service", "govcloud-catchup.service"
+PATRONI_UNIT, ETCD_UNIT, CATCHUP_UNIT = "patroni.service", "etcd.service", "govcloud-catchup.service"
 
 
 @dataclass(frozen=True)
@@ -31,7 +31,7 @@ class UnitState:
 
 
 @dataclass(frozen=True)
-class DatabaseState:
+class DatabaseHostState:
     """The state of PostgreSQL and Patroni on a host, beyond what its systemd units show.
 
     `kept_down` means that a plan stopped and disabled it. `boot_wait` is why the boot guard has delayed Patroni, and
@@ -58,14 +58,14 @@ class HostReport:
     read_only: tuple[str, ...] = ()
     certificate_days: float | None = None
     etcd_has_data: bool | None = None
-    database: DatabaseState | None = None
+    database: DatabaseHostState | None = None
 
 
 @dataclass(frozen=True)
 class HostState:
     """One host. Without a `report`, `error` says why and `server` is Nova's status, empty if Nova did not answer."""
 
-    place: Place
+    place: Host
     report: HostReport | None
     server: str = ""
     error: str = ""
@@ -77,7 +77,7 @@ class HostState:
 
     @property
     def is_database(self) -> bool:
-        return "patroni_scope" in self.place.own
+        return "patroni_scope" in self.place.variables
 
     @property
     def is_off(self) -> bool:
@@ -94,7 +94,7 @@ class ClientImpact:
 
     service: str
     kind: str
-    served: Seen
+    served: Tristate
     detail: Text
     database: str = ""
 
@@ -111,8 +111,8 @@ class CloudState:
     """
 
     hosts: tuple[HostState, ...]
-    worlds: Mapping[str, World] = field(default_factory=dict)
-    checks: tuple[Row, ...] = ()
+    worlds: Mapping[str, ClusterState] = field(default_factory=dict)
+    checks: tuple[CheckResult, ...] = ()
     fenced: frozenset[str] = frozenset()
     api_errors: Mapping[str, Text] = field(default_factory=dict)
     clients: tuple[ClientImpact, ...] = ()
@@ -125,7 +125,7 @@ class CloudState:
         return {row.rule for row in self.checks if row.where == host}
 
 
-class Component(StrEnum):
+class FailedComponent(StrEnum):
     """What kind of thing has failed."""
 
     HOST = "host"
@@ -159,7 +159,7 @@ class Repair:
 
 
 @dataclass(frozen=True)
-class Finding:
+class RepairFinding:
     """One failed component and its visible cause.
 
     `recover` carries out the `repair`. Without one, the finding may clear by itself unless it `needs_operator`.
@@ -168,7 +168,7 @@ class Finding:
     """
 
     id: str
-    component: Component
+    component: FailedComponent
     where: str
     cause: Text
     unit: str = ""

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from health.probes.fleet import Place
+from health.probes.fleet import Host
 
-EVERY_HOST = ("nftables", "chrony", "prometheus-node-exporter")
-BY_VARIABLE = {
+COMMON_UNITS = ("nftables", "chrony", "prometheus-node-exporter")
+UNITS_BY_VARIABLE_PREFIX = {
     "etcd_": ("etcd",),
     "patroni_": ("patroni",),
     "patroni_pooler": ("pgbouncer",),
@@ -22,8 +22,10 @@ BY_VARIABLE = {
 """The units a host needs, by inventory variable prefix. The host's report also covers its enabled govcloud-* units."""
 
 
-def list_units(place: Place) -> tuple[str, ...]:
+def list_units(place: Host) -> tuple[str, ...]:
     """Return the units of a host in the order in which to start them."""
-    names = [name for name, value in place.own.items() if value]
-    own = (units for prefix, units in BY_VARIABLE.items() if any(name.startswith(prefix) for name in names))
-    return tuple(dict.fromkeys(f"{unit}.service" for units in (EVERY_HOST, *own) for unit in units))
+    names = [name for name, value in place.variables.items() if value]
+    own = (
+        units for prefix, units in UNITS_BY_VARIABLE_PREFIX.items() if any(name.startswith(prefix) for name in names)
+    )
+    return tuple(dict.fromkeys(f"{unit}.service" for units in (COMMON_UNITS, *own) for unit in units))

@@ -12,20 +12,20 @@ from pathlib import Path
 
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
-from playbooks.controller.bundle.stanzas import Stanza, parse
+from playbooks.controller.bundle.stanzas import Stanza, parse_stanzas
 from topology.language.releases import RELEASES
 
-SECONDS = 900
-ETC = Path("/etc/apt")
+APT_TIMEOUT_S = 900
+APT_CONFIG_DIR = Path("/etc/apt")
 _INSTALLS = re.compile(r"^Inst (\S+)(?: \[[^]]*\])? \((\S+) ", re.MULTILINE)
 _SUITE = re.compile(rf"(?<= )(?:{'|'.join(RELEASES)})\b")
-_COMPLAINT = re.compile(r"^[EW]: (.+)$", re.MULTILINE)
+_ERROR_OR_WARNING = re.compile(r"^[EW]: (.+)$", re.MULTILINE)
 # Pin to Debian, so that third-party repositories configured on this machine never reach the cloud.
 _PREFERENCES = "".join(
     f"Package: *\nPin: release o=Debian,n={{suite}}{part}\nPin-Priority: 500\n\n"
     for part in ("", "-updates", "-security")
 )
-_OTHERS = "Package: *\nPin: release o=*\nPin-Priority: -1\n"
+_BLOCK_OTHER_ORIGINS = "Package: *\nPin: release o=*\nPin-Priority: -1\n"
 _SETTINGS = """\
 Dir::Etc "{etc}";
 Dir::State "{root}/state";
@@ -45,7 +45,7 @@ Acquire::https::Timeout "60";
 """
 _PROXIES = ("http_proxy", "https_proxy", "no_proxy")
 # Inherit only the machine's Acquire settings, such as proxies, but not its languages, hooks or index targets.
-_LENT = re.compile(r"^Acquire::(?!Languages|IndexTargets|Retries).*;$", re.MULTILINE)
+_INHERITED_SETTINGS = re.compile(r"^Acquire::(?!Languages|IndexTargets|Retries).*;$", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ class Apt:
     root: Path
     suite: str
     architecture: str
-    etc: Path = ETC
+    etc: Path = APT_CONFIG_DIR
 
     def prepare(self) -> str:
         """Write the apt settings, update the package lists, and return apt's errors and warnings.
@@ -66,15 +66,17 @@ class Apt:
         for name in ("state/lists/partial", "cache/archives/partial", "none"):
             (self.root / name).mkdir(parents=True, exist_ok=True)
         settings = _SETTINGS.format(root=self.root, etc=self.etc, architecture=self.architecture)
-        lent = "\n".join(_LENT.findall(_run(["apt-config", "dump"]).stdout))
-        (self.root / "apt.conf").write_text(f"{lent}\n{settings}{self._sources()}", encoding="utf-8")
-        (self.root / "preferences").write_text(_PREFERENCES.format(suite=self.suite) + _OTHERS, encoding="utf-8")
+        inherited = "\n".join(_INHERITED_SETTINGS.findall(_run(["apt-config", "dump"]).stdout))
+        (self.root / "apt.conf").write_text(f"{inherited}\n{settings}{self._sources()}", encoding="utf-8")
+        (self.root / "preferences").write_text(
+            _PREFERENCES.format(suite=self.suite) + _BLOCK_OTHER_ORIGINS, encoding="utf-8"
+        )
         self.pretend_installed([])
         updated = self._apt("apt-get", "-q", "update")
-        complaints = "; ".join(_COMPLAINT.findall(updated.stderr))
+        warnings = "; ".join(_ERROR_OR_WARNING.findall(updated.stderr))
         if not re.search(rf"o=Debian,.*n={self.suite},", self._apt("apt-cache", "policy").stdout):
-            raise _no_suite(self.suite, complaints)
-        return complaints
+            raise _suite_missing_error(self.suite, warnings)
+        return warnings
 
     def _sources(self) -> str:
         """Return settings that use the machine's sources with the suite replaced, or "" if they already include it."""
@@ -87,7 +89,7 @@ class Apt:
             (self.root / "sources" / name).write_text(_SUITE.sub(self.suite, text), encoding="utf-8")
         return f'Dir::Etc::sourcelist "/dev/null";\nDir::Etc::sourceparts "{self.root}/sources";\n'
 
-    def offered(self) -> set[str]:
+    def available_packages(self) -> set[str]:
         """Return the names of the packages that can be installed."""
         return set(re.findall(r"^Package: (\S+)$", self._available, re.MULTILINE))
 
@@ -97,15 +99,15 @@ class Apt:
 
     def pretend_installed(self, stanzas: Iterable[Stanza]) -> None:
         """Make apt resolve dependencies as if exactly these packages were installed."""
-        (self.root / "status").write_text("\n".join(s.installed() for s in stanzas), encoding="utf-8")
+        (self.root / "status").write_text("\n".join(s.status_entry() for s in stanzas), encoding="utf-8")
 
-    def required(self) -> list[str]:
+    def required_packages(self) -> list[str]:
         """Return the packages that every Debian system has: essential ones, required ones, and apt itself."""
         every = self._available.split("\n\n")
         always = (part for part in every if "\nEssential: yes\n" in part or "\nPriority: required\n" in part)
-        return sorted({"apt", *(stanza.name for stanza in parse("\n\n".join(always)))})
+        return sorted({"apt", *(stanza.name for stanza in parse_stanzas("\n\n".join(always)))})
 
-    def plan(self, role: str, packages: Iterable[str]) -> list[tuple[str, str]]:
+    def simulate_install(self, role: str, packages: Iterable[str]) -> list[tuple[str, str]]:
         """Return what installing `packages` would add, as (name, version).
 
         Raises:
@@ -113,13 +115,15 @@ class Apt:
         """
         simulated = self._apt("apt-get", "-q", "-s", "install", *packages)
         if simulated.returncode:
-            raise _unplannable(role, " ".join(_COMPLAINT.findall(simulated.stderr)) or simulated.stdout.strip())
+            raise _resolution_error(
+                role, " ".join(_ERROR_OR_WARNING.findall(simulated.stderr)) or simulated.stdout.strip()
+            )
         return [(name.partition(":")[0], version) for name, version in _INSTALLS.findall(simulated.stdout)]
 
     def stanzas(self, wanted: Iterable[tuple[str, str]]) -> list[Stanza]:
         """Return the index entries of packages given as (name, version)."""
         names = [f"{name}={version}" for name, version in sorted(set(wanted))]
-        return list(parse(self._apt("apt-cache", "show", *names).stdout)) if names else []
+        return list(parse_stanzas(self._apt("apt-cache", "show", *names).stdout)) if names else []
 
     def download(self, stanzas: Sequence[Stanza], folder: Path) -> None:
         """Fetch the packages into `folder`; apt verifies them by the signed index.
@@ -130,48 +134,52 @@ class Apt:
         names = [f"{s.name}={s.version}" for s in stanzas]
         fetched = self._apt("apt-get", "-q", "download", *names, folder=folder)
         if fetched.returncode:
-            raise _unfetched(_COMPLAINT.findall(fetched.stderr))
+            raise _download_error(_ERROR_OR_WARNING.findall(fetched.stderr))
         for stanza in stanzas:
-            (folder / stanza.fetched).rename(folder / stanza.file)
+            (folder / stanza.download_name).rename(folder / stanza.file)
 
-    def _apt(self, *words: str, folder: Path | None = None) -> subprocess.CompletedProcess[str]:
-        return _run(list(words), folder, {"APT_CONFIG": str(self.root / "apt.conf")})
+    def _apt(self, *argv: str, folder: Path | None = None) -> subprocess.CompletedProcess[str]:
+        return _run(list(argv), folder, {"APT_CONFIG": str(self.root / "apt.conf")})
 
 
 def _run(
-    words: list[str], folder: Path | None = None, environ: dict[str, str] | None = None
+    argv: list[str], folder: Path | None = None, environ: dict[str, str] | None = None
 ) -> subprocess.CompletedProcess[str]:
-    told = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
-    told |= {name: os.environ[name] for name in _PROXIES if name in os.environ} | (environ or {})
+    env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
+    env |= {name: os.environ[name] for name in _PROXIES if name in os.environ} | (environ or {})
     try:
-        return subprocess.run(words, cwd=folder, env=told, capture_output=True, text=True, timeout=SECONDS, check=False)
+        return subprocess.run(
+            argv, cwd=folder, env=env, capture_output=True, text=True, timeout=APT_TIMEOUT_S, check=False
+        )
     except FileNotFoundError as error:
-        what = Text(f"{words[0]} is missing on this machine", f"本机没有 {words[0]}")
+        what = Text(f"{argv[0]} is missing on this machine", f"本机没有 {argv[0]}")
         fix = Text(
             "run this on Debian 12, or copy a bundle folder to this machine",
             "请在 Debian 12 上运行，或把软件包目录拷贝到此处",
         )
         raise InputInvalid(what, code="apt-not-installed", fix=fix) from error
     except subprocess.TimeoutExpired as error:
-        what = Text(f"{words[0]} timed out after {SECONDS} s", f"{words[0]} 在 {SECONDS} 秒内没有结束")
+        what = Text(f"{argv[0]} timed out after {APT_TIMEOUT_S} s", f"{argv[0]} 在 {APT_TIMEOUT_S} 秒内没有结束")
         fix = Text(
             "check the network, then run this again; completed downloads are kept", "请检查网络后重试；已下载的会保留"
         )
         raise OutsideFailed(what, code="apt-timed-out", fix=fix) from error
 
 
-def _no_suite(suite: str, complaints: str) -> InputInvalid:
+def _suite_missing_error(suite: str, warnings: str) -> InputInvalid:
     what = Text(f"none of this machine's apt sources provides Debian {suite}", f"本机 apt 源中没有 Debian {suite}")
-    said = f" ({complaints})" if complaints else ""
+    detail = f" ({warnings})" if warnings else ""
     fix = Text(
-        f"add a Debian {suite} mirror to /etc/apt/sources.list.d, then run this again{said}",
-        f"请在 /etc/apt/sources.list.d 中加入 Debian {suite} 镜像后重试{said}",
+        f"add a Debian {suite} mirror to /etc/apt/sources.list.d, then run this again{detail}",
+        f"请在 /etc/apt/sources.list.d 中加入 Debian {suite} 镜像后重试{detail}",
     )
     return InputInvalid(what, code="apt-suite-missing", where="/etc/apt", fix=fix)
 
 
-def _unplannable(role: str, said: str) -> OutsideFailed:
-    what = Text(f"role {role}: apt cannot install its packages: {said}", f"角色 {role}：apt 无法安装其软件包：{said}")
+def _resolution_error(role: str, detail: str) -> OutsideFailed:
+    what = Text(
+        f"role {role}: apt cannot install its packages: {detail}", f"角色 {role}：apt 无法安装其软件包：{detail}"
+    )
     fix = Text(
         "check the package names in this file, and that the apt sources include main, updates and security",
         "请检查其中的名称，以及本机软件源是否完整（main、updates、security）",
@@ -179,12 +187,12 @@ def _unplannable(role: str, said: str) -> OutsideFailed:
     return OutsideFailed(what, code="apt-resolution-failed", where=f"playbooks/roles/{role}/packages.yml", fix=fix)
 
 
-def _unfetched(complaints: list[str]) -> OutsideFailed:
-    said = "; ".join(complaints[:5])
+def _download_error(warnings: list[str]) -> OutsideFailed:
+    detail = "; ".join(warnings[:5])
     fix = Text(
         "check the mirror in /etc/apt, then run this again; completed downloads are kept",
         "请检查 /etc/apt 中的镜像后重试；已下载的会保留",
     )
     return OutsideFailed(
-        Text(f"download failed: {said}", f"无法下载：{said}"), code="apt-download-failed", where="apt", fix=fix
+        Text(f"download failed: {detail}", f"无法下载：{detail}"), code="apt-download-failed", where="apt", fix=fix
     )

@@ -23,12 +23,12 @@ class Pin:
         return " ".join([f"{self.name}=={self.version}", *(f"--hash=sha256:{h}" for h in sorted(self.hashes))])
 
 
-def canonical(name: str) -> str:
+def normalize_name(name: str) -> str:
     """Return the normalized form of a package name (PEP 503)."""
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
-def pins(text: str) -> Iterator[Pin]:
+def parse_pins(text: str) -> Iterator[Pin]:
     """Yield the pins in a lock file. Raises ValueError for a line that is not a pin with hashes."""
     for line in text.replace("\\\n", " ").splitlines():
         words = line.partition("#")[0].split()
@@ -37,9 +37,9 @@ def pins(text: str) -> Iterator[Pin]:
         head, hashes = _PIN.match(words[0]), [_HASH.match(word) for word in words[1:]]
         if head is None or not hashes or None in hashes:
             raise ValueError(line.strip())
-        yield Pin(canonical(head[1]), head[2], frozenset(h[1] for h in hashes if h))
+        yield Pin(normalize_name(head[1]), head[2], frozenset(h[1] for h in hashes if h))
 
 
-def requirements(found: Iterable[Pin]) -> str:
+def format_requirements(found: Iterable[Pin]) -> str:
     """Return pins as a file for `pip install --require-hashes -r`."""
     return "".join(f"{pin.line()}\n" for pin in sorted(found, key=lambda pin: pin.name))

@@ -13,18 +13,18 @@ from packaging.requirements import Requirement
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from playbooks.controller.bundle.locks import Pin, canonical, pins, requirements
+from playbooks.controller.bundle.locks import Pin, format_requirements, normalize_name, parse_pins
 from topology.language.releases import RELEASES
 from topology.model import Cloud
 
-HOME = Path(__file__).resolve().parents[2]
-FORMAT = 4  # version of the folder layout; changing it invalidates every existing bundle
+PLAYBOOKS_DIR = Path(__file__).resolve().parents[2]
+BUNDLE_FORMAT = 4  # version of the folder layout; changing it invalidates every existing bundle
 # The packages assumed for an image without a recipe: just enough to boot and to run Ansible.
-LEAST = frozenset({"openssh-server", "python3", "sudo", "systemd-sysv"})
+MINIMAL_PACKAGES = frozenset({"openssh-server", "python3", "sudo", "systemd-sysv"})
 
 
 @dataclass(frozen=True)
-class Recipe:
+class BundleRecipe:
     """The specification of a package bundle for one Debian release.
 
     `debian` and `locks` are keyed by role. `base` lists what every image has beyond Debian's required packages. `newer`
@@ -38,19 +38,19 @@ class Recipe:
     debian: dict[str, tuple[str, ...]]
     locks: dict[str, tuple[Pin, ...]]
     base: frozenset[str]
-    newer: tuple[Recipe, ...] = ()
+    newer: tuple[BundleRecipe, ...] = ()
 
     @property
     def fingerprint(self) -> str:
         """A hash of the recipe, twelve hexadecimal digits long, which names its bundle."""
         parts = [
-            FORMAT,
+            BUNDLE_FORMAT,
             self.suite,
             self.architecture,
             self.python_version,
             sorted(self.build),
             sorted(self.debian.items()),
-            sorted((role, requirements(found)) for role, found in self.locks.items()),
+            sorted((role, format_requirements(found)) for role, found in self.locks.items()),
             sorted(self.base),
             [one.fingerprint for one in self.newer],
         ]
@@ -61,19 +61,19 @@ class Recipe:
         return cache / f"bundle-{self.fingerprint}"
 
 
-def read_recipe(cloud: Cloud, folder: Path, home: Path = HOME) -> Recipe:
+def read_bundle_recipe(cloud: Cloud, folder: Path, home: Path = PLAYBOOKS_DIR) -> BundleRecipe:
     """Return the recipe for the hosts of `cloud`, whose topology lies in `folder`.
 
     Raises:
         InputInvalid: the list of packages, a lock or an image's recipe cannot be used.
     """
-    document = _mapping(home / "bundle.yaml")
-    roles = _roles(cloud, home)
+    document = _read_yaml_mapping(home / "bundle.yaml")
+    roles = _role_packages(cloud, home)
     asked = {name: role["python"] for name, role in roles.items() if role.get("python")}
-    locks = {name: _lock(home / "locks" / f"{name}.txt", needs) for name, needs in {"build": [], **asked}.items()}
-    _agree({role: found for role, found in locks.items() if role != "build"}, home / "locks")
+    locks = {name: _read_lock(home / "locks" / f"{name}.txt", needs) for name, needs in {"build": [], **asked}.items()}
+    _require_consistent_pins({role: found for role, found in locks.items() if role != "build"}, home / "locks")
     oldest, *newer = (
-        Recipe(
+        BundleRecipe(
             suite=suite,
             architecture=document["architecture"],
             python_version=RELEASES[suite].python,
@@ -83,19 +83,19 @@ def read_recipe(cloud: Cloud, folder: Path, home: Path = HOME) -> Recipe:
                 for name, role in roles.items()
             },
             locks=locks,
-            base=_brought(cloud, folder, suite),
+            base=_base_packages(cloud, folder, suite),
         )
         for suite in cloud.releases
     )
     return replace(oldest, newer=tuple(newer))
 
 
-def _roles(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
+def _role_packages(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
     """Return the package list of each role; a list with `only_with: KIND` only for a cloud that has such a service.
 
     Packages under `with_pooler` count only for a cloud that has a connection pooler.
     """
-    lists = {path.parent.name: _mapping(path) for path in sorted(home.glob("roles/*/packages.yml"))}
+    lists = {path.parent.name: _read_yaml_mapping(path) for path in sorted(home.glob("roles/*/packages.yml"))}
     if any(service.pooler != "none" for service in cloud.services.values()):
         for found in lists.values():
             found["debian"] = [*found.get("debian", ()), *found.get("with_pooler", ())]
@@ -104,36 +104,36 @@ def _roles(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
     }
 
 
-def _brought(cloud: Cloud, folder: Path, suite: str) -> frozenset[str]:
+def _base_packages(cloud: Cloud, folder: Path, suite: str) -> frozenset[str]:
     """Return the packages that all images of a release contain."""
-    found = [_packages(image.path_in(folder)) for image in cloud.images.values() if image.release == suite]
-    return frozenset.intersection(*found) if found else LEAST
+    found = [_image_packages(image.path_in(folder)) for image in cloud.images.values() if image.release == suite]
+    return frozenset.intersection(*found) if found else MINIMAL_PACKAGES
 
 
-def _packages(image: Path | None) -> frozenset[str]:
+def _image_packages(image: Path | None) -> frozenset[str]:
     if image is None or image.suffix not in {".yaml", ".yml"}:
-        return LEAST
-    return LEAST | frozenset(_mapping(image).get("packages", ()))
+        return MINIMAL_PACKAGES
+    return MINIMAL_PACKAGES | frozenset(_read_yaml_mapping(image).get("packages", ()))
 
 
-def _lock(path: Path, needs: list[str]) -> tuple[Pin, ...]:
+def _read_lock(path: Path, needs: list[str]) -> tuple[Pin, ...]:
     """Return the pins in a role's lock file, after checking that they satisfy its requirements."""
     try:
-        found = tuple(pins(path.read_text(encoding="utf-8")))
+        found = tuple(parse_pins(path.read_text(encoding="utf-8")))
     except ValueError as error:
-        raise _unusable(path, f"not a pin with hashes: {error}", f"不是带哈希的版本锁定：{error}") from error
+        raise _invalid_input_error(path, f"not a pin with hashes: {error}", f"不是带哈希的版本锁定：{error}") from error
     versions = {pin.name: pin.version for pin in found}
     for need in map(Requirement, needs):
-        version = versions.get(canonical(need.name))
+        version = versions.get(normalize_name(need.name))
         if version is None or not need.specifier.contains(version, prereleases=True):
             has = version or "nothing"
-            raise _unusable(
+            raise _invalid_input_error(
                 path, f"{need} is required, but the lock file has {has}", f"需要 {need}，锁定文件中为 {has}"
             )
     return found
 
 
-def _agree(locks: dict[str, tuple[Pin, ...]], home: Path) -> None:
+def _require_consistent_pins(locks: dict[str, tuple[Pin, ...]], home: Path) -> None:
     """Reject lock files that pin different versions of a package, because all roles share one wheel folder."""
     first: dict[str, tuple[str, str]] = {}
     for role, found in locks.items():
@@ -141,20 +141,20 @@ def _agree(locks: dict[str, tuple[Pin, ...]], home: Path) -> None:
             other, version = first.setdefault(pin.name, (role, pin.version))
             if version != pin.version:
                 why = f"{other} pins {pin.name} {version}, but {role} pins {pin.version}"
-                raise _unusable(home, why, why)
+                raise _invalid_input_error(home, why, why)
 
 
-def _mapping(path: Path) -> dict[str, Any]:
+def _read_yaml_mapping(path: Path) -> dict[str, Any]:
     try:
         found = yaml.safe_load(path.read_text(encoding="utf-8"))
     except yaml.YAMLError as error:
-        raise _unusable(path, str(error), str(error)) from error
+        raise _invalid_input_error(path, str(error), str(error)) from error
     if not isinstance(found, dict):
-        raise _unusable(path, "not a mapping", "不是映射")
+        raise _invalid_input_error(path, "not a mapping", "不是映射")
     return found
 
 
-def _unusable(path: Path, why: str, reason: str) -> InputInvalid:
+def _invalid_input_error(path: Path, why: str, reason: str) -> InputInvalid:
     fix = Text(
         "correct the file; docs/bundle.md explains how to regenerate a lock file",
         "请修正；更新锁定文件的方法见 docs/bundle.md",

@@ -40,7 +40,7 @@ class Stanza:
         return self.field("Filename").rpartition("/")[2]
 
     @property
-    def fetched(self) -> str:
+    def download_name(self) -> str:
         """The file name that `apt-get download` uses, in which the colon of an epoch is written as %3a."""
         return f"{self.name}_{self.version.replace(':', '%3a')}_{self.field('Architecture')}.deb"
 
@@ -50,25 +50,25 @@ class Stanza:
         name, _, version = self.field("Source").partition(" ")
         return name or self.name, version.strip("()") or self.version
 
-    def installed(self) -> str:
+    def status_entry(self) -> str:
         """Return the stanza as an entry of the dpkg status file for an installed package."""
         first, _, rest = self.text.partition("\n")
         return f"{first}\n{_STATUS}\n{rest}".rstrip() + "\n"
 
-    def listed(self) -> str:
+    def index_entry(self) -> str:
         """Return the stanza for an index whose files lie in debs/."""
         lines = re.sub(r"^Filename:.*$", f"Filename: debs/{self.file}", self.text, flags=re.MULTILINE)
         return lines.rstrip() + "\n"
 
 
-def parse(text: str) -> Iterator[Stanza]:
+def parse_stanzas(text: str) -> Iterator[Stanza]:
     """Yield the stanzas of a text in the format of Debian's package index."""
     yield from (Stanza(part.strip("\n") + "\n") for part in re.split(r"\n\s*\n", text) if part.strip())
 
 
 def index_files(stanzas: list[Stanza], suite: str, architecture: str) -> Mapping[str, bytes]:
     """Return the files {name: content} that make a folder of .deb files a repository for apt."""
-    packages = "\n".join(s.listed() for s in sorted(stanzas, key=lambda s: (s.name, s.version))).encode()
+    packages = "\n".join(s.index_entry() for s in sorted(stanzas, key=lambda s: (s.name, s.version))).encode()
     # Omit the Date field, so that the same packages produce identical bytes on every machine.
     lists = {"Packages": packages, "Packages.xz": lzma.compress(packages, preset=6)}
     sums = "".join(f" {hashlib.sha256(data).hexdigest()} {len(data)} {name}\n" for name, data in lists.items())

@@ -12,15 +12,15 @@ from pathlib import Path
 from tempfile import TemporaryFile
 
 from playbooks.controller.bundle.stanzas import Stanza
-from playbooks.controller.bundle.versions import is_newer, newest
+from playbooks.controller.bundle.versions import is_newer, newest_by_name
 
-SECONDS = 300
+UNPACK_TIMEOUT_S = 300
 _ENTRY = re.compile(r"^\S+ \((\S+)\) [^;\n]*;.*$", re.MULTILINE)
 _ADVISORY = re.compile(r"\b(?:CVE-\d{4}-\d{4,}|D[SL]A-\d+)\b")
 
 
 @dataclass(frozen=True)
-class Update:
+class PackageUpdate:
     """The update of one source package. `advisories` is None if none of its binary packages has a changelog."""
 
     release: str
@@ -30,29 +30,29 @@ class Update:
     advisories: tuple[str, ...] | None
 
 
-def updates(suite: str, before: Iterable[Stanza], after: Iterable[Stanza], debs: Path) -> Iterator[Update]:
-    old, by_source = newest(before), dict[str, list[Stanza]]()
-    for name, stanza in newest(after).items():
+def find_updates(suite: str, before: Iterable[Stanza], after: Iterable[Stanza], debs: Path) -> Iterator[PackageUpdate]:
+    old, by_source = newest_by_name(before), dict[str, list[Stanza]]()
+    for name, stanza in newest_by_name(after).items():
         if name in old and is_newer(stanza.version, old[name].version):
             by_source.setdefault(stanza.source[0], []).append(stanza)
     for source, stanzas in sorted(by_source.items()):
         stanzas.sort(key=lambda stanza: stanza.size)
         was = old[stanzas[0].name]
-        text = next(filter(None, (changelog(debs / stanza.file) for stanza in stanzas)), None)
-        named = advisories(text, was.source[1]) if text else None
-        yield Update(suite, source, was.version, stanzas[0].version, named)
+        text = next(filter(None, (read_changelog(debs / stanza.file) for stanza in stanzas)), None)
+        named = parse_advisories(text, was.source[1]) if text else None
+        yield PackageUpdate(suite, source, was.version, stanzas[0].version, named)
 
 
-def advisories(text: str, since: str) -> tuple[str, ...]:
+def parse_advisories(text: str, since: str) -> tuple[str, ...]:
     """Return the CVE, DSA and DLA ids in the changelog entries that are newer than version `since`."""
     end = next((entry.start() for entry in _ENTRY.finditer(text) if not is_newer(entry[1], since)), len(text))
     return tuple(sorted(set(_ADVISORY.findall(text[:end]))))
 
 
-def changelog(deb: Path) -> str:
+def read_changelog(deb: Path) -> str:
     """Return the Debian changelog in a package, or "" if it only links to another package's changelog."""
     with TemporaryFile() as unpacked:
-        subprocess.run(["dpkg-deb", "--fsys-tarfile", deb], stdout=unpacked, timeout=SECONDS, check=True)
+        subprocess.run(["dpkg-deb", "--fsys-tarfile", deb], stdout=unpacked, timeout=UNPACK_TIMEOUT_S, check=True)
         unpacked.seek(0)
         with tarfile.open(fileobj=unpacked) as files:
             found = {Path(one.name).name: one for one in files if one.isfile() and "/share/doc/" in one.name}

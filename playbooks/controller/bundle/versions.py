@@ -7,43 +7,43 @@ from collections.abc import Iterable, Mapping
 from itertools import zip_longest
 from pathlib import Path
 
-from playbooks.controller.bundle.stanzas import Stanza, parse
+from playbooks.controller.bundle.stanzas import Stanza, parse_stanzas
 
 _RUNS = re.compile(r"(\D*)(\d*)")
 
 
 def is_newer(version: str, than: str) -> bool:
     """Return whether `version` is newer by deb-version(7). This avoids dpkg, which an operator's machine may lack."""
-    for ours, theirs in zip(_parts(version), _parts(than), strict=True):
+    for ours, theirs in zip(_split_version(version), _split_version(than), strict=True):
         for one, other in zip_longest(_RUNS.findall(ours), _RUNS.findall(theirs), fillvalue=("", "")):
-            if _rank(*one) != _rank(*other):
-                return _rank(*one) > _rank(*other)
+            if _sort_key(*one) != _sort_key(*other):
+                return _sort_key(*one) > _sort_key(*other)
     return False
 
 
-def _parts(version: str) -> tuple[str, str, str]:
+def _split_version(version: str) -> tuple[str, str, str]:
     epoch, rest = version.split(":", 1) if ":" in version else ("", version)
     upstream, revision = rest.rsplit("-", 1) if "-" in rest else (rest, "")
     return epoch, upstream, revision
 
 
-def _rank(text: str, digits: str) -> tuple[list[int], int]:
+def _sort_key(text: str, digits: str) -> tuple[list[int], int]:
     """Return a sort key in which a tilde sorts first, then the end of the text, then letters, then all else."""
     return [*(-1 if char == "~" else ord(char) + 256 * (not char.isalpha()) for char in text), 0], int(digits or 0)
 
 
-def index_of(bundle: Path, suite: str) -> list[Stanza]:
+def read_bundle_index(bundle: Path, suite: str) -> list[Stanza]:
     """Return the packages that a bundle has for a release, or [] if its index is missing or unreadable."""
     for folder in (bundle / suite, bundle):
         try:
             if f"\nCodename: {suite}\n" in (folder / "Release").read_text(encoding="utf-8"):
-                return list(parse((folder / "Packages").read_text(encoding="utf-8")))
+                return list(parse_stanzas((folder / "Packages").read_text(encoding="utf-8")))
         except (OSError, ValueError):
             continue
     return []
 
 
-def newest(stanzas: Iterable[Stanza]) -> dict[str, Stanza]:
+def newest_by_name(stanzas: Iterable[Stanza]) -> dict[str, Stanza]:
     found: dict[str, Stanza] = {}
     for stanza in stanzas:
         if stanza.name not in found or is_newer(stanza.version, found[stanza.name].version):
@@ -51,7 +51,7 @@ def newest(stanzas: Iterable[Stanza]) -> dict[str, Stanza]:
     return found
 
 
-def behind(installed: Mapping[str, str], offered: Mapping[str, str]) -> dict[str, tuple[str, str]]:
+def outdated_packages(installed: Mapping[str, str], offered: Mapping[str, str]) -> dict[str, tuple[str, str]]:
     """Return the installed and the offered version of each package that has a newer one."""
     differing = ((name, has, offered[name]) for name, has in installed.items() if offered.get(name, has) != has)
     return {name: (has, new) for name, has, new in differing if is_newer(new, has)}

@@ -14,14 +14,16 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from playbooks.controller.bundle import locks
 from playbooks.controller.bundle.locks import Pin
-from playbooks.controller.bundle.sums import digest
+from playbooks.controller.bundle.sums import file_sha256
 
-SECONDS = 900
+PIP_TIMEOUT_S = 900
 # pip matches platform tags exactly, so list each manylinux version that Debian 12's glibc 2.36 supports.
-PLATFORMS = ("2_36", "2_35", "2_34", "2_31", "2_28", "2_27", "2_26", "2_24", "2_17", "2_12", "2_5")
+GLIBC_VERSIONS = ("2_36", "2_35", "2_34", "2_31", "2_28", "2_27", "2_26", "2_24", "2_17", "2_12", "2_5")
 _FILE = re.compile(r"^([A-Za-z0-9_.]+?)-([^-]+)-(?:\d[^-]*-)?[^-]+-[^-]+-[^-]+\.whl$")
 # Building a wheel runs third-party code, so pass only these variables and never a passphrase.
-_LENT = re.compile(r"PATH|HOME|LANG|TMPDIR|NETRC|\w+_CA_BUNDLE|(?i:\w+_proxy)|(LC_|XDG_|PIP_|SSL_CERT_)\w+")
+_INHERITED_VARIABLES = re.compile(
+    r"PATH|HOME|LANG|TMPDIR|NETRC|\w+_CA_BUNDLE|(?i:\w+_proxy)|(LC_|XDG_|PIP_|SSL_CERT_)\w+"
+)
 _ERROR = re.compile(r"^ *ERROR: (.+)$", re.MULTILINE)
 
 
@@ -44,26 +46,26 @@ class Pip:
         Raises:
             OutsideFailed: the index lacks a wheel or serves a file with a different hash.
         """
-        platforms = [f"--platform=manylinux_{glibc}_x86_64" for glibc in PLATFORMS]
+        platforms = [f"--platform=manylinux_{glibc}_x86_64" for glibc in GLIBC_VERSIONS]
         python = [f"--python-version={self.python_version}", "--implementation=cp"]
-        words = ["--no-deps", "--only-binary=:all:", *python, *platforms, f"--dest={folder}"]
-        self._pip("download", "-q", *words, *self._pinned("wheels.txt", pins))
+        argv = ["--no-deps", "--only-binary=:all:", *python, *platforms, f"--dest={folder}"]
+        self._pip("download", "-q", *argv, *self._pinned("wheels.txt", pins))
 
     def build(self, pins: Iterable[Pin], folder: Path) -> None:
         """Make wheels in `folder` from the sources of `pins`, which must be pure Python."""
-        words = ["--no-deps", "--no-build-isolation", "--no-binary=:all:", f"--wheel-dir={folder}"]
-        self._pip("wheel", "-q", *words, *self._pinned("sources.txt", pins))
+        argv = ["--no-deps", "--no-build-isolation", "--no-binary=:all:", f"--wheel-dir={folder}"]
+        self._pip("wheel", "-q", *argv, *self._pinned("sources.txt", pins))
 
     @property
     def _python(self) -> Path:
         return self.root / "bin" / "python"
 
     def _pinned(self, name: str, pins: Iterable[Pin]) -> list[str]:
-        (self.root / name).write_text(locks.requirements(pins), encoding="utf-8")
+        (self.root / name).write_text(locks.format_requirements(pins), encoding="utf-8")
         return ["--require-hashes", "-r", str(self.root / name)]
 
-    def _pip(self, *words: str) -> None:
-        _run([str(self._python), "-m", "pip", "--disable-pip-version-check", "--no-input", *words])
+    def _pip(self, *argv: str) -> None:
+        _run([str(self._python), "-m", "pip", "--disable-pip-version-check", "--no-input", *argv])
 
 
 def wheel_pins(folder: Path) -> dict[str, Pin]:
@@ -72,31 +74,31 @@ def wheel_pins(folder: Path) -> dict[str, Pin]:
     for path in sorted(folder.glob("*.whl")):
         named = _FILE.match(path.name)
         if named:
-            name = locks.canonical(named[1])
-            found[name] = Pin(name, named[2], frozenset({digest(path)}))
+            name = locks.normalize_name(named[1])
+            found[name] = Pin(name, named[2], frozenset({file_sha256(path)}))
     return found
 
 
-def _run(words: list[str]) -> None:
-    lent = {name: value for name, value in os.environ.items() if _LENT.fullmatch(name)}
+def _run(argv: list[str]) -> None:
+    inherited = {name: value for name, value in os.environ.items() if _INHERITED_VARIABLES.fullmatch(name)}
     # A fixed file timestamp makes built wheels identical on every machine.
-    told = {**lent, "SOURCE_DATE_EPOCH": "315532800"}
+    env = {**inherited, "SOURCE_DATE_EPOCH": "315532800"}
     try:
-        ended = subprocess.run(words, env=told, capture_output=True, text=True, timeout=SECONDS, check=False)
+        ended = subprocess.run(argv, env=env, capture_output=True, text=True, timeout=PIP_TIMEOUT_S, check=False)
     except subprocess.TimeoutExpired as error:
-        raise _failed(f"pip timed out after {SECONDS} s") from error
+        raise _pip_error(f"pip timed out after {PIP_TIMEOUT_S} s") from error
     if ended.returncode:
-        raise _failed("; ".join(_ERROR.findall(ended.stderr)[-3:]) or ended.stderr.strip()[-400:])
+        raise _pip_error("; ".join(_ERROR.findall(ended.stderr)[-3:]) or ended.stderr.strip()[-400:])
 
 
-def _failed(said: str) -> OutsideFailed:
+def _pip_error(detail: str) -> OutsideFailed:
     fix = Text(
         "check that the index in 'pip config list' has these versions, then run this again; completed downloads are"
         " kept",
         "请用 pip config list 检查软件源（须有这些版本）后重试；已下载的会保留",
     )
     return OutsideFailed(
-        Text(f"could not get the Python packages: {said}", f"无法取得 Python 软件包：{said}"),
+        Text(f"could not get the Python packages: {detail}", f"无法取得 Python 软件包：{detail}"),
         code="pip-command-failed",
         where="pip",
         fix=fix,

@@ -7,10 +7,10 @@ from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
 from govcloud.errors import GovcloudError
-from stacks.engine.openstack.answers import Ask
-from stacks.engine.openstack.client import Client
-from stacks.engine.openstack.quotas import exceeded
-from stacks.engine.provider import AnswerLost, RefusedByApi
+from stacks.engine.openstack.client import OpenStackClient
+from stacks.engine.openstack.quotas import explain_quota_error
+from stacks.engine.openstack.responses import ApiRequest
+from stacks.engine.provider import ApiRejected, ResponseLost
 
 T = TypeVar("T")
 
@@ -21,11 +21,11 @@ _USAGE_SECONDS = 10.0
 """Timeout for querying quota usage after a quota error."""
 
 
-class Api:
+class OpenStackApi:
     """An OpenStack client with a deadline. Microversions are given per call; compute defaults to 2.1."""
 
-    def __init__(self, client: Client, seconds: float) -> None:
-        self._client, self._until = client, time.monotonic() + seconds
+    def __init__(self, client: OpenStackClient, seconds: float) -> None:
+        self._client, self._deadline = client, time.monotonic() + seconds
 
     @property
     def site(self) -> str:
@@ -38,7 +38,7 @@ class Api:
     @property
     def project_id(self) -> str:
         """The project that the token is scoped to."""
-        return self._client.access(self._until).project_id
+        return self._client.get_token(self._deadline).project_id
 
     @property
     def domain_id(self) -> str:
@@ -46,31 +46,31 @@ class Api:
 
         The project of a project-scoped token may be in a different domain.
         """
-        return self._client.access(self._until).domain_id or self._default_domain()
+        return self._client.get_token(self._deadline).domain_id or self._default_domain()
 
     def _default_domain(self) -> str:
         try:
             names = {domain["id"]: domain["name"] for domain in self.get("identity", "/domains")["domains"]}
-        except RefusedByApi:
+        except ApiRejected:
             names = {}
         usual = "default"
         return usual if usual in names else next((i for i, name in names.items() if name.lower() == usual), usual)
 
     @property
     def user_id(self) -> str:
-        return self._client.access(self._until).user_id
+        return self._client.get_token(self._deadline).user_id
 
     def clock_ahead(self, service: str) -> float | None:
         """Return the seconds that the service's clock is ahead of ours, or None before a response with a Date."""
         return self._client.clocks.get(service)
 
-    def offers(self, service: str) -> bool:
+    def has_service(self, service: str) -> bool:
         """Return whether the site's catalog has the service."""
-        return service in self._client.access(self._until).endpoints
+        return service in self._client.get_token(self._deadline).endpoints
 
-    def within(self, seconds: float) -> Api:
+    def with_min_timeout(self, seconds: float) -> OpenStackApi:
         """Return a copy with at least `seconds` left, for cleaning up after the deadline has passed."""
-        return Api(self._client, max(seconds, self._until - time.monotonic()))
+        return OpenStackApi(self._client, max(seconds, self._deadline - time.monotonic()))
 
     def get(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
         return self.send("GET", service, path, query=query, version=version)
@@ -91,29 +91,29 @@ class Api:
         headers = {"Content-Type": content_type} if content_type else {}
         if version:
             headers["OpenStack-API-Version"] = f"{'volume' if service == 'block-storage' else service} {version}"
-        ask, began = Ask(method, service, path, query or {}, body, upload, headers), time.monotonic()
+        request, began = ApiRequest(method, service, path, query or {}, body, upload, headers), time.monotonic()
         try:
-            answer = self._client.call(ask, self._until)
-        except RefusedByApi as refused:
-            refused.meaning = self._exceeded(ask, refused) or refused.meaning
+            response = self._client.call(request, self._deadline)
+        except ApiRejected as refused:
+            refused.meaning = self._explain_quota_error(request, refused) or refused.meaning
             raise
         if upload:
-            self._until += time.monotonic() - began
-        return answer
+            self._deadline += time.monotonic() - began
+        return response
 
-    def _exceeded(self, ask: Ask, refused: RefusedByApi) -> GovcloudError | None:
+    def _explain_quota_error(self, request: ApiRequest, refused: ApiRejected) -> GovcloudError | None:
         """Return the error for the quota that a request exceeded, or None if it was rejected for another reason."""
 
         def read(service: str, path: str, query: Mapping[str, str]) -> Any:
-            return self._client.call(Ask("GET", service, path, query), time.monotonic() + _USAGE_SECONDS)
+            return self._client.call(ApiRequest("GET", service, path, query), time.monotonic() + _USAGE_SECONDS)
 
-        return exceeded(self.site, ask, str(refused), self.project_id, read) if refused.status else None
+        return explain_quota_error(self.site, request, str(refused), self.project_id, read) if refused.status else None
 
     def get_or_none(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
         """Return the decoded response body, or None for a 404."""
         try:
             return self.get(service, path, query, version)
-        except RefusedByApi as refused:
+        except ApiRejected as refused:
             if refused.status == 404:
                 return None
             raise
@@ -122,38 +122,38 @@ class Api:
         """Delete an object and return whether it existed."""
         try:
             self.send("DELETE", service, path, version=version)
-        except RefusedByApi as refused:
+        except ApiRejected as refused:
             if refused.status == 404:
                 return False
             raise
         return True
 
-    def poll(self, probe: Callable[[], T | None], what: str, like: str = "") -> T:
+    def poll(self, probe: Callable[[], T | None], what: str, wait_kind: str = "") -> T:
         """Call `probe` until it returns a value other than None. Raises ResponseLost at the deadline.
 
         `wait_kind` labels a recurring wait: the first poll is then delayed according to how long the last one took.
         """
-        began, paces = time.monotonic(), self._client.paces
-        if like:
-            time.sleep(max(0.0, min(paces.first_pause(self.site, like), self._until - began)))
+        began, paces = time.monotonic(), self._client.wait_times
+        if wait_kind:
+            time.sleep(max(0.0, min(paces.first_poll_delay(self.site, wait_kind), self._deadline - began)))
         pause = _FIRST_PAUSE
         while (found := probe()) is None:
-            if time.monotonic() + pause >= self._until:
-                raise AnswerLost(f"site {self.site}: timed out waiting for {what}")
+            if time.monotonic() + pause >= self._deadline:
+                raise ResponseLost(f"site {self.site}: timed out waiting for {what}")
             time.sleep(pause)
             pause = min(_LONGEST_PAUSE, pause * _GROWTH)
-        if like:
-            paces.note(self.site, like, time.monotonic() - began)
+        if wait_kind:
+            paces.record(self.site, wait_kind, time.monotonic() - began)
         return found
 
-    def insist(self, action: Callable[[], T], seconds: float, status: int = 409) -> T:
+    def retry_on_status(self, action: Callable[[], T], seconds: float, status: int = 409) -> T:
         """Retry `action` for up to `seconds` while it is rejected with `status`, because a dependency is not ready."""
-        end = min(self._until, time.monotonic() + seconds)
+        end = min(self._deadline, time.monotonic() + seconds)
         pause = _FIRST_PAUSE
         while True:
             try:
                 return action()
-            except RefusedByApi as refused:
+            except ApiRejected as refused:
                 if refused.status != status or time.monotonic() + pause >= end:
                     raise
             time.sleep(pause)

@@ -15,21 +15,21 @@ import urllib3
 
 from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
 from govcloud.text import Text
-from stacks.connections import proxy_of, shown
+from stacks.connections import proxy_for_url, redact_url
 
 Raised = TypeVar("Raised", bound=BaseException)
-LOGIN = "/auth/tokens"
+LOGIN_PATH = "/auth/tokens"
 _NO_PATH = "invalid path: "
 """The text that precedes the path in the error that requests raises for a missing certificate file."""
 _NO_TLS = frozenset({"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE", "PACKET_LENGTH_TOO_LONG"})
 _UNTRUSTED = frozenset({18, 19, 20, 21})
-_NOT_ITS_NAME = frozenset({62, 64})
-_ELSEWHERE = frozenset({300, 404, 405})
+_NAME_MISMATCH = frozenset({62, 64})
+_WRONG_URL_STATUSES = frozenset({300, 404, 405})
 _NOT_YET, _EXPIRED = 9, 10
 """Error codes of OpenSSL's X509_verify_cert."""
 
 
-class Answered(Exception):
+class HttpStatusError(Exception):
     """An API returned an error status. `kind` is the service's own error type, if any."""
 
     def __init__(self, status: int, reason: str, kind: str = "") -> None:
@@ -38,67 +38,67 @@ class Answered(Exception):
 
 
 @dataclass(frozen=True)
-class Trouble:
+class CallFailure:
     """A failed call: its chain of exceptions, outermost first, and the requested URL if known."""
 
-    raised: tuple[BaseException, ...]
-    asked: str = ""
+    errors: tuple[BaseException, ...]
+    requested_url: str = ""
 
-    def first(self, kind: type[Raised]) -> Raised | None:
-        return next((error for error in self.raised if isinstance(error, kind)), None)
+    def find_error(self, kind: type[Raised]) -> Raised | None:
+        return next((error for error in self.errors if isinstance(error, kind)), None)
 
-    def raises(self, kind: str) -> bool:
+    def has_error_named(self, kind: str) -> bool:
         """Return whether the chain has an exception with this class name. Avoids the slow import of keystoneauth."""
-        return any(type(error).__name__ == kind for error in self.raised)
+        return any(type(error).__name__ == kind for error in self.errors)
 
     @cached_property
     def url(self) -> str:
         """The requested URL, taken from the exceptions or else from the caller."""
-        requests_ = (getattr(error, "request", None) for error in self.raised)
-        told = [getattr(error, "url", None) for error in self.raised] + [getattr(r, "url", None) for r in requests_]
+        requests_ = (getattr(error, "request", None) for error in self.errors)
+        urls = [getattr(error, "url", None) for error in self.errors] + [getattr(r, "url", None) for r in requests_]
         # urllib3 reports only the path.
-        url = next((url for url in told if isinstance(url, str) and "://" in url), self.asked)
-        return shown(url).removesuffix(LOGIN)
+        url = next((url for url in urls if isinstance(url, str) and "://" in url), self.requested_url)
+        return redact_url(url).removesuffix(LOGIN_PATH)
 
     @property
-    def login(self) -> bool:
+    def is_login(self) -> bool:
         """Whether the failed call was a login."""
-        return any(str(getattr(error, "url", "")).endswith(LOGIN) for error in self.raised)
+        return any(str(getattr(error, "url", "")).endswith(LOGIN_PATH) for error in self.errors)
 
     @cached_property
     def status(self) -> int:
         """The HTTP status, or 0 if there was no response."""
-        told = (getattr(e, "http_status", 0) or getattr(e, "status_code", 0) for e in self.raised)
-        return next((int(status) for status in told if status), 0)
+        statuses = (getattr(e, "http_status", 0) or getattr(e, "status_code", 0) for e in self.errors)
+        return next((int(status) for status in statuses if status), 0)
 
     @cached_property
-    def unverified(self) -> int:
+    def verify_code(self) -> int:
         """OpenSSL's certificate verification error code, or 0 if verification did not fail."""
-        error = self.first(ssl.SSLCertVerificationError)
+        error = self.find_error(ssl.SSLCertVerificationError)
         return int(error.verify_code) if error else 0
 
     @cached_property
-    def words(self) -> dict[str, str]:
+    def placeholders(self) -> dict[str, str]:
         """Values for the placeholders in the message templates."""
-        innermost, parts = self.raised[-1], urlsplit(self.url)
+        innermost, parts = self.errors[-1], urlsplit(self.url)
         reason = str(getattr(innermost, "verify_message", "") or getattr(innermost, "strerror", "") or innermost)
         lines = [line for line in reason.splitlines() if line] or [type(innermost).__name__]
         return {
             "url": self.url,
             "host": parts.netloc or "?",
-            "proxy": shown(proxy_of(self.url)) if self.url else "",
+            "proxy": redact_url(proxy_for_url(self.url)) if self.url else "",
             "reason": lines[0].rpartition(">: ")[2],
-            "path": next((str(e).partition(_NO_PATH)[2] for e in self.raised if _NO_PATH in str(e)), ""),
-            "said": str(self.raised[0]).partition("\n")[0],
+            "path": next((str(e).partition(_NO_PATH)[2] for e in self.errors if _NO_PATH in str(e)), ""),
+            "said": str(self.errors[0]).partition("\n")[0],
         }
 
 
 @dataclass(frozen=True)
-class Cause:
+class FailureCause:
     """A known cause of failure; the first match wins. Its texts may use the keys of `CallFailure.placeholders`."""
 
     id: str
-    holds: Callable[[Trouble], object]
+    matches: Callable[[CallFailure], object]
     kind: type[GovcloudError]
     what: Text
     fix: Text
@@ -108,9 +108,9 @@ class Cause:
 _ENTRY = Text("`auth_url` of the site's entry in clouds.yaml", "clouds.yaml 中该条目的 `auth_url`")
 
 CAUSES = (
-    Cause(
+    FailureCause(
         "no-file",
-        lambda t: any(_NO_PATH in str(error) for error in t.raised if isinstance(error, OSError)),
+        lambda t: any(_NO_PATH in str(error) for error in t.errors if isinstance(error, OSError)),
         InputInvalid,
         Text("certificate file not found: {path}", "证书文件不存在：{path}"),
         Text(
@@ -119,9 +119,9 @@ CAUSES = (
         ),
         code="api-certificate-file-missing",
     ),
-    Cause(
+    FailureCause(
         "proxy",
-        lambda t: t.first(urllib3.exceptions.ProxyError) or t.first(requests.exceptions.ProxyError),
+        lambda t: t.find_error(urllib3.exceptions.ProxyError) or t.find_error(requests.exceptions.ProxyError),
         OutsideFailed,
         Text(
             "cannot reach {host} through the proxy {proxy} set in the environment: {reason}",
@@ -133,9 +133,9 @@ CAUSES = (
         ),
         code="api-proxy-failed",
     ),
-    Cause(
+    FailureCause(
         "authority",
-        lambda t: t.unverified in _UNTRUSTED,
+        lambda t: t.verify_code in _UNTRUSTED,
         OutsideFailed,
         Text(
             "the certificate of {host} is signed by a CA that this machine does not trust ({reason})",
@@ -147,9 +147,9 @@ CAUSES = (
         ),
         code="api-certificate-untrusted",
     ),
-    Cause(
+    FailureCause(
         "expired",
-        lambda t: t.unverified == _EXPIRED,
+        lambda t: t.verify_code == _EXPIRED,
         OutsideFailed,
         Text("the certificate of {host} has expired", "{host} 的证书已过期"),
         Text(
@@ -157,17 +157,17 @@ CAUSES = (
         ),
         code="api-certificate-expired",
     ),
-    Cause(
+    FailureCause(
         "not-yet",
-        lambda t: t.unverified == _NOT_YET,
+        lambda t: t.verify_code == _NOT_YET,
         OutsideFailed,
         Text("the certificate of {host} is not valid yet", "{host} 的证书尚未生效"),
         Text("correct this machine's clock, or wait until it is valid", "请校正本机时钟，或等待其生效"),
         code="api-certificate-premature",
     ),
-    Cause(
+    FailureCause(
         "other-name",
-        lambda t: t.unverified in _NOT_ITS_NAME,
+        lambda t: t.verify_code in _NAME_MISMATCH,
         OutsideFailed,
         Text(
             "the certificate of {host} does not match its host name ({reason})",
@@ -179,17 +179,17 @@ CAUSES = (
         ),
         code="api-certificate-name-mismatch",
     ),
-    Cause(
+    FailureCause(
         "no-tls",
-        lambda t: (error := t.first(ssl.SSLError)) and error.reason in _NO_TLS,
+        lambda t: (error := t.find_error(ssl.SSLError)) and error.reason in _NO_TLS,
         OutsideFailed,
         Text("{host} does not use TLS, but its URL starts with https", "{host} 不使用 TLS，而其地址以 https 开头"),
         Text(f"if plain HTTP is intended, use http:// in {_ENTRY.en}", f"如确属如此，请在 {_ENTRY.zh} 中写 http://"),
         code="api-tls-not-offered",
     ),
-    Cause(
+    FailureCause(
         "tls",
-        lambda t: t.first(ssl.SSLError),
+        lambda t: t.find_error(ssl.SSLError),
         OutsideFailed,
         Text("the TLS connection to {host} failed: {reason}", "与 {host} 的 TLS 连接失败：{reason}"),
         Text(
@@ -198,25 +198,25 @@ CAUSES = (
         ),
         code="api-tls-failed",
     ),
-    Cause(
+    FailureCause(
         "no-name",
-        lambda t: t.first(socket.gaierror),
+        lambda t: t.find_error(socket.gaierror),
         SiteUnreachable,
         Text("cannot resolve {host}: {reason}", "无法解析 {host}：{reason}"),
         Text(f"check {_ENTRY.en}, and this machine's DNS", f"请检查 {_ENTRY.zh}，以及本机的 DNS"),
         code="api-name-unresolved",
     ),
-    Cause(
+    FailureCause(
         "refused",
-        lambda t: t.first(ConnectionRefusedError),
+        lambda t: t.find_error(ConnectionRefusedError),
         SiteUnreachable,
         Text("connection to {host} refused", "{host} 拒绝连接"),
         Text(f"check that the API is running, and check {_ENTRY.en}", f"请查看其 API 是否运行，并检查 {_ENTRY.zh}"),
         code="api-connection-refused",
     ),
-    Cause(
+    FailureCause(
         "silent",
-        lambda t: t.first(urllib3.exceptions.ReadTimeoutError) or t.first(requests.exceptions.ReadTimeout),
+        lambda t: t.find_error(urllib3.exceptions.ReadTimeoutError) or t.find_error(requests.exceptions.ReadTimeout),
         SiteUnreachable,
         Text("{host} accepted the connection but did not respond in time", "{host} 可以连接，但响应超时"),
         Text(
@@ -225,9 +225,9 @@ CAUSES = (
         ),
         code="api-response-timeout",
     ),
-    Cause(
+    FailureCause(
         "no-keystone",
-        lambda t: (t.status in _ELSEWHERE and t.login) or t.raises("DiscoveryFailure"),
+        lambda t: (t.status in _WRONG_URL_STATUSES and t.is_login) or t.has_error_named("DiscoveryFailure"),
         InputInvalid,
         Text("there is no Keystone at {url}", "{url} 处没有 Keystone"),
         Text(
@@ -236,7 +236,7 @@ CAUSES = (
         ),
         code="keystone-not-found",
     ),
-    Cause(
+    FailureCause(
         "credentials",
         lambda t: t.status == 401,
         OutsideFailed,
@@ -247,7 +247,7 @@ CAUSES = (
         ),
         code="api-credentials-rejected",
     ),
-    Cause(
+    FailureCause(
         "role",
         lambda t: t.status == 403,
         OutsideFailed,
@@ -258,9 +258,9 @@ CAUSES = (
         ),
         code="api-permission-denied",
     ),
-    Cause(
+    FailureCause(
         "no-service",
-        lambda t: t.raises("EndpointNotFound"),
+        lambda t: t.has_error_named("EndpointNotFound"),
         OutsideFailed,
         Text("a service is missing from the site's catalog: {said}", "该中心的服务目录缺少服务：{said}"),
         Text(
@@ -269,9 +269,9 @@ CAUSES = (
         ),
         code="catalog-service-missing",
     ),
-    Cause(
+    FailureCause(
         "no-networks",
-        lambda t: isinstance(t.raised[0], Answered) and t.raised[0].kind.startswith("NoNetwork"),
+        lambda t: isinstance(t.errors[0], HttpStatusError) and t.errors[0].kind.startswith("NoNetwork"),
         OutsideFailed,
         Text("Neutron has run out of tenant network segments: {said}", "Neutron 已无可分配的租户网络：{said}"),
         Text(
@@ -292,7 +292,7 @@ _SERVICES = {
 }
 
 
-def no_service(site: str, service: str, region: str, interface: str) -> OutsideFailed:
+def missing_service_error(site: str, service: str, region: str, interface: str) -> OutsideFailed:
     """Return the error for a service that is missing from the site's catalog."""
     name = _SERVICES[service]
     return OutsideFailed(
@@ -310,7 +310,7 @@ def no_service(site: str, service: str, region: str, interface: str) -> OutsideF
     )
 
 
-def refused_account(site: str, account: str) -> OutsideFailed:
+def rejected_account_error(site: str, account: str) -> OutsideFailed:
     """Return the error for a department's deployment account that the site rejects."""
     return OutsideFailed(
         Text(
@@ -328,30 +328,30 @@ def refused_account(site: str, account: str) -> OutsideFailed:
     )
 
 
-def trouble(error: BaseException, url: str = "") -> Trouble:
+def collect_failure(error: BaseException, url: str = "") -> CallFailure:
     """Collect the exception chain of a failed request to `url`."""
-    return Trouble(tuple(_chain(error, set())), url)
+    return CallFailure(tuple(_iter_causes(error, set())), url)
 
 
-def row_of(found: Trouble) -> Cause | None:
+def match_cause(found: CallFailure) -> FailureCause | None:
     """Return the first known cause that matches the failure."""
-    return next((row for row in CAUSES if row.holds(found)), None)
+    return next((row for row in CAUSES if row.matches(found)), None)
 
 
-def cause(error: BaseException, site: str, url: str = "") -> GovcloudError | None:
+def explain_failure(error: BaseException, site: str, url: str = "") -> GovcloudError | None:
     """Return the user-facing error for a failure, or None if no known cause matches."""
-    found = trouble(error, url)
-    row = row_of(found)
-    return told(row, found.words, site) if row else None
+    found = collect_failure(error, url)
+    row = match_cause(found)
+    return make_cause_error(row, found.placeholders, site) if row else None
 
 
-def told(row: Cause, words: dict[str, str], site: str) -> GovcloudError:
+def make_cause_error(row: FailureCause, placeholders: dict[str, str], site: str) -> GovcloudError:
     """Return the error for a known cause, with its placeholders filled in."""
-    what, fix = (Text(text.en.format(**words), text.zh.format(**words)) for text in (row.what, row.fix))
+    what, fix = (Text(text.en.format(**placeholders), text.zh.format(**placeholders)) for text in (row.what, row.fix))
     return row.kind(what, code=row.code, where=site, fix=fix)
 
 
-def _chain(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
+def _iter_causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
     """Yield an error and all its causes, including those that libraries wrap in arguments and attributes."""
     if id(error) in seen:
         return
@@ -360,4 +360,4 @@ def _chain(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
     inner = (*error.args, getattr(error, "reason", None), error.__cause__, error.__context__)
     for other in inner:
         if isinstance(other, BaseException):
-            yield from _chain(other, seen)
+            yield from _iter_causes(other, seen)

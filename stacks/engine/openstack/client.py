@@ -15,18 +15,33 @@ from urllib.parse import urlencode
 import urllib3
 from urllib3 import exceptions
 
-from stacks.connections import manager, proxy_of, trusting
-from stacks.engine.openstack.answers import BUSY, EXHAUSTED, Answer, Ask, NotReached, failure, neutron_kind, retry_after
-from stacks.engine.openstack.causes import cause, no_service
-from stacks.engine.openstack.clocks import ahead
-from stacks.engine.openstack.identity import CONNECT_SECONDS, Access, Identity, site_name, unreachable
-from stacks.engine.openstack.login import Login
-from stacks.engine.openstack.paces import Paces
-from stacks.engine.provider import AnswerLost
+from stacks.connections import create_pool_manager, proxy_for_url, tls_settings
+from stacks.engine.openstack.causes import explain_failure, missing_service_error
+from stacks.engine.openstack.clocks import measure_clock_skew
+from stacks.engine.openstack.identity import (
+    CONNECT_SECONDS,
+    KeystoneTokenCache,
+    ScopedToken,
+    describe_unreachable,
+    site_name,
+)
+from stacks.engine.openstack.login import LoginSettings
+from stacks.engine.openstack.responses import (
+    BUSY_STATUSES,
+    EXHAUSTED_ERROR_TYPES,
+    ApiRequest,
+    ApiResponse,
+    RequestNotSent,
+    get_neutron_error_type,
+    make_api_error,
+    parse_retry_after,
+)
+from stacks.engine.openstack.wait_times import WaitTimes
+from stacks.engine.provider import ResponseLost
 
 _READ_SECONDS = 120.0
 """Timeout for a response and for each chunk sent, so an upload continues as long as it makes progress."""
-_STORE_SECONDS = 600.0
+_UPLOAD_RESPONSE_SECONDS = 600.0
 """Timeout for the response to an upload: the service may still have to copy the data to its backend."""
 _SHORTEST_TIMEOUT = 0.01
 _CONNECTIONS = 64
@@ -36,11 +51,11 @@ _FIRST_PAUSE = 0.3
 _LONGEST_PAUSE = 5.0
 _NOT_SENT = (exceptions.NewConnectionError, exceptions.ConnectTimeoutError, exceptions.SSLError, exceptions.ProxyError)
 
-Counted = Callable[[str], None]
+RequestCallback = Callable[[str], None]
 """Callback that receives the site's name once per request."""
 
 
-class Gates:
+class SiteLimiter:
     """Limits concurrent requests per Keystone endpoint, across all scopes of a site.
 
     `wait_times` holds the recent wait durations, which the scopes of a site also share.
@@ -49,33 +64,37 @@ class Gates:
     def __init__(self, limits: Mapping[str, int]) -> None:
         self._limits, self._lock = limits, threading.Lock()
         self._by_url: dict[str, tuple[str, threading.Semaphore]] | None = None
-        self.paces = Paces()
+        self.wait_times = WaitTimes()
 
-    def named(self, identity: Identity, inputs: Mapping[str, Any]) -> tuple[str, threading.Semaphore]:
+    def get_site_semaphore(
+        self, identity: KeystoneTokenCache, inputs: Mapping[str, Any]
+    ) -> tuple[str, threading.Semaphore]:
         """Return the site's name and semaphore. An account given by URL uses those of the entry with the same URL."""
         url = identity.login.auth_url
         with self._lock:
             if self._by_url is None:
-                self._by_url = self._read()
+                self._by_url = self._create_semaphores()
             return self._by_url.setdefault(url, (site_name(inputs), threading.Semaphore(_CONNECTIONS)))
 
-    def _read(self) -> dict[str, tuple[str, threading.Semaphore]]:
+    def _create_semaphores(self) -> dict[str, tuple[str, threading.Semaphore]]:
         found = {}
         for entry, limit in self._limits.items():
             # A missing entry is reported when its site is used; it must not affect the other sites.
-            with suppress(NotReached):
-                found[Identity({"cloud": entry}).login.auth_url] = (entry, threading.Semaphore(limit))
+            with suppress(RequestNotSent):
+                found[KeystoneTokenCache({"cloud": entry}).login.auth_url] = (entry, threading.Semaphore(limit))
         return found
 
 
-class Client:
+class OpenStackClient:
     """Thread-safe HTTP client of one provider. The first call logs in unless the process already has a token.
 
     `clocks` holds the seconds by which each service's clock was ahead of ours in its last response.
     """
 
-    def __init__(self, inputs: Mapping[str, Any], identity: Identity, gates: Gates, counted: Counted) -> None:
-        self._inputs, self._identity, self._gates, self._counted = inputs, identity, gates, counted
+    def __init__(
+        self, inputs: Mapping[str, Any], identity: KeystoneTokenCache, limiter: SiteLimiter, counted: RequestCallback
+    ) -> None:
+        self._inputs, self._identity, self._limiter, self._count_request = inputs, identity, limiter, counted
         self._lock = threading.Lock()
         self._calls = 0
         self.clocks: dict[str, float] = {}
@@ -86,8 +105,8 @@ class Client:
         return self._calls
 
     @property
-    def paces(self) -> Paces:
-        return self._gates.paces
+    def wait_times(self) -> WaitTimes:
+        return self._limiter.wait_times
 
     @property
     def region(self) -> str:
@@ -95,150 +114,160 @@ class Client:
 
     @property
     def site(self) -> str:
-        return self._site_and_gate[0]
+        return self._site_and_semaphore[0]
 
-    def access(self, until: float, stale: Access | None = None) -> Access:
-        return self._identity.access(until, lambda: self._turn(until), stale)
+    def get_token(self, deadline: float, stale: ScopedToken | None = None) -> ScopedToken:
+        return self._identity.get_token(deadline, lambda: self._request_slot(deadline), stale)
 
-    def call(self, ask: Ask, until: float) -> Any:
+    def call(self, request: ApiRequest, deadline: float) -> Any:
         """Send a request by the monotonic `deadline` and return the decoded body.
 
         Raises RequestNotSent, ApiRejected or ResponseLost.
         """
-        return self.answer(ask, until).json()
+        return self.send_with_retries(request, deadline).json()
 
-    def answer(self, ask: Ask, until: float) -> Answer:
+    def send_with_retries(self, request: ApiRequest, deadline: float) -> ApiResponse:
         """Return the response, after bounded retries where repeating is safe."""
-        access = self.access(until)
+        access = self.get_token(deadline)
         renewed = False
         for attempt in range(_BUSY_TRIES):
-            answer = self._send(ask, access, until)
+            answer = self._send(request, access, deadline)
             if answer.status < 300:
                 return answer
             if answer.status == 401 and not renewed:
-                renewed, access = True, self.access(until, stale=access)
+                renewed, access = True, self.get_token(deadline, stale=access)
                 continue
-            pause = _pause(answer, attempt)
-            if attempt + 1 >= _tries(ask, answer) or time.monotonic() + pause >= until:
+            pause = _retry_delay(answer, attempt)
+            if attempt + 1 >= _max_attempts(request, answer) or time.monotonic() + pause >= deadline:
                 break
             time.sleep(pause)
-        raise failure(self.site, ask, answer)
+        raise make_api_error(self.site, request, answer)
 
-    def _send(self, ask: Ask, access: Access, until: float) -> Answer:
+    def _send(self, request: ApiRequest, access: ScopedToken, deadline: float) -> ApiResponse:
         """Send a request. After a connection failure, retry it only if it is safe to repeat."""
         for attempt in range(_TRANSPORT_TRIES):
-            self._check_time(ask, until)
+            self._check_deadline(request, deadline)
             try:
-                with self._turn(until):
+                with self._request_slot(deadline):
                     sent = time.time()
-                    answer = _exchange(self._identity.login, ask, self._url(ask, access), access.token, until)
+                    answer = _send_http(
+                        self._identity.login, request, self._url(request, access), access.token, deadline
+                    )
             except exceptions.HTTPError as error:
                 last = attempt == _TRANSPORT_TRIES - 1 or (
                     isinstance(error, exceptions.ConnectTimeoutError) and attempt > 0
                 )
-                if not ask.repeatable or last:
-                    raise self._transport_failure(ask, access, error) from error
+                if not request.is_repeatable or last:
+                    raise self._transport_failure(request, access, error) from error
             else:
-                self._read_clock(ask.service, answer, sent)
+                self._read_clock(request.service, answer, sent)
                 return answer
             time.sleep(_FIRST_PAUSE * (attempt + 1))
         raise AssertionError("the last attempt returns or raises")
 
-    def _read_clock(self, service: str, answer: Answer, sent: float) -> None:
-        seconds = ahead(answer.headers, sent, time.time())
+    def _read_clock(self, service: str, answer: ApiResponse, sent: float) -> None:
+        seconds = measure_clock_skew(answer.headers, sent, time.time())
         if seconds is not None:
             self.clocks[service] = seconds
 
-    def _check_time(self, ask: Ask, until: float) -> None:
-        if time.monotonic() < until:
+    def _check_deadline(self, request: ApiRequest, deadline: float) -> None:
+        if time.monotonic() < deadline:
             return
-        told = f"site {self.site}: {ask.service} {ask.method} {ask.path} was not sent: the operation timed out"
-        raise AnswerLost(told) if ask.repeatable else NotReached(told)
+        message = (
+            f"site {self.site}: {request.service} {request.method} {request.path} was not sent: the operation timed out"
+        )
+        raise ResponseLost(message) if request.is_repeatable else RequestNotSent(message)
 
-    def _transport_failure(self, ask: Ask, access: Access, error: exceptions.HTTPError) -> NotReached | AnswerLost:
+    def _transport_failure(
+        self, request: ApiRequest, access: ScopedToken, error: exceptions.HTTPError
+    ) -> RequestNotSent | ResponseLost:
         if isinstance(error, _NOT_SENT):
-            url = access.endpoints[ask.service]
-            return NotReached(unreachable(self.site, ask.service, url), cause(error, self.site, url))
-        return AnswerLost(
-            f"site {self.site}: {ask.service} {ask.method} {ask.path}: the connection was lost before the response"
+            url = access.endpoints[request.service]
+            return RequestNotSent(
+                describe_unreachable(self.site, request.service, url), explain_failure(error, self.site, url)
+            )
+        return ResponseLost(
+            f"site {self.site}: {request.service} {request.method} {request.path}: the connection was lost before the response"
             f" ({type(error).__name__})"
         )
 
-    def _url(self, ask: Ask, access: Access) -> str:
+    def _url(self, request: ApiRequest, access: ScopedToken) -> str:
         try:
-            base = access.endpoints[ask.service]
+            base = access.endpoints[request.service]
         except KeyError:
             login = self._identity.login
-            meaning = no_service(self.site, ask.service, login.region, login.interface)
-            raise NotReached(f"site {self.site}: its catalog has no {ask.service} service", meaning) from None
-        return f"{base}{ask.path}?{urlencode(ask.query, doseq=True)}" if ask.query else base + ask.path
+            meaning = missing_service_error(self.site, request.service, login.region, login.interface)
+            raise RequestNotSent(f"site {self.site}: its catalog has no {request.service} service", meaning) from None
+        return f"{base}{request.path}?{urlencode(request.query, doseq=True)}" if request.query else base + request.path
 
     @cached_property
-    def _site_and_gate(self) -> tuple[str, threading.Semaphore]:
-        return self._gates.named(self._identity, self._inputs)
+    def _site_and_semaphore(self) -> tuple[str, threading.Semaphore]:
+        return self._limiter.get_site_semaphore(self._identity, self._inputs)
 
     @contextmanager
-    def _turn(self, until: float) -> Iterator[None]:
+    def _request_slot(self, deadline: float) -> Iterator[None]:
         """Hold one of the site's concurrency slots and count the request."""
-        site, gate = self._site_and_gate
-        if not gate.acquire(timeout=max(0.0, until - time.monotonic())):
-            raise NotReached(f"site {site}: timed out waiting to send a request: too many are in progress")
+        site, semaphore = self._site_and_semaphore
+        if not semaphore.acquire(timeout=max(0.0, deadline - time.monotonic())):
+            raise RequestNotSent(f"site {site}: timed out waiting to send a request: too many are in progress")
         try:
             with self._lock:
                 self._calls += 1
-            self._counted(site)
+            self._count_request(site)
             yield
         finally:
-            gate.release()
+            semaphore.release()
 
 
-def _exchange(login: Login, ask: Ask, url: str, token: str, until: float) -> Answer:
-    left = max(_SHORTEST_TIMEOUT, min(_READ_SECONDS, until - time.monotonic()))
-    headers = {"X-Auth-Token": token, "Accept": "application/json", **ask.headers}
-    if not ask.upload:
+def _send_http(login: LoginSettings, request: ApiRequest, url: str, token: str, deadline: float) -> ApiResponse:
+    left = max(_SHORTEST_TIMEOUT, min(_READ_SECONDS, deadline - time.monotonic()))
+    headers = {"X-Auth-Token": token, "Accept": "application/json", **request.headers}
+    if not request.upload:
         headers.setdefault("Content-Type", "application/json")
-    body = None if ask.body is None else json.dumps(ask.body, separators=(",", ":")).encode()
-    with Path(ask.upload).open("rb") if ask.upload else nullcontext(body) as sent:
-        response = _pool(login, proxy_of(url)).request(
-            ask.method,
+    body = None if request.body is None else json.dumps(request.body, separators=(",", ":")).encode()
+    with Path(request.upload).open("rb") if request.upload else nullcontext(body) as sent:
+        response = _get_pool(login, proxy_for_url(url)).request(
+            request.method,
             url,
             body=sent,
             headers=headers,
             retries=False,
             redirect=False,
-            timeout=urllib3.Timeout(connect=min(CONNECT_SECONDS, left), read=_STORE_SECONDS if ask.upload else left),
+            timeout=urllib3.Timeout(
+                connect=min(CONNECT_SECONDS, left), read=_UPLOAD_RESPONSE_SECONDS if request.upload else left
+            ),
         )
-    return Answer(response.status, {key.lower(): value for key, value in response.headers.items()}, response.data)
+    return ApiResponse(response.status, {key.lower(): value for key, value in response.headers.items()}, response.data)
 
 
-def _tries(ask: Ask, answer: Answer) -> int:
+def _max_attempts(request: ApiRequest, answer: ApiResponse) -> int:
     """Return the maximum number of attempts for a request that got this response.
 
     A write for which Neutron itself returns 503 may be partly done, so only a caller that looks it up may retry it.
     """
-    kind = neutron_kind(answer)
-    if kind in EXHAUSTED or (kind and not ask.repeatable):
+    kind = get_neutron_error_type(answer)
+    if kind in EXHAUSTED_ERROR_TYPES or (kind and not request.is_repeatable):
         return 1
-    if answer.status in BUSY:
+    if answer.status in BUSY_STATUSES:
         return _BUSY_TRIES
-    return _TRANSPORT_TRIES if answer.status >= 500 and ask.repeatable else 1
+    return _TRANSPORT_TRIES if answer.status >= 500 and request.is_repeatable else 1
 
 
-def _pause(answer: Answer, attempt: int) -> float:
-    told = retry_after(answer, time.time())
-    return min(_LONGEST_PAUSE, _FIRST_PAUSE * 2**attempt) if told is None else told
+def _retry_delay(answer: ApiResponse, attempt: int) -> float:
+    requested = parse_retry_after(answer, time.time())
+    return min(_LONGEST_PAUSE, _FIRST_PAUSE * 2**attempt) if requested is None else requested
 
 
 _POOLS: dict[object, urllib3.PoolManager] = {}
 _POOLS_LOCK = threading.Lock()
 
 
-def _pool(login: Login, proxy: str) -> urllib3.PoolManager:
+def _get_pool(login: LoginSettings, proxy: str) -> urllib3.PoolManager:
     """Return the process-wide connection pool for these TLS settings and proxy. All scopes of a site share it."""
     key = (login.verify, login.cert, proxy)
     with _POOLS_LOCK:
         if key not in _POOLS:
             cert, private_key = login.cert or (None, None)
-            settings = trusting(login.verify) | {"cert_file": cert, "key_file": private_key}
-            _POOLS[key] = manager(proxy, _READ_SECONDS, maxsize=_CONNECTIONS, **settings)
+            settings = tls_settings(login.verify) | {"cert_file": cert, "key_file": private_key}
+            _POOLS[key] = create_pool_manager(proxy, _READ_SECONDS, maxsize=_CONNECTIONS, **settings)
         return _POOLS[key]

@@ -6,22 +6,22 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 
-from stacks.engine.provider import Window
+from stacks.engine.provider import CreationWindow
 
-MARGIN = 60.0
+SKEW_MARGIN_S = 60.0
 """Tolerance in seconds for skew between a service's hosts and for later adjustments of its clock."""
-BLIND_MARGIN = 300.0
+UNKNOWN_SKEW_MARGIN_S = 300.0
 """Tolerance if no response revealed the service's time. With more skew, its own tokens would fail."""
-SLOW = 15.0
+SLOW_RESPONSE_S = 15.0
 """A response that takes more seconds than this is too slow to measure clock skew from its Date header."""
 
 
-def ahead(headers: Mapping[str, str], sent: float, received: float) -> float | None:
+def measure_clock_skew(headers: Mapping[str, str], sent: float, received: float) -> float | None:
     """Return the seconds by which the server's clock is ahead of ours, or None if the response has no Date.
 
     Also returns None for a slow response, because its Date could have been set at any point during the request.
     """
-    if received - sent > SLOW:
+    if received - sent > SLOW_RESPONSE_S:
         return None
     try:
         return parsedate_to_datetime(headers["date"]).timestamp() - received
@@ -29,13 +29,13 @@ def ahead(headers: Mapping[str, str], sent: float, received: float) -> float | N
         return None
 
 
-def outside(window: Window, made: str, clock_ahead: float | None) -> bool:
+def is_outside_window(window: CreationWindow, timestamp: str, clock_ahead: float | None) -> bool:
     """Return whether an API timestamp is certainly outside the window. A missing or invalid one never is."""
     try:
-        at = datetime.fromisoformat(made)
+        at = datetime.fromisoformat(timestamp)
     except ValueError:
         return False
     # OpenStack timestamps are UTC even when they have no time zone.
     moment = (at if at.tzinfo else at.replace(tzinfo=UTC)).timestamp() - (clock_ahead or 0.0)
-    margin = BLIND_MARGIN if clock_ahead is None else MARGIN
+    margin = UNKNOWN_SKEW_MARGIN_S if clock_ahead is None else SKEW_MARGIN_S
     return not window.since - margin <= moment <= window.until + margin

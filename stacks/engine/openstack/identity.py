@@ -10,11 +10,11 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from stacks.connections import pools
-from stacks.engine.openstack.answers import NotReached
-from stacks.engine.openstack.causes import cause, refused_account
-from stacks.engine.openstack.login import Login, login_of
-from stacks.engine.provider import AnswerLost, RefusedByApi
+from stacks.connections import pool_classes
+from stacks.engine.openstack.causes import explain_failure, rejected_account_error
+from stacks.engine.openstack.login import LoginSettings, load_login_settings
+from stacks.engine.openstack.responses import RequestNotSent
+from stacks.engine.provider import ApiRejected, ResponseLost
 
 if TYPE_CHECKING:
     from requests import PreparedRequest, Response
@@ -35,7 +35,7 @@ _SERVICES: Mapping[str, tuple[tuple[str, ...], str]] = {
 
 
 @dataclass(frozen=True)
-class Access:
+class ScopedToken:
     """A Keystone token with its scope (project or domain) and service endpoints."""
 
     token: str
@@ -45,45 +45,47 @@ class Access:
     endpoints: Mapping[str, str]
 
 
-class Identity:
+class KeystoneTokenCache:
     """Token cache for one account and scope at one site. Thread-safe; does no I/O until first used."""
 
     def __init__(self, inputs: Mapping[str, Any]) -> None:
         self._inputs, self._lock = inputs, threading.Lock()
-        self._login: Login | None = None
+        self._login: LoginSettings | None = None
         self._plugin: Any = None
-        self._access: Access | None = None
-        self._failure: tuple[float, RefusedByApi | AnswerLost] | None = None
+        self._access: ScopedToken | None = None
+        self._failure: tuple[float, ApiRejected | ResponseLost] | None = None
 
     @property
-    def login(self) -> Login:
+    def login(self) -> LoginSettings:
         """The login settings. The first access reads clouds.yaml."""
         if self._login is None:
-            self._login = login_of(self._inputs)
+            self._login = load_login_settings(self._inputs)
         return self._login
 
-    def access(self, until: float, turn: Callable[[], AbstractContextManager[None]], stale: Access | None) -> Access:
+    def get_token(
+        self, deadline: float, slot: Callable[[], AbstractContextManager[None]], stale: ScopedToken | None
+    ) -> ScopedToken:
         """Return the cached token, or log in while holding `slot` if there is none or it is the `stale` one."""
-        found, asked = self._access, time.monotonic()
+        found, requested_at = self._access, time.monotonic()
         if found is not None and found is not stale:
             return found
         with self._lock:
             if self._access is None or self._access is stale:
-                self._raise_if_failed_since(asked)
+                self._raise_if_failed_since(requested_at)
                 try:
-                    with turn():
-                        self._access = self._log_in(until)
-                except (RefusedByApi, AnswerLost) as error:
+                    with slot():
+                        self._access = self._log_in(deadline)
+                except (ApiRejected, ResponseLost) as error:
                     self._failure = (time.monotonic(), error)
                     raise
             return self._access
 
-    def _raise_if_failed_since(self, asked: float) -> None:
+    def _raise_if_failed_since(self, requested_at: float) -> None:
         """Re-raise a login failure that occurred while this thread waited, so that waiters do not each retry."""
-        if self._failure and self._failure[0] > asked:
+        if self._failure and self._failure[0] > requested_at:
             raise self._failure[1]
 
-    def _log_in(self, until: float) -> Access:
+    def _log_in(self, deadline: float) -> ScopedToken:
         from keystoneauth1 import exceptions, loading  # noqa: PLC0415 - a quarter second, only when a site is used
 
         site = site_name(self._inputs)
@@ -91,22 +93,24 @@ class Identity:
             if self._plugin is None:
                 self._plugin = loading.get_plugin_loader(self.login.method).load_from_options(**self.login.auth)
             self._plugin.invalidate()
-            session = _session(self.login)
-            session.timeout = max(1.0, min(_LOGIN_SECONDS, until - time.monotonic()))
+            session = _get_session(self.login)
+            session.timeout = max(1.0, min(_LOGIN_SECONDS, deadline - time.monotonic()))
             found = self._plugin.get_access(session)
         except exceptions.HttpError as error:
-            status, meaning = error.http_status or 500, cause(error, site, self.login.auth_url)
+            status, meaning = error.http_status or 500, explain_failure(error, site, self.login.auth_url)
             if status == _UNAUTHORIZED and not self._inputs.get("cloud"):
-                meaning = refused_account(site, str(self._inputs.get("userName") or self._inputs.get("userId") or "-"))
-            told = f"site {site}: identity POST /auth/tokens: HTTP {status}: {error.message}"
-            raise (RefusedByApi(status, told, meaning) if status < 500 else AnswerLost(told, meaning)) from error
+                meaning = rejected_account_error(
+                    site, str(self._inputs.get("userName") or self._inputs.get("userId") or "-")
+                )
+            message = f"site {site}: identity POST /auth/tokens: HTTP {status}: {error.message}"
+            raise (ApiRejected(status, message, meaning) if status < 500 else ResponseLost(message, meaning)) from error
         except (exceptions.ClientException, OSError) as error:
-            url, told = self.login.auth_url, f"site {site}: cannot log in: {error}"
+            url, message = self.login.auth_url, f"site {site}: cannot log in: {error}"
             if isinstance(error, (exceptions.ConnectFailure, exceptions.DiscoveryFailure)):
-                told = unreachable(site, "identity", url)
-            raise NotReached(told, cause(error, site, url)) from error
+                message = describe_unreachable(site, "identity", url)
+            raise RequestNotSent(message, explain_failure(error, site, url)) from error
         scope = found.project_id or "", found.domain_id or ""
-        return Access(found.auth_token, *scope, found.user_id or "", self._endpoints(found))
+        return ScopedToken(found.auth_token, *scope, found.user_id or "", self._endpoints(found))
 
     def _endpoints(self, found: Any) -> dict[str, str]:
         login, urls = self.login, {}
@@ -119,7 +123,7 @@ class Identity:
         return urls
 
 
-def _catalog_url(found: Any, name: str, login: Login) -> str:
+def _catalog_url(found: Any, name: str, login: LoginSettings) -> str:
     url = found.service_catalog.get_urls(service_type=name, interface=login.interface, region_name=login.region or None)
     return str(url[0]) if url else ""
 
@@ -128,30 +132,30 @@ def site_name(inputs: Mapping[str, Any]) -> str:
     return str(inputs.get("cloud") or inputs.get("authUrl") or "")
 
 
-def unreachable(site: str, service: str, url: str) -> str:
+def describe_unreachable(site: str, service: str, url: str) -> str:
     return f"site {site}: the {service} API at {url} is unreachable (connect timeout {CONNECT_SECONDS:g} s)"
 
 
-_SHARED: dict[object, Identity] = {}
+_SHARED: dict[object, KeystoneTokenCache] = {}
 _SESSIONS: dict[object, Any] = {}
 _SHARED_LOCK = threading.Lock()
 
 
-def shared_identity(inputs: Mapping[str, Any]) -> Identity:
+def get_token_cache(inputs: Mapping[str, Any]) -> KeystoneTokenCache:
     """Return the process-wide token cache for these provider inputs."""
     key = (os.environ.get("OS_CLIENT_CONFIG_FILE"), repr(sorted(inputs.items(), key=lambda item: item[0])))
     with _SHARED_LOCK:
-        return _SHARED.setdefault(key, Identity(dict(inputs)))
+        return _SHARED.setdefault(key, KeystoneTokenCache(dict(inputs)))
 
 
-def _session(login: Login) -> Any:
+def _get_session(login: LoginSettings) -> Any:
     """Return a site's Keystone session. There is one per URL, because a session caches discovery results."""
     from keystoneauth1.session import Session, TCPKeepAliveAdapter  # noqa: PLC0415 - as in `_log_in`
 
     class ShortConnect(TCPKeepAliveAdapter):
         def init_poolmanager(self, *args: Any, **more: Any) -> None:
             super().init_poolmanager(*args, **more)
-            self.poolmanager.pool_classes_by_scheme = dict(pools(_LOGIN_SECONDS))
+            self.poolmanager.pool_classes_by_scheme = dict(pool_classes(_LOGIN_SECONDS))
 
         def send(
             self,

@@ -9,7 +9,7 @@ _LOCKS: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
 _GUARD = threading.Lock()
 
 
-def lock_of(name: str) -> threading.Lock:
+def get_named_lock(name: str) -> threading.Lock:
     """Return the process-wide lock with this name."""
     with _GUARD:
         return _LOCKS[name]

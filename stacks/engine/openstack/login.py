@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from stacks.engine.openstack.answers import NotReached
+from stacks.engine.openstack.responses import RequestNotSent
 from stacks.engine.provider import Unsupported
 
-_AUTH = {
+_AUTH_INPUTS = {
     "authUrl": "auth_url",
     "userName": "username",
     "userId": "user_id",
@@ -28,15 +28,17 @@ _AUTH = {
     "applicationCredentialName": "application_credential_name",
     "applicationCredentialSecret": "application_credential_secret",
 }
-_OTHER = frozenset({"cloud", "region", "insecure", "cacertFile", "cert", "key", "endpointType", "endpointOverrides"})
-_WITHOUT_EFFECT = frozenset(
+_CONNECTION_INPUTS = frozenset(
+    {"cloud", "region", "insecure", "cacertFile", "cert", "key", "endpointType", "endpointOverrides"}
+)
+_IGNORED_INPUTS = frozenset(
     {"allowReauth", "delayedAuth", "disableNoCacheHeader", "maxRetries", "enableLogging", "defaultDomain", "version"}
 )
 _SCOPE = ("project_id", "project_name", "tenant_id", "tenant_name", "domain_id", "domain_name", "system_scope")
 
 
 @dataclass(frozen=True)
-class Login:
+class LoginSettings:
     """Authentication and TLS settings for one site. `auth` contains secrets and is excluded from repr."""
 
     method: str
@@ -55,49 +57,49 @@ class Login:
 def check_inputs(inputs: Mapping[str, Any]) -> None:
     """Raise Unsupported if a provider input is unknown or neither `cloud` nor `authUrl` is set. No I/O."""
     given = {key for key, value in inputs.items() if value not in {None, "", "false"} and not key.startswith("__")}
-    unknown = sorted(given - _AUTH.keys() - _OTHER - _WITHOUT_EFFECT)
+    unknown = sorted(given - _AUTH_INPUTS.keys() - _CONNECTION_INPUTS - _IGNORED_INPUTS)
     if unknown:
         raise Unsupported(f"pulumi:providers:openstack: input {', '.join(unknown)} is not supported")
     if not given & {"cloud", "authUrl"}:
         raise Unsupported("pulumi:providers:openstack: give `cloud` (an entry of clouds.yaml) or `authUrl`")
 
 
-def login_of(inputs: Mapping[str, Any]) -> Login:
+def load_login_settings(inputs: Mapping[str, Any]) -> LoginSettings:
     """Return the login settings for provider inputs. Raises RequestNotSent if clouds.yaml lacks the `cloud` entry."""
     return _from_clouds_yaml(inputs) if inputs.get("cloud") else _from_inputs(inputs)
 
 
-def _from_inputs(inputs: Mapping[str, Any]) -> Login:
-    auth = {api: inputs[name] for name, api in _AUTH.items() if inputs.get(name)}
+def _from_inputs(inputs: Mapping[str, Any]) -> LoginSettings:
+    auth = {api: inputs[name] for name, api in _AUTH_INPUTS.items() if inputs.get(name)}
     default = inputs.get("defaultDomain") or "default"
     if "username" in auth and not {"user_domain_id", "user_domain_name"} & auth.keys():
         auth["user_domain_id"] = default
     if "project_name" in auth and not {"project_domain_id", "project_domain_name"} & auth.keys():
         auth["project_domain_id"] = default
-    cert, key, authority = (_at_home(inputs.get(name)) for name in ("cert", "key", "cacertFile"))
-    return Login(
-        method=_method(auth),
+    cert, key, ca_file = (_expand_home(inputs.get(name)) for name in ("cert", "key", "cacertFile"))
+    return LoginSettings(
+        method=_infer_auth_plugin(auth),
         auth=auth,
         region=inputs.get("region") or "",
         interface=(inputs.get("endpointType") or "public").removesuffix("URL"),
-        verify=False if inputs.get("insecure") in {True, "true"} else authority or True,
+        verify=False if inputs.get("insecure") in {True, "true"} else ca_file or True,
         cert=(cert, key) if cert and key else None,
         overrides=inputs.get("endpointOverrides") or {},
     )
 
 
-def _at_home(path: str | None) -> str:
+def _expand_home(path: str | None) -> str:
     """Expand `~` for the current user. The stack's state stores the path unexpanded."""
     return str(Path(path).expanduser()) if path else ""
 
 
-def _method(auth: Mapping[str, Any]) -> str:
+def _infer_auth_plugin(auth: Mapping[str, Any]) -> str:
     if "application_credential_secret" in auth:
         return "v3applicationcredential"
     return "v3token" if "token" in auth else "v3password"
 
 
-def _from_clouds_yaml(inputs: Mapping[str, Any]) -> Login:
+def _from_clouds_yaml(inputs: Mapping[str, Any]) -> LoginSettings:
     import openstack.config  # noqa: PLC0415 - half a second, only when a site is first used
     from keystoneauth1.exceptions import ClientException  # noqa: PLC0415 - as above
     from openstack.exceptions import ConfigException  # noqa: PLC0415 - as above
@@ -106,13 +108,13 @@ def _from_clouds_yaml(inputs: Mapping[str, Any]) -> Login:
     try:
         cloud = openstack.config.OpenStackConfig().get_one(cloud=entry, region_name=inputs.get("region") or None)
     except (ConfigException, ClientException) as error:
-        raise NotReached(f"site {entry}: clouds.yaml has no usable entry of this name: {error}") from error
+        raise RequestNotSent(f"site {entry}: clouds.yaml has no usable entry of this name: {error}") from error
     verify, cert = cloud.get_requests_verify_args()
     services = ("identity", "network", "compute", "image", "block-storage")
     named = {service: cloud.get_endpoint(service) for service in services}
-    return Login(
-        method=plain_method(cloud.config),
-        auth=_scoped(cloud.config["auth"], inputs),
+    return LoginSettings(
+        method=choose_auth_plugin(cloud.config),
+        auth=_apply_project_scope(cloud.config["auth"], inputs),
         region=inputs.get("region") or cloud.region_name or "",
         interface=str(cloud.get_interface() or "public"),
         verify=True if verify is None else verify,
@@ -121,7 +123,7 @@ def _from_clouds_yaml(inputs: Mapping[str, Any]) -> Login:
     )
 
 
-def plain_method(config: Mapping[str, Any]) -> str:
+def choose_auth_plugin(config: Mapping[str, Any]) -> str:
     """Return the auth plugin's name, preferring the v3 plugin for a /v3 URL to save a discovery call."""
     method, auth = str(config.get("auth_type") or "password"), config["auth"]
     versioned = str(auth.get("auth_url", "")).rstrip("/").endswith("/v3")
@@ -129,7 +131,7 @@ def plain_method(config: Mapping[str, Any]) -> str:
     return f"v3{method}" if versioned and not generic and method in {"password", "token"} else method
 
 
-def _scoped(auth: Mapping[str, Any], inputs: Mapping[str, Any]) -> dict[str, Any]:
+def _apply_project_scope(auth: Mapping[str, Any], inputs: Mapping[str, Any]) -> dict[str, Any]:
     """Return the entry's auth settings, scoped to another project if the inputs specify one."""
     wanted = {"project_id": inputs.get("tenantId"), "project_name": inputs.get("tenantName")}
     if not any(wanted.values()):

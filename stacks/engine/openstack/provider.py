@@ -6,13 +6,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from stacks.engine.openstack import check, diff, functions, resource
-from stacks.engine.openstack.api import Api
-from stacks.engine.openstack.client import Client, Counted, Gates
-from stacks.engine.openstack.identity import shared_identity
+from stacks.engine.openstack.api import OpenStackApi
+from stacks.engine.openstack.client import OpenStackClient, RequestCallback, SiteLimiter
+from stacks.engine.openstack.identity import get_token_cache
 from stacks.engine.openstack.login import check_inputs
-from stacks.engine.openstack.rows import Kind
+from stacks.engine.openstack.specs import ResourceTypeSpec
 from stacks.engine.openstack.types import KINDS
-from stacks.engine.provider import Connect, Diff, Found, Properties, Unsupported, Window
+from stacks.engine.provider import CloudObject, CreationWindow, InputDiff, Properties, ProviderFactory, Unsupported
 
 PACKAGE = "openstack"
 SECRET_OUTPUTS: Mapping[str, frozenset[str]] = {type_: kind.secret for type_, kind in KINDS.items() if kind.secret}
@@ -23,7 +23,7 @@ class OpenStackProvider:
 
     SECRET_OUTPUTS = SECRET_OUTPUTS
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: OpenStackClient) -> None:
         self._client = client
 
     @property
@@ -32,16 +32,16 @@ class OpenStackProvider:
         return self._client.calls
 
     def check(self, type_: str, inputs: Mapping[str, Any], old: Mapping[str, Any] | None, urn: str) -> Properties:
-        return check.check(_kind(type_), inputs, old, urn)
+        return check.check_resource_inputs(_get_type_spec(type_), inputs, old, urn)
 
-    def diff(self, type_: str, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> Diff:
-        return diff.diff(_kind(type_), old, new, outputs)
+    def diff(self, type_: str, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> InputDiff:
+        return diff.diff_inputs(_get_type_spec(type_), old, new, outputs)
 
-    def create(self, type_: str, inputs: Mapping[str, Any], seconds: float) -> Found:
-        return resource.create(_kind(type_), self._api(seconds), inputs)
+    def create(self, type_: str, inputs: Mapping[str, Any], seconds: float) -> CloudObject:
+        return resource.create(_get_type_spec(type_), self._api(seconds), inputs)
 
     def read(self, type_: str, id_: str, inputs: Mapping[str, Any], seconds: float) -> Properties | None:
-        return resource.read(_kind(type_), self._api(seconds), id_, inputs)
+        return resource.read(_get_type_spec(type_), self._api(seconds), id_, inputs)
 
     def update(
         self,
@@ -52,12 +52,12 @@ class OpenStackProvider:
         changed: Sequence[str],
         seconds: float,
     ) -> Properties:
-        return resource.update(_kind(type_), self._api(seconds), id_, old, new, changed)
+        return resource.update(_get_type_spec(type_), self._api(seconds), id_, old, new, changed)
 
     def delete(
         self, type_: str, id_: str, inputs: Mapping[str, Any], outputs: Mapping[str, Any], seconds: float
     ) -> None:
-        resource.delete(_kind(type_), self._api(seconds), id_, {**outputs, **inputs})
+        resource.delete(_get_type_spec(type_), self._api(seconds), id_, {**outputs, **inputs})
 
     def find(
         self,
@@ -65,46 +65,50 @@ class OpenStackProvider:
         inputs: Mapping[str, Any],
         known: frozenset[str],
         seconds: float,
-        window: Window | None = None,
-    ) -> list[Found]:
-        return resource.find(_kind(type_), self._api(seconds), inputs, known, window)
+        window: CreationWindow | None = None,
+    ) -> list[CloudObject]:
+        return resource.find(_get_type_spec(type_), self._api(seconds), inputs, known, window)
 
-    def existing(self, type_: str, inputs: Mapping[str, Any], known: frozenset[str], seconds: float) -> list[Found]:
-        return resource.existing(_kind(type_), self._api(seconds), inputs, known)
+    def find_existing(
+        self, type_: str, inputs: Mapping[str, Any], known: frozenset[str], seconds: float
+    ) -> list[CloudObject]:
+        return resource.find_existing(_get_type_spec(type_), self._api(seconds), inputs, known)
 
     def invoke(self, token: str, args: Mapping[str, Any], seconds: float) -> Properties:
-        return functions.invoke(token, self._api(seconds), args)
+        return functions.invoke_function(token, self._api(seconds), args)
 
-    def _api(self, seconds: float) -> Api:
-        return Api(self._client, seconds)
+    def _api(self, seconds: float) -> OpenStackApi:
+        return OpenStackApi(self._client, seconds)
 
 
-class Connector:
+class OpenStackProviderFactory:
     """A ProviderFactory whose providers share the per-site concurrency limits."""
 
-    def __init__(self, limits: Mapping[str, int], counted: Counted) -> None:
-        self._gates, self._counted = Gates(limits), counted
+    def __init__(self, limits: Mapping[str, int], counted: RequestCallback) -> None:
+        self._gates, self._counted = SiteLimiter(limits), counted
 
     def __call__(self, package: str, inputs: Mapping[str, Any]) -> OpenStackProvider:
         if package != PACKAGE:
             raise Unsupported(f"the embedded engine has no provider for package {package}")
         check_inputs(inputs)
-        return OpenStackProvider(Client(inputs, shared_identity(inputs), self._gates, self._counted))
+        return OpenStackProvider(OpenStackClient(inputs, get_token_cache(inputs), self._gates, self._counted))
 
 
-def connector(limits: Mapping[str, int] | None = None, counted: Counted = lambda _site: None) -> Connector:
+def make_provider_factory(
+    limits: Mapping[str, int] | None = None, counted: RequestCallback = lambda _site: None
+) -> OpenStackProviderFactory:
     """Return a provider factory. `limits` maps each clouds.yaml entry to its maximum number of concurrent requests.
 
     An account given by URL shares the limit of the entry with the same Keystone. `counted` is called with the site's
     name once per request.
     """
-    return Connector(limits or {}, counted)
+    return OpenStackProviderFactory(limits or {}, counted)
 
 
-connect: Connect = connector()
+connect: ProviderFactory = make_provider_factory()
 
 
-def _kind(type_: str) -> Kind:
+def _get_type_spec(type_: str) -> ResourceTypeSpec:
     try:
         return KINDS[type_]
     except KeyError:

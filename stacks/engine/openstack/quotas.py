@@ -9,13 +9,13 @@ from typing import Any
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from stacks.engine.openstack.answers import Ask
-from stacks.engine.provider import AnswerLost, RefusedByApi
+from stacks.engine.openstack.responses import ApiRequest
+from stacks.engine.provider import ApiRejected, ResponseLost
 
-Read = Callable[[str, str, Mapping[str, str]], Any]
+ApiGetter = Callable[[str, str, Mapping[str, str]], Any]
 """Sends a GET to a service, given the path and query, and returns the decoded body."""
 
-_SAYINGS = tuple(
+_QUOTA_ERROR_PATTERNS = tuple(
     re.compile(text)
     for text in (
         r"Quota exceeded for (?P<names>[^:]+): Requested .* already used (?P<used>[\d, ]+) of (?P<limits>[\d, ]+\d)",
@@ -33,14 +33,14 @@ _UNCOUNTED = frozenset({"server_group_members", "key_pairs"})
 
 
 @dataclass(frozen=True)
-class Quota:
+class ExceededQuota:
     name: str
     used: int | None = None
     limit: int | None = None
 
 
 @dataclass(frozen=True)
-class Usage:
+class UsageEndpoint:
     """A service's quota usage endpoint: the path template, the response's top-level key and the key of the usage."""
 
     path: str
@@ -49,34 +49,36 @@ class Usage:
     query: Mapping[str, str]
 
 
-_USAGES = {
-    "network": Usage("/quotas/{}/details", "quota", "used", {}),
-    "compute": Usage("/os-quota-sets/{}/detail", "quota_set", "in_use", {}),
-    "block-storage": Usage("/os-quota-sets/{}", "quota_set", "in_use", {"usage": "true"}),
+_USAGE_ENDPOINTS = {
+    "network": UsageEndpoint("/quotas/{}/details", "quota", "used", {}),
+    "compute": UsageEndpoint("/os-quota-sets/{}/detail", "quota_set", "in_use", {}),
+    "block-storage": UsageEndpoint("/os-quota-sets/{}", "quota_set", "in_use", {"usage": "true"}),
 }
 
 
-def quotas_in(message: str) -> tuple[Quota, ...]:
+def parse_quota_error(message: str) -> tuple[ExceededQuota, ...]:
     """Return the quotas named in an error message, or () if it is not a quota error."""
-    said = next((found for pattern in _SAYINGS if (found := pattern.search(message))), None)
-    if said is None:
+    match = next((found for pattern in _QUOTA_ERROR_PATTERNS if (found := pattern.search(message))), None)
+    if match is None:
         return ()
-    names, parts = _listed(said["names"]), said.groupdict()
-    used, limits = ([int(n) for n in _listed(parts.get(key) or "")] for key in ("used", "limits"))
+    names, parts = _split_names(match["names"]), match.groupdict()
+    used, limits = ([int(n) for n in _split_names(parts.get(key) or "")] for key in ("used", "limits"))
     return tuple(
-        Quota(name, used[i] if i < len(used) else None, limits[i] if i < len(limits) else None)
+        ExceededQuota(name, used[i] if i < len(used) else None, limits[i] if i < len(limits) else None)
         for i, name in enumerate(names)
     )
 
 
-def exceeded(site: str, ask: Ask, message: str, project: str, read: Read) -> OutsideFailed | None:
+def explain_quota_error(
+    site: str, request: ApiRequest, message: str, project: str, read: ApiGetter
+) -> OutsideFailed | None:
     """Return the user-facing error for a quota error, otherwise None. Queries usage that the message omits."""
-    named = quotas_in(message)
+    named = parse_quota_error(message)
     if not named:
         return None
     if any(quota.limit is None or quota.used is None for quota in named):
-        named = tuple(_counted(ask.service, named, _project(ask) or project, read))
-    shown = [_shown(quota) for quota in named]
+        named = tuple(_add_usage(request.service, named, _get_request_project(request) or project, read))
+    shown = [_format_quota(quota) for quota in named]
     return OutsideFailed(
         Text(
             f"project quota exceeded: {', '.join(text.en for text in shown)}",
@@ -91,16 +93,18 @@ def exceeded(site: str, ask: Ask, message: str, project: str, read: Read) -> Out
     )
 
 
-def _counted(service: str, named: tuple[Quota, ...], project: str, read: Read) -> Iterator[Quota]:
+def _add_usage(
+    service: str, named: tuple[ExceededQuota, ...], project: str, read: ApiGetter
+) -> Iterator[ExceededQuota]:
     """Yield the quotas with usage and limit queried from the service. A failed query is ignored."""
-    usage, told = _USAGES.get(service), dict[str, Any]()
+    usage, reported = _USAGE_ENDPOINTS.get(service), dict[str, Any]()
     if usage:
         try:
-            told = read(service, usage.path.format(project), usage.query).get(usage.key) or {}
-        except (RefusedByApi, AnswerLost):
-            told = {}
+            reported = read(service, usage.path.format(project), usage.query).get(usage.key) or {}
+        except (ApiRejected, ResponseLost):
+            reported = {}
     for quota in named:
-        row = told.get(quota.name)
+        row = reported.get(quota.name)
         if not usage or not isinstance(row, Mapping):
             yield quota
         else:
@@ -108,18 +112,18 @@ def _counted(service: str, named: tuple[Quota, ...], project: str, read: Read) -
             yield replace(quota, used=used if quota.used is None else quota.used, limit=row.get("limit", quota.limit))
 
 
-def _listed(text: str) -> list[str]:
+def _split_names(text: str) -> list[str]:
     names = [part.strip(" '\"") for part in text.split(",")]
     return [_KEYS.get(name, name.replace(" ", "_")) for name in names if name]
 
 
-def _project(ask: Ask) -> str:
+def _get_request_project(request: ApiRequest) -> str:
     """Return the project named in the request body. An administrator can create objects in other projects."""
-    bodies = [body for body in (ask.body or {}).values() if isinstance(body, Mapping)] if ask.body else []
+    bodies = [body for body in (request.body or {}).values() if isinstance(body, Mapping)] if request.body else []
     return next((str(body[key]) for body in bodies for key in ("project_id", "tenant_id") if body.get(key)), "")
 
 
-def _shown(quota: Quota) -> Text:
+def _format_quota(quota: ExceededQuota) -> Text:
     if quota.limit is None:
         return Text(quota.name, quota.name)
     used = "?" if quota.used is None else quota.used

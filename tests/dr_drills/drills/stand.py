@@ -12,37 +12,37 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.operations import Counted, Operations
-from dr_drills.drills.run import Consents, Rehearsal
-from dr_drills.drills.scenarios.catalogue import named
-from dr_drills.drills.scenarios.faults import InForce
-from dr_drills.drills.script import Choice, Move, PlannedFault, Script
-from dr_drills.evidence.approvals.approval import Agreement, Approval
-from dr_drills.evidence.approvals.statement import Statement
-from dr_drills.evidence.journal.clock import Clock
+from dr_drills.drills.resolution import PlannedFault, PlanRequest, ResolvedScenario, TargetSelection
+from dr_drills.drills.run import RunApprovals, RunController
+from dr_drills.drills.scenarios.catalogue import load_named_scenario
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.evidence.approvals.approval import Approval, VerifiedApproval
+from dr_drills.evidence.approvals.statement import ApprovalStatement
+from dr_drills.evidence.journal.clock import JournalClock
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.file import Journal
-from dr_drills.failover.detection.witnesses import Heard
-from dr_drills.workloads.attempts import Attempt, Outcome
+from dr_drills.failover.detection.site_loss import ObserverReport
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import NOTHING, Text
 from tests.topology.planning.sites import CITY, DR, SITES
 from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import guard_invariants, settle
-from topology.planning.steps import Case, Consent, Kind, Step
-from topology.planning.world import Seen, World
+from topology.planning.cluster_state import ClusterState, Tristate
+from topology.planning.steps import PlanContext, PlanKind, PlanStep, RequiredApproval
 
 SERVICE = "citizen-db"
 RUN = "run-1"
 TICK_S = 0.5
-SAID = Statement("test", "0" * 64, "0" * 64, "second", "2026-11-22T00:00:00+00:00", "0" * 32)
-SECOND = Agreement(Approval(SAID.text, "signature"), "SHA256:test", ("second",))
-TOGETHER = Consents("operator", SECOND, allow_data_loss=True)
+SAID = ApprovalStatement("test", "0" * 64, "0" * 64, "second", "2026-11-22T00:00:00+00:00", "0" * 32)
+SECOND = VerifiedApproval(Approval(SAID.text, "signature"), "SHA256:test", ("second",))
+TOGETHER = RunApprovals("operator", SECOND, allow_data_loss=True)
 
 
 @dataclass(frozen=True)
 class Done:
-    answer: Seen
+    answer: Tristate
     seconds: float = 0.1
     detail: Text = NOTHING
     is_final: bool = False
@@ -57,7 +57,7 @@ class Stand:
     seat: str = "b"
     now: float = 100.0
     truth: Truth = field(default_factory=lambda: settle(Truth(), []))
-    applied: frozenset[InForce] = frozenset()
+    applied: frozenset[ActiveFault] = frozenset()
     tried: list[Attempt] = field(default_factory=list)
     unhealthy: tuple[str, ...] = ()
     stubborn: bool = False
@@ -72,23 +72,23 @@ class Stand:
         now, truth, applied = pickle.loads((folder / "world").read_bytes())
         return cls(folder, seat, now + 60.0, truth, applied)
 
-    def save(self, truth: Truth, applied: frozenset[InForce] | None = None) -> None:
+    def save(self, truth: Truth, applied: frozenset[ActiveFault] | None = None) -> None:
         self.truth = truth
         self.applied = self.applied if applied is None else applied
         guard_invariants(truth, [])
         (self.folder / "world").write_bytes(pickle.dumps((self.now, self.truth, self.applied)))
 
     def inject(self, fault: str, kind: str, name: str) -> None:
-        self.save(self._reached(kind, name, there=False), self.applied | {InForce(fault, kind, name)})
+        self.save(self._reached(kind, name, there=False), self.applied | {ActiveFault(fault, kind, name)})
         self.after_act()
 
     def heal(self, fault: str, kind: str, name: str) -> None:
         if self.stubborn:
             raise OutsideFailed(Text("it does not want to", "无法撤除"))
-        self.save(self._reached(kind, name, there=True), self.applied - {InForce(fault, kind, name)})
+        self.save(self._reached(kind, name, there=True), self.applied - {ActiveFault(fault, kind, name)})
         self.after_act()
 
-    def in_force(self) -> set[InForce]:
+    def in_force(self) -> set[ActiveFault]:
         return set(self.applied)
 
     def _reached(self, kind: str, name: str, *, there: bool) -> Truth:
@@ -110,12 +110,12 @@ class Stand:
         if not (self.truth.primary_of_city() or self.truth.dr_leads):
             raise NoAnswer(Text("no way leads to a primary", "没有通往主库的途径"))
 
-    def look(self) -> Mapping[str, World]:
+    def look(self) -> Mapping[str, ClusterState]:
         return {SERVICE: self.truth.observe(self.seat)}
 
-    def act(self, _service: str, step: Step, case: Case) -> Done:
+    def act(self, _service: str, step: PlanStep, case: PlanContext) -> Done:
         after = self.truth.act(step, case, self.seat)
-        if step.rule.consent is Consent.SECOND_PERSON and after.acknowledges(case.to):
+        if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(case.to):
             after = replace(after, excused=after.excused | (after.acked - set(after.log(case.to))))
         self.save(after)
         self.after_act()
@@ -124,7 +124,7 @@ class Stand:
 
     def unwell(self) -> Sequence[str]:
         world = self.truth.observe(self.seat)
-        dark = [site for site in SITES if world.sites[site].reached is not Seen.YES or self.truth.cut & {site}]
+        dark = [site for site in SITES if world.sites[site].reached is not Tristate.YES or self.truth.cut & {site}]
         return (
             *self.unhealthy,
             *dark,
@@ -140,7 +140,7 @@ class Stand:
             served = next((site for site in SITES if site not in self.truth.cut and self.truth.acknowledges(site)), "")
             if served:
                 self.truth = self.truth.write(served)
-            outcome = Outcome.ACKNOWLEDGED if served else Outcome.REFUSED
+            outcome = AttemptOutcome.ACKNOWLEDGED if served else AttemptOutcome.REFUSED
             self.tried.append(Attempt("writer", f"m{len(self.tried)}", self.now - 0.1, self.now, outcome, served))
         if self.truth.minds != before:
             self.save(self.truth)
@@ -161,14 +161,16 @@ class Stand:
     def sight(self, _sites: Sequence[str]) -> Iterator[Stand]:
         yield self
 
-    def heard(self, site: str) -> Sequence[Heard]:
+    def heard(self, site: str) -> Sequence[ObserverReport]:
         """Every other place sees a site unless it is cut; who is `blind` never does, who is `seeing` always does."""
         there = ("operator", *(other for other in SITES if other != site and other not in self.truth.cut))
         return [self._word(place, site) for place in there]
 
-    def _word(self, place: str, site: str) -> Heard:
+    def _word(self, place: str, site: str) -> ObserverReport:
         sees = place in self.seeing or (place not in self.blind and site not in self.truth.cut)
-        return Heard("test", place, Seen.YES if sees else Seen.NO, 0 if sees else 3, 0.0 if sees else 1.1)
+        return ObserverReport(
+            "test", place, Tristate.YES if sees else Tristate.NO, 0 if sees else 3, 0.0 if sees else 1.1
+        )
 
     def operations(self, tell: Callable[[Event], None] = lambda _: None) -> Operations:
         return Operations(
@@ -189,10 +191,10 @@ class Stand:
             sleep=self.sleep,
         )
 
-    def clock(self) -> Clock:
-        return Clock(lambda: self.now)
+    def clock(self) -> JournalClock:
+        return JournalClock(lambda: self.now)
 
-    def begin(self, script: Script) -> Journal:
+    def begin(self, script: ResolvedScenario) -> Journal:
         self.save(self.truth)
         return Journal.begin(self.folder / RUN, RUN, {"script": script.document()}, self.clock())
 
@@ -201,43 +203,73 @@ class Stand:
 
     def rehearse(
         self,
-        script: Script,
+        script: ResolvedScenario,
         journal: Journal,
         tell: Callable[[Event], None] = lambda _: None,
-        consents: Consents = TOGETHER,
+        consents: RunApprovals = TOGETHER,
     ) -> str:
-        return Rehearsal(script, self.operations(tell), journal, consents).run()
+        return RunController(script, self.operations(tell), journal, consents).run()
 
 
 def measure(counted: Counted) -> Mapping[str, Any]:
     return {"outages": [], "whole": None, "ledger": None, "rejoin_s": counted.rejoin_s, "fault_s": counted.fault_s}
 
 
-def script(name: str, cut: Sequence[str], courses: Sequence[Move], afterwards: Sequence[Move] = ()) -> Script:
+def script(
+    name: str, cut: Sequence[str], courses: Sequence[PlanRequest], afterwards: Sequence[PlanRequest] = ()
+) -> ResolvedScenario:
     """Return a script over the sites of the true world."""
     faults = tuple(PlannedFault("cut", "site", site, 0.0, None) for site in cut)
-    return Script(named(name), "full", Choice(), (SERVICE,), faults, tuple(courses), tuple(afterwards), 60.0, 0.0)
+    return ResolvedScenario(
+        load_named_scenario(name),
+        "full",
+        TargetSelection(),
+        (SERVICE,),
+        faults,
+        tuple(courses),
+        tuple(afterwards),
+        60.0,
+        0.0,
+    )
 
 
-A_LOST = Case(("a",), "b")
-BY_LEASE = script("site-network-loss", ("a",), [Move(Kind.FAILOVER_BY_LEASE, A_LOST)], [Move(Kind.REPROTECT, A_LOST)])
-FAST = script("site-network-loss-fast", ("a",), [Move(Kind.FAILOVER, A_LOST)], [Move(Kind.REPROTECT, A_LOST)])
-CITY_LOST = script(
-    "both-active-lost", CITY, [Move(Kind.CITY_FAILOVER, Case(CITY, DR))], [Move(Kind.FAILBACK, Case(CITY, "a"))]
+A_LOST = PlanContext(("a",), "b")
+BY_LEASE = script(
+    "site-network-loss",
+    ("a",),
+    [PlanRequest(PlanKind.FAILOVER_BY_LEASE, A_LOST)],
+    [PlanRequest(PlanKind.REPROTECT, A_LOST)],
 )
-ALONE = Case(("a", DR), "b")
-SURVIVOR = script("survivor-alone", ("a", DR), [Move(Kind.TAKEOVER, ALONE)], [Move(Kind.TAKE_BACK, ALONE)])
+FAST = script(
+    "site-network-loss-fast",
+    ("a",),
+    [PlanRequest(PlanKind.FAILOVER, A_LOST)],
+    [PlanRequest(PlanKind.REPROTECT, A_LOST)],
+)
+CITY_LOST = script(
+    "both-active-lost",
+    CITY,
+    [PlanRequest(PlanKind.CITY_FAILOVER, PlanContext(CITY, DR))],
+    [PlanRequest(PlanKind.FAILBACK, PlanContext(CITY, "a"))],
+)
+ALONE = PlanContext(("a", DR), "b")
+SURVIVOR = script(
+    "survivor-alone", ("a", DR), [PlanRequest(PlanKind.TAKEOVER, ALONE)], [PlanRequest(PlanKind.TAKE_BACK, ALONE)]
+)
 THERE_AND_BACK = script(
-    "switchover-and-back", (), [Move(Kind.SWITCHOVER, Case((), "b"))], [Move(Kind.SWITCHOVER, Case((), "a"))]
+    "switchover-and-back",
+    (),
+    [PlanRequest(PlanKind.SWITCHOVER, PlanContext((), "b"))],
+    [PlanRequest(PlanKind.SWITCHOVER, PlanContext((), "a"))],
 )
 SEATS = {"both-active-lost": DR, "failback": DR}
 
 
-def stand(folder: Path, script: Script) -> Stand:
+def stand(folder: Path, script: ResolvedScenario) -> Stand:
     return Stand(folder, SEATS.get(script.scenario.scenario, "b"))
 
 
-def copied(folder: Path, script: Script, moment: str, truth: Truth | None = None) -> list[Path]:
+def copied(folder: Path, script: ResolvedScenario, moment: str, truth: Truth | None = None) -> list[Path]:
     """Run once and return what lies on the disk after each event or act: what a run that is killed then leaves.
 
     `truth` is the world in which it begins, where that is not a healthy one.
@@ -256,7 +288,7 @@ def copied(folder: Path, script: Script, moment: str, truth: Truth | None = None
     return left
 
 
-def run_with(cloud: Stand, script: Script, moment: str, act: Callable[[int], None]) -> None:
+def run_with(cloud: Stand, script: ResolvedScenario, moment: str, act: Callable[[int], None]) -> None:
     number = count(1)
 
     def happened(*_: object) -> None:

@@ -11,12 +11,12 @@ from typing import Any, cast
 
 import pytest
 
-from dr_drills.drills.attestation import Word, vouch, vouched
+from dr_drills.drills.attestation import PowerOffAttestation, sign_attestation, verify_attestations
 from dr_drills.evidence.approvals.approval import Approval, read_approval
-from dr_drills.evidence.approvals.signing import sign
-from dr_drills.failover.observe.evidence import ProofKind
+from dr_drills.evidence.approvals.signing import sign_text
+from dr_drills.failover.observe.evidence import OffProofKind
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from tests.dr_drills import city
 
 
@@ -32,29 +32,29 @@ def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
         lines.append(f"{who} {(tmp_path / f'{who}.pub').read_text(encoding='utf-8')}")
     (tmp_path / "city.yaml").write_text(city.QUANZHOU.read_text(encoding="utf-8"), encoding="utf-8")
     (tmp_path / "city.approvers").write_text("".join(lines), encoding="utf-8")
-    home = home_of("quanzhou", {"GOVCLOUD_HOME": str(tmp_path / "home")})
+    home = get_state_directory("quanzhou", {"GOVCLOUD_HOME": str(tmp_path / "home")})
     return SimpleNamespace(path=tmp_path / "city.yaml", cloud=city.cloud(), home=home)
 
 
 def said(opened: Any, who: str = "chen.jing", site: str = "donghai") -> Path:
     folder = cast("Path", opened.path.parent)
-    return vouch(opened.path, site, who, folder / who, folder)
+    return sign_attestation(opened.path, site, who, folder / who, folder)
 
 
 def test_word_of_a_person_who_saw_a_site_off_is_a_proof_by_name(opened: Any) -> None:
     """Of that site alone; without a file nobody vouches for anything."""
-    proofs = vouched(opened, (said(opened),))
+    proofs = verify_attestations(opened, (said(opened),))
 
     assert {site: (proof.kind, proof.by) for site, proof in proofs.items()} == {
-        "donghai": (ProofKind.PERSON, "chen.jing")
+        "donghai": (OffProofKind.PERSON, "chen.jing")
     }
-    assert vouched(opened, ()) == {}
+    assert verify_attestations(opened, ()) == {}
 
 
 def test_word_of_the_operator_himself_does_not_count(opened: Any) -> None:
     """Who gives a site up needs somebody else who saw it."""
     with pytest.raises(GateRefused, match="second person"):
-        vouched(opened, (said(opened, "lin.wei"),))
+        verify_attestations(opened, (said(opened, "lin.wei"),))
 
 
 @pytest.mark.parametrize(
@@ -68,11 +68,11 @@ def test_word_of_the_operator_himself_does_not_count(opened: Any) -> None:
 def test_word_that_is_old_or_of_something_else_does_not_count(opened: Any, changes: dict[str, str], why: str) -> None:
     """Its signature is good, and it does not say that this site is off now."""
     file = said(opened)
-    text = replace(Word.parse(read_approval(file).statement), **changes).text
-    file.write_text(Approval(text, sign(text, opened.path.parent / "chen.jing")).text, encoding="utf-8")
+    text = replace(PowerOffAttestation.parse(read_approval(file).statement), **changes).text
+    file.write_text(Approval(text, sign_text(text, opened.path.parent / "chen.jing")).text, encoding="utf-8")
 
     with pytest.raises(GateRefused, match=why):
-        vouched(opened, (file,))
+        verify_attestations(opened, (file,))
 
 
 def test_word_that_was_changed_after_it_was_signed_is_forged(opened: Any) -> None:
@@ -80,11 +80,11 @@ def test_word_that_was_changed_after_it_was_signed_is_forged(opened: Any) -> Non
     file = said(opened)
     file.write_text(file.read_text(encoding="utf-8").replace("donghai", "anxi"), encoding="utf-8")
     with pytest.raises(GateRefused, match="forged"):
-        vouched(opened, (file,))
+        verify_attestations(opened, (file,))
 
     file.write_text('{"statement": "{}", "signature": ""}', encoding="utf-8")
     with pytest.raises(InputInvalid, match="nobody vouches"):
-        vouched(opened, (file,))
+        verify_attestations(opened, (file,))
 
 
 def test_site_there_is_not_is_not_vouched_for(opened: Any) -> None:

@@ -11,16 +11,16 @@ from pathlib import Path
 
 import pytest
 
-from commands.drill_live import Timeline
-from dr_drills.drills.history import is_over, open_faults
+from commands.drill_live import DrillProgressPrinter
+from dr_drills.drills.history import has_run_ended, list_unhealed_faults
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.file import HEAD, JOURNAL, read_events
 from dr_drills.evidence.journal.heads import read_head
-from dr_drills.evidence.journal.local import RESERVE
-from dr_drills.evidence.journal.verify import check
-from govcloud.console import Voice
+from dr_drills.evidence.journal.local import RESERVE_FILE
+from dr_drills.evidence.journal.verify import verify_journal
+from govcloud.console import Console
 from govcloud.errors import OutsideFailed
-from govcloud.interrupts import SIGNALS, interruptions, listen
+from govcloud.interrupts import SIGNALS, allow_interrupts, install_signal_handlers
 from tests.dr_drills.drills.stand import CITY_LOST, RUN, Stand, stand
 
 PHASES = (
@@ -41,9 +41,9 @@ def drill(folder: Path, tell: Callable[[Event], None]) -> int:
         try:
             for number in SIGNALS:
                 signal.signal(number, signal.SIG_DFL)
-            listen()
+            install_signal_handlers()
             cloud = stand(folder, CITY_LOST)
-            with interruptions(0), cloud.begin(CITY_LOST) as journal:
+            with allow_interrupts(0), cloud.begin(CITY_LOST) as journal:
                 cloud.rehearse(CITY_LOST, journal, tell)
             code = 0
         except KeyboardInterrupt:
@@ -56,9 +56,9 @@ def drill(folder: Path, tell: Callable[[Event], None]) -> int:
 def assert_undone(folder: Path) -> None:
     events = read_events(folder / RUN)
     assert not Stand.again(folder).in_force()
-    assert is_over(events)
-    assert not open_faults(events)
-    assert check((folder / RUN / JOURNAL).read_bytes(), read_head(folder / RUN / HEAD)) == ()
+    assert has_run_ended(events)
+    assert not list_unhealed_faults(events)
+    assert verify_journal((folder / RUN / JOURNAL).read_bytes(), read_head(folder / RUN / HEAD)) == ()
 
 
 def sent_from(phase: str, number: signal.Signals) -> Callable[[Event], None]:
@@ -87,7 +87,7 @@ def test_drill_ended_by_kill_9_leaves_its_fault_in_force(tmp_path: Path) -> None
     for phase in BROKEN:
         assert drill(tmp_path / phase, sent_from(phase, signal.SIGKILL)) == -signal.SIGKILL
         assert Stand.again(tmp_path / phase).in_force()
-        assert open_faults(read_events(tmp_path / phase / RUN))
+        assert list_unhealed_faults(read_events(tmp_path / phase / RUN))
 
 
 def test_signal_while_an_event_is_written_leaves_the_journal_whole(
@@ -114,15 +114,15 @@ def test_signal_while_an_event_is_written_leaves_the_journal_whole(
 def test_drill_whose_terminal_is_closed_leaves_nothing_in_force(tmp_path: Path, phase: str) -> None:
     """The kernel sends SIGHUP, and whatever is printed after that fails with EIO."""
     ours, theirs = pty.openpty()
-    told: list[Timeline] = []
+    told: list[DrillProgressPrinter] = []
 
     def tell(event: Event) -> None:
         if not told:
             os.setsid()
             os.close(ours_again)
             os.close(os.open(os.ttyname(theirs), os.O_RDWR))  # a session's first terminal is its own
-            told.append(Timeline(Voice("en", err=os.fdopen(theirs, "w")), lambda: None))
-        told[0].tell(event)
+            told.append(DrillProgressPrinter(Console("en", err=os.fdopen(theirs, "w")), lambda: None))
+        told[0].print_event(event)
         if event.data.get("phase") == phase:
             signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})  # or it could come before it is waited for
             os.kill(os.getppid(), signal.SIGUSR1)
@@ -151,7 +151,7 @@ def test_drill_on_a_disk_that_fills_up_leaves_nothing_in_force(
     cloud, real = stand(tmp_path, CITY_LOST), os.write
 
     def write(file: int, raw: bytes) -> int:
-        if cloud.full and (taken or (tmp_path / RUN / RESERVE).exists()):
+        if cloud.full and (taken or (tmp_path / RUN / RESERVE_FILE).exists()):
             raise OSError(errno.ENOSPC, "No space left on device")
         return real(file, raw)
 
@@ -164,5 +164,5 @@ def test_drill_on_a_disk_that_fills_up_leaves_nothing_in_force(
         cloud.rehearse(CITY_LOST, journal)
 
     assert not cloud.in_force()
-    assert bool(open_faults(read_events(tmp_path / RUN))) is taken
-    assert not (tmp_path / RUN / RESERVE).exists()
+    assert bool(list_unhealed_faults(read_events(tmp_path / RUN))) is taken
+    assert not (tmp_path / RUN / RESERVE_FILE).exists()

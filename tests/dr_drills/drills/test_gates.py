@@ -11,29 +11,34 @@ from typing import Any, cast
 
 import pytest
 
-from dr_drills.drills import consents
-from dr_drills.drills.consents import approve_plan, consents_again, consents_of, go_on_without_majority
-from dr_drills.drills.forecast import foresee
-from dr_drills.drills.gates import refuse_foreign, refuse_plan
-from dr_drills.drills.lab_access import Lab
-from dr_drills.drills.planning import Planned
-from dr_drills.drills.runs import Run, drills_folder, find, plan_digest, refuse_stale
-from dr_drills.drills.script import Move, Script
-from dr_drills.evidence.approvals import people
-from dr_drills.evidence.journal.elsewhere import Elsewhere
+from dr_drills.drills import run_approvals as consents
+from dr_drills.drills.forecast import predict_steps
+from dr_drills.drills.gates import require_executable_plan, require_lab_for_faults
+from dr_drills.drills.lab_access import LabAccess
+from dr_drills.drills.planning import PlannedDrill
+from dr_drills.drills.resolution import PlanRequest, ResolvedScenario
+from dr_drills.drills.run_approvals import (
+    approve_plan,
+    authorize_break_glass,
+    check_resume_approvals,
+    check_start_approvals,
+)
+from dr_drills.drills.runs import RecordedRun, compute_plan_digest, find_run, get_drills_directory, require_current_plan
+from dr_drills.evidence.approvals import operator_identity
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
+from dr_drills.evidence.journal.replication import ReplicationTargets
 from govcloud.errors import GateRefused
-from govcloud.home import Home, home_of
-from lab.place import find_place
+from govcloud.home import StateDirectory, get_state_directory
+from lab.layout import resolve_layout
 from lab.up import plan_sites
 from tests.dr_drills import city
 from tests.dr_drills.drills.stand import CITY_LOST, FAST, script
 from tests.dr_drills.evidence.approvals.conftest import keys, public
 from topology.load import load_cloud, read
 from topology.model import Cloud
-from topology.planning.steps import Case, Kind
-from topology.planning.world import NodeView, Role, SiteView, World
+from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite
+from topology.planning.steps import PlanContext, PlanKind
 
 __all__ = ["keys"]
 NAME = "gatetown"
@@ -46,8 +51,8 @@ class Opened:
     path: Path
     cloud: Cloud
     digest: str
-    home: Home
-    lab: Lab | None = None
+    home: StateDirectory
+    lab: LabAccess | None = None
 
 
 @pytest.fixture
@@ -64,21 +69,24 @@ def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     public = (tmp_path / "key.pub").read_text(encoding="utf-8")
     (tmp_path / "city.approvers").write_text(f"chen.jing {public}", encoding="utf-8")
     return Opened(
-        topology, load_cloud(topology), read(topology).digest, home_of(NAME, {"GOVCLOUD_HOME": str(tmp_path)})
+        topology,
+        load_cloud(topology),
+        read(topology).digest,
+        get_state_directory(NAME, {"GOVCLOUD_HOME": str(tmp_path)}),
     )
 
 
-def world() -> World:
-    roles = {"a": Role.PRIMARY, "b": Role.STANDBY, "c": Role.STANDBY_LEADER}
-    nodes = {site: NodeView(role) for site, role in roles.items()}
-    sites = {site: SiteView() for site in roles}
-    return World(sites, nodes, city=("a", "b"), dr="c", holder="a", copies=frozenset({"b"}))
+def world() -> ClusterState:
+    roles = {"a": NodeRole.PRIMARY, "b": NodeRole.STANDBY, "c": NodeRole.STANDBY_LEADER}
+    nodes = {site: ObservedNode(role) for site, role in roles.items()}
+    sites = {site: ObservedSite() for site in roles}
+    return ClusterState(sites, nodes, city=("a", "b"), dr="c", holder="a", copies=frozenset({"b"}))
 
 
-def planned(opened: Opened, script: Script = CITY_LOST) -> Any:
-    steps = foresee(script, {"citizen-db": world()})
-    digest = plan_digest(script, [one.document() for one in steps], opened.digest)
-    return Planned(cast("Any", opened), script, steps, digest)
+def planned(opened: Opened, script: ResolvedScenario = CITY_LOST) -> Any:
+    steps = predict_steps(script, {"citizen-db": world()})
+    digest = compute_plan_digest(script, [one.document() for one in steps], opened.digest)
+    return PlannedDrill(cast("Any", opened), script, steps, digest)
 
 
 def approved(opened: Opened, plan: str, who: str = "chen.jing") -> Path:
@@ -86,30 +94,30 @@ def approved(opened: Opened, plan: str, who: str = "chen.jing") -> Path:
     return approve_plan(opened.path, plan, who, opened.path.parent / "key", to, lambda _: None)[0]
 
 
-def begun(opened: Opened, script: Script = CITY_LOST, **approval: Any) -> Run:
+def begun(opened: Opened, script: ResolvedScenario = CITY_LOST, **approval: Any) -> RecordedRun:
     """Return a run that died after it began, and after it was approved where that is given."""
-    found, folder = planned(opened, script), drills_folder(opened.home)
+    found, folder = planned(opened, script), get_drills_directory(opened.home)
     steps = [one.document() for one in found.steps]
     facts = {"script": script.document(), "steps": steps, "plan_sha256": found.digest, "topology_sha256": opened.digest}
     with Journal.begin(folder / "run-1", "run-1", facts) as journal:
         if approval:
             journal.append(EventKind.APPROVAL, "second-person", **approval)
-    return find(folder, "run-1")
+    return find_run(folder, "run-1")
 
 
 def test_approval_of_the_plan_lets_a_run_begin(opened: Opened) -> None:
     """Who signed, with which key, goes into the run; without --allow-data-loss nothing may be lost all the same."""
     found = planned(opened)
     file = approved(opened, found.digest)
-    consents = consents_of(found, file, allow_data_loss=True)
+    consents = check_start_approvals(found, file, allow_data_loss=True)
 
-    assert consents.second_person
+    assert consents.allows_data_loss_steps
     assert consents.agreement is not None
     assert consents.agreement.who == "chen.jing"
     with pytest.raises(GateRefused, match="second person"):
-        consents_of(found, file, allow_data_loss=False)
+        check_start_approvals(found, file, allow_data_loss=False)
     with pytest.raises(GateRefused, match="second person"):
-        consents_of(found, None, allow_data_loss=True)
+        check_start_approvals(found, None, allow_data_loss=True)
 
 
 def test_approval_in_a_folder_is_found_by_its_plan(opened: Opened) -> None:
@@ -119,12 +127,12 @@ def test_approval_in_a_folder_is_found_by_its_plan(opened: Opened) -> None:
     (folder / "notes.txt").write_text("call chen.jing", encoding="utf-8")
     approved(opened, "e" * 64).rename(folder / "other.approval")
     with pytest.raises(GateRefused, match="second person"):
-        consents_of(found, folder, allow_data_loss=True)
+        check_start_approvals(found, folder, allow_data_loss=True)
     approve_plan(opened.path, found.digest, "chen.jing", opened.path.parent / "key", folder, lambda _: None)
-    consents = consents_of(found, folder, allow_data_loss=True)
+    consents = check_start_approvals(found, folder, allow_data_loss=True)
 
     assert consents.agreement is not None
-    assert consents.agreement.approval.said.plan_sha256 == found.digest
+    assert consents.agreement.approval.parsed_statement.plan_sha256 == found.digest
     assert len(list(folder.iterdir())) == 3
 
 
@@ -136,7 +144,7 @@ def test_approval_of_another_topology_is_refused(opened: Opened) -> None:
 
     assert other.digest != found.digest
     with pytest.raises(GateRefused, match="stale"):
-        consents_of(other, file, allow_data_loss=True)
+        check_start_approvals(other, file, allow_data_loss=True)
 
 
 def test_approval_by_the_operator_is_refused(opened: Opened, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -146,10 +154,10 @@ def test_approval_by_the_operator_is_refused(opened: Opened, monkeypatch: pytest
     (opened.path.parent / ".ssh").mkdir()
     (opened.path.parent / ".ssh" / "mine.pub").write_bytes((opened.path.parent / "key.pub").read_bytes())
     with pytest.raises(GateRefused, match="own"):
-        consents_of(found, file, allow_data_loss=True)
+        check_start_approvals(found, file, allow_data_loss=True)
     monkeypatch.setenv("LOGNAME", "chen.jing")
     with pytest.raises(GateRefused, match="operator"):
-        consents_of(found, file, allow_data_loss=True)
+        check_start_approvals(found, file, allow_data_loss=True)
 
 
 def test_approval_in_the_journal_of_a_dead_run_is_checked_again(opened: Opened) -> None:
@@ -158,9 +166,9 @@ def test_approval_in_the_journal_of_a_dead_run_is_checked_again(opened: Opened) 
     kept = json.loads(file.read_text(encoding="utf-8"))
     run = begun(opened, **kept)
 
-    assert consents_again(cast("Any", opened), run, None).second_person
+    assert check_resume_approvals(cast("Any", opened), run, None).allows_data_loss_steps
     with pytest.raises(GateRefused, match="another run"):
-        consents_of(planned(opened), file, allow_data_loss=True)
+        check_start_approvals(planned(opened), file, allow_data_loss=True)
 
 
 def test_approval_written_into_a_journal_by_hand_is_refused(opened: Opened) -> None:
@@ -170,7 +178,7 @@ def test_approval_written_into_a_journal_by_hand_is_refused(opened: Opened) -> N
     run = begun(opened, **{**kept, "statement": kept["statement"].replace("chen.jing", "chen.jin")})
 
     with pytest.raises(GateRefused, match="forged"):
-        consents_again(cast("Any", opened), run, None)
+        check_resume_approvals(cast("Any", opened), run, None)
 
 
 class Broken:
@@ -179,8 +187,8 @@ class Broken:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.signed: list[Any] = []
         self.facts: dict[str, Any] = {}
-        monkeypatch.setattr(consents, "elsewhere_at", lambda _: Elsewhere(cast("Any", self)))
-        monkeypatch.setattr(consents, "break_glass", self.go_on)
+        monkeypatch.setattr(consents, "get_journal_replicas", lambda _: ReplicationTargets(cast("Any", self)))
+        monkeypatch.setattr(consents, "resume_without_quorum", self.go_on)
 
     def go_on(self, _folder: Path, _quorum: Any, signed: list[Any], facts: dict[str, Any]) -> Any:
         self.signed, self.facts = signed, facts
@@ -204,13 +212,13 @@ def test_two_who_break_the_glass_are_two_and_not_the_operator(
         return approve_plan(opened.path, "d" * 64, who, keys(lines[who]), to, lambda _: None)[0]
 
     honest = [approved(opened, "d" * 64), signed("li.na")]
-    go_on_without_majority(city, drills_folder(opened.home), "run-1", honest)
+    authorize_break_glass(city, get_drills_directory(opened.home), "run-1", honest)
     assert [one.who for one in broken.signed] == ["chen.jing", "li.na"]
     assert [one["who"] for one in broken.facts["signatures"]] == ["chen.jing", "li.na"]
-    go_on_without_majority(city, drills_folder(opened.home), "run-1", [signed("li.na"), signed("li.na@office")])
+    authorize_break_glass(city, get_drills_directory(opened.home), "run-1", [signed("li.na"), signed("li.na@office")])
     assert [one.who for one in broken.signed] == ["li.na"]
     with pytest.raises(GateRefused, match="the operator") as refused:
-        go_on_without_majority(city, drills_folder(opened.home), "run-1", [*honest, signed("lin.wei")])
+        authorize_break_glass(city, get_drills_directory(opened.home), "run-1", [*honest, signed("lin.wei")])
     assert refused.value.where == "lin.wei"
 
 
@@ -219,49 +227,51 @@ def test_root_without_a_name_runs_nothing_that_may_lose(opened: Opened, monkeypa
     for name in ("LOGNAME", "USER", "LNAME", "USERNAME"):
         monkeypatch.setenv(name, "root")
     monkeypatch.delenv("SUDO_USER", raising=False)
-    monkeypatch.setattr(people, "LOGIN", Path("/none"))
+    monkeypatch.setattr(operator_identity, "LOGINUID_FILE", Path("/none"))
     monkeypatch.setattr("os.getuid", lambda: 0)
 
     with pytest.raises(GateRefused, match="not a person"):
-        consents_of(planned(opened), None, allow_data_loss=True)
-    assert consents_of(planned(opened, FAST), None, allow_data_loss=False).operator == "root"
+        check_start_approvals(planned(opened), None, allow_data_loss=True)
+    assert check_start_approvals(planned(opened, FAST), None, allow_data_loss=False).operator == "root"
 
 
 def test_run_that_nobody_approved_goes_on_without_a_second_person(opened: Opened) -> None:
     """Nothing is assumed."""
-    assert not consents_again(cast("Any", opened), begun(opened), None).second_person
+    assert not check_resume_approvals(cast("Any", opened), begun(opened), None).allows_data_loss_steps
 
 
 def test_run_of_a_stale_plan_does_not_go_on(opened: Opened) -> None:
     """Another topology, another plan named, other steps or other rules: each is refused, the same plan is not."""
     run = begun(opened, FAST)
     plan = str(run.events[0].data["plan_sha256"])
-    refuse_stale(run, opened.digest)
-    refuse_stale(run, opened.digest, plan)
+    require_current_plan(run, opened.digest)
+    require_current_plan(run, opened.digest, plan)
     with pytest.raises(GateRefused, match="topology"):
-        refuse_stale(run, "e" * 64)
+        require_current_plan(run, "e" * 64)
     with pytest.raises(GateRefused, match="named"):
-        refuse_stale(run, opened.digest, "e" * 64)
+        require_current_plan(run, opened.digest, "e" * 64)
     first = run.events[0]
     changed = replace(first, data={**first.data, "steps": first.data["steps"][1:]})
     with pytest.raises(GateRefused, match="digest"):
-        refuse_stale(replace(run, events=(changed,)), opened.digest)
+        require_current_plan(replace(run, events=(changed,)), opened.digest)
 
 
 def test_drill_that_mends_is_refused_where_there_is_nothing_to_put_right(opened: Opened) -> None:
     """The other site is a copy already: no step is left, and nothing is claimed to have been done."""
-    mending = script("reprotect", (), [Move(Kind.REPROTECT, Case(("b",), "a"))])
+    mending = script("reprotect", (), [PlanRequest(PlanKind.REPROTECT, PlanContext(("b",), "a"))])
 
     with pytest.raises(GateRefused, match="nothing to put right"):
-        refuse_plan(planned(opened, mending), "")
+        require_executable_plan(planned(opened, mending), "")
 
 
 def test_faults_without_a_lab_on_this_machine_are_refused(opened: Opened) -> None:
     """A drill that breaks nothing is not asked for a lab."""
     with pytest.raises(GateRefused, match="lab"):
-        refuse_foreign(planned(opened))
-    calm = replace(FAST, faults=(), courses=(replace(FAST.courses[0], kind=Kind.SWITCHOVER, case=Case((), "b")),))
-    refuse_foreign(planned(opened, calm))
+        require_lab_for_faults(planned(opened))
+    calm = replace(
+        FAST, faults=(), courses=(replace(FAST.courses[0], kind=PlanKind.SWITCHOVER, case=PlanContext((), "b")),)
+    )
+    require_lab_for_faults(planned(opened, calm))
 
 
 @pytest.mark.parametrize(("url", "refused"), [("https://keystone.example:5000/v3", True), ("", False)])
@@ -273,10 +283,10 @@ def test_faults_with_credentials_of_another_cloud_are_refused(
     clouds = opened.path.parent / "clouds.yaml"
     clouds.write_text(json.dumps({"clouds": entries}), encoding="utf-8")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(clouds))
-    sites = plan_sites(opened.cloud, find_place(NAME), 9, {name: n for n, name in enumerate(opened.cloud.sites)})
-    here = planned(replace(opened, lab=Lab(cast("Any", None), lambda: sites)))
+    sites = plan_sites(opened.cloud, resolve_layout(NAME), 9, {name: n for n, name in enumerate(opened.cloud.sites)})
+    here = planned(replace(opened, lab=LabAccess(cast("Any", None), lambda: sites)))
     if not refused:
-        refuse_foreign(here)
+        require_lab_for_faults(here)
         return
     with pytest.raises(GateRefused, match="not the lab"):
-        refuse_foreign(here)
+        require_lab_for_faults(here)

@@ -9,16 +9,18 @@ from typing import cast
 
 import pytest
 
-from dr_drills.drills.lab_access import LabHosts, LabInjector, OutOfBandAccess
-from dr_drills.failover.hosts.fences import PARTS
+from dr_drills.drills.lab_access import LabCommandRunner, LabInjector, OutOfBandAccess
+from dr_drills.failover.hosts.fences import FENCING_HOST_VARIABLES
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import NoAnswer
-from inventories.fences import networks_of
-from lab.commands import run
+from inventories.fences import site_networks
+from lab.commands import run_command
 from tests.dr_drills import city
 from tests.dr_drills.failover.actions.hostlike import Said
 
-HOSTS = [place.host for place in city.everyone().places if any(part in place.own for part in PARTS)]
+HOSTS = [
+    place.host for place in city.everyone().hosts if any(part in place.variables for part in FENCING_HOST_VARIABLES)
+]
 
 
 class Host:
@@ -31,11 +33,11 @@ class Host:
         return self._off
 
     def enter(self, host: str, words: Sequence[str], seconds: float) -> str:
-        return run(*words, seconds=seconds)
+        return run_command(*words, seconds=seconds)
 
 
-def hosts(*, off: bool = False) -> LabHosts:
-    return LabHosts(cast("LabInjector", Host(off=off)))
+def hosts(*, off: bool = False) -> LabCommandRunner:
+    return LabCommandRunner(cast("LabInjector", Host(off=off)))
 
 
 def test_command_that_ran_and_failed_is_a_failure() -> None:
@@ -59,7 +61,7 @@ def test_command_that_did_not_run_or_end_is_no_answer(off: bool, words: tuple[st
 def test_site_of_which_nobody_says_whether_it_is_shut_out_is_not_let_in() -> None:
     """Silence is not an open way: the fence stays in the journal, and healing again looks again."""
     silent = Said(dark=frozenset(HOSTS))
-    away = OutOfBandAccess(city.everyone(), networks_of(city.hosts()), None, lambda: silent)
+    away = OutOfBandAccess(city.everyone(), site_networks(city.hosts()), None, lambda: silent)
 
     with pytest.raises(OutsideFailed, match="do not say"):
         away.is_shut_out("donghai")
@@ -69,7 +71,7 @@ def test_fence_that_a_run_has_left_is_lifted_where_no_lab_is() -> None:
     """By the way into its hosts, which is opened only when a fence is asked for; databases are not stopped there."""
     listed = Said(dict.fromkeys(HOSTS, json.dumps({"nftables": []})))
     ways = iter((listed,))
-    away = OutOfBandAccess(city.everyone(), networks_of(city.hosts()), None, lambda: next(ways))
+    away = OutOfBandAccess(city.everyone(), site_networks(city.hosts()), None, lambda: next(ways))
     with pytest.raises(GateRefused):
         away.stop_databases("donghai")
     assert not away.is_shut_out("donghai")

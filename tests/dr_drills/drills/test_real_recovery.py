@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.resume import heal_run
-from dr_drills.drills.run import Rehearsal
-from dr_drills.drills.scenarios.faults import InForce
-from dr_drills.drills.script import Move, Script
-from dr_drills.evidence.journal.event import EventKind, struck
+from dr_drills.drills.abandon import heal_run
+from dr_drills.drills.resolution import PlanRequest, ResolvedScenario
+from dr_drills.drills.run import RunController
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.evidence.journal.event import EventKind, find_outage_start_event
 from dr_drills.evidence.journal.file import read_events
-from dr_drills.failover.next_steps import LOOK, RECOVER, way_back
+from dr_drills.failover.next_steps import RECOVER_HINT, STATUS_HINT, suggest_next_step
 from tests.dr_drills.drills.stand import (
     BY_LEASE,
     CITY_LOST,
@@ -29,14 +29,19 @@ from tests.dr_drills.drills.stand import (
 )
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
 from tests.topology.planning.truth import Truth
-from topology.planning.recovery import advise
-from topology.planning.steps import Case, Kind
+from topology.planning.recovery import diagnose_service
+from topology.planning.steps import PlanContext, PlanKind
 
-A_AND_DR = Case(("a", DR), "b")
-ALONE = script("survivor-alone", A_AND_DR.lost, [Move(Kind.TAKEOVER, A_AND_DR)], [Move(Kind.TAKE_BACK, A_AND_DR)])
-CITY_FAILOVER = script("city-failover", (), [Move(Kind.CITY_FAILOVER, Case(CITY, DR))])
-FAILBACK = script("failback", (), [Move(Kind.FAILBACK, Case(CITY, "a"))])
-RESTART = script("restart", (), [Move(Kind.RESTART, Case(SITES, "a"))])
+A_AND_DR = PlanContext(("a", DR), "b")
+ALONE = script(
+    "survivor-alone",
+    A_AND_DR.lost,
+    [PlanRequest(PlanKind.TAKEOVER, A_AND_DR)],
+    [PlanRequest(PlanKind.TAKE_BACK, A_AND_DR)],
+)
+CITY_FAILOVER = script("city-failover", (), [PlanRequest(PlanKind.CITY_FAILOVER, PlanContext(CITY, DR))])
+FAILBACK = script("failback", (), [PlanRequest(PlanKind.FAILBACK, PlanContext(CITY, "a"))])
+RESTART = script("restart", (), [PlanRequest(PlanKind.RESTART, PlanContext(SITES, "a"))])
 BROKEN = {one.scenario.scenario: one for one in (BY_LEASE, FAST, CITY_LOST, ALONE, THERE_AND_BACK)}
 LEAVING = {"both-active-lost", "survivor-alone"}
 """Of which something is left to put right when they are killed at some moment and healed."""
@@ -54,10 +59,10 @@ def put_right(cloud: Stand) -> list[str]:
     """Do what is advised again and again, from outside the sites; return which plans that took."""
     ran: list[str] = []
     cloud.seat = OPERATOR
-    while (found := advise(cloud.look()[SERVICE]).plan) and len(ran) < MOST:
+    while (found := diagnose_service(cloud.look()[SERVICE]).plan) and len(ran) < MOST:
         (cloud.folder / RUN).rename(cloud.folder / f"before-{len(ran)}")
         ran.append(str(found.kind))
-        mending = script(str(found.kind), (), [Move(found.kind, found.case)])
+        mending = script(str(found.kind), (), [PlanRequest(found.kind, found.case)])
         with cloud.begin(mending) as journal:
             assert cloud.rehearse(mending, journal) == "pass", (ran, read_events(cloud.folder / RUN)[-1].data)
     return ran
@@ -67,7 +72,7 @@ def put_right(cloud: Stand) -> list[str]:
 @pytest.mark.parametrize("moment", ["act", "event"])
 @pytest.mark.parametrize("broken", BROKEN.values(), ids=list(BROKEN))
 def test_city_that_a_healed_run_left_is_put_right_by_what_is_advised(
-    tmp_path: Path, broken: Script, moment: str
+    tmp_path: Path, broken: ResolvedScenario, moment: str
 ) -> None:
     """Killed anywhere and only healed, whoever leads then: plans without a fault, and the city leads with a copy."""
     ran = []
@@ -90,14 +95,14 @@ def test_way_back_of_a_run_that_did_nothing_is_to_look(tmp_path: Path, *, begun:
         if begun:
             cloud.rehearse(CITY_LOST, journal)
 
-        assert way_back(journal.events) == (RECOVER if begun else LOOK)
+        assert suggest_next_step(journal.events) == (RECOVER_HINT if begun else STATUS_HINT)
 
 
 def test_plan_that_mends_begins_where_all_is_not_well_and_something_is_in_force(tmp_path: Path) -> None:
     """What is not well is what it is for; its guards, not a gate, keep it from doing harm."""
     cloud = Stand(tmp_path, OPERATOR, unhealthy=("S01 citizen-db: there is no primary",))
     cloud.save(
-        replace(cloud.truth, stopped=frozenset(CITY), minds=frozenset()), frozenset({InForce("cut", "link", "x")})
+        replace(cloud.truth, stopped=frozenset(CITY), minds=frozenset()), frozenset({ActiveFault("cut", "link", "x")})
     )
     cloud.after_act = lambda: setattr(cloud, "unhealthy", ())
     with cloud.begin(RESTART) as journal:
@@ -117,12 +122,12 @@ def test_drill_that_takes_over_does_not_wait_for_the_sites_it_gave_up(tmp_path: 
     notes: list[str] = []
     with cloud.begin(mending) as journal:
         ops = replace(cloud.operations(), note=lambda text: notes.append(text.en))
-        verdict = Rehearsal(mending, ops, journal, TOGETHER).run()
+        verdict = RunController(mending, ops, journal, TOGETHER).run()
 
     assert (verdict, cloud.truth.dr_leads) == ("pass", True)
     assert {shut for _, shut in cloud.truth.fences} == set(CITY)
     assert not [e for e in read_events(tmp_path / RUN) if e.kind == EventKind.HEALED]
-    assert notes[-1] == RECOVER.en
+    assert notes[-1] == RECOVER_HINT.en
     assert not [e for e in read_events(tmp_path / RUN) if e.data.get("phase") == "rejoin"]
 
 
@@ -152,7 +157,7 @@ def test_outages_of_a_failback_count_from_where_the_dr_site_is_demoted(tmp_path:
     cloud = Stand(tmp_path, DR, truth=led_from_afar(tmp_path))
     with cloud.begin(FAILBACK) as journal:
         verdict = cloud.rehearse(FAILBACK, journal)
-        found = struck(journal.events)
+        found = find_outage_start_event(journal.events)
 
     assert verdict == "pass"
     assert found is not None
@@ -161,11 +166,14 @@ def test_outages_of_a_failback_count_from_where_the_dr_site_is_demoted(tmp_path:
 
 def test_outages_of_a_plan_that_finds_all_done_count_from_when_the_clients_were_watched(tmp_path: Path) -> None:
     """The copy came back by itself meanwhile: nothing was interrupted, and that is known."""
-    cloud, mending = Stand(tmp_path, OPERATOR), script("reprotect", (), [Move(Kind.REPROTECT, Case(("b",), "a"))])
+    cloud, mending = (
+        Stand(tmp_path, OPERATOR),
+        script("reprotect", (), [PlanRequest(PlanKind.REPROTECT, PlanContext(("b",), "a"))]),
+    )
     with cloud.begin(mending) as journal:
-        assert struck(journal.events) is None
+        assert find_outage_start_event(journal.events) is None
         assert cloud.rehearse(mending, journal) == "pass"
-        found = struck(journal.events)
+        found = find_outage_start_event(journal.events)
 
     assert found is not None
     assert (found.kind, found.data["phase"]) == (EventKind.PHASE_BEGAN, "hold")

@@ -6,22 +6,22 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.drills.recovery import observe_worlds
+from dr_drills.drills.recovery import observe_stable_states
 from tests.topology.planning.sites import OPERATOR
 from tests.topology.planning.truth import Truth
-from topology.planning.recovery import advise
-from topology.planning.world import Role, Seen
+from topology.planning.cluster_state import NodeRole, Tristate
+from topology.planning.recovery import diagnose_service
 
 
 def test_primary_that_is_slow_to_answer_is_not_taken_for_lost():
     """Two looks agree that nobody leads, and both are wrong."""
     well = Truth().observe(OPERATOR)
-    slow = well.with_nodes({well.holder: Role.UNKNOWN})
+    slow = well.with_nodes({well.holder: NodeRole.UNKNOWN})
     worlds = iter({"db": world} for world in (slow, slow, well, well))
     opened = SimpleNamespace(observer=SimpleNamespace(look=lambda: next(worlds)), borders=None)
 
-    assert advise(slow).situation == "nobody-leads"
-    assert advise(observe_worlds(opened, lambda _: None)["db"]).is_well
+    assert diagnose_service(slow).situation == "nobody-leads"
+    assert diagnose_service(observe_stable_states(opened, lambda _: None)["db"]).is_healthy
 
 
 @pytest.mark.parametrize(
@@ -34,8 +34,8 @@ def test_primary_that_is_slow_to_answer_is_not_taken_for_lost():
 )
 def test_host_that_is_down_is_not_taken_for_a_fence(hosts, situation):
     """A fence that only some hosts list still counts."""
-    world = Truth().observe(OPERATOR).with_site("a", fenced=Seen.UNKNOWN)
+    world = Truth().observe(OPERATOR).with_site("a", fenced=Tristate.UNKNOWN)
     borders = SimpleNamespace(fenced=lambda: {"a": hosts})
     opened = SimpleNamespace(observer=SimpleNamespace(look=lambda: {"db": world}), borders=borders)
 
-    assert advise(observe_worlds(opened, lambda _: None)["db"]).situation == situation
+    assert diagnose_service(observe_stable_states(opened, lambda _: None)["db"]).situation == situation

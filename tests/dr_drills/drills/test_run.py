@@ -11,12 +11,12 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from dr_drills.drills.history import has_promoted, is_over, open_faults
-from dr_drills.drills.resume import heal_run
-from dr_drills.drills.run import Consents
-from dr_drills.drills.scenarios.catalogue import named
-from dr_drills.drills.scenarios.faults import InForce
-from dr_drills.drills.script import Script
+from dr_drills.drills.abandon import heal_run
+from dr_drills.drills.history import has_run_ended, list_unhealed_faults, may_have_promoted
+from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.drills.run import RunApprovals
+from dr_drills.drills.scenarios.catalogue import load_named_scenario
+from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import HEAD, read_events
 from dr_drills.evidence.journal.local import JOURNAL
@@ -61,7 +61,7 @@ def forget(run: Path, faults: int) -> None:
     (run / HEAD).unlink()
 
 
-def killed(folder: Path, script: Script, at: int, moment: str) -> None:
+def killed(folder: Path, script: ResolvedScenario, at: int, moment: str) -> None:
     """Run in a process of its own that dies at once, as of kill -9, after so many events or acts."""
     child = os.fork()
     if not child:
@@ -74,7 +74,7 @@ def killed(folder: Path, script: Script, at: int, moment: str) -> None:
 
 
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=list(SCRIPTS))
-def test_rehearsal_left_alone_heals_and_comes_to_its_end(tmp_path: Path, script: Script) -> None:
+def test_rehearsal_left_alone_heals_and_comes_to_its_end(tmp_path: Path, script: ResolvedScenario) -> None:
     """All faults are healed, everything is well, and the last event is the end of the run."""
     cloud = stand(tmp_path, script)
     with cloud.begin(script) as journal:
@@ -82,8 +82,8 @@ def test_rehearsal_left_alone_heals_and_comes_to_its_end(tmp_path: Path, script:
 
     events = read_events(tmp_path / RUN)
     assert verdict == "pass", events[-1].data
-    assert is_over(events)
-    assert not open_faults(events)
+    assert has_run_ended(events)
+    assert not list_unhealed_faults(events)
     assert not cloud.in_force()
     assert not cloud.unwell()
 
@@ -107,7 +107,7 @@ def test_rehearsal_by_lease_writes_its_phases_in_order(tmp_path: Path) -> None:
 @pytest.mark.parametrize("moment", ["event", "act"])
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=list(SCRIPTS))
 def test_rehearsal_killed_anywhere_leaves_no_fault_once_taken_up(
-    tmp_path: Path, script: Script, moment: str, way: str
+    tmp_path: Path, script: ResolvedScenario, moment: str, way: str
 ) -> None:
     """After kill -9 behind every event and every act, resume and heal leave nothing in force and break nothing."""
     moments = copied(tmp_path, script, moment)
@@ -118,11 +118,11 @@ def test_rehearsal_killed_anywhere_leaves_no_fault_once_taken_up(
                 cloud.rehearse(script, journal)
             else:
                 told = heal_run(journal, cloud, cloud, script, lambda _: None, cloud.sleep)
-                assert {InForce("fence", "site", site) for _, site in cloud.truth.fences} == set(told)
-                assert not told or has_promoted(read_events(folder / RUN))
+                assert {ActiveFault("fence", "site", site) for _, site in cloud.truth.fences} == set(told)
+                assert not told or may_have_promoted(read_events(folder / RUN))
         events = read_events(folder / RUN)
-        assert is_over(events), (folder.name, kinds(folder))
-        assert not open_faults(events), (folder.name, kinds(folder))
+        assert has_run_ended(events), (folder.name, kinds(folder))
+        assert not list_unhealed_faults(events), (folder.name, kinds(folder))
         assert not cloud.in_force(), (folder.name, kinds(folder))
         cloud.sleep(60)
         guard_invariants(cloud.truth, kinds(folder))
@@ -137,7 +137,7 @@ def test_rehearsal_killed_anywhere_leaves_no_fault_once_taken_up(
 @pytest.mark.parametrize(("lost", "faults"), [("glass", 0), ("store", 0), ("store", 1), ("store", 2)])
 @pytest.mark.parametrize("script", [CITY_LOST, SURVIVOR], ids=["city lost", "survivor"])
 def test_rehearsal_of_which_only_the_beginning_is_known_heals_and_lets_no_two_sides_write(
-    tmp_path: Path, script: Script, lost: str, faults: int, way: str
+    tmp_path: Path, script: ResolvedScenario, lost: str, faults: int, way: str
 ) -> None:
     """Glass was broken, or a store kept no more: faults, fences, a promotion may be there that nobody wrote down."""
     moments = copied(tmp_path, script, "act")
@@ -162,7 +162,7 @@ def test_rehearsal_of_which_only_the_beginning_is_known_heals_and_lets_no_two_si
 @pytest.mark.parametrize("moment", ["event", "act"])
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=list(SCRIPTS))
 def test_rehearsal_really_killed_leaves_what_was_copied_at_that_moment(
-    tmp_path: Path, script: Script, moment: str
+    tmp_path: Path, script: ResolvedScenario, moment: str
 ) -> None:
     """The copies stand for kill -9: journal and world of a process that died are the same, and its lock is free."""
     (tmp_path / "dead").mkdir()
@@ -219,7 +219,7 @@ def test_rehearsal_whose_fault_cannot_be_healed_says_so_and_is_no_pass(tmp_path:
     cloud.stubborn = True
     with cloud.begin(BY_LEASE) as journal, pytest.raises(OutsideFailed):
         cloud.rehearse(BY_LEASE, journal)
-    left = open_faults(read_events(tmp_path / RUN))
+    left = list_unhealed_faults(read_events(tmp_path / RUN))
     cloud.stubborn = False
     with cloud.resume() as journal:
         healed = heal_run(journal, cloud, cloud, BY_LEASE, lambda _: None, cloud.sleep)
@@ -232,14 +232,14 @@ def test_rehearsal_whose_fault_cannot_be_healed_says_so_and_is_no_pass(tmp_path:
 @pytest.mark.parametrize(
     "consents",
     [
-        Consents("operator", None, allow_data_loss=True),
-        Consents("second", SECOND, allow_data_loss=True),
-        Consents("operator", replace(SECOND, names=("second", "operator")), allow_data_loss=True),
-        Consents("operator", SECOND, allow_data_loss=False),
+        RunApprovals("operator", None, allow_data_loss=True),
+        RunApprovals("second", SECOND, allow_data_loss=True),
+        RunApprovals("operator", replace(SECOND, names=("second", "operator")), allow_data_loss=True),
+        RunApprovals("operator", SECOND, allow_data_loss=False),
     ],
     ids=["nobody", "the operator", "the operator's key", "no loss allowed"],
 )
-def test_rehearsal_without_a_second_person_promotes_nobody(tmp_path: Path, consents: Consents) -> None:
+def test_rehearsal_without_a_second_person_promotes_nobody(tmp_path: Path, consents: RunApprovals) -> None:
     """One who approves his own drill is no second person; the city is healed and leads again."""
     cloud = stand(tmp_path, CITY_LOST)
     with cloud.begin(CITY_LOST) as journal:
@@ -293,7 +293,7 @@ def test_rehearsal_of_a_fast_failover_on_one_blind_observer_alone_does_nothing(t
 
 def test_rehearsal_decided_by_a_person_does_not_ask_observers(tmp_path: Path) -> None:
     """A drill of a false alarm goes on although everybody sees the site, and its journal says who decided."""
-    alarm = replace(FAST, faults=(), scenario=named("false-alarm"))
+    alarm = replace(FAST, faults=(), scenario=load_named_scenario("false-alarm"))
     cloud = stand(tmp_path, alarm)
     with cloud.begin(alarm) as journal:
         cloud.rehearse(alarm, journal)

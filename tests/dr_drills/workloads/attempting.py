@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from dr_drills.workloads.attempts import Attempt, Outcome
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 
-GOOD, BAD, DOUBT = Outcome.ACKNOWLEDGED, Outcome.REFUSED, Outcome.INDETERMINATE
+GOOD, BAD, DOUBT = AttemptOutcome.ACKNOWLEDGED, AttemptOutcome.REFUSED, AttemptOutcome.INDETERMINATE
 
 
 def attempt(
-    began_s: float, outcome: Outcome = GOOD, took_s: float = 0.01, marker: str = "", client: str = "c"
+    began_s: float, outcome: AttemptOutcome = GOOD, took_s: float = 0.01, marker: str = "", client: str = "c"
 ) -> Attempt:
     return Attempt(client, marker, began_s, began_s + took_s, outcome)
 

@@ -16,7 +16,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from inventories.authority import Pair
+from inventories.certificates import CertificatePair
 from tests.ports import free_port
 
 ACCOUNT = "postgres"
@@ -78,7 +78,7 @@ class Server:
 
 
 @contextmanager
-def running(pair: Pair) -> Iterator[Server]:
+def running(pair: CertificatePair) -> Iterator[Server]:
     """Run a server; the test is skipped where none is installed."""
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin")) or [Path(shutil.which("initdb") or "/none/initdb").parent]
     if not (found[-1] / "initdb").exists():
@@ -102,7 +102,7 @@ def _memory() -> Path | None:
     return shared if shared.is_dir() and shutil.disk_usage(shared).free > ROOM else None
 
 
-def _lay_out(server: Server, pair: Pair) -> None:
+def _lay_out(server: Server, pair: CertificatePair) -> None:
     data = server.folder / "data"
     if os.geteuid() == 0:
         shutil.chown(server.folder, ACCOUNT)

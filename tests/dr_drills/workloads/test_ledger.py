@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dr_drills.workloads.attempts import Attempt
-from dr_drills.workloads.ledger import SHOWN, count
+from dr_drills.workloads.ledger import MAX_LISTED_MARKERS, build_write_ledger
 from tests.dr_drills.workloads.attempting import BAD, DOUBT, GOOD, attempt
 
 MARKERS = st.sampled_from([f"m{number}" for number in range(12)])
@@ -31,7 +31,7 @@ def test_ledger_counts_each_class_of_marker() -> None:
         "maybe": DOUBT,
         "not": DOUBT,
     }
-    found = count(
+    found = build_write_ledger(
         [attempt(1.0, outcome, marker=marker) for marker, outcome in tried.items()],
         before={"kept", "gone"},
         after={"kept", "late", "odd", "maybe"},
@@ -44,14 +44,14 @@ def test_ledger_counts_each_class_of_marker() -> None:
 
 def test_ledger_leaves_out_what_was_not_to_be_written() -> None:
     """A reader is acknowledged and has no marker."""
-    assert count([attempt(1.0)], set(), set()).acknowledged == 0
+    assert build_write_ledger([attempt(1.0)], set(), set()).acknowledged == 0
 
 
 def test_ledger_of_clients_that_went_on_does_not_miss_what_came_after_a_reading() -> None:
     """A row written after the first reading is not recovered, one written after the last is not lost."""
     attempts = [attempt(at, GOOD, marker=f"at {at:g}") for at in (1, 10, 20)]
-    naive = count(attempts, before={"at 1"}, after={"at 1", "at 10"})
-    right = count(attempts, before={"at 1"}, after={"at 1", "at 10"}, before_s=5, after_s=15)
+    naive = build_write_ledger(attempts, before={"at 1"}, after={"at 1", "at 10"})
+    right = build_write_ledger(attempts, before={"at 1"}, after={"at 1", "at 10"}, before_s=5, after_s=15)
 
     assert (naive.recovered, naive.lost) == (1, 1)
     assert (right.recovered, right.lost, right.acknowledged) == (0, 0, 2)
@@ -59,16 +59,16 @@ def test_ledger_of_clients_that_went_on_does_not_miss_what_came_after_a_reading(
 
 def test_ledger_shows_some_of_many_losses_and_counts_all() -> None:
     """A report stays readable."""
-    found = count([attempt(1.0, GOOD, marker=f"m{number:03d}") for number in range(100)], set(), set())
+    found = build_write_ledger([attempt(1.0, GOOD, marker=f"m{number:03d}") for number in range(100)], set(), set())
 
-    assert (found.lost, len(found.lost_markers), found.lost_markers[0]) == (100, SHOWN, "m000")
+    assert (found.lost, len(found.lost_markers), found.lost_markers[0]) == (100, MAX_LISTED_MARKERS, "m000")
 
 
 @pytest.mark.slow
 @given(ATTEMPTS, FOUND, FOUND)
 def test_ledger_of_anything_adds_up(attempts: list[Attempt], before: frozenset[str], after: frozenset[str]) -> None:
     """Each marker is in one class, and what is lost is what was promised and is not there."""
-    found = count(attempts, before, after)
+    found = build_write_ledger(attempts, before, after)
     good = {a.marker for a in attempts if a.outcome is GOOD}
     doubt = {a.marker for a in attempts if a.outcome is DOUBT} - good
     refused = {a.marker for a in attempts} - good - doubt
@@ -85,4 +85,7 @@ def test_ledger_of_a_database_that_kept_everything_has_no_loss(attempts: list[At
     """What is found beside it never counts against it."""
     kept = more | {a.marker for a in attempts if a.outcome is GOOD}
 
-    assert (count(attempts, kept, kept).lost, count(attempts, kept, kept).missing_before) == (0, 0)
+    assert (build_write_ledger(attempts, kept, kept).lost, build_write_ledger(attempts, kept, kept).missing_before) == (
+        0,
+        0,
+    )

@@ -6,21 +6,24 @@ from pathlib import Path
 
 import pytest
 
-from commands.drill_closing import closing, closing_table
-from dr_drills.evidence.report.assemble import report_of
+from commands.drill_summary import summarize_run, summary_table
+from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.files import document_of
 from dr_drills.workloads import objects
-from dr_drills.workloads.attempts import Attempt, Outcome
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.fleet import Fleet, Place
-from health.probes.web import Web
-from inventories.derive import derive
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import ProbeClient
+from inventories.derive import derive_inventory
 from tests.dr_drills.evidence.report.folders import good_run
 from tests.dr_drills.evidence.report.runs import attempts, site_lost
 from tests.inventories import clouds
 
-TRIED = (Attempt("c", "a", 0.0, 1.0, Outcome.ACKNOWLEDGED), Attempt("c", "b", 9.0, 10.0, Outcome.INDETERMINATE))
+TRIED = (
+    Attempt("c", "a", 0.0, 1.0, AttemptOutcome.ACKNOWLEDGED),
+    Attempt("c", "b", 9.0, 10.0, AttemptOutcome.INDETERMINATE),
+)
 
 
 @pytest.mark.parametrize(
@@ -39,20 +42,20 @@ def test_object_must_be_whole_at_two_sites(
     monkeypatch: pytest.MonkeyPatch, sites: str, lost: int, verdict: str
 ) -> None:
     """A dark site proves nothing, and a write that was not acknowledged is no failure."""
-    servers = Fleet.of(derive(clouds.hosts()).variables).of_kind("object-store")
+    servers = Fleet.from_variables(derive_inventory(clouds.hosts()).variables).of_kind("object-store")
     states = dict(zip(servers, sites.split(), strict=True))
 
-    def copy_at(_: Web, server: Place, name: str) -> bytes | None:
+    def copy_at(_: ProbeClient, server: Host, name: str) -> bytes | None:
         if states[server] == "dark":
             raise NoAnswer(Text("dark", "dark"))
-        return {"there": objects.content_of("a"), "damaged": b"other", "gone": None}[states[server]]
+        return {"there": objects.generate_content("a"), "damaged": b"other", "gone": None}[states[server]]
 
-    monkeypatch.setattr(objects, "copy_at", copy_at)
-    ledger = objects.Uploader(servers, Web(None, 1.0), "run").ledger(TRIED)
-    report = report_of(site_lost({"objects": [ledger]}), (), attempts())
+    monkeypatch.setattr(objects, "get_local_object", copy_at)
+    ledger = objects.ObjectUploader(servers, ProbeClient(None, 1.0), "run").verify_objects(TRIED)
+    report = build_drill_report(site_lost({"objects": [ledger]}), (), attempts())
 
     assert (ledger["lost"], ledger["longest_pause_s"], report["verdict"]) == (lost, 8.0, verdict)
-    assert "a write needs 2 of 3 sites" in str(closing_table(closing(report, verdict, "")))
+    assert "a write needs 2 of 3 sites" in str(summary_table(summarize_run(report, verdict, "")))
 
 
 def test_missing_record_of_objects_is_found_by_the_audit(tmp_path: Path) -> None:

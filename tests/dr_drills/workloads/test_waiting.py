@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from dr_drills.workloads.waiting import ACKNOWLEDGED, Waiter, cut_off
+from dr_drills.workloads.waiting import ACKNOWLEDGED, ClientWaiter, list_cut_off_clients
 
 
 @dataclass(frozen=True)
@@ -40,15 +40,15 @@ class Clients:
     def sleep(self, seconds: float) -> None:
         self.now += seconds
 
-    def waiter(self) -> Waiter:
-        return Waiter(self, self.seconds, self.sleep)
+    def waiter(self) -> ClientWaiter:
+        return ClientWaiter(self, self.seconds, self.sleep)
 
 
 def test_hold_is_counted_from_its_own_begin() -> None:
     """That the client was served for minutes before says nothing of the fault that has just begun."""
     clients = Clients()
 
-    assert clients.waiter().for_all_well(10, 60)
+    assert clients.waiter().wait_until_healthy(10, 60)
     assert 110 <= clients.now < 111
 
 
@@ -56,7 +56,7 @@ def test_hold_begins_again_after_a_break() -> None:
     """An interruption late in the hold makes it last longer."""
     clients = Clients(dark=(108.0, 109.0))
 
-    assert clients.waiter().for_all_well(10, 60)
+    assert clients.waiter().wait_until_healthy(10, 60)
     assert 119 <= clients.now < 120
 
 
@@ -65,7 +65,7 @@ def test_hold_without_service_ends_at_its_limit() -> None:
     """A service that does not come back is not waited for without end."""
     clients = Clients(dark=(101.0, 1000.0))
 
-    assert not clients.waiter().for_all_well(10, 60)
+    assert not clients.waiter().wait_until_healthy(10, 60)
     assert 160 <= clients.now < 161
 
 
@@ -73,6 +73,6 @@ def test_trouble_is_told_by_who_is_cut_off() -> None:
     """A second without an answer is enough, and nobody is named after the limit when all is well."""
     cut, well = Clients(dark=(100.5, 1000.0)), Clients()
 
-    assert cut.waiter().for_trouble(30) == cut_off(cut, cut.now) == ("writer",)
+    assert cut.waiter().wait_for_outage(30) == list_cut_off_clients(cut, cut.now) == ("writer",)
     assert cut.now < 103
-    assert well.waiter().for_trouble(5) == ()
+    assert well.waiter().wait_for_outage(5) == ()

@@ -8,10 +8,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from health.kinds.monitoring import PROOFS, RULES, MonitoringView
-from health.probes.fleet import Fleet, Place
-from health.probes.web import Page
-from health.proofs.proof import Disproved
+from health.kinds.monitoring import RULES, SMOKE_TESTS, MonitoringView
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import HttpResponse
+from health.smoke_tests.runner import Disproved
 from tests.dr_drills.city import SHUT, SILENT
 
 BEAT = {"alertname": "Heartbeat"}
@@ -42,7 +42,7 @@ def test_rules_find_faults_of_monitoring_itself(alerts: Any, heartbeat: Any, rem
     """An alert about another service is no such fault."""
     view = MonitoringView("watch", {"a": (BEAT,), "b": alerts}, {"a": True, "b": heartbeat})
 
-    assert [f"{rule.id} {row.verdict} {row.where}" for rule in RULES for row in rule.judge(view)] == remarks
+    assert [f"{rule.id} {row.verdict} {row.where}" for rule in RULES for row in rule.evaluate(view)] == remarks
     assert view.may_lose == may_lose
 
 
@@ -60,13 +60,13 @@ def up(job: str) -> str:
 )
 def test_proof_holds_only_once_it_is_shown(rule: str, bad: list[str], good: str) -> None:
     """Other targets, old logs, earlier and failed notifications prove nothing."""
-    tools = Mock(fleet=Fleet((Place("a", "north", "watch", "monitoring", "192.0.2.1", True, OWN),)))
-    tools.web.post.return_value = Page(200, b"")
-    (proof,) = next(row for row in PROOFS if row.id == rule).judge(tools)
+    tools = Mock(fleet=Fleet((Host("a", "north", "watch", "monitoring", "192.0.2.1", True, OWN),)))
+    tools.web.post.return_value = HttpResponse(200, b"")
+    (proof,) = next(row for row in SMOKE_TESTS if row.id == rule).evaluate(tools)
 
     for body in bad:
-        tools.web.get.return_value = Page(200, body.encode())
+        tools.web.get.return_value = HttpResponse(200, body.encode())
         with pytest.raises(Disproved):
             proof.run()
-    tools.web.get.return_value = Page(200, good.encode())
+    tools.web.get.return_value = HttpResponse(200, good.encode())
     assert proof.run().en

@@ -10,18 +10,18 @@ import pytest
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.kinds import app, object_store
-from health.kinds.object_store import RULES, StoreView
+from health.kinds.object_store import RULES, ObjectStoreView
 from health.probes.application import ReceiptReading
+from health.probes.credentials import ProbeCredentials
 from health.probes.fleet import Fleet
-from health.probes.objects import ServerReading, object_stores
-from health.probes.trust import Keys
-from health.probes.web import Page, Web
-from health.proofs.proof import prove
-from health.proofs.tools import Tools
-from inventories.derive import derive
+from health.probes.http_client import HttpResponse, ProbeClient
+from health.probes.objects import ObjectServerReading, list_object_stores
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import run_smoke_tests
+from inventories.derive import derive_inventory
 from tests.inventories import clouds
 
-WELL = ServerReading("2.38", (), in_sync=True, free_bytes=1 << 30, alone=False)
+WELL = ObjectServerReading("2.38", (), in_sync=True, free_bytes=1 << 30, alone=False)
 DARK = Unknown(Text("dark", "dark"))
 
 
@@ -40,17 +40,17 @@ DARK = Unknown(Text("dark", "dark"))
 )
 def test_store_is_judged_by_what_takes_writes(changed: dict[str, Any], may_lose: int | None, rules: list[str]) -> None:
     """Each trouble is named by its own rule."""
-    view = StoreView("files", dict.fromkeys("abc", WELL) | changed, {"a": 0, "b": 1, "c": 2}, 2)
+    view = ObjectStoreView("files", dict.fromkeys("abc", WELL) | changed, {"a": 0, "b": 1, "c": 2}, 2)
 
-    assert (view.may_lose, [rule.id for rule in RULES for _ in rule.judge(view)]) == (may_lose, rules)
+    assert (view.may_lose, [rule.id for rule in RULES for _ in rule.evaluate(view)]) == (may_lose, rules)
 
 
 def test_store_of_an_older_version_is_not_asked() -> None:
     """Until the next deploy gives it keys it holds backups only, and drills go on as before."""
-    fleet = Fleet.of(derive(clouds.hosts()).variables)
+    fleet = Fleet.from_variables(derive_inventory(clouds.hosts()).variables)
 
-    assert not object_stores(fleet, Keys(""))
-    assert list(object_stores(fleet, Keys("", passwords={"files/operator": "x"}))) == ["files"]
+    assert not list_object_stores(fleet, ProbeCredentials(""))
+    assert list(list_object_stores(fleet, ProbeCredentials("", passwords={"files/operator": "x"}))) == ["files"]
 
 
 @pytest.mark.parametrize(("lacking", "verdict"), [("", "pass"), ("far", "fail")])
@@ -58,14 +58,20 @@ def test_proofs_want_the_bytes_back(monkeypatch: pytest.MonkeyPatch, lacking: st
     """An acknowledgement alone proves nothing; the objects are deleted either way."""
     kept: dict[str, bytes] = {}
     monkeypatch.setattr(object_store, "put_object", lambda _web, _at, name, content: kept.update({name: content}))
-    monkeypatch.setattr(object_store, "copy_at", lambda _web, at, name: None if at.site == lacking else kept[name])
+    monkeypatch.setattr(
+        object_store, "get_local_object", lambda _web, at, name: None if at.site == lacking else kept[name]
+    )
     monkeypatch.setattr(object_store, "delete_object", lambda _web, _at, name: kept.pop(name))
-    monkeypatch.setattr(Tools, "receipt", lambda *_: ReceiptReading("1", "east", "east"))
-    monkeypatch.setattr(app, "fetch_scan", lambda *_: Page(200, b"" if lacking else app.SCAN))
-    fleet = Fleet.of(derive(clouds.hosts(permits=clouds.service("app", uses=["files"]))).variables)
-    tools = Tools(fleet, Keys("", passwords={"files/operator": "x"}), Web(None, 1.0), 1.0)
+    monkeypatch.setattr(SmokeTestContext, "submit_test_form", lambda *_: ReceiptReading("1", "east", "east"))
+    monkeypatch.setattr(app, "fetch_scan", lambda *_: HttpResponse(200, b"" if lacking else app.TEST_SCAN))
+    fleet = Fleet.from_variables(
+        derive_inventory(clouds.hosts(permits=clouds.service("app", uses=["files"]))).variables
+    )
+    tools = SmokeTestContext(
+        fleet, ProbeCredentials("", passwords={"files/operator": "x"}), ProbeClient(None, 1.0), 1.0
+    )
 
-    rows = prove((*object_store._round_trips(tools), *app._scans(tools)), 0.0)
+    rows = run_smoke_tests((*object_store._list_replication_tests(tools), *app._list_scan_tests(tools)), 0.0)
 
     assert [(row.rule, row.verdict) for row in rows] == [("V20", verdict)] * 3 + [("V21", verdict)] * 2
     assert not kept

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-from health.preflight.checks import CHECKS, QUICK
-from health.preflight.rows.ways import TRIAL_CHECK
+from health.preflight.checks.operator_access import TRIAL_CHECK
+from health.preflight.registry import CHECKS, QUICK_CHECKS
 from tests.house.sources import ROOT
 
 PAGE = ROOT / "docs" / "preflight.md"
@@ -15,7 +15,7 @@ TABLE = re.compile(re.escape(HEAD) + r"(?:\|.*\n)+")
 
 def table() -> str:
     """Return the table as the page shows it."""
-    quick = {check.id for check in QUICK}
+    quick = {check.id for check in QUICK_CHECKS}
     rows = (
         f"| {check.id} | {check.title.en} {check.title.zh} | {check.needed.en} {check.needed.zh} |"
         f" {'yes 是' if check.id in quick else ''} |\n"

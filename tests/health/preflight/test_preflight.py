@@ -12,9 +12,9 @@ import pytest
 import yaml
 
 import cli
-from commands.frame import start
+from commands.registration import run_cli
 from govcloud.errors import GateRefused
-from health.preflight.preflight import needs_here, refuse_unbuildable
+from health.preflight.preflight import require_deployable, requirements_by_site
 from stacks.rollout.workspace import Workspace, open_workspace
 from tests.health.preflight import stock_site, town
 from tests.stacks import small
@@ -34,7 +34,7 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSite]:
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("GOVCLOUD_CACHE", str(tmp_path / "cache"))
-    monkeypatch.setattr("health.preflight.survey.way_in", lambda *_: town.seen("10.250.0.7"))
+    monkeypatch.setattr("health.preflight.survey.find_access_source", lambda *_: town.seen("10.250.0.7"))
     yield fake
     fake.close()
 
@@ -80,47 +80,47 @@ def built(found: Workspace) -> None:
 def test_gate_refuses_with_the_messages_of_preflight(site: FakeSite, topology: Path) -> None:
     """Exit code 4 before anything is made, and the remedy in the topology's own keys."""
     with pytest.raises(GateRefused) as refused:
-        refuse_unbuildable(workspace(topology))
+        require_deployable(workspace(topology))
     told = refused.value.say("en")
     assert "east, roles: there is no role manager; there are admin, member, reader" in told
     assert "sites.east.roles: {manager: member}" in told
     assert {seen.method for seen in site.seen} == {"GET"}
 
     stock_site.instead(site, ROLES, answer(200, ALL_ROLES))
-    refuse_unbuildable(workspace(topology))
+    require_deployable(workspace(topology))
 
 
 def test_gate_refuses_a_range_in_use_and_leaves_taken_names_to_the_plan(site: FakeSite, topology: Path) -> None:
     """Nothing else notices the one before traffic goes astray; of the other the plan builds what it can."""
     stock_site.instead(site, ROLES, answer(200, ALL_ROLES))
     stock_site.instead(site, "/identity/v3/projects", answer(200, {"projects": [{"name": "data", "description": ""}]}))
-    refuse_unbuildable(workspace(topology))
+    require_deployable(workspace(topology))
 
     router = {"id": "r1", "external_gateway_info": {"enable_snat": False}}
     stock_site.instead(site, "/network/v2.0/routers", answer(200, {"routers": [router]}))
     ports = {"ports": [{"device_id": "r1", "fixed_ips": [{"subnet_id": "sub-2"}]}]}
     stock_site.instead(site, "/network/v2.0/ports", answer(200, ports))
     with pytest.raises(GateRefused, match=r"10\.64\.224\.0/24 is in use by the subnet own"):
-        refuse_unbuildable(workspace(topology))
+        require_deployable(workspace(topology))
 
 
 def test_gate_asks_nothing_where_all_is_built(site: FakeSite, topology: Path) -> None:
     """A city that stands is never refused, whatever its site lacks by now."""
     found = workspace(topology)
     built(found)
-    refuse_unbuildable(found)
+    require_deployable(found)
     assert (site.seen, site.logins) == ([], [])
-    assert needs_here(found)["east"].open == ()
+    assert requirements_by_site(found)["east"].pending == ()
 
 
 def test_gate_leaves_a_dead_site_to_the_deployment(site: FakeSite, topology: Path) -> None:
     """The others are built meanwhile."""
     site.close()
-    refuse_unbuildable(workspace(topology))
+    require_deployable(workspace(topology))
 
 
 def run(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str]:
-    code = start(cli.app, ["preflight", *words])
+    code = run_cli(cli.app, ["preflight", *words])
     return code, capsys.readouterr().out
 
 

@@ -12,10 +12,19 @@ import pytest
 import yaml
 
 from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
-from health.preflight.check import judged
-from health.preflight.checks import CHECKS
-from health.preflight.facts import Facts, Host, Physical, Pool, Room, Service, Taken, known
-from health.preflight.reading import QUESTIONS
+from health.preflight.check import evaluate_check
+from health.preflight.facts import (
+    ApiVersion,
+    CinderPool,
+    ComputeHost,
+    FreeCapacity,
+    PhysicalNetworks,
+    SiteFacts,
+    TakenName,
+    require_fact,
+)
+from health.preflight.queries import FACT_QUERIES
+from health.preflight.registry import CHECKS
 from health.preflight.survey import read_site
 from health.verdicts import Verdict
 from tests.health.preflight import stock_site, town
@@ -35,7 +44,7 @@ def entries(site: FakeSite, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     """Let clouds.yaml name the site; a change counts once it is written with `write`."""
     auth = {"auth_url": f"{site.url}/identity/v3", "username": "admin", "password": "a", "project_name": "admin"}
     auth |= {"user_domain_name": "Default", "project_domain_name": "Default"}
-    monkeypatch.setattr("health.preflight.survey.way_in", lambda *_: town.seen("10.250.0.7"))
+    monkeypatch.setattr("health.preflight.survey.find_access_source", lambda *_: town.seen("10.250.0.7"))
     clouds = {"east": {"auth": auth, "region_name": "east"}}
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
     write(clouds)
@@ -46,50 +55,61 @@ def write(clouds: dict[str, Any]) -> None:
     Path(os.environ["OS_CLIENT_CONFIG_FILE"]).write_text(yaml.safe_dump({"clouds": clouds}))
 
 
-def read(topology: dict[str, Any] | None = None, *questions: str) -> Facts:
-    return read_site(town.needs(topology), questions or QUESTIONS, {}, bundle=True)
+def read(topology: dict[str, Any] | None = None, *questions: str) -> SiteFacts:
+    return read_site(town.needs(topology), questions or FACT_QUERIES, {}, bundle=True)
 
 
-def verdicts(facts: Facts, topology: dict[str, Any] | None = None) -> dict[str, Verdict]:
+def verdicts(facts: SiteFacts, topology: dict[str, Any] | None = None) -> dict[str, Verdict]:
     needs = town.needs(topology)
-    return {check.id: judged(check, needs, facts).verdict for check in CHECKS if check.reads}
+    return {check.id: evaluate_check(check, needs, facts).verdict for check in CHECKS if check.reads}
 
 
 def test_reader_learns_every_fact(site: FakeSite, entries: Any) -> None:
     """Each question fills its fact; nothing but GET is sent."""
     facts = read({"sites/east/images": {"debian-12": "debian"}})
-    login = known(facts.login)
+    login = require_fact(facts.login)
     assert (login.roles, login.region, login.regions) == (frozenset({"admin"}), "east", ("east",))
-    assert known(facts.services) == {
-        "identity": Service((3, 14)),
-        "network": Service((2, 0)),
-        "image": Service((2, 16)),
-        "compute": Service((2, 1), (2, 93)),
-        "block-storage": Service((3, 0), (3, 70)),
+    assert require_fact(facts.services) == {
+        "identity": ApiVersion((3, 14)),
+        "network": ApiVersion((2, 0)),
+        "image": ApiVersion((2, 16)),
+        "compute": ApiVersion((2, 1), (2, 93)),
+        "block-storage": ApiVersion((3, 0), (3, 70)),
     }
-    assert [(net.id, net.external, net.kind, net.physical) for net in known(facts.networks)] == [
+    assert [(net.id, net.external, net.kind, net.physical) for net in require_fact(facts.networks)] == [
         ("net-1", True, "flat", "physnet1")
     ]
-    assert [(subnet.id, subnet.plain) for subnet in known(facts.subnets)] == [("sub-1", True), ("sub-2", False)]
-    assert known(facts.addresses) == {"net-1": 1}
-    assert known(facts.taken) == (Taken("project", "admin", "Bootstrap project"), Taken("flavor", "m1.small"))
-    assert known(facts.allowance) == {"network": 99, "subnet": 99, "security_group": 99, "security_group_rule": -1}
-    assert known(facts.rooms) == (Room(60, 64512, 800),)
-    assert known(facts.hosts) == (Host("h1", "nova", up=True), Host("h2", "nova", up=False))
-    assert known(facts.pools) == (Pool("lvm", 95.5),)
-    assert known(facts.hypervisors) == frozenset({"QEMU"})
-    assert [image.name for image in known(facts.images)] == ["debian"]
+    assert [(subnet.id, subnet.without_nat) for subnet in require_fact(facts.subnets)] == [
+        ("sub-1", True),
+        ("sub-2", False),
+    ]
+    assert require_fact(facts.addresses) == {"net-1": 1}
+    assert require_fact(facts.taken) == (
+        TakenName("project", "admin", "Bootstrap project"),
+        TakenName("flavor", "m1.small"),
+    )
+    assert require_fact(facts.allowance) == {
+        "network": 99,
+        "subnet": 99,
+        "security_group": 99,
+        "security_group_rule": -1,
+    }
+    assert require_fact(facts.rooms) == (FreeCapacity(60, 64512, 800),)
+    assert require_fact(facts.hosts) == (ComputeHost("h1", "nova", up=True), ComputeHost("h2", "nova", up=False))
+    assert require_fact(facts.pools) == (CinderPool("lvm", 95.5),)
+    assert require_fact(facts.hypervisors) == frozenset({"QEMU"})
+    assert [image.name for image in require_fact(facts.images)] == ["debian"]
     assert {seen.method for seen in site.seen} == {"GET"}
 
 
 def test_reader_learns_physical_networks_of_agents(site: FakeSite, entries: Any) -> None:
     """The extension with the ranges is missing on most sites, which is no failure."""
     topology = {"sites/east/external": {}}
-    assert known(read(topology, "physical").physical) == Physical(frozenset({"physnet1"}))
+    assert require_fact(read(topology, "physical").physical) == PhysicalNetworks(frozenset({"physnet1"}))
 
     ranges = [{"network_type": "vlan", "physical_network": "trunk", "minimum": 100, "maximum": 200}]
     stock_site.instead(site, "/network/v2.0/network-segment-ranges", answer(200, {"network_segment_ranges": ranges}))
-    assert known(read(topology, "physical").physical).vlans == {"trunk": ((100, 200),)}
+    assert require_fact(read(topology, "physical").physical).vlans == {"trunk": ((100, 200),)}
 
 
 def test_reader_tells_subnets_that_are_routed_without_translation(site: FakeSite, entries: Any) -> None:
@@ -99,7 +119,7 @@ def test_reader_tells_subnets_that_are_routed_without_translation(site: FakeSite
     ports = {"ports": [{"device_id": "r1", "fixed_ips": [{"subnet_id": "sub-2"}]}]}
     stock_site.instead(site, "/network/v2.0/ports", answer(200, ports))
     facts = read()
-    assert [subnet.plain for subnet in known(facts.subnets)] == [True, True]
+    assert [subnet.without_nat for subnet in require_fact(facts.subnets)] == [True, True]
     assert verdicts(facts)["P05"] is Verdict.FAIL
 
 
@@ -126,7 +146,9 @@ def test_reader_of_a_site_without_block_storage_says_so_once(site: FakeSite, ent
     """The check of services does; that of volumes stays silent."""
     del site.services["block-storage"]
     facts, needs = read(), town.needs()
-    told = [(check.id, remark.there.en) for check in CHECKS for remark in judged(check, needs, facts).open]
+    told = [
+        (check.id, remark.observed.en) for check in CHECKS for remark in evaluate_check(check, needs, facts).problems
+    ]
     assert [row for row in told if "block-storage" in row[1]] == [("P02", "the catalogue has no block-storage")]
 
 
@@ -151,7 +173,7 @@ def test_reader_of_a_slow_site_waits_as_long_as_its_limit(site: FakeSite, entrie
     """Within the limit it is slow, beyond it the message names the limit to raise."""
     site.login_seconds = 1.2
     facts = read({"sites/east/limits": {"api": "3s"}}, "roles")
-    assert known(facts.login).seconds >= 1.2
+    assert require_fact(facts.login).seconds >= 1.2
 
     began = time.monotonic()
     facts = read({"sites/east/limits": {"api": "1s"}}, "roles")
@@ -197,7 +219,7 @@ def test_reader_of_a_certificate_of_an_unknown_authority_fails(entries: Any, tmp
     assert isinstance(facts.login, OutsideFailed)
     assert "cacert" in facts.login.fix.en
     assert verdicts(facts)["P01"] is Verdict.FAIL
-    assert known(trusted.login).roles == frozenset({"admin"})
+    assert require_fact(trusted.login).roles == frozenset({"admin"})
 
 
 def test_reader_of_a_dead_site_leaves_all_unknown(site: FakeSite, entries: Any) -> None:

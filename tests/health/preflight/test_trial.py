@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from health.preflight.trial import trial_topology
+from health.preflight.trial import build_trial_topology
 from tests.house.sources import ROOT
 from topology.load import load_cloud, read
 
@@ -18,7 +18,7 @@ QUANZHOU = ROOT / "topology" / "quanzhou.yaml"
 def test_trial_topology_is_a_valid_cloud_of_one_server_a_site(tmp_path: Path, standing: tuple[str, ...]) -> None:
     """It has names of its own, and the sites as the cloud describes them."""
     cloud = load_cloud(QUANZHOU)
-    made = trial_topology(cloud, ("donghai", "changle"), standing)
+    made = build_trial_topology(cloud, ("donghai", "changle"), standing)
     (tmp_path / "trial.yaml").write_text(yaml.safe_dump(made, allow_unicode=True))
     reading = read(tmp_path / "trial.yaml")
     assert reading.findings == ()

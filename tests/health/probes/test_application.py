@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from govcloud.parallel import NoAnswer
-from health.probes.application import HealthReading, ReceiptReading, apply, look_up, read_health
-from health.probes.web import Web
+from health.probes.application import HealthReading, ReceiptReading, look_up_receipt, read_health, submit_form
+from health.probes.http_client import ProbeClient
 from tests.dr_drills.pretence import KEYS, Answer, certified, serving
 
 RECEIPT = {"receipt": "20261122-0123456789-A", "site": "anxi", "answered_by": "donghai"}
@@ -17,7 +17,7 @@ RECEIPT = {"receipt": "20261122-0123456789-A", "site": "anxi", "answered_by": "d
 def test_health_of_a_copy_that_is_not_ready_is_still_read() -> None:
     """Health answers 503 with its state: that is an answer."""
     with serving(lambda *_: (503, {"state": "standby", "site": "changle"})) as port:
-        assert read_health(Web(KEYS, 5), "127.0.0.1", port) == HealthReading("standby", "changle", "")
+        assert read_health(ProbeClient(KEYS, 5), "127.0.0.1", port) == HealthReading("standby", "changle", "")
 
 
 def test_apply_sends_the_key_and_gives_the_receipt() -> None:
@@ -29,7 +29,7 @@ def test_apply_sends_the_key_and_gives_the_receipt() -> None:
         return 201, RECEIPT
 
     with serving(handle, certified("127.0.0.1")) as port:
-        given = apply(Web(KEYS, 5), "127.0.0.1", "verify-1", "somebody", port)
+        given = submit_form(ProbeClient(KEYS, 5), "127.0.0.1", "verify-1", "somebody", port)
 
     assert given == ReceiptReading("20261122-0123456789-A", "anxi", "donghai")
     assert heard == [("POST", "/api/applications", "verify-1", "somebody")]
@@ -42,13 +42,13 @@ def test_receipt_that_is_refused_is_no_answer(status: int) -> None:
         serving(lambda *_: (status, {"error": "indeterminate"}), certified("127.0.0.1")) as port,
         pytest.raises(NoAnswer, match=f"refused \\({status}\\): indeterminate"),
     ):
-        look_up(Web(KEYS, 5), "127.0.0.1", "x", port)
+        look_up_receipt(ProbeClient(KEYS, 5), "127.0.0.1", "x", port)
 
 
 def test_look_up_of_a_receipt_nobody_knows_is_none() -> None:
     """The copy answers, and says that there is none."""
     with serving(lambda *_: (404, {"error": "missing"}), certified("127.0.0.1")) as port:
-        assert look_up(Web(KEYS, 5), "127.0.0.1", "x", port) is None
+        assert look_up_receipt(ProbeClient(KEYS, 5), "127.0.0.1", "x", port) is None
 
 
 def test_look_up_of_an_odd_number_stays_one_part_of_the_path() -> None:
@@ -60,6 +60,6 @@ def test_look_up_of_an_odd_number_stays_one_part_of_the_path() -> None:
         return 200, RECEIPT
 
     with serving(handle, certified("127.0.0.1")) as port:
-        look_up(Web(KEYS, 5), "127.0.0.1", "../../x?y", port)
+        look_up_receipt(ProbeClient(KEYS, 5), "127.0.0.1", "../../x?y", port)
 
     assert paths == ["/api/receipts/..%2F..%2Fx%3Fy"]

@@ -10,7 +10,7 @@ import pytest
 
 from govcloud.parallel import NoAnswer
 from health.probes import etcd
-from health.probes.web import Web
+from health.probes.http_client import ProbeClient
 from tests.dr_drills.pretence import KEYS, Answer, certified, serving
 
 STATUS = {
@@ -51,7 +51,7 @@ def member(monkeypatch: pytest.MonkeyPatch) -> Iterator[Member]:
 
 def test_member_that_leads_says_so(member: Member) -> None:
     """Its own id is the leader's."""
-    told = etcd.read_etcd(Web(KEYS, 5), "127.0.0.1")
+    told = etcd.read_etcd(ProbeClient(KEYS, 5), "127.0.0.1")
 
     assert told.member == told.leader == "10501334649042878790"
     assert (told.term, told.version, told.size_bytes, told.alarms) == (3, "3.4.23", 40960, ())
@@ -62,12 +62,12 @@ def test_member_without_a_leader_has_none(member: Member, leader: dict[str, Any]
     """The gateway leaves a zero out, or writes it."""
     member.status |= leader
 
-    assert etcd.read_etcd(Web(KEYS, 5), "127.0.0.1").leader == ""
+    assert etcd.read_etcd(ProbeClient(KEYS, 5), "127.0.0.1").leader == ""
 
 
 def test_marker_is_written_read_and_gone(member: Member) -> None:
     """What was put is got, and after deleting it is not."""
-    web = Web(KEYS, 5)
+    web = ProbeClient(KEYS, 5)
     etcd.put(web, "127.0.0.1", "/k", "值")
 
     assert etcd.get(web, "127.0.0.1", "/k") == "值"
@@ -82,4 +82,4 @@ def test_member_without_a_majority_refuses_in_its_words(monkeypatch: pytest.Monk
     with serving(lambda *_: (503, said), certified("127.0.0.1")) as port:
         monkeypatch.setattr(etcd, "PORT", port)
         with pytest.raises(NoAnswer, match="request timed out"):
-            etcd.get(Web(KEYS, 5), "127.0.0.1", "/k")
+            etcd.get(ProbeClient(KEYS, 5), "127.0.0.1", "/k")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from govcloud.parallel import NoAnswer
-from health.probes.exporter import Backup, RoundTrip, parsed
+from health.probes.exporter import BackupAges, RoundTrip, parse_host_metrics
 
 PAGE = """\
 # HELP node_time_seconds System time in seconds since epoch (1970).
@@ -29,17 +29,17 @@ node_odd one
 
 def test_parsed_metrics_give_ages_by_the_hosts_own_clock() -> None:
     """A wrong clock here or there shifts no age; it shows as skew."""
-    found = parsed(PAGE, now=1000007.0)
+    found = parse_host_metrics(PAGE, now=1000007.0)
 
     assert found.skew == -6
     assert found.version == "1.5.0"
-    assert found.backups["db"] == Backup(full=1000, incremental=100, archived=10)
+    assert found.backups["db"] == BackupAges(full=1000, incremental=100, archived=10)
     assert found.on_root
 
 
 def test_parsed_round_trip_without_an_answer_is_none() -> None:
     """A try to which nothing came back is told from one that was never made."""
-    found = parsed(PAGE, now=1000007.0)
+    found = parse_host_metrics(PAGE, now=1000007.0)
 
     assert found.round_trips == {
         "anxi": RoundTrip(0.0021, 1.0),
@@ -51,4 +51,4 @@ def test_parsed_round_trip_without_an_answer_is_none() -> None:
 def test_parsed_page_without_a_clock_is_no_answer() -> None:
     """Without the host's time no age could be told."""
     with pytest.raises(NoAnswer, match="tell the host's time"):
-        parsed("node_load1 0.5\n", now=1.0)
+        parse_host_metrics("node_load1 0.5\n", now=1.0)

@@ -8,17 +8,17 @@ from tests.dr_drills.city import everyone, variables
 
 def test_fleet_knows_every_host_and_site() -> None:
     """Eighteen hosts at three sites."""
-    assert len(everyone().places) == 18
+    assert len(everyone().hosts) == 18
     assert everyone().sites == ("donghai", "anxi", "changle")
 
 
 def test_fleet_tells_the_city_cluster_from_that_of_the_dr_site() -> None:
     """Two database clusters, and a store for each."""
-    assert {name: len(places) for name, places in everyone().clusters().items()} == {
+    assert {name: len(places) for name, places in everyone().patroni_clusters().items()} == {
         "citizen-db": 2,
         "citizen-db-changle": 1,
     }
-    assert {name: len(places) for name, places in everyone().stores().items()} == {
+    assert {name: len(places) for name, places in everyone().etcd_clusters().items()} == {
         "quorum": 3,
         "citizen-db-changle": 1,
     }
@@ -26,4 +26,4 @@ def test_fleet_tells_the_city_cluster_from_that_of_the_dr_site() -> None:
 
 def test_fleet_of_some_services_has_their_hosts_alone() -> None:
     """What is not asked for is not looked at."""
-    assert {place.service for place in Fleet.of(variables(), ["quorum"]).places} == {"quorum"}
+    assert {place.service for place in Fleet.from_variables(variables(), ["quorum"]).hosts} == {"quorum"}

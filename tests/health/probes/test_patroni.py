@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-from health.probes.patroni import Follower, parsed
+from health.probes.patroni import StreamingStandby, parse_patroni_status
 
 AT = datetime(2026, 11, 22, 21, 0, 0, tzinfo=UTC)
 PRIMARY: dict[str, Any] = {
@@ -24,10 +24,13 @@ PRIMARY: dict[str, Any] = {
 
 def test_parsed_primary_says_what_it_wrote_and_who_follows() -> None:
     """A primary has a position and followers, and replays nothing."""
-    found = parsed(PRIMARY, AT)
+    found = parse_patroni_status(PRIMARY, AT)
 
     assert (found.role, found.state, found.written, found.replayed) == ("primary", "running", 83886408, None)
-    assert found.followers == (Follower("db-b-1", "streaming", "sync"), Follower("db-c-1", "streaming", "async"))
+    assert found.followers == (
+        StreamingStandby("db-b-1", "streaming", "sync"),
+        StreamingStandby("db-c-1", "streaming", "async"),
+    )
     assert (found.patroni, found.server, found.timeline, found.scope) == ("4.1.5", 150020, 1, "db")
 
 
@@ -35,7 +38,7 @@ def test_parsed_replica_says_how_far_it_is() -> None:
     """A copy has what it received and replayed, and the time of its newest transaction."""
     log = {"received_location": 9, "replayed_location": 8, "replayed_timestamp": "2026-11-22 20:59:58.5+00:00"}
     own = {"sync_standby": True, "replication_state": "streaming", "database_system_identifier": "77"}
-    found = parsed({**PRIMARY, "role": "replica", "xlog": log, "replication": [], **own}, AT)
+    found = parse_patroni_status({**PRIMARY, "role": "replica", "xlog": log, "replication": [], **own}, AT)
 
     assert (found.written, found.received, found.replayed, found.synchronous) == (None, 9, 8, True)
     assert (found.streams, found.system) == (True, "77")
@@ -45,7 +48,9 @@ def test_parsed_replica_says_how_far_it_is() -> None:
 
 def test_parsed_of_a_server_that_starts_claims_nothing() -> None:
     """What is missing is None or empty, never a zero that looks like a measurement."""
-    found = parsed({"state": "starting", "role": "replica", "patroni": {"version": "4.1.5", "scope": "db"}}, AT)
+    found = parse_patroni_status(
+        {"state": "starting", "role": "replica", "patroni": {"version": "4.1.5", "scope": "db"}}, AT
+    )
 
     assert (found.written, found.replayed, found.replayed_at, found.timeline) == (None, None, None, None)
     assert (found.synchronous, found.paused, found.followers) == (False, False, ())

@@ -9,16 +9,16 @@ from contextlib import ExitStack
 import pytest
 
 from govcloud.parallel import NoAnswer
-from health.probes.database import Login
-from health.probes.postgresql import FULL, Commits, ServerReading, read_server
-from health.probes.trust import Keys
-from health.probes.web import Web
+from health.probes.credentials import ProbeCredentials
+from health.probes.database import DatabaseLogin
+from health.probes.http_client import ProbeClient
+from health.probes.postgresql import CONNECTION_LIMIT_PATTERN, CommitSetting, PostgresReading, read_postgres
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, Server, running
 from tests.ports import free_port
 
 HERE = "127.0.0.1"
-KEYS = Keys(AUTHORITY.certificate, passwords={USER: PASSWORD})
+KEYS = ProbeCredentials(AUTHORITY.certificate, passwords={USER: PASSWORD})
 pytestmark = pytest.mark.slow
 
 
@@ -36,15 +36,15 @@ def archiving() -> Iterator[Server]:
         yield found
 
 
-def told(server: Server) -> ServerReading:
-    return read_server(Web(KEYS, 10), Login(HERE, DATABASE, USER, server.port))
+def told(server: Server) -> PostgresReading:
+    return read_postgres(ProbeClient(KEYS, 10), DatabaseLogin(HERE, DATABASE, USER, server.port))
 
 
 def test_server_as_it_is_installed_waits_for_its_copies(server: Server) -> None:
     """The negative control: one setting, of the server, and nothing archived."""
     found = told(server)
 
-    assert (found.commits, found.standbys) == ((Commits("SYSTEM", "on"),), "nobody")
+    assert (found.commits, found.standbys) == ((CommitSetting("SYSTEM", "on"),), "nobody")
     assert (found.archives, found.archived, found.failures, found.slots) == (False, None, 0, ())
 
 
@@ -68,12 +68,12 @@ def test_setting_with_which_commits_wait_for_nobody_is_named_as_sql_takes_it_bac
     server.admin("SELECT pg_reload_conf()")
     time.sleep(0.2)
     found = [one for one in told(server).commits if one.value != "on"]
-    assert found == [Commits(owner, value)]
+    assert found == [CommitSetting(owner, value)]
 
     server.admin(f"ALTER {found[0].owner} RESET synchronous_commit")
     server.admin("SELECT pg_reload_conf()")
     time.sleep(0.2)
-    assert told(server).commits == (Commits("SYSTEM", "on"),)
+    assert told(server).commits == (CommitSetting("SYSTEM", "on"),)
 
 
 def test_archive_that_fails_is_told_with_the_log_that_waits_until_it_works(archiving: Server) -> None:
@@ -122,13 +122,13 @@ def test_server_without_connections_is_known_by_its_refusal(archiving: Server) -
                 held.enter_context(archiving.account(DATABASE))
             with pytest.raises(NoAnswer, match=words) as refused:
                 told(archiving)
-            assert FULL.search(refused.value.what.en)
+            assert CONNECTION_LIMIT_PATTERN.search(refused.value.what.en)
 
 
 def test_server_that_is_not_there_refuses_and_without_keys_none_is_asked() -> None:
     """Nobody listens: that is known to be wrong. What cannot be proven to be ours is not asked."""
     with pytest.raises(NoAnswer) as refused:
-        read_server(Web(KEYS, 5), Login(HERE, DATABASE, USER, free_port()))
-    assert refused.value.shut
+        read_postgres(ProbeClient(KEYS, 5), DatabaseLogin(HERE, DATABASE, USER, free_port()))
+    assert refused.value.is_refused
     with pytest.raises(NoAnswer, match="authority"):
-        read_server(Web(None, 5), Login(HERE, DATABASE, USER, free_port()))
+        read_postgres(ProbeClient(None, 5), DatabaseLogin(HERE, DATABASE, USER, free_port()))

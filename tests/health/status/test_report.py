@@ -13,16 +13,16 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.kinds import monitoring
 from health.probes.application import HealthReading, read_health
-from health.probes.entrance import EntranceReading, resolve
 from health.probes.etcd import read_etcd, read_quota
-from health.probes.exporter import Backup, BackupBudget, HostReading, RoundTrip, read_host
+from health.probes.exporter import BackupAges, BackupBudget, HostReading, RoundTrip, read_host
 from health.probes.failover import AgentReading
-from health.probes.patroni import Follower, read_patroni
-from health.probes.postgresql import Commits, Slot, probe_pooler, read_server
+from health.probes.gslb import DnsReading, resolve_name
+from health.probes.patroni import StreamingStandby, read_patroni
+from health.probes.postgresql import CommitSetting, ReplicationSlot, probe_pooler, read_postgres
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
 from health.status.readings import Readings
-from health.status.report import RULES, HealthReport, assess
+from health.status.report import RULES, HealthReport, evaluate_health
 from health.verdicts import Verdict
 from tests.dr_drills import city
 from tests.dr_drills.city import (
@@ -42,12 +42,12 @@ from topology.derived.links import link_names
 
 
 def assessed(readings: Readings) -> HealthReport:
-    return assess(city.everyone(), readings, link_names(city.cloud()))
+    return evaluate_health(city.everyone(), readings, link_names(city.cloud()))
 
 
 def found(readings: Readings) -> set[tuple[str, str, str, str]]:
     """Return (rule, verdict, subject, where) of all that does not pass."""
-    return {(row.rule, str(row.verdict), row.subject, row.where) for row in assessed(readings).remarks}
+    return {(row.rule, str(row.verdict), row.subject, row.where) for row in assessed(readings).findings}
 
 
 def thing(readings: Readings, kind: str, name: str) -> dict[str, Any]:
@@ -69,9 +69,9 @@ def test_city_that_is_well_has_no_remark() -> None:
     """The negative control: no rule speaks without cause."""
     report = assessed(well())
 
-    assert report.remarks == ()
+    assert report.findings == ()
     assert report.exit_code == 0
-    assert {one.verdict for one in report.seen} == {Verdict.PASS}
+    assert {one.verdict for one in report.views} == {Verdict.PASS}
 
 
 def test_city_that_is_well_says_who_is_what() -> None:
@@ -96,7 +96,7 @@ def test_document_is_json_and_summaries_speak_both_languages() -> None:
     for readings in (well(), city.dark("donghai"), city.dark("donghai", "anxi", "changle")):
         report = assessed(readings)
         assert json.loads(json.dumps(report.document()))["things"]
-        assert all(all(one.view.summary()) for one in report.seen)
+        assert all(all(one.view.summary()) for one in report.views)
 
 
 @pytest.mark.parametrize("site", ["donghai", "anxi", "changle"])
@@ -104,9 +104,9 @@ def test_city_with_a_dark_site_calls_nothing_of_it_well(site: str) -> None:
     """Every host of a dark site is unknown, none is failed for its silence, and the exit code says so."""
     report = assessed(city.dark(site))
 
-    silent = {row.where for row in report.remarks if row.rule == "S71"}
-    assert silent == {place.host for place in city.everyone().places if place.site == site}
-    assert {row.verdict for row in report.remarks} == {Verdict.UNKNOWN}
+    silent = {row.where for row in report.findings if row.rule == "S71"}
+    assert silent == {place.host for place in city.everyone().hosts if place.site == site}
+    assert {row.verdict for row in report.findings} == {Verdict.UNKNOWN}
     assert report.exit_code == 5
     assert thing(city.dark(site), "etcd", "quorum")["may_lose"] == 0
 
@@ -115,7 +115,7 @@ def test_city_in_the_dark_is_unknown_throughout() -> None:
     """Without any answer nothing passes and nothing fails."""
     report = assessed(city.dark("donghai", "anxi", "changle"))
 
-    assert {one.verdict for one in report.seen} == {Verdict.UNKNOWN}
+    assert {one.verdict for one in report.views} == {Verdict.UNKNOWN}
     assert thing(city.dark("donghai", "anxi", "changle"), "postgresql", "citizen-db")["may_lose"] is None
 
 
@@ -130,7 +130,7 @@ def test_dark_primary_leaves_open_who_is_primary() -> None:
 
 def server(host: str, **more: Any) -> Readings:
     """Return readings in which one database server says something else of its commits and its log."""
-    return swapped(read_server, {host: replace(SERVER, **more)})
+    return swapped(read_postgres, {host: replace(SERVER, **more)})
 
 
 S08, S08_STANDBY = (("S08", "fail", "citizen-db", host) for host in (PRIMARY, STANDBY))
@@ -152,7 +152,9 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         },
     ),
     "nobody-synchronous": (
-        swapped(read_patroni, {PRIMARY: patroni(PRIMARY, followers=(Follower(STANDBY, "streaming", "async"),))}),
+        swapped(
+            read_patroni, {PRIMARY: patroni(PRIMARY, followers=(StreamingStandby(STANDBY, "streaming", "async"),))}
+        ),
         {("S02", "fail", "citizen-db", PRIMARY)},
     ),
     "database-stopped": (
@@ -181,11 +183,11 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         swapped(read_patroni, {PRIMARY: patroni(PRIMARY, system="1"), REMOTE: patroni(REMOTE, system="2")}),
         {("S05", "fail", "citizen-db-changle", REMOTE)},
     ),
-    "commits-wait-for-nobody": (server(STANDBY, commits=(Commits("SYSTEM", "local"),)), {S08_STANDBY}),
-    "reports-wait-for-nobody": (server(PRIMARY, commits=(Commits("ROLE reports", "off"),)), {S08}),
+    "commits-wait-for-nobody": (server(STANDBY, commits=(CommitSetting("SYSTEM", "local"),)), {S08_STANDBY}),
+    "reports-wait-for-nobody": (server(PRIMARY, commits=(CommitSetting("ROLE reports", "off"),)), {S08}),
     "nobody-named": (server(PRIMARY, standbys=""), {S08}),
     "too-many-connections": (
-        swapped(read_server, {PRIMARY: SILENT}),
+        swapped(read_postgres, {PRIMARY: SILENT}),
         {("S08", "unknown", "citizen-db", PRIMARY)},
     ),
     "archive-fails": (server(PRIMARY, failures=7, unarchived=99 << 20), {("S09", "fail", "citizen-db", PRIMARY)}),
@@ -197,7 +199,7 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
     ),
     "wraparound-near": (server(PRIMARY, xid_age=1_100_000_000), {("S17", "fail", "citizen-db", PRIMARY)}),
     "connections-used-up": (
-        swapped(read_server, {PRIMARY: Unknown(Text("FATAL: sorry, too many clients already", ""))}),
+        swapped(read_postgres, {PRIMARY: Unknown(Text("FATAL: sorry, too many clients already", ""))}),
         {("S16", "fail", "citizen-db", PRIMARY)},
     ),
     "repository-away": (
@@ -208,8 +210,8 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         server(PRIMARY, archived=None, unarchived=None, failures=20),
         {("S09", "fail", "citizen-db", PRIMARY)},
     ),
-    "slot-lost": (server(PRIMARY, slots=(Slot("citizen_db_changle", "lost", None),)), {S10}),
-    "log-fills-the-disk": (server(PRIMARY, slots=(Slot("citizen_db_changle", "extended", 10**10),)), {S10}),
+    "slot-lost": (server(PRIMARY, slots=(ReplicationSlot("citizen_db_changle", "lost", None),)), {S10}),
+    "log-fills-the-disk": (server(PRIMARY, slots=(ReplicationSlot("citizen_db_changle", "extended", 10**10),)), {S10}),
     "no-majority": (
         swapped(read_etcd, {"quorum-anxi-1": member("quorum-anxi-1", leader=""), "quorum-changle-1": SHUT}),
         {
@@ -235,15 +237,15 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         {("S15", "fail", "quorum", "quorum-anxi-1")},
     ),
     "entrance-empty": (
-        swapped(resolve, {ENTRANCE: EntranceReading((), None)}),
+        swapped(resolve_name, {ENTRANCE: DnsReading((), None)}),
         {("S21", "fail", NAME, "entrance-anxi-1")},
     ),
     "entrance-to-a-stranger": (
-        swapped(resolve, {ENTRANCE: EntranceReading(("192.0.2.1",), 5)}),
+        swapped(resolve_name, {ENTRANCE: DnsReading(("192.0.2.1",), 5)}),
         {("S22", "fail", NAME, "entrance-anxi-1")},
     ),
     "entrance-slow-to-forget": (
-        swapped(resolve, {ENTRANCE: EntranceReading(well().of(resolve)[ENTRANCE].addresses, 60)}),  # type: ignore[union-attr]  # the good readings have no unknown
+        swapped(resolve_name, {ENTRANCE: DnsReading(well().of(resolve_name)[ENTRANCE].addresses, 60)}),  # type: ignore[union-attr]  # the good readings have no unknown
         {("S23", "fail", NAME, "entrance-anxi-1")},
     ),
     "proxy-nowhere": (
@@ -267,11 +269,13 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
         {("S51", "fail", "citizen-db", "files-changle-1")},
     ),
     "log-not-archived": (
-        swapped(read_host, {"files-changle-1": host("files-changle-1", backups={"citizen-db": Backup(full=60)})}),
+        swapped(read_host, {"files-changle-1": host("files-changle-1", backups={"citizen-db": BackupAges(full=60)})}),
         {("S51", "fail", "citizen-db", "files-changle-1")},
     ),
     "old-backup": (
-        swapped(read_host, {"files-changle-1": host("files-changle-1", backups={"citizen-db": Backup(9e5, 2e5, 1.0)})}),
+        swapped(
+            read_host, {"files-changle-1": host("files-changle-1", backups={"citizen-db": BackupAges(9e5, 2e5, 1.0)})}
+        ),
         {("S52", "fail", "citizen-db", "files-changle-1")},
     ),
     "backups-over-budget": (
@@ -295,10 +299,12 @@ CASES: dict[str, tuple[Readings, set[tuple[str, str, str, str]]]] = {
 
 def test_database_whose_commits_wait_for_nobody_may_lose_none() -> None:
     """A synchronous copy protects nothing that is acknowledged without it; the words that take it back are told."""
-    wrong = server(PRIMARY, commits=(Commits("SYSTEM", "on"), Commits("ROLE reports IN DATABASE permits", "local")))
+    wrong = server(
+        PRIMARY, commits=(CommitSetting("SYSTEM", "on"), CommitSetting("ROLE reports IN DATABASE permits", "local"))
+    )
 
     assert thing(wrong, "postgresql", "citizen-db")["may_lose"] == 0
-    (said,) = assessed(wrong).remarks
+    (said,) = assessed(wrong).findings
     assert "ALTER ROLE reports IN DATABASE permits RESET synchronous_commit" in said.message.en
 
 
@@ -334,7 +340,7 @@ def measured(milliseconds: float | None, age: float = 5.0) -> Readings:
     """Return readings in which Donghai and Anxi measure this between them."""
     seconds = None if milliseconds is None else milliseconds / 1000
     rows = {}
-    for place in city.everyone().places:
+    for place in city.everyone().hosts:
         told = host(place.host)
         other = {"donghai": "anxi", "anxi": "donghai"}.get(place.site)
         if other:

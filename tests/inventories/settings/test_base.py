@@ -6,7 +6,7 @@ from typing import Any
 
 from jinja2 import Environment
 
-from inventories.derive import derive
+from inventories.derive import derive_inventory
 from tests.inventories import clouds
 from tests.inventories.recorded import ROOT
 
@@ -18,7 +18,7 @@ def variables(host: str, *, repositories: bool = True, **site: Any) -> dict[str,
     """Return a host's variables in a cloud whose east has these keys."""
     data = clouds.topology() if repositories else clouds.topology(packages=clouds.service("repository", east=0))
     data["sites"]["east"] |= site
-    return dict(derive(clouds.hosts(data)).variables[host])
+    return dict(derive_inventory(clouds.hosts(data)).variables[host])
 
 
 def sources(own: dict[str, Any]) -> list[str]:
@@ -61,6 +61,6 @@ def test_party_that_is_called_like_a_service_gets_no_account() -> None:
     parties = {name: {} for name in ("postgres", "pdns", "govcloud-app", "ubuntu", "provider")}
     data = clouds.topology() | {"duties": {"operate": parties}}
     data["images"]["debian-12"]["user"] = "ubuntu"
-    groups = derive(clouds.hosts(data)).variables["quorum-east-1"]["base_groups"]
+    groups = derive_inventory(clouds.hosts(data)).variables["quorum-east-1"]["base_groups"]
 
     assert {group["name"]: group["parties"] for group in groups} == {"gov-operate": ["provider"], "gov-supervise": []}

@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 
 from govcloud.errors import InputInvalid
-from inventories.derive import derive
+from inventories.derive import derive_inventory
 from tests.inventories import clouds
 
 
 def variables(**changed: Any) -> dict[str, dict[str, Any]]:
     """Return the variables of all hosts of the usual cloud with some services changed."""
-    return {host: dict(found) for host, found in derive(clouds.hosts(**changed)).variables.items()}
+    return {host: dict(found) for host, found in derive_inventory(clouds.hosts(**changed)).variables.items()}
 
 
 def test_city_cluster_keeps_a_slot_for_the_standby_that_streams_from_it() -> None:
@@ -44,7 +44,7 @@ def test_database_without_synchronous_commit_is_told_so() -> None:
     plain = variables(citizen_db=clouds.service("postgresql"))
     data = clouds.topology()
     data["tiers"]["critical"]["strict"] = True
-    strict = derive(clouds.hosts(data)).variables
+    strict = derive_inventory(clouds.hosts(data)).variables
 
     assert plain["citizen-db-east-1"]["patroni_synchronous"] is False
     assert strict["citizen-db-east-1"]["patroni_strict"] is True
@@ -78,7 +78,7 @@ def test_declared_capacity_reaches_servers_and_proxies() -> None:
     """Parameters that Patroni reads only from etcd are kept apart from those of each node."""
     parameters = {"work_mem": "8MB", "max_worker_processes": 16}
     database = clouds.service("postgresql", connections=400, parameters=parameters, pooler="session")
-    found = derive(clouds.hosts(citizen_db=database)).variables
+    found = derive_inventory(clouds.hosts(citizen_db=database)).variables
     server, (proxy,) = found["citizen-db-east-1"], found["entrance-east-1"]["haproxy_clusters"]
 
     assert (server["patroni_connections"], server["patroni_max_connections"], proxy["connections"]) == (400, 410, 400)

@@ -11,8 +11,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from lab.edge.firewall import render
-from lab.edge.picture import Picture
+from lab.edge.firewall import render_security_groups
+from lab.edge.snapshot import NeutronSnapshot
 from tests.lab.edge.town import read, small_site
 
 GOLDEN = Path(__file__).parents[2] / "golden" / "lab" / "groups.nft"
@@ -20,7 +20,7 @@ GOLDEN = Path(__file__).parents[2] / "golden" / "lab" / "groups.nft"
 
 def test_render_small_site_is_the_golden_text() -> None:
     """Two hosts of one group; GOVCLOUD_GOLDEN=1 writes the file anew."""
-    text = render(read(small_site(), "h1", "h2"))
+    text = render_security_groups(read(small_site(), "h1", "h2"))
     if os.environ.get("GOVCLOUD_GOLDEN"):
         GOLDEN.parent.mkdir(parents=True, exist_ok=True)
         GOLDEN.write_text(text, encoding="utf-8")
@@ -30,7 +30,7 @@ def test_render_small_site_is_the_golden_text() -> None:
 
 def test_render_without_hosts_shuts_every_tap() -> None:
     """An interface that nobody knows is shut, also when nobody is known."""
-    text = render(Picture())
+    text = render_security_groups(NeutronSnapshot())
 
     assert text.count('"tap*" drop') == 4
     assert "accept" not in text.replace('iifname != "br-*" accept', "").replace('oifname != "br-*" accept', "").replace(
@@ -44,7 +44,7 @@ def test_render_group_without_members_opens_nothing() -> None:
     neutron.rows["ports"] = [
         row for row in neutron.rows["ports"] if neutron.id("clients") not in row["security_groups"]
     ]
-    text = render(read(neutron, "h1"))
+    text = render_security_groups(read(neutron, "h1"))
 
     assert "tcp dport 22 return" in text
     assert "dport 80" not in text
@@ -55,7 +55,7 @@ def test_render_port_without_security_is_known_and_free() -> None:
     neutron = small_site()
     for row in neutron.rows["ports"]:
         row["port_security_enabled"] = False
-    text = render(read(neutron, "h1"))
+    text = render_security_groups(read(neutron, "h1"))
 
     assert f'"tap{neutron.id("h1")[:11]}"' in text
     assert "jump from_" not in text.replace("jump from_server", "")
@@ -81,7 +81,7 @@ def test_render_rule_of_each_kind_has_its_match(row: dict[str, object], match: s
     neutron.rows["security-group-rules"] = []
     neutron.rule("web", **{**row, "remote_ip_prefix": "10.1.0.0/16"})  # type: ignore[arg-type]  # rows of Neutron
 
-    assert f"    ip saddr 10.1.0.0/16 {match} return\n" in render(read(neutron, "h1"))
+    assert f"    ip saddr 10.1.0.0/16 {match} return\n" in render_security_groups(read(neutron, "h1"))
 
 
 @pytest.mark.slow
@@ -100,7 +100,7 @@ def test_render_of_any_rules_is_what_nft_takes(
     neutron = small_site()
     for row, _ in cases:
         neutron.rule("web", **{**row, "remote_ip_prefix": prefix, "direction": direction})  # type: ignore[arg-type]  # rows of Neutron
-    text = render(read(neutron, *hosts))
+    text = render_security_groups(read(neutron, *hosts))
     checked = subprocess.run(
         ["nft", "--check", "-f", "-"], input=text, capture_output=True, text=True, check=False, timeout=10
     )

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from lab.edge.picture import bridge_name, tap_name
-from lab.edge.plan import SitePlan, plan_site
+from lab.edge.plan import SiteNetworkPlan, plan_site_network
+from lab.edge.snapshot import bridge_name, tap_name
 from tests.lab.edge.town import read, small_site
 from tests.lab.neutron import Neutron
 
 MARK = "gc.town.one."
 
 
-def plan(neutron: Neutron, *names: str) -> SitePlan:
-    return plan_site(read(neutron, *names), MARK)
+def plan(neutron: Neutron, *names: str) -> SiteNetworkPlan:
+    return plan_site_network(read(neutron, *names), MARK)
 
 
 def test_plan_without_hosts_is_empty() -> None:
     """No booted server, no bridge, no router, nothing announced."""
-    assert plan(small_site()) == SitePlan()
+    assert plan(small_site()) == SiteNetworkPlan()
 
 
 def test_plan_one_host_makes_one_router_although_the_site_has_two() -> None:
@@ -33,7 +33,7 @@ def test_plan_edge_is_the_gateway_of_external_networks_only() -> None:
     """The tenant's gateway is the router's leg, the router's gateway is the edge."""
     neutron = small_site()
     made = plan(neutron, "h1")
-    legs = {leg.device[:2]: leg for leg in made.routers[0].legs}
+    legs = {leg.device[:2]: leg for leg in made.routers[0].interfaces}
 
     assert made.bridges[bridge_name(neutron.id("public"))] == ("10.97.1.1/24",)
     assert made.bridges[bridge_name(neutron.id("tenant"))] == ()
@@ -62,7 +62,7 @@ def test_plan_translating_router_announces_no_tenant() -> None:
 def test_plan_floating_address_is_on_the_gateway_and_translated_both_ways() -> None:
     """The router answers for the address and puts it in place of the host's."""
     router = plan(small_site(), "h1").routers[0]
-    outer = next(leg for leg in router.legs if leg.device.startswith("qg"))
+    outer = next(leg for leg in router.interfaces if leg.device.startswith("qg"))
 
     assert outer.addresses == ("10.97.1.5/24", "10.97.1.9/32")
     assert "ip daddr 10.97.1.9 dnat to 10.96.1.2" in router.nat

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab.commands import run
-from lab.edge.plan import SitePlan
-from lab.edge.program import Programmer
-from lab.namespaces import ensure
+from lab.commands import run_command
+from lab.edge.plan import SiteNetworkPlan
+from lab.edge.program import NetworkConfigurator
+from lab.namespaces import ensure_namespace
 
 HERE = "10.99.1.1/24"
 
@@ -19,17 +19,17 @@ HERE = "10.99.1.1/24"
 @pytest.fixture
 def edge() -> Iterator[str]:
     name = f"gctest-edge-{os.getpid()}"
-    ensure(name)
+    ensure_namespace(name)
     yield name
-    run("ip", "netns", "delete", name)
+    run_command("ip", "netns", "delete", name)
 
 
 @pytest.mark.lab
 def test_network_that_replaces_one_with_its_addresses_has_the_routes(edge: str) -> None:
     """The bridge of the former network has no host behind it; a route over it leads nowhere."""
-    programmer = Programmer(edge, f"{edge}.")
+    programmer = NetworkConfigurator(edge, f"{edge}.")
     routes = {"10.99.2.0/24": "10.99.1.9"}
     for bridge in ("br-former", "br-new"):
-        programmer.program(SitePlan(bridges={bridge: (HERE,)}, routes=routes), "")
-        route = json.loads(run("ip", "-n", edge, "-j", "route", "show", "10.99.2.0/24"))
+        programmer.apply(SiteNetworkPlan(bridges={bridge: (HERE,)}, routes=routes), "")
+        route = json.loads(run_command("ip", "-n", edge, "-j", "route", "show", "10.99.2.0/24"))
         assert [row["dev"] for row in route] == [bridge]

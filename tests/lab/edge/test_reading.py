@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from lab.edge.picture import Picture, tap_name
-from lab.edge.reading import AT_ONCE, Reader
+from lab.edge.reading import QUERY_BATCH_SIZE, SnapshotReader
+from lab.edge.snapshot import NeutronSnapshot, tap_name
 from tests.lab.edge.town import SERVER, read, small_site
 
 
@@ -11,7 +11,7 @@ def test_read_without_taps_asks_nothing() -> None:
     """A city that nobody booted costs its Neutron nothing."""
     neutron = small_site()
 
-    assert read(neutron) == Picture()
+    assert read(neutron) == NeutronSnapshot()
     assert neutron.asked == 0
 
 
@@ -36,7 +36,7 @@ def test_read_group_rule_finds_all_members_booted_or_not() -> None:
 def test_read_again_lists_the_ports_only_for_a_new_name() -> None:
     """The long list of all ports is read when a name is unknown, and not again."""
     neutron = small_site()
-    reader = Reader(neutron.ask)
+    reader = SnapshotReader(neutron.ask)
     taps = [tap_name(neutron.id("h1"))]
     reader.read(taps)
     before = neutron.asked
@@ -51,10 +51,10 @@ def test_read_again_lists_the_ports_only_for_a_new_name() -> None:
 def test_read_name_of_a_port_it_was_told_of_needs_no_list() -> None:
     """Nudges name the ports that come, so that a host that boots does not cost a list of the whole city."""
     neutron = small_site()
-    unknown, told = Reader(neutron.ask), Reader(neutron.ask)
+    unknown, told = SnapshotReader(neutron.ask), SnapshotReader(neutron.ask)
     unknown.read([tap_name(neutron.id("h1"))])
     before = neutron.asked
-    told.learn([neutron.id("h1"), neutron.id("tenant")])
+    told.cache_ids([neutron.id("h1"), neutron.id("tenant")])
     found = told.read([tap_name(neutron.id("h1"))])
 
     assert [port.id for port in found.ports] == [neutron.id("h1")]
@@ -65,7 +65,7 @@ def test_read_name_of_no_port_is_left_out() -> None:
     """An interface whose port was deleted has nothing behind it, and stays shut."""
     neutron = small_site()
 
-    assert [p.id for p in Reader(neutron.ask).read(["tap00000000-00", tap_name(neutron.id("h1"))]).ports] == [
+    assert [p.id for p in SnapshotReader(neutron.ask).read(["tap00000000-00", tap_name(neutron.id("h1"))]).ports] == [
         neutron.id("h1")
     ]
 
@@ -73,7 +73,7 @@ def test_read_name_of_no_port_is_left_out() -> None:
 def test_read_more_ports_than_one_question_carries_finds_all() -> None:
     """Long questions are cut into parts."""
     neutron = small_site()
-    names = [f"many{number}" for number in range(AT_ONCE + 5)]
+    names = [f"many{number}" for number in range(QUERY_BATCH_SIZE + 5)]
     for number, name in enumerate(names):
         neutron.port(name, "tenant", f"10.96.1.{number}", SERVER, name, "web")
 
@@ -83,7 +83,7 @@ def test_read_more_ports_than_one_question_carries_finds_all() -> None:
 def test_concerns_names_what_is_in_force_and_no_bystander() -> None:
     """A nudge counts for the host, its router, network and groups, and for members of groups that rules name."""
     neutron = small_site()
-    concerns = read(neutron, "h1").concerns()
+    concerns = read(neutron, "h1").list_watched_keys()
 
     assert {neutron.id(name) for name in ("h1", "router", "tenant", "web")} < concerns
     assert f"member:{neutron.id('clients')}" in concerns

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from lab.edge.picture import Picture, tap_name
-from lab.edge.reading import Reader
+from lab.edge.reading import SnapshotReader
+from lab.edge.snapshot import NeutronSnapshot, tap_name
 from tests.lab.neutron import Neutron
 
 SERVER = "compute:nova"
@@ -33,6 +33,6 @@ def small_site(site: str = "one", number: int = 1) -> Neutron:
     return neutron
 
 
-def read(neutron: Neutron, *names: str) -> Picture:
+def read(neutron: Neutron, *names: str) -> NeutronSnapshot:
     """Return the picture in which these ports belong to booted servers."""
-    return Reader(neutron.ask).read([tap_name(neutron.id(name)) for name in names])
+    return SnapshotReader(neutron.ask).read([tap_name(neutron.id(name)) for name in names])

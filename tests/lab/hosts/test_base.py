@@ -11,8 +11,8 @@ import pytest
 
 from govcloud.errors import InputInvalid
 from lab.hosts import base
-from lab.hosts.base import base_path, make_base, source_lines
-from lab.hosts.recipe import Recipe
+from lab.hosts.base import base_image_path, ensure_base_image, source_lines
+from lab.hosts.recipe import BaseImageRecipe
 
 RECIPE = "suite: bookworm\narchitecture: amd64\n"
 TOLD = """http://mirror.example/debian bookworm main
@@ -27,13 +27,13 @@ http://mirror.example/debian bookworm main
 
 def test_base_path_of_another_recipe_is_another(tmp_path: Path) -> None:
     """A changed recipe never boots from the old base, an unchanged one always from the same."""
-    assert base_path(tmp_path, RECIPE) == base_path(tmp_path, RECIPE)
-    assert base_path(tmp_path, RECIPE) != base_path(tmp_path, RECIPE + "packages: [jq]\n")
+    assert base_image_path(tmp_path, RECIPE) == base_image_path(tmp_path, RECIPE)
+    assert base_image_path(tmp_path, RECIPE) != base_image_path(tmp_path, RECIPE + "packages: [jq]\n")
 
 
 def test_source_lines_are_the_machines_own_of_the_release() -> None:
     """Other releases, other components and other archives stay out; nothing is listed twice."""
-    lines = list(source_lines(TOLD, Recipe(suite="bookworm", architecture="amd64")))
+    lines = list(source_lines(TOLD, BaseImageRecipe(suite="bookworm", architecture="amd64")))
 
     assert [line.split("] ")[-1].removeprefix("deb ") for line in lines] == [
         "http://mirror.example/debian bookworm main",
@@ -44,27 +44,27 @@ def test_source_lines_are_the_machines_own_of_the_release() -> None:
 
 def test_make_base_that_exists_builds_nothing(tmp_path: Path) -> None:
     """A base in the cache is taken as it is."""
-    made = base_path(tmp_path, RECIPE)
+    made = base_image_path(tmp_path, RECIPE)
     made.mkdir()
 
-    assert make_base(tmp_path, RECIPE) == made
+    assert ensure_base_image(tmp_path, RECIPE) == made
     assert list(tmp_path.iterdir()) == [made]
 
 
 def test_make_base_cut_short_starts_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What a killed build left is removed, and a draft never takes the base's name before it is whole."""
-    made = base_path(tmp_path, RECIPE)
+    made = base_image_path(tmp_path, RECIPE)
     left = made.with_name(f"{made.name}.draft-4194305")
     (left / "root").mkdir(parents=True)
 
-    def build(recipe: Recipe, draft: Path) -> None:
+    def build(recipe: BaseImageRecipe, draft: Path) -> None:
         assert not made.exists()
         assert draft.name == f"{made.name}.draft-{os.getpid()}"
         draft.mkdir()
 
     monkeypatch.setattr(base, "_build", build)
 
-    assert make_base(tmp_path, RECIPE) == made
+    assert ensure_base_image(tmp_path, RECIPE) == made
     assert made.is_dir()
     assert not left.exists()
 
@@ -72,7 +72,7 @@ def test_make_base_cut_short_starts_anew(tmp_path: Path, monkeypatch: pytest.Mon
 def test_make_base_of_no_recipe_is_refused(tmp_path: Path) -> None:
     """The image of another cloud does not boot here."""
     with pytest.raises(InputInvalid):
-        make_base(tmp_path, "QFI\xfb")
+        ensure_base_image(tmp_path, "QFI\xfb")
 
 
 @pytest.mark.slow

@@ -18,15 +18,15 @@ import pytest
 import topology
 from govcloud.errors import OutsideFailed
 from lab import clock
-from lab.check import quick
-from lab.commands import run
-from lab.down import down
-from lab.hosts import groups
-from lab.hosts.base import make_base
-from lab.hosts.machine import Machine
-from lab.hosts.spec import DEFAULT_DISK_GB, Card, Spec, Volume
+from lab.check import check_basics
+from lab.commands import run_command
+from lab.down import tear_down_lab
+from lab.hosts import cgroups
+from lab.hosts.base import ensure_base_image
+from lab.hosts.machine import LabMachine
+from lab.hosts.spec import DEFAULT_DISK_GB, AttachedVolume, MachineSpec, NicSpec
+from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.openstack.install import missing_packages
-from lab.place import DEFAULT_CACHE, RUN, Place
 from tests.lab.conftest import read_city
 from tests.lab.login import Operator, host_keys, wait_until
 from tests.lab.prerequisites import skip_unless_ci
@@ -50,17 +50,17 @@ RestartSec=0
 class Ground:
     """Where hosts are tried: a lab with one site that has no control plane, only an edge."""
 
-    place: Place
+    place: LabLayout
     base: Path
     operator: Operator
 
-    def machine(self, number: int) -> Machine:
+    def machine(self, number: int) -> LabMachine:
         uuid = f"{number:08x}-0000-0000-0000-000000000000"
-        return Machine(f"{self.place.mark}solo", self.place.sites / "solo/hosts" / uuid)
+        return LabMachine(f"{self.place.name_prefix}solo", self.place.sites / "solo/hosts" / uuid)
 
-    def spec(self, machine: Machine, address: str = ADDRESS) -> Spec:
-        card = Card(machine.uuid, NETWORK, "eth0", "fa:16:3e:00:00:0a", 1500, (f"{address}/24",), ())
-        return Spec(machine.uuid, "tried", str(self.base), 256, self.operator.public_key, None, {}, (card,))
+    def spec(self, machine: LabMachine, address: str = ADDRESS) -> MachineSpec:
+        card = NicSpec(machine.uuid, NETWORK, "eth0", "fa:16:3e:00:00:0a", 1500, (f"{address}/24",), ())
+        return MachineSpec(machine.uuid, "tried", str(self.base), 256, self.operator.public_key, None, {}, (card,))
 
 
 @pytest.fixture(scope="module")
@@ -68,32 +68,34 @@ def ground(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ground]:
     """A place for hosts; whatever the tests leave there is taken down at the end."""
     home = tmp_path_factory.mktemp(CLOUD)
     cache = Path(os.environ.get("GOVCLOUD_CACHE") or DEFAULT_CACHE)
-    place = Place(CLOUD, home / "lab", cache, RUN / CLOUD, home / "clouds.yaml")
-    lacking = [row.what.en for row in quick(read_city(), place) if not row.ok] + missing_packages()
+    place = LabLayout(CLOUD, home / "lab", cache, RUN_DIR / CLOUD, home / "clouds.yaml")
+    lacking = [row.what.en for row in check_basics(read_city(), place) if not row.ok] + missing_packages()
     if lacking:
         skip_unless_ci(f"this machine cannot boot hosts: {lacking}")
-    down(CLOUD, place)
+    tear_down_lab(CLOUD, place)
     recipe = Path(topology.__path__[0]) / "images/debian-12.yaml"
     try:
-        yield Ground(place, make_base(cache, recipe.read_text()), Operator(home, f"{place.mark}solo.edge"))
+        yield Ground(
+            place, ensure_base_image(cache, recipe.read_text()), Operator(home, f"{place.name_prefix}solo.edge")
+        )
     finally:
-        down(CLOUD, place)
+        tear_down_lab(CLOUD, place)
 
 
 @pytest.fixture(scope="module")
-def booted(ground: Ground) -> Machine:
+def booted(ground: Ground) -> LabMachine:
     """A host that runs and is known by the keys on its console."""
     machine = ground.machine(1)
     machine.save(ground.spec(machine))
     machine.boot()
-    run("ip", "-n", machine.edge, "address", "add", "10.96.7.1/24", "dev", machine.spec.cards[0].bridge)
+    run_command("ip", "-n", machine.edge, "address", "add", "10.96.7.1/24", "dev", machine.spec.cards[0].bridge)
     wait_until("the console shows no host keys", lambda: host_keys(machine.printed().decode()))
     ground.operator.know(ADDRESS, host_keys(machine.printed().decode()))
     return machine
 
 
 @pytest.fixture
-def host(booted: Machine) -> Machine:
+def host(booted: LabMachine) -> LabMachine:
     """The host, running, whatever the test before did to it."""
     booted.boot()
     return booted
@@ -104,33 +106,33 @@ def soon(action: str) -> str:
     return f"sudo systemd-run --quiet --no-block sh -c 'sleep 0.3; systemctl {action}'"
 
 
-def kill_all(machine: Machine) -> None:
+def kill_all(machine: LabMachine) -> None:
     """Kill each of the host's processes by its number; some end with others."""
-    for pid in list(groups.processes(machine.group)):
+    for pid in list(cgroups.list_pids(machine.group)):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
 
 
-def responds(machine: Machine) -> bool:
+def responds(machine: LabMachine) -> bool:
     """Return whether the host's kernel refuses a connection to a closed port."""
     connect = f"import socket; s = socket.socket(); s.settimeout(2); print(s.connect_ex(({ADDRESS!r}, 9)))"
-    return int(run("ip", "netns", "exec", machine.edge, sys.executable, "-c", connect)) == errno.ECONNREFUSED
+    return int(run_command("ip", "netns", "exec", machine.edge, sys.executable, "-c", connect)) == errno.ECONNREFUSED
 
 
-def boot_id(machine: Machine) -> int:
+def boot_id(machine: LabMachine) -> int:
     """Return the process that the host began with."""
-    return machine.init() or 0
+    return machine.init_pid() or 0
 
 
-def test_boot_ends_in_a_login_and_a_whole_system(ground: Ground, host: Machine) -> None:
+def test_boot_ends_in_a_login_and_a_whole_system(ground: Ground, host: LabMachine) -> None:
     """The operator's key opens it, sudo needs no password, no unit has failed."""
     said = ground.operator.run(ADDRESS, "hostname; sudo id -u; systemctl is-system-running --wait; cat /etc/machine-id")
 
     assert said.splitlines() == ["tried", "0", "running", host.uuid.replace("-", "")]
-    assert groups.memory_mib(host.group) > 1
+    assert cgroups.memory_mib(host.group) > 1
 
 
-def test_boot_of_a_running_host_changes_nothing(host: Machine) -> None:
+def test_boot_of_a_running_host_changes_nothing(host: LabMachine) -> None:
     """Repeating it is safe."""
     before = boot_id(host)
     host.boot()
@@ -138,32 +140,32 @@ def test_boot_of_a_running_host_changes_nothing(host: Machine) -> None:
     assert boot_id(host) == before
 
 
-def test_host_without_a_way_out_has_no_package_sources(ground: Ground, host: Machine) -> None:
+def test_host_without_a_way_out_has_no_package_sources(ground: Ground, host: LabMachine) -> None:
     """Hosts install from the cloud's own repository, so the image names no other."""
     assert ground.operator.run(ADDRESS, "cat /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null || true") == ""
 
 
-def test_reboot_from_inside_comes_back_with_keys_and_files(ground: Ground, host: Machine) -> None:
+def test_reboot_from_inside_comes_back_with_keys_and_files(ground: Ground, host: LabMachine) -> None:
     """The host's own reboot needs nobody, and the host stays who it was."""
     before, keys = boot_id(host), host_keys(host.printed().decode())
     ground.operator.run(ADDRESS, "echo kept > kept; sync; " + soon("reboot"))
-    wait_until("the host has not rebooted", lambda: host.init() not in {before, None})
+    wait_until("the host has not rebooted", lambda: host.init_pid() not in {before, None})
 
     assert ground.operator.run(ADDRESS, "cat kept") == "kept"
     wait_until("no keys", lambda: host.printed().decode().count("BEGIN SSH HOST KEY KEYS") > 1)
     assert host_keys(host.printed().decode()) == keys
 
 
-def test_poweroff_from_inside_ends_the_host(ground: Ground, host: Machine) -> None:
+def test_poweroff_from_inside_ends_the_host(ground: Ground, host: LabMachine) -> None:
     """What powers itself off is off until it is started."""
     ground.operator.run(ADDRESS, soon("poweroff"))
     wait_until("the host has not ended", lambda: not host.running())
 
-    assert host.init() is None
+    assert host.init_pid() is None
     assert not responds(host)
 
 
-def test_host_without_power_is_silent_until_it_boots(ground: Ground, host: Machine) -> None:
+def test_host_without_power_is_silent_until_it_boots(ground: Ground, host: LabMachine) -> None:
     """Its kernel is the machine's, which would go on refusing connections and answering pings."""
     assert responds(host)
     host.stop()
@@ -173,7 +175,7 @@ def test_host_without_power_is_silent_until_it_boots(ground: Ground, host: Machi
     assert ground.operator.run(ADDRESS, "hostname") == "tried"
 
 
-def test_stop_with_grace_ends_in_order(ground: Ground, host: Machine) -> None:
+def test_stop_with_grace_ends_in_order(ground: Ground, host: LabMachine) -> None:
     """Services are stopped, and what they write then is there at the next boot."""
     unit = "[Service]\\nExecStart=sleep inf\\nExecStopPost=touch /var/ended\\n"
     ground.operator.run(
@@ -185,7 +187,7 @@ def test_stop_with_grace_ends_in_order(ground: Ground, host: Machine) -> None:
     assert ground.operator.run(ADDRESS, "ls /var/ended") == "/var/ended"
 
 
-def test_kill_of_everything_then_boot_has_the_files(ground: Ground, host: Machine) -> None:
+def test_kill_of_everything_then_boot_has_the_files(ground: Ground, host: LabMachine) -> None:
     """A host that lost its power keeps what it had written."""
     ground.operator.run(ADDRESS, "echo written > written")
     kill_all(host)
@@ -195,12 +197,12 @@ def test_kill_of_everything_then_boot_has_the_files(ground: Ground, host: Machin
     assert ground.operator.run(ADDRESS, "cat written") == "written"
 
 
-def test_volume_comes_stays_and_goes_while_the_host_runs(ground: Ground, host: Machine) -> None:
+def test_volume_comes_stays_and_goes_while_the_host_runs(ground: Ground, host: LabMachine) -> None:
     """It is a disk under its device and its identity, there again after a power cut, and gone when detached."""
     file = ground.place.root / "volume"
     file.touch()
     os.truncate(file, 64 << 20)
-    volume = Volume("7ab9cf2c-f3eb-46fc-b486-7a1c2750db80", "/dev/vdb", str(file))
+    volume = AttachedVolume("7ab9cf2c-f3eb-46fc-b486-7a1c2750db80", "/dev/vdb", str(file))
     host.attach_volume(volume)
     ground.operator.run(
         ADDRESS, "sudo mkfs.ext4 -q /dev/vdb && sudo mount /dev/vdb /mnt && sudo touch /mnt/kept && sync"
@@ -212,13 +214,13 @@ def test_volume_comes_stays_and_goes_while_the_host_runs(ground: Ground, host: M
     ground.operator.run(ADDRESS, "sudo umount /mnt")
     host.detach_volume("/dev/vdb")
     assert ground.operator.run(ADDRESS, "ls /dev/vdb /dev/disk/by-id 2>/dev/null || true") == "/dev/disk/by-id:"
-    assert run("losetup", "--associated", file) == ""
+    assert run_command("losetup", "--associated", file) == ""
 
 
-def test_card_comes_and_goes_while_the_host_runs(ground: Ground, host: Machine) -> None:
+def test_card_comes_and_goes_while_the_host_runs(ground: Ground, host: LabMachine) -> None:
     """A further port is a further interface with its address."""
     assert host.next_card() == 1
-    card = Card("beefbeef-0000", NETWORK, "eth1", "fa:16:3e:00:00:0b", 1400, ("10.96.8.2/24",), ())
+    card = NicSpec("beefbeef-0000", NETWORK, "eth1", "fa:16:3e:00:00:0b", 1400, ("10.96.8.2/24",), ())
     host.attach_card(card)
 
     assert "10.96.8.2/24" in ground.operator.run(ADDRESS, "ip -br address show eth1")
@@ -253,13 +255,13 @@ def test_remove_leaves_nothing_of_the_host(ground: Ground) -> None:
     assert not gone.folder.exists()
     assert gone.namespace not in {path.name for path in Path("/run/netns").iterdir()}
     assert gone.uuid not in mounts
-    assert not any(folder.exists() for folder in groups.folders(gone.group))
-    assert f"tap{gone.uuid[:11]}" not in run("ip", "-n", gone.edge, "link")
+    assert not any(folder.exists() for folder in cgroups.directories(gone.group))
+    assert f"tap{gone.uuid[:11]}" not in run_command("ip", "-n", gone.edge, "link")
 
 
 def test_down_after_kill_of_everything_leaves_no_trace_of_hosts(ground: Ground, tmp_path: Path) -> None:
     """Hosts that run, hosts that were killed, and their volumes: all of it is found by name."""
-    place = replace(ground.place, cloud="hostbarn", root=tmp_path / "lab", run=RUN / "hostbarn")
+    place = replace(ground.place, cloud="hostbarn", root=tmp_path / "lab", run=RUN_DIR / "hostbarn")
     barn = replace(ground, place=place)
     file = place.root / "volume"
     for number in (1, 2):
@@ -269,20 +271,20 @@ def test_down_after_kill_of_everything_leaves_no_trace_of_hosts(ground: Ground, 
     os.truncate(file, 16 << 20)
     for number in (1, 2):
         barn.machine(number).boot()
-    barn.machine(1).attach_volume(Volume("abc", "/dev/vdb", str(file)))
+    barn.machine(1).attach_volume(AttachedVolume("abc", "/dev/vdb", str(file)))
     kill_all(barn.machine(2))
     assert len(traces(place)) > 5  # the search finds what there is
 
-    down("hostbarn", place)
+    tear_down_lab("hostbarn", place)
 
     assert traces(place) == []
-    assert groups.begin_with(place.mark) == []
-    assert str(tmp_path) not in run("losetup", "--list")
+    assert cgroups.list_with_prefix(place.name_prefix) == []
+    assert str(tmp_path) not in run_command("losetup", "--list")
     left = Path("/run/systemd/nspawn/propagate")
     assert not any((left / barn.machine(number).uuid).exists() for number in (1, 2))
 
 
-def test_disk_of_a_host_is_as_large_as_its_flavor_says_and_may_fill_up(ground: Ground, host: Machine) -> None:
+def test_disk_of_a_host_is_as_large_as_its_flavor_says_and_may_fill_up(ground: Ground, host: LabMachine) -> None:
     """What fills it to the last block takes nothing of the machine's disk, and the host goes on when it is gone."""
     before = shutil.disk_usage(ground.place.root).free
     size = int(ground.operator.run(ADDRESS, "df --output=size -B1M / | tail -1"))
@@ -297,11 +299,11 @@ def test_disk_of_a_host_is_as_large_as_its_flavor_says_and_may_fill_up(ground: G
     assert ground.operator.run(ADDRESS, "echo well | sudo tee /well") == "well"
 
 
-def test_clock_of_one_unit_steps_and_comes_right_again(ground: Ground, host: Machine) -> None:
+def test_clock_of_one_unit_steps_and_comes_right_again(ground: Ground, host: LabMachine) -> None:
     """The rest of the host keeps its time, both ways may be repeated, and nothing is left once it is right."""
 
     def inside(*words: str) -> str:
-        return run("nsenter", f"--target={host.init()}", "--all", "--root", "--wdns=/", "--", *words)
+        return run_command("nsenter", f"--target={host.init_pid()}", "--all", "--root", "--wdns=/", "--", *words)
 
     def ahead(told: str) -> float:
         return float(told) - time.time()
@@ -311,17 +313,17 @@ def test_clock_of_one_unit_steps_and_comes_right_again(ground: Ground, host: Mac
     inside("systemctl", "daemon-reload")
     inside("systemctl", "start", "teller")
     for _ in range(2):
-        clock.put_ahead(host.root, inside, "teller")
-    assert host.root.joinpath(clock.PRELOADED).exists()
+        clock.skew_clock(host.root, inside, "teller")
+    assert host.root.joinpath(clock.PRELOAD_PATH).exists()
     inside("systemctl", "kill", "--kill-who=all", "--signal=SIGKILL", "teller")
-    wait_until("the unit's clock has not stepped", lambda: ahead(inside("cat", "/run/told")) > clock.AHEAD_S - 60)
+    wait_until("the unit's clock has not stepped", lambda: ahead(inside("cat", "/run/told")) > clock.CLOCK_SKEW_S - 60)
     assert abs(ahead(inside("date", "+%s"))) < 60
     for _ in range(2):
-        clock.put_right(host.root, inside, "teller")
+        clock.restore_clock(host.root, inside, "teller")
     inside("systemctl", "kill", "--kill-who=all", "--signal=SIGKILL", "teller")
     wait_until("the unit's clock is not right", lambda: abs(ahead(inside("cat", "/run/told"))) < 60)
     inside("systemctl", "stop", "teller")
     host.root.joinpath("etc/systemd/system/teller.service").unlink()
 
     assert inside("find", "/run/systemd", "-name", "govcloud-drill*") == ""
-    assert not host.root.joinpath(clock.PRELOADED).exists()
+    assert not host.root.joinpath(clock.PRELOAD_PATH).exists()

@@ -8,7 +8,7 @@ import pytest
 
 import topology
 from govcloud.errors import InputInvalid
-from lab.hosts.recipe import parse, recipes_of
+from lab.hosts.recipe import find_recipes, parse_recipe
 from topology.load import load_cloud
 
 TOPOLOGY = Path(topology.__path__[0])
@@ -17,7 +17,7 @@ SMALL = "suite: bookworm\narchitecture: amd64\n"
 
 def test_parse_of_the_shipped_recipe_names_its_user_and_no_service() -> None:
     """The image of the example city lets Ansible in as debian; its services come from the cloud's repository."""
-    recipe = parse((TOPOLOGY / "images/debian-12.yaml").read_text())
+    recipe = parse_recipe((TOPOLOGY / "images/debian-12.yaml").read_text())
 
     assert recipe.user == "debian"
     assert {"openssh-server", "python3", "sudo", "cloud-init"} <= set(recipe.packages)
@@ -40,11 +40,11 @@ def test_parse_of_the_shipped_recipe_names_its_user_and_no_service() -> None:
 def test_parse_of_something_else_is_refused(text: str) -> None:
     """Bytes of another image, unknown keys and values that a command could take for something else."""
     with pytest.raises(InputInvalid, match="no recipe"):
-        parse(text)
+        parse_recipe(text)
 
 
 def test_recipes_of_the_example_are_its_yaml_images() -> None:
     """`lab up` builds what the topology's images say, found beside the topology."""
     path = TOPOLOGY / "quanzhou.yaml"
 
-    assert recipes_of(load_cloud(path), path) == [TOPOLOGY / "images/debian-12.yaml"]
+    assert find_recipes(load_cloud(path), path) == [TOPOLOGY / "images/debian-12.yaml"]

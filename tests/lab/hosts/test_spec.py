@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from lab.hosts.spec import Card, Spec, Volume, read_card, read_spec, read_volumes
+from lab.hosts.spec import AttachedVolume, MachineSpec, NicSpec, read_nic, read_spec, read_volumes
 
 SUBNET = {
     "cidr": "10.64.0.64/26",
@@ -20,7 +20,7 @@ VIF: dict[str, Any] = {
     "address": "fa:16:3e:00:00:01",
     "network": {"id": "abcdefab-cdef-abcd-efab-cdefabcdefab", "subnets": [SUBNET], "meta": {"mtu": 1450}},
 }
-SPEC = Spec(
+SPEC = MachineSpec(
     uuid="0a0b0c0d-1111-2222-3333-444444444444",
     name="db-1",
     base="/cache/base-1",
@@ -28,14 +28,14 @@ SPEC = Spec(
     key="ssh-ed25519 AAAA me",
     user_data=None,
     metadata={"tier": "high"},
-    cards=(read_card(0, VIF),),
-    volumes=(Volume("7ab9cf2c-f3eb-46fc-b486-7a1c2750db80", "/dev/vdb", "/volumes/7ab9cf2c"),),
+    cards=(read_nic(0, VIF),),
+    volumes=(AttachedVolume("7ab9cf2c-f3eb-46fc-b486-7a1c2750db80", "/dev/vdb", "/volumes/7ab9cf2c"),),
 )
 
 
 def test_read_card_of_a_port_has_its_addresses_and_routes() -> None:
     """The MAC, the fixed address with its length, the gateway, routes, name servers and MTU are Neutron's."""
-    assert read_card(0, VIF) == Card(
+    assert read_nic(0, VIF) == NicSpec(
         port=VIF["id"],
         network=VIF["network"]["id"],
         device="eth0",
@@ -49,14 +49,14 @@ def test_read_card_of_a_port_has_its_addresses_and_routes() -> None:
 
 def test_read_card_of_a_second_port_has_no_default_route() -> None:
     """Two default routes would fight; the first card's counts."""
-    assert read_card(1, VIF).device == "eth1"
-    assert not any(route.startswith("default") for route in read_card(1, VIF).routes)
+    assert read_nic(1, VIF).device == "eth1"
+    assert not any(route.startswith("default") for route in read_nic(1, VIF).routes)
 
 
 def test_read_card_without_gateway_or_mtu_takes_the_usual() -> None:
     """An isolated network leads nowhere, and Ethernet's MTU holds where nothing is said."""
     lonely = {**SUBNET, "gateway": None, "routes": []}
-    card = read_card(0, {**VIF, "network": {**VIF["network"], "subnets": [lonely], "meta": {}}})
+    card = read_nic(0, {**VIF, "network": {**VIF["network"], "subnets": [lonely], "meta": {}}})
 
     assert card.routes == ()
     assert card.mtu == 1500
@@ -89,7 +89,7 @@ def test_read_volumes_skips_what_is_not_connected() -> None:
     connected = {"mount_device": "/dev/vdb", "connection_info": {"data": {"device_path": "/volumes/a"}, "serial": "a"}}
     mappings = {"block_device_mapping": [connected, {"mount_device": "/dev/vdc", "connection_info": None}]}
 
-    assert read_volumes(mappings) == (Volume("a", "/dev/vdb", "/volumes/a"),)
+    assert read_volumes(mappings) == (AttachedVolume("a", "/dev/vdb", "/volumes/a"),)
     assert read_volumes(None) == ()
 
 

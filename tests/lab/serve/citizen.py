@@ -9,11 +9,11 @@ from threading import Event, Thread
 from typing import Self
 
 from govcloud.parallel import NoAnswer
-from health.probes.application import apply, look_up
-from health.probes.entrance import resolve
+from health.probes.application import look_up_receipt, submit_form
+from health.probes.credentials import ProbeCredentials
 from health.probes.fleet import Fleet
-from health.probes.trust import Keys
-from health.probes.web import Web
+from health.probes.gslb import resolve_name
+from health.probes.http_client import ProbeClient
 
 EVERY_S = 0.1
 CALL_S = 2.0
@@ -24,13 +24,13 @@ class Citizen:
     """`acknowledged` is (monotonic seconds, receipt number), `errors` is (monotonic seconds, reason)."""
 
     fleet: Fleet
-    keys: Keys
+    keys: ProbeCredentials
     label: str
     acknowledged: list[tuple[float, str]] = field(default_factory=list)
     errors: list[tuple[float, str]] = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        self._web = Web(self.keys, CALL_S)
+        self._web = ProbeClient(self.keys, CALL_S)
         self._ended = Event()
         self._thread = Thread(target=self._work, daemon=True)
 
@@ -44,15 +44,15 @@ class Citizen:
 
     def _work(self) -> None:
         """Apply again and again; an application without a receipt is sent again, under its key, wherever DNS leads."""
-        servers = cycle(place.address for place in self.fleet.running("dns_names"))
-        name = next(iter(self.fleet.running("dns_names"))).own
+        servers = cycle(place.address for place in self.fleet.hosts_with("dns_names"))
+        name = next(iter(self.fleet.hosts_with("dns_names"))).variables
         full = f"{name['dns_names'][0]['name']}.{name['dns_domain']}"
         number, turn = 0, 0
         while not self._ended.wait(EVERY_S):
             turn += 1
             try:
-                answers = resolve(next(servers), full, CALL_S).addresses
-                receipt = apply(self._web, answers[turn % len(answers)], f"{self.label}-{number:06d}", self.label)
+                answers = resolve_name(next(servers), full, CALL_S).addresses
+                receipt = submit_form(self._web, answers[turn % len(answers)], f"{self.label}-{number:06d}", self.label)
             except (NoAnswer, ZeroDivisionError) as error:
                 self.errors.append((time.monotonic(), str(error)))
                 continue
@@ -65,4 +65,4 @@ class Citizen:
 
     def lost(self, address: str) -> list[str]:
         """Return the receipts that a copy of the application does not know."""
-        return [number for _, number in self.acknowledged if look_up(self._web, address, number) is None]
+        return [number for _, number in self.acknowledged if look_up_receipt(self._web, address, number) is None]

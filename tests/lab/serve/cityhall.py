@@ -12,13 +12,13 @@ import openstack
 
 import topology
 from dr_drills.drills import scenarios
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
+from health.probes.credentials import ProbeCredentials
 from health.probes.fleet import Fleet
-from health.probes.trust import Keys
-from health.probes.web import Web
-from inventories.keys import operator_keys
-from inventories.opening import open_inventory
-from lab.place import DEFAULT_CACHE, RUN, Place
+from health.probes.http_client import ProbeClient
+from inventories.loading import open_inventory
+from inventories.operator_credentials import issue_operator_credentials
+from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from tests.lab.command import Govcloud
 from topology.load import load_cloud
 from topology.model import Cloud
@@ -50,12 +50,12 @@ class CityHall:
         return load_cloud(self.path)
 
     @property
-    def place(self) -> Place:
-        return Place(
+    def place(self) -> LabLayout:
+        return LabLayout(
             cloud=self.cloud.name,
             root=self.folder / "lab" / self.cloud.name,
             cache=Path(os.environ.get("GOVCLOUD_CACHE") or DEFAULT_CACHE),
-            run=RUN / self.cloud.name,
+            run=RUN_DIR / self.cloud.name,
             clouds_yaml=self.folder / "clouds.yaml",
         )
 
@@ -79,17 +79,19 @@ class CityHall:
     @cached_property
     def fleet(self) -> Fleet:
         environ = {**os.environ, **self.govcloud.environ}
-        return Fleet.of(open_inventory(self.path, environ, lambda _: None).inventory.variables)
+        return Fleet.from_variables(open_inventory(self.path, environ, lambda _: None).inventory.variables)
 
     @cached_property
-    def keys(self) -> Keys:
-        found = operator_keys(home_of(self.cloud.name, self.govcloud.environ), self.govcloud.environ, lambda _: None)
+    def keys(self) -> ProbeCredentials:
+        found = issue_operator_credentials(
+            get_state_directory(self.cloud.name, self.govcloud.environ), self.govcloud.environ, lambda _: None
+        )
         assert found is not None
-        return Keys.of(found)
+        return ProbeCredentials.from_operator_keys(found)
 
     @cached_property
-    def web(self) -> Web:
-        return Web(self.keys, 3.0)
+    def web(self) -> ProbeClient:
+        return ProbeClient(self.keys, 3.0)
 
     def connect(self, site: str) -> openstack.connection.Connection:
         """Return a connection to a site as its administrator."""

@@ -10,15 +10,15 @@ from itertools import cycle
 from pathlib import Path
 from typing import Any
 
+from lab.layout import LabLayout
 from lab.namespaces import NETNS
-from lab.place import Place
 from tests.lab.command import Govcloud
 
 HIDE = ("unshare", "--mount", "sh", "-ec", 'mount -t tmpfs none "$0"; exec "$@"')
 LIMIT_S, BACK_S = 900.0, 180.0
 
 
-def without_lab(place: Place, seat: str = "") -> tuple[str, ...]:
+def without_lab(place: LabLayout, seat: str = "") -> tuple[str, ...]:
     """Return what a command is run by that finds neither files nor sockets of the lab; `seat` is a site's namespace."""
     return (*HIDE, str(place.run), *(("nsenter", f"--net={NETNS / seat}", "--") if seat else ()))
 

@@ -7,8 +7,8 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from lab.place import Place
-from lab.wan.report import look
+from lab.layout import LabLayout
+from lab.wan.report import read_link_statuses
 
 NAMESPACES = Path("/run/netns")
 READINGS = (
@@ -22,7 +22,7 @@ PASSING = re.compile(r"\d+: |@if\d+|link-netnsid \d+|link/ether \S+| brd \S+|exp
 BALLAST = "govcloud-drill*"
 
 
-def picture(place: Place) -> frozenset[str]:
+def picture(place: LabLayout) -> frozenset[str]:
     """Return one line for each rule, delay, link, route, state of a line, frozen group, drill at work and file of it."""
     return frozenset((*_networks(place), *_lines(place), *_frozen(place), *_at_work(place), *_files(place)))
 
@@ -32,8 +32,8 @@ def left(before: frozenset[str], after: frozenset[str]) -> list[str]:
     return sorted(f"+ {line}" for line in after - before) + sorted(f"- {line}" for line in before - after)
 
 
-def _networks(place: Place) -> Iterator[str]:
-    for name in sorted(path.name for path in NAMESPACES.glob(f"{place.mark}*")):
+def _networks(place: LabLayout) -> Iterator[str]:
+    for name in sorted(path.name for path in NAMESPACES.glob(f"{place.name_prefix}*")):
         for words in READINGS:
             told = subprocess.run(
                 ["nsenter", f"--net={NAMESPACES / name}", *words],
@@ -45,18 +45,18 @@ def _networks(place: Place) -> Iterator[str]:
             yield from (f"{name} {words[0]}: {PASSING.sub('', line).strip()}" for line in told.splitlines())
 
 
-def _lines(place: Place) -> Iterator[str]:
-    for line in look(place.run):
+def _lines(place: LabLayout) -> Iterator[str]:
+    for line in read_link_statuses(place.run):
         yield f"{line.name} is {line.state}: {line.latency_ms} ms, {line.loss} lost, {line.bandwidth_mbps} Mbit/s"
 
 
-def _frozen(place: Place) -> Iterator[str]:
+def _frozen(place: LabLayout) -> Iterator[str]:
     for path in Path("/sys/fs/cgroup").rglob("cgroup.freeze"):
-        if place.mark in str(path) and path.read_text().strip() == "1":
+        if place.name_prefix in str(path) and path.read_text().strip() == "1":
             yield f"frozen: {path.parent}"
 
 
-def _at_work(place: Place) -> Iterator[str]:
+def _at_work(place: LabLayout) -> Iterator[str]:
     for path in Path("/proc").glob("[0-9]*/cmdline"):
         try:
             words = path.read_bytes().decode(errors="replace").split("\0")
@@ -66,5 +66,5 @@ def _at_work(place: Place) -> Iterator[str]:
             yield f"at work: {' '.join(words)}"
 
 
-def _files(place: Place) -> Iterator[str]:
+def _files(place: LabLayout) -> Iterator[str]:
     yield from (f"file: {path}" for path in (place.root / "sites").glob(f"*/hosts/*/own/**/{BALLAST}"))

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Self
 
 from dr_drills.drills.operations import Counted
-from dr_drills.workloads.clients import clients_of
-from dr_drills.workloads.markers import Markers
-from dr_drills.workloads.measure import measured
-from dr_drills.workloads.watch import Watch
+from dr_drills.workloads.clients import build_test_clients
+from dr_drills.workloads.markers import MarkerTables
+from dr_drills.workloads.measure import compute_measurements
+from dr_drills.workloads.workload_runner import WorkloadRunner
 from tests.lab.serve.cityhall import CityHall
 
 HZ, HOLD_S = 10.0, 3.0
@@ -29,10 +29,10 @@ class Outside:
     """Clients at work for the length of the block, from before anything happens."""
 
     def __init__(self, town: CityHall, name: str) -> None:
-        self._clients = clients_of(town.fleet, town.keys, name)
-        self._markers = Markers(town.fleet, town.keys, name)
+        self._clients = build_test_clients(town.fleet, town.keys, name)
+        self._markers = MarkerTables(town.fleet, town.keys, name)
         self._record = town.folder / f"{name}.attempts"
-        self._watch = Watch(self._clients, HZ, self._record)
+        self._watch = WorkloadRunner(self._clients, HZ, self._record)
 
     def __enter__(self) -> Self:
         self._markers.prepare()
@@ -49,7 +49,7 @@ class Outside:
         """Return what all of them went through; takes their rows away."""
         present = self._markers.present()
         counted = Counted(self._record, None, self._began_s, HOLD_S, None, 0.0, present, None)
-        found = measured(self._clients, counted)
+        found = compute_measurements(self._clients, counted)
         self._markers.forget()
         whole, ledger = found["whole"], found["ledger"]
         assert whole["held"], whole

@@ -16,16 +16,16 @@ from unittest.mock import patch
 
 import yaml
 
-from govcloud.home import home_of
-from health.kinds.monitoring import query
+from govcloud.home import get_state_directory
+from health.kinds.monitoring import query_prometheus
 from health.probes.patroni import read_patroni
-from inventories.authority import days_left, names_in, new_certificate
-from inventories.vault import SECRETS, Vault
+from inventories.certificates import days_left, issue_certificate, read_alt_names
+from inventories.vault import SECRETS_FILE, Vault
 from lab.hosts import base
 from lab.openstack.install import install_packages
-from playbooks.controller.bundle.fill import bundle
-from playbooks.controller.bundle.recipe import read_recipe
-from stacks.rollout.sealing import open_secrets
+from playbooks.controller.bundle.builder import build_bundle
+from playbooks.controller.bundle.recipe import read_bundle_recipe
+from stacks.rollout.encryption import open_secrets
 from tests.lab.command import Ended
 from tests.lab.serve.citizen import Citizen
 from tests.lab.serve.cityhall import STAGE, CityHall
@@ -44,12 +44,14 @@ class YearCity(CityHall):
         image, etc = self.folder / "images/debian-12.yaml", self.folder / "apt"
         image.write_text(image.read_text(encoding="utf-8") + "  - file\n", encoding="utf-8")
         text = image.read_text(encoding="utf-8")
-        sources = [line for line in base._sources(base.parse(text)) if " bookworm " in line]
-        with patch.object(base, "_sources", return_value=sources):
-            base.make_base(self.place.cache, text)
+        sources = [line for line in base._apt_sources(base.parse_recipe(text)) if " bookworm " in line]
+        with patch.object(base, "_apt_sources", return_value=sources):
+            base.ensure_base_image(self.place.cache, text)
         (etc / "sources.list.d").mkdir(parents=True)
         (etc / "sources.list").write_text("\n".join(sources), encoding="utf-8")
-        bundle(read_recipe(self.cloud, self.folder), self.place.cache, lambda _: None, refresh=True, etc=etc)
+        build_bundle(
+            read_bundle_recipe(self.cloud, self.folder), self.place.cache, lambda _: None, refresh=True, etc=etc
+        )
 
     def run(self, command: str, *words: str | Path, expect: int | None = 0) -> Ended:
         return self.govcloud.run(*command.split(), self.path, *words, expect=expect, limit=SECONDS)
@@ -74,7 +76,7 @@ class YearCity(CityHall):
     def fires(self, alert: str) -> bool:
         now = replace(self)
         address = now.fleet.of_kind("monitoring")[0].address
-        return bool(query(now.web, address, f'ALERTS{{alertname="{alert}",alertstate="firing"}}'))
+        return bool(query_prometheus(now.web, address, f'ALERTS{{alertname="{alert}",alertstate="firing"}}'))
 
     def well(self) -> None:
         until = time.monotonic() + 240
@@ -85,7 +87,7 @@ class YearCity(CityHall):
 
     def primary(self, service: str = "records") -> str:
         now = replace(self)
-        places = (place for place in now.fleet.places if place.service == service)
+        places = (place for place in now.fleet.hosts if place.service == service)
         return next(place.host for place in places if read_patroni(now.web, place.address).role == "primary")
 
     @contextmanager
@@ -98,13 +100,13 @@ class YearCity(CityHall):
 
     def age_certificates(self, days: int) -> list[int]:
         """Hosts share this machine's clock, so their certificates are signed anew with earlier ends instead."""
-        home = home_of(self.cloud.name, self.govcloud.environ)
-        vault = Vault(home.folder / SECRETS, open_secrets(home, self.govcloud.environ, lambda _: None))
+        home = get_state_directory(self.cloud.name, self.govcloud.environ)
+        vault = Vault(home.folder / SECRETS_FILE, open_secrets(home, self.govcloud.environ, lambda _: None))
         kept, now = vault.read(()), datetime.now(UTC)
         left = {host: round(days_left(pair.certificate, now)) - days for host, pair in kept.hosts.items()}
         assert min(left.values()) > 0, "a certificate has expired"
         aged = {
-            host: new_certificate(kept.authority, host, names_in(pair.certificate), now, left[host])
+            host: issue_certificate(kept.authority, host, read_alt_names(pair.certificate), now, left[host])
             for host, pair in kept.hosts.items()
         }
         vault.write(replace(kept, hosts=aged))

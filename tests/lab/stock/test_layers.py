@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.stock.layers import kept, key
+from lab.stock.layers import cache_key, ensure_cached
 
 
 def test_folder_built_once_is_not_built_again(tmp_path: Path) -> None:
@@ -17,7 +17,7 @@ def test_folder_built_once_is_not_built_again(tmp_path: Path) -> None:
         builds.append(draft)
         (draft / "disk").write_text("made")
 
-    assert kept(tmp_path / "a", build) == kept(tmp_path / "a", build) == tmp_path / "a"
+    assert ensure_cached(tmp_path / "a", build) == ensure_cached(tmp_path / "a", build) == tmp_path / "a"
     assert (tmp_path / "a/disk").read_text() == "made"
     assert len(builds) == 1
 
@@ -30,12 +30,12 @@ def test_folder_whose_build_broke_off_is_made_from_nothing(tmp_path: Path) -> No
         raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        kept(tmp_path / "a", breaks)
+        ensure_cached(tmp_path / "a", breaks)
     assert not (tmp_path / "a").exists()
 
-    assert list(kept(tmp_path / "a", lambda _: None).iterdir()) == []
+    assert list(ensure_cached(tmp_path / "a", lambda _: None).iterdir()) == []
 
 
 def test_key_of_other_texts_is_another() -> None:
     """Texts that only differ in where one ends and the next begins are different too."""
-    assert len({key("ab", "c"), key("a", "bc"), key("abc")}) == 3
+    assert len({cache_key("ab", "c"), cache_key("a", "bc"), cache_key("abc")}) == 3

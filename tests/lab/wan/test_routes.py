@@ -8,32 +8,32 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lab.wan.routes import Route, Table, Way, route
+from lab.wan.routes import ActiveLink, Table, WanRoute, compute_routes
 
 SITES = "abcd"
-DIRECT_ONE = Way("one", ("a", "b"), 1, transit=False)
-DIRECT_TWO = Way("two", ("a", "b"), 2, transit=False)
-TO_C = (Way("left", ("a", "c"), 5, transit=True), Way("right", ("c", "b"), 6, transit=True))
+DIRECT_ONE = ActiveLink("one", ("a", "b"), 1, transit=False)
+DIRECT_TWO = ActiveLink("two", ("a", "b"), 2, transit=False)
+TO_C = (ActiveLink("left", ("a", "c"), 5, transit=True), ActiveLink("right", ("c", "b"), 6, transit=True))
 ANNOUNCED = {site: (f"10.0.{number}.0/24",) for number, site in enumerate(SITES)}
 
 
-def line(routes: dict[str, tuple[Route, ...]], site: str, end: str, table: Table = "own") -> str | None:
+def line(routes: dict[str, tuple[WanRoute, ...]], site: str, end: str, table: Table = "own") -> str | None:
     """Return the line by which a site sends to another."""
     [prefix] = ANNOUNCED[end]
-    [found] = [row.line for row in routes[site] if (row.table, row.prefix) == (table, prefix)]
+    [found] = [row.link for row in routes[site] if (row.table, row.prefix) == (table, prefix)]
     return found
 
 
-def walk(ways: Sequence[Way], start: str, end: str) -> list[str] | None:
+def walk(ways: Sequence[ActiveLink], start: str, end: str) -> list[str] | None:
     """Return the lines a packet takes, None when it is dropped; a circle is an error."""
-    routes, by_name, at, taken = route(ways, ANNOUNCED), {way.line: way for way in ways}, start, list[str]()
+    routes, by_name, at, taken = compute_routes(ways, ANNOUNCED), {way.name: way for way in ways}, start, list[str]()
     while at != end:
         step = line(routes, at, end, "transit" if taken else "own")
         if step is None:
             return None
         assert len(taken) <= len(SITES), f"{start} to {end} goes round: {taken}"
         taken.append(step)
-        at = by_name[step].beyond(at)
+        at = by_name[step].other_end(at)
     return taken
 
 
@@ -63,7 +63,7 @@ def test_route_one_line_without_transit_is_no_way_through() -> None:
 
 def test_route_transit_packets_do_not_take_a_closed_faster_line() -> None:
     """The site in the middle keeps its fast line to itself, and sends strangers by the open one."""
-    ways = [*TO_C, Way("fast", ("c", "b"), 1, transit=False)]
+    ways = [*TO_C, ActiveLink("fast", ("c", "b"), 1, transit=False)]
 
     assert walk(ways, "a", "b") == ["left", "right"]
     assert walk(ways, "c", "b") == ["fast"]
@@ -76,15 +76,15 @@ def test_route_slow_direct_line_loses_to_a_faster_way_round() -> None:
 
 def test_route_unreachable_site_is_dropped_silently() -> None:
     """A prefix without a way has a route without a line, so that packets vanish as on a cut cable."""
-    assert Route("own", "10.0.3.0/24", None) in route([DIRECT_ONE], ANNOUNCED)["a"]
+    assert WanRoute("own", "10.0.3.0/24", None) in compute_routes([DIRECT_ONE], ANNOUNCED)["a"]
 
 
 def test_route_prefix_of_two_sites_leads_to_the_first_and_never_away_from_its_own() -> None:
     """Overlapping networks stay where they are; the others reach the first site's."""
-    routes = route([DIRECT_ONE, *TO_C], {site: ("10.9.0.0/24",) if site in "ab" else () for site in SITES})
+    routes = compute_routes([DIRECT_ONE, *TO_C], {site: ("10.9.0.0/24",) if site in "ab" else () for site in SITES})
 
     assert [row for row in routes["a"] + routes["b"] if row.prefix == "10.9.0.0/24"] == []
-    assert Route("own", "10.9.0.0/24", "left") in routes["c"]
+    assert WanRoute("own", "10.9.0.0/24", "left") in routes["c"]
 
 
 ANY_WAYS = st.lists(
@@ -95,10 +95,10 @@ ANY_WAYS = st.lists(
         st.booleans(),
     ),
     max_size=8,
-).map(lambda rows: [Way(f"l{number}", *row) for number, row in enumerate(rows)])
+).map(lambda rows: [ActiveLink(f"l{number}", *row) for number, row in enumerate(rows)])
 
 
-def connected(ways: Sequence[Way], start: str) -> set[str]:
+def connected(ways: Sequence[ActiveLink], start: str) -> set[str]:
     """Return the sites that lines of transit reach, found without any latency."""
     found, before = {start}, set[str]()
     while found != before:
@@ -109,9 +109,9 @@ def connected(ways: Sequence[Way], start: str) -> set[str]:
 
 @pytest.mark.slow
 @given(ANY_WAYS)
-def test_route_any_lines_reach_exactly_what_may_be_reached(ways: list[Way]) -> None:
+def test_route_any_lines_reach_exactly_what_may_be_reached(ways: list[ActiveLink]) -> None:
     """Every packet arrives or is dropped, never circles, and takes transit lines only where it takes several."""
-    by_name = {way.line: way for way in ways}
+    by_name = {way.name: way for way in ways}
     for start in SITES:
         for end in set(SITES) - {start}:
             taken = walk(ways, start, end)
@@ -123,9 +123,9 @@ def test_route_any_lines_reach_exactly_what_may_be_reached(ways: list[Way]) -> N
 
 @pytest.mark.slow
 @given(ANY_WAYS)
-def test_route_any_lines_take_no_longer_than_the_fastest_direct_one(ways: list[Way]) -> None:
+def test_route_any_lines_take_no_longer_than_the_fastest_direct_one(ways: list[ActiveLink]) -> None:
     """A way round is taken only where it is not slower."""
-    by_name = {way.line: way for way in ways}
+    by_name = {way.name: way for way in ways}
     for way in ways:
         taken = walk(ways, *way.ends)
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from lab.network import wire
-from lab.place import find_place
+from lab.layout import resolve_layout
+from lab.network import build_wiring
 from lab.site import plan_sites
 from lab.wan.wiring import Wiring
 from tests.lab.conftest import read_city
@@ -15,15 +15,15 @@ LONGEST = 31
 
 
 def city_wiring() -> Wiring:
-    cloud, place = read_city(), find_place("testcity", {})
-    return wire(cloud, place, plan_sites(cloud, place, 3, {}))
+    cloud, place = read_city(), resolve_layout("testcity", {})
+    return build_wiring(cloud, place, plan_sites(cloud, place, 3, {}))
 
 
 def test_wiring_written_and_read_is_the_same() -> None:
     """Every process of the lab sees what was wired."""
     wiring = city_wiring()
 
-    assert Wiring.parse(wiring.text()) == wiring
+    assert Wiring.parse(wiring.to_json()) == wiring
 
 
 def test_wiring_of_the_city_has_its_sites_and_lines() -> None:
@@ -31,8 +31,8 @@ def test_wiring_of_the_city_has_its_sites_and_lines() -> None:
     wiring = city_wiring()
 
     assert list(wiring.nodes) == ["east", "west", "far"]
-    assert list(wiring.lines) == ["east-west-one", "east-far-two", "west-far-two"]
-    assert len({prefix for node in wiring.nodes.values() for prefix in node.fixed}) == 2 * len(wiring.nodes)
+    assert list(wiring.links) == ["east-west-one", "east-far-two", "west-far-two"]
+    assert len({prefix for node in wiring.nodes.values() for prefix in node.static_prefixes}) == 2 * len(wiring.nodes)
 
 
 def test_wiring_names_of_the_longest_topology_fit_the_kernel() -> None:
@@ -46,10 +46,10 @@ def test_wiring_names_of_the_longest_topology_fit_the_kernel() -> None:
     long = cloud.model_copy(
         update={"cloud": "e" * LONGEST, "sites": {names[n]: s for n, s in cloud.sites.items()}, "links": tuple(links)}
     )
-    place = find_place(long.name, {})
-    wiring = wire(long, place, plan_sites(long, place, 511, {}))
+    place = resolve_layout(long.name, {})
+    wiring = build_wiring(long, place, plan_sites(long, place, 511, {}))
 
-    assert all(len(line.device) <= IFNAMSIZ for line in wiring.lines.values())
-    assert all(len(str(wiring.socket(name))) <= 107 for name in wiring.lines)
-    assert len({line.device for line in wiring.lines.values()}) == len(wiring.lines)
-    assert all(len(Path(wiring.lock(name)).name) <= 255 for name in wiring.lines)
+    assert all(len(line.device) <= IFNAMSIZ for line in wiring.links.values())
+    assert all(len(str(wiring.socket_path(name))) <= 107 for name in wiring.links)
+    assert len({line.device for line in wiring.links.values()}) == len(wiring.links)
+    assert all(len(Path(wiring.lock_path(name)).name) <= 255 for name in wiring.links)

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from operations.maintenance import migrate
 from tests.lab.serve.year import YEAR
 from tests.stacks.store.operators import CLOUD, Operator
@@ -22,9 +22,9 @@ def test_second_machine_is_refused_until_ctrl_c(tmp_path, monkeypatch):
         monkeypatch.setenv(name, value)
     cloud = load_cloud(YEAR)
     cloud = cloud.model_copy(update={"services": {**cloud.services, "newer": cloud.services["records"]}})
-    service = SimpleNamespace(home=home_of(CLOUD, os.environ), primary=lambda: "host")
+    service = SimpleNamespace(home=get_state_directory(CLOUD, os.environ), primary=lambda: "host")
     monkeypatch.setattr(migrate, "load_cloud", lambda _: cloud)
-    monkeypatch.setattr(migrate, "used", lambda *_: "records")
+    monkeypatch.setattr(migrate, "require_dependency", lambda *_: "records")
     monkeypatch.setattr(migrate, "open_service", lambda *_: nullcontext(service))
 
     with migrate.open_databases(YEAR, "permits", "newer", lambda _: None):

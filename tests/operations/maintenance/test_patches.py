@@ -12,11 +12,11 @@ from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from operations.maintenance.patches import patch_host
-from operations.maintenance.rollout import roll
+from operations.maintenance.rollout import roll_out_change
 from tests.dr_drills import city
 from tests.dr_drills.city import REMOTE, STANDBY, well
 from tests.inventories.recorded import quanzhou
-from tests.operations.maintenance.test_turns import STOPPED, Scripted, now
+from tests.operations.maintenance.test_restart_order import STOPPED, Scripted, now
 
 WHY = Text("it failed", "失败")
 
@@ -34,7 +34,9 @@ def patched(after, error=None, *, interrupt=False):
             raise error
         return '{"packages": ["libc6"]}' if words[1] == "apply" else ""
 
-    return roll(turns, [REMOTE, STANDBY], partial(patch_host, turns, SimpleNamespace(run=run), stop), stop), verbs
+    return roll_out_change(
+        turns, [REMOTE, STANDBY], partial(patch_host, turns, SimpleNamespace(run=run), stop), stop
+    ), verbs
 
 
 def test_hosts_are_patched_one_after_the_other():

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from health.probes.exporter import HostReading, System
-from operations.maintenance.reimage import objections
+from health.probes.exporter import HostReading, SystemStatus
+from operations.maintenance.reimage import list_reimage_blockers
 from tests.inventories.recorded import quanzhou
 
-SAME = System("bookworm")
+SAME = SystemStatus("bookworm")
 
 
 @pytest.mark.parametrize(
@@ -16,13 +16,13 @@ SAME = System("bookworm")
     [
         ("citizen-db-anxi-1", HostReading(0, "", system=SAME), ""),
         ("citizen-db-anxi-1", HostReading(0, "", on_root=True, system=SAME), "--move-data"),
-        ("citizen-db-anxi-1", HostReading(0, "", system=System("trixie")), "govcloud migrate"),
+        ("citizen-db-anxi-1", HostReading(0, "", system=SystemStatus("trixie")), "govcloud migrate"),
         ("files-anxi-1", None, "does not answer"),
-        ("quorum-anxi-1", HostReading(0, "", system=System("trixie")), ""),
+        ("quorum-anxi-1", HostReading(0, "", system=SystemStatus("trixie")), ""),
     ],
 )
 def test_host_with_data_at_risk_is_refused(host, told, why):
     """With what to do instead."""
     hosts = quanzhou()
 
-    assert [why in text.en for text in objections(hosts, hosts.by_name[host], told)] == [True] * bool(why)
+    assert [why in text.en for text in list_reimage_blockers(hosts, hosts.by_name[host], told)] == [True] * bool(why)

@@ -7,7 +7,15 @@ from datetime import UTC, datetime
 import pytest
 
 from govcloud.errors import GateRefused, InputInvalid
-from operations.restore.plan import Backup, Head, backup_before, changes, compared, digest, selected
+from operations.restore.plan import (
+    BaseBackup,
+    WalHead,
+    compare_tables,
+    compute_plan_digest,
+    find_backup_before,
+    plan_changes,
+    select_requested,
+)
 
 AT = datetime.fromtimestamp(100, UTC)
 
@@ -19,10 +27,10 @@ def survey(**changed):
 def test_backup_from_an_abandoned_timeline_is_passed_over() -> None:
     """Neither it nor a later backup leads to the time."""
     rows = ((10, "0/9"), (20, "0/20"), (100, "0/A"))
-    backups = [Backup("db", "", ended, 1, 1, lsn) for ended, lsn in rows]
+    backups = [BaseBackup("db", "", ended, 1, 1, lsn) for ended, lsn in rows]
 
-    assert backup_before(backups, AT, Head("00000002" + "0" * 16, {"1": "0/10"})) == backups[0]
-    assert backup_before(backups, AT, None) == backups[1]
+    assert find_backup_before(backups, AT, WalHead("00000002" + "0" * 16, {"1": "0/10"})) == backups[0]
+    assert find_backup_before(backups, AT, None) == backups[1]
 
 
 @pytest.mark.parametrize(
@@ -38,24 +46,24 @@ def test_backup_from_an_abandoned_timeline_is_passed_over() -> None:
 )
 def test_changes_that_overwrite_need_a_second_person(live, table, wanted) -> None:
     """What only adds does not."""
-    assert [(one.action, one.overwrites) for one in changes(survey(), live, table)] == wanted
+    assert [(one.action, one.overwrites) for one in plan_changes(survey(), live, table)] == wanted
 
 
 def test_changes_of_a_table_with_other_columns_are_refused() -> None:
     """Old rows are not forced into a new shape."""
     with pytest.raises(GateRefused, match="columns"):
-        changes(survey(), survey(columns=["id text"]), "t")
+        plan_changes(survey(), survey(columns=["id text"]), "t")
 
 
 def test_comparison_without_a_primary_is_unknown() -> None:
     """Silence does not mean that the table is missing."""
-    assert [one.state for one in compared(survey(), None)] == ["unknown"]
+    assert [one.state for one in compare_tables(survey(), None)] == ["unknown"]
 
 
 def test_digest_follows_restored_rows_and_not_live_ones() -> None:
     """Clients may write while the second person reads."""
     pairs = ((survey(), survey(rows=4)), (survey(), survey(rows=5)), (survey(checksum="b"), survey(rows=4)))
-    first, later, other = (digest("s", AT, changes(then, now, "t")) for then, now in pairs)
+    first, later, other = (compute_plan_digest("s", AT, plan_changes(then, now, "t")) for then, now in pairs)
 
     assert first == later != other
 
@@ -64,4 +72,4 @@ def test_digest_follows_restored_rows_and_not_live_ones() -> None:
 def test_table_in_no_or_several_databases_is_refused(restored) -> None:
     """The operator says which."""
     with pytest.raises(InputInvalid):
-        selected(restored, "", "t")
+        select_requested(restored, "", "t")

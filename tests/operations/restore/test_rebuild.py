@@ -8,16 +8,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.evidence.approvals.approval import approve
-from dr_drills.evidence.approvals.statement import Statement
-from dr_drills.failover.actions.servers import START, STOP
-from govcloud.home import home_of
+from dr_drills.evidence.approvals.approval import sign_approval
+from dr_drills.evidence.approvals.statement import ApprovalStatement
+from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT
+from govcloud.home import get_state_directory
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from inventories.derive import derive
+from inventories.derive import derive_inventory
 from operations.restore import rebuild as rebuilding
-from operations.restore.plan import Backup
-from operations.restore.rebuild import rebuild
+from operations.restore.plan import BaseBackup
+from operations.restore.rebuild import rebuild_cluster
 from tests.inventories import clouds
 from tests.lab.serve.people import enlist
 from tests.operations.restore.test_plan import AT
@@ -39,8 +39,8 @@ class Town:
     def __init__(self, folder) -> None:
         register = clouds.hosts()
         self.cloud, self.path, self.done, self.orders = register.cloud, folder / "city.yaml", [], []
-        self.home = home_of(self.cloud.name, {"GOVCLOUD_HOME": str(folder)})
-        self.inventory = SimpleNamespace(register=register, inventory=derive(register))
+        self.home = get_state_directory(self.cloud.name, {"GOVCLOUD_HOME": str(folder)})
+        self.inventory = SimpleNamespace(register=register, inventory=derive_inventory(register))
         self.stanzas = {"files-far-1": ["citizen-db"], "files-east-1": ["citizen-db"]}
         self.answers = {EAST: EMPTY, WEST: EMPTY, FAR: EMPTY, "files-far-1": end(5), "files-east-1": end(6)}
         self.hosts, self.meanwhile = self, {}
@@ -52,7 +52,7 @@ class Town:
         return self.answers[host]
 
     def backups(self):
-        return {host: [Backup("citizen-db", "1F", 10, 1, 1, "0/1")] for host in self.stanzas}
+        return {host: [BaseBackup("citizen-db", "1F", 10, 1, 1, "0/1")] for host in self.stanzas}
 
     def tool(self, host, words, _):
         if words[1] == "look":
@@ -65,10 +65,10 @@ class Town:
         return ["kept"]
 
     def run(self, host, words, _):
-        self.done.append(({STOP: "stop", START: "start"}.get(words[-1], "other"), host))
+        self.done.append(({STOP_SCRIPT: "stop", START_SCRIPT: "start"}.get(words[-1], "other"), host))
 
     def rebuild(self, at=None, approval=None):
-        return rebuild(self, at, approval, print, print)
+        return rebuild_cluster(self, at, approval, print, print)
 
 
 @pytest.fixture
@@ -159,9 +159,9 @@ def test_replica_is_awaited_while_it_advances(town, monkeypatch, advances, code)
 def test_approval_counts_for_its_time_and_end_of_archive(town, tmp_path) -> None:
     """An empty cluster that a deployment made is replaced, too."""
     town.answers[EAST] = EMPTY | {"has_data": True, "running": "8"}
-    statement = Statement.new(town.cloud.name, town.rebuild().plan_sha256, town.digest, "li.na")
+    statement = ApprovalStatement.new(town.cloud.name, town.rebuild().plan_sha256, town.digest, "li.na")
     signed = tmp_path / "signed"
-    signed.write_text(approve(statement, enlist(tmp_path, town.path, ["li.na"])["li.na"]).text)
+    signed.write_text(sign_approval(statement, enlist(tmp_path, town.path, ["li.na"])["li.na"]).text)
 
     codes = [town.rebuild(AT, signed).exit_code, town.rebuild(None, signed).exit_code]
     town.answers["files-far-1"] = end(7)

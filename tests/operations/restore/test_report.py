@@ -9,13 +9,13 @@ from types import SimpleNamespace
 import pytest
 
 from cli import app
-from commands.frame import start
+from commands.registration import run_cli
 from dr_drills.evidence.report.files import document_of
 from govcloud.errors import GateRefused, OutsideFailed
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from govcloud.text import Text
-from operations.restore.plan import Comparison
-from operations.restore.report import Copy, reported
+from operations.restore.plan import TableComparison
+from operations.restore.report import RestoredCopy, record_restore_run
 from tests.inventories import clouds
 
 WRONG = Text("no", "不")
@@ -28,16 +28,16 @@ def service(tmp_path, monkeypatch):
     duties = {"supervise": {"office": {"evidence": f"file://{tmp_path}/office"}}}
     hosts = SimpleNamespace(register=clouds.hosts(clouds.topology() | {"duties": duties}))
     cloud = hosts.register.cloud
-    home = home_of(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
+    home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
     return SimpleNamespace(
         name="db", path=tmp_path, cloud=cloud, inventory=hosts, digest="0" * 64, home=home, note=print
     )
 
 
 def rehearsed(service, *states: str, error: BaseException | None = None) -> Path:
-    with reported(service, "rehearsal") as report:
-        tables = [Comparison("permits", "<deeds>", state, 3, 3) for state in states]
-        report.copies.append(Copy("files-far-1", "1F", "2027-01-01T00:00:00+00:00", 2.0, tables))
+    with record_restore_run(service, "rehearsal") as report:
+        tables = [TableComparison("permits", "<deeds>", state, 3, 3) for state in states]
+        report.copies.append(RestoredCopy("files-far-1", "1F", "2027-01-01T00:00:00+00:00", 2.0, tables))
         if error:
             raise error
     return report.journal.folder
@@ -63,13 +63,13 @@ def test_rehearsal_passes_only_with_equal_tables_from_everywhere(service, states
         verdict,
         rules,
     )
-    assert start(app, ["report", "show", folder.name]) == {"pass": 0, "fail": 1, "unknown": 5}[verdict]
+    assert run_cli(app, ["report", "show", folder.name]) == {"pass": 0, "fail": 1, "unknown": 5}[verdict]
     assert ("&lt;deeds&gt;" in (folder / "report.html").read_text()) is bool(states)
 
 
 def test_run_that_has_no_end_is_unknown(service) -> None:
     """As after kill -9, with a change that may have been made."""
-    with reported(service, "restore") as report:
+    with record_restore_run(service, "restore") as report:
         report.changes = [{"action": "create-table", "database": "d", "table": "t", "state": "unknown", "kept": []}]
         report.save()
         found = document_of(report.journal.folder)
@@ -86,18 +86,18 @@ def test_failed_rehearsal_cannot_be_made_a_pass(service, tmp_path, file) -> None
     """The supervising party's head vouches for it; without one nothing does."""
     folder = rehearsed(service, "differs")
     verify = ["report", "verify", str(folder), "--head-from", f"file://{tmp_path}/office"]
-    assert (start(app, verify), start(app, verify[:3])) == (0, 5)
+    assert (run_cli(app, verify), run_cli(app, verify[:3])) == (0, 5)
 
     (folder / file).write_text((folder / file).read_text().replace("differs", "same"))
 
-    assert start(app, verify) == 1
+    assert run_cli(app, verify) == 1
 
 
 def test_approval_used_before_restores_had_journals_stays_used(service) -> None:
     """Unless its run changed nothing."""
-    with reported(service, "restore") as report:
+    with record_restore_run(service, "restore") as report:
         for state in ("done", "not-done"):
             old = {"approval": {"statement": state}, "changes": [{"state": state}]}
             (service.home.folder / f"restores/db/{state}-restore.json").write_text(json.dumps(old))
 
-        assert report.used_approvals() == {"done"}
+        assert report.read_used_approvals() == {"done"}

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.evidence.approvals.approval import approve
-from dr_drills.evidence.approvals.statement import Statement
-from govcloud.home import home_of
+from dr_drills.evidence.approvals.approval import sign_approval
+from dr_drills.evidence.approvals.statement import ApprovalStatement
+from govcloud.home import get_state_directory
 from operations.restore import run
-from operations.restore.scratch import Scratch
+from operations.restore.scratch import ScratchCopy
 from tests.inventories import clouds
 from tests.lab.serve.people import enlist
 from tests.operations.restore.test_plan import AT, survey
@@ -21,24 +21,24 @@ from tests.operations.restore.test_plan import AT, survey
 def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """No approval, the operator's own and a used one load nothing."""
     cloud, path, loaded = clouds.hosts().cloud, tmp_path / "city.yaml", []
-    home = home_of(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
+    home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
     service = SimpleNamespace(name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print)
     service.primary, service.stream = lambda: "primary", lambda *words: words
     service.call = lambda host, *_, **__: survey(checksum=host)
     service.inventory = SimpleNamespace(register=clouds.hosts())
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
-    monkeypatch.setattr(run, "_flush", lambda *_: None)
-    monkeypatch.setattr(run, "_first_copy", lambda *_: Scratch("store", "socket", "1F"))
-    monkeypatch.setattr(run, "transfer", lambda *words: loaded.append(words) or [])
-    request = run.Request(AT, table="t", put_back=True)
+    monkeypatch.setattr(run, "_flush_wal", lambda *_: None)
+    monkeypatch.setattr(run, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
+    monkeypatch.setattr(run, "transfer_dump", lambda *words: loaded.append(words) or [])
+    request = run.RestoreRequest(AT, table="t", put_back=True)
     path.touch()
-    unsigned = run.restore(service, request, print, print)
+    unsigned = run.run_restore(service, request, print, print)
     for who, key in enlist(tmp_path, path, ("wang.fang", "li.na")).items():
-        statement = Statement.new(cloud.name, unsigned.plan_sha256, service.digest, who)
-        (tmp_path / f"{who}.ok").write_text(approve(statement, key).text)
+        statement = ApprovalStatement.new(cloud.name, unsigned.plan_sha256, service.digest, who)
+        (tmp_path / f"{who}.ok").write_text(sign_approval(statement, key).text)
 
     signed = [replace(request, approval=tmp_path / f"{who}.ok") for who in ("wang.fang", "li.na", "li.na")]
-    codes = [run.restore(service, one, print, print).exit_code for one in signed]
+    codes = [run.run_restore(service, one, print, print).exit_code for one in signed]
 
     assert (unsigned.exit_code, codes, len(loaded)) == (4, [4, 0, 4], 1)

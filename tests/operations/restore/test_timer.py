@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.timers import Caller
+from dr_drills.drills.timers import UnitEnvironment
 from govcloud.errors import WrongUsage
-from operations.restore.timer import units
+from operations.restore.timer import build_rehearsal_units
 
-CALLER = Caller(Path("/bin/govcloud"), "operator", Path("/"), {})
+CALLER = UnitEnvironment(Path("/bin/govcloud"), "operator", Path("/"), {})
 
 
 def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
     """The zone reaches systemd."""
-    service, timer = units("c", "Sun 03:00 UTC", ["restore"], CALLER).values()
+    service, timer = build_rehearsal_units("c", "Sun 03:00 UTC", ["restore"], CALLER).values()
 
     assert "ExecStart=/bin/govcloud restore\n" in service
     assert "OnCalendar=Sun 03:00 UTC\n" in timer
@@ -25,4 +25,4 @@ def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
 def test_units_of_a_bad_calendar_are_refused(calendar: str) -> None:
     """Such a timer would run at another hour, or never."""
     with pytest.raises(WrongUsage):
-        units("c", calendar, [], CALLER)
+        build_rehearsal_units("c", calendar, [], CALLER)

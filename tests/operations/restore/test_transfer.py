@@ -16,9 +16,9 @@ import pytest
 import restore_load
 import restore_scratch
 from govcloud.errors import OutcomeUnknown, OutsideFailed
-from inventories.authority import new_authority
-from operations.restore.plan import changes, plan_rehearsal_load
-from operations.restore.transfer import transfer
+from inventories.certificates import create_ca
+from operations.restore.plan import plan_changes, plan_rehearsal_load
+from operations.restore.transfer import transfer_dump
 from restore_locks import retry_locking
 from restore_process import Failed
 from restore_tables import Server
@@ -45,11 +45,11 @@ INSERT INTO cards VALUES ('123456');
 
 @pytest.fixture(scope="module")
 def installed() -> Iterator[Server]:
-    with running(new_authority("test", datetime.now(UTC))) as started, pytest.MonkeyPatch.context() as patch:
+    with running(create_ca("test", datetime.now(UTC))) as started, pytest.MonkeyPatch.context() as patch:
         patch.setenv("PGPORT", str(started.port))
         patch.setenv("PGUSER", "postgres")
         patch.setenv("PATH", str(started.programs), prepend=":")
-        patch.setattr("operations.restore.transfer.environment", os.environ.copy)
+        patch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
         started.admin("ALTER ROLE postgres SET synchronous_commit = local")
         found = Server(str(started.folder))
         found.ask("CREATE DATABASE past OWNER permits")
@@ -70,7 +70,7 @@ def live(server: Server, text: str) -> str:
 
 def put_back(server: Server, table: str, through: str = "", **changed) -> list[str]:
     then, now = ({"live": server.tables(name, table)[1]} for name in ("past", "live"))
-    change = replace(changes(then, now, table)[0], **changed)
+    change = replace(plan_changes(then, now, table)[0], **changed)
     return load(server, change, table, through)
 
 
@@ -78,7 +78,7 @@ def load(server: Server, change, table: str = "", through: str = "", source: str
     order = asdict(change) | {"stamp": "1", "definition": restore_scratch.definition(server.socket, "past")}
     dump = [sys.executable, restore_scratch.__file__, "dump", server.socket, source, change.action]
     dump = ["sh", "-c", f'"$@" {through}', "-", *dump, *(change.tables if table else ())]
-    return transfer(dump, [sys.executable, restore_load.__file__, "load", server.socket], order, print)
+    return transfer_dump(dump, [sys.executable, restore_load.__file__, "load", server.socket], order, print)
 
 
 @pytest.mark.parametrize("accident", ["DROP TABLE", "TRUNCATE"])
@@ -234,4 +234,4 @@ def test_mark_names_the_session_that_blocks_it(server: Server, monkeypatch: pyte
 def test_connection_lost_after_the_whole_dump_is_unknown() -> None:
     """The commit may have happened."""
     with pytest.raises(OutcomeUnknown):
-        transfer(["true"], ["sh", "-c", "cat >/dev/null; exit 255"], {"database": "db"}, print)
+        transfer_dump(["true"], ["sh", "-c", "cat >/dev/null; exit 255"], {"database": "db"}, print)

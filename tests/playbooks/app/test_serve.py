@@ -13,15 +13,15 @@ from starlette.responses import PlainTextResponse
 from starlette.routing import Route
 
 from certificates.serve import FLUSH_SECONDS, serve_until
-from inventories.authority import new_authority, new_certificate
+from inventories.certificates import create_ca, issue_certificate
 from tests.ports import free_port
 
 
 def test_stop_waits_for_a_request_but_not_for_an_idle_client(tmp_path):
     """The client keeps its connection after the answer, and never acknowledges the end of TLS."""
     now, port, config = datetime.now(UTC), free_port(), Config()
-    authority = new_authority("test", now)
-    pair = new_certificate(authority, "app", ["127.0.0.1"], now)
+    authority = create_ca("test", now)
+    pair = issue_certificate(authority, "app", ["127.0.0.1"], now)
     (tmp_path / "pair").write_text(pair.certificate + pair.key)
     config.certfile = config.keyfile = str(tmp_path / "pair")
     config.bind, config.graceful_timeout = [f"127.0.0.1:{port}"], 20

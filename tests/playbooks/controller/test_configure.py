@@ -13,23 +13,23 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
-from govcloud.home import Home, home_of
+from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
-from inventories.ansible import Door
-from inventories.runtime import file_system
+from inventories.ansible import SshTarget
+from inventories.runtime import file_system_type
 from playbooks.controller import configure as module
-from playbooks.controller import login as entry
-from playbooks.controller.configure import World, configure
-from playbooks.controller.configured import ConfiguredHosts, Standing
-from playbooks.controller.events import Event, HostTask, Outcome, PlayBegan, RunEnded
-from playbooks.controller.login import Ways
-from playbooks.controller.order import Play
-from playbooks.controller.passes import LAST_TASK
+from playbooks.controller import login
+from playbooks.controller.configure import ConfigureBackends, configure
+from playbooks.controller.configured import ConfiguredHosts, HostConfigStatus
+from playbooks.controller.events import AnsibleEvent, PlayStarted, RunFinished, TaskOutcome, TaskResult
+from playbooks.controller.login import HostAccessBackends
+from playbooks.controller.passes import FINAL_TASK_NAME
+from playbooks.controller.plays import Play
 from playbooks.controller.progress import PlayBoard
-from playbooks.controller.readiness import Answer
-from playbooks.controller.report import ConfigureReport, Verdict
-from playbooks.controller.runner import Run
-from playbooks.controller.selection import Options
+from playbooks.controller.readiness import SshProbeResult
+from playbooks.controller.report import ConfigureReport, HostVerdict
+from playbooks.controller.runner import AnsibleRun
+from playbooks.controller.selection import ConfigureOptions
 from tests.inventories import recorded
 from tests.inventories.recorded import QUANZHOU, quanzhou, record, server_of
 from tests.inventories.test_boot import CONSOLES
@@ -37,13 +37,13 @@ from tests.inventories.test_hostkeys import block, key
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.skipif(file_system(Path("/dev/shm")) != "tmpfs", reason="no tmpfs at /dev/shm"),
+    pytest.mark.skipif(file_system_type(Path("/dev/shm")) != "tmpfs", reason="no tmpfs at /dev/shm"),
 ]
 
 BASE = Play("Base", Path("/x/base.yml"), ("all",), "digest-of-base")
 ETCD = Play("Etcd", Path("/x/etcd.yml"), ("runs_etcd",), "digest-of-etcd")
 APP = Play("App", Path("/x/app.yml"), ("runs_app",), "digest-of-app")
-ALL = Options(yes=True)
+ALL = ConfigureOptions(yes=True)
 
 
 class Hall:
@@ -75,25 +75,27 @@ class Stage:
         self.plays = {play.file: play for play in (BASE, ETCD, APP)}
         self.before: Callable[[], None] = lambda: None
 
-    def __call__(self, run: Run, folder: Path, hear: Callable[[Event], None], stop: threading.Event) -> RunEnded:
+    def __call__(
+        self, run: AnsibleRun, folder: Path, hear: Callable[[AnsibleEvent], None], stop: threading.Event
+    ) -> RunFinished:
         self.runs.append(([Path(path).stem for path in run.plays], list(run.limit)))
         self.before()
         alive = list(run.limit)
         for file in map(Path, run.plays):
             if file not in self.plays:
                 for host in alive:
-                    hear(HostTask(host, LAST_TASK, Outcome.OK))
+                    hear(TaskResult(host, FINAL_TASK_NAME, TaskOutcome.OK))
                 continue
             play = self.plays[file]
-            hear(PlayBegan(play.name))
+            hear(PlayStarted(play.name))
             mine = [host for host in alive if play.groups == ("all",) or play.groups[0] in GROUPS[host]]
             lost = [host for host in mine if host in self.fails.get(play.name, set())]
             for host in mine:
-                hear(HostTask(host, "Act", Outcome.FAILED if host in lost else Outcome.CHANGED, "no room"))
+                hear(TaskResult(host, "Act", TaskOutcome.FAILED if host in lost else TaskOutcome.CHANGED, "no room"))
             alive = [host for host in alive if host not in lost]
             if mine and len(lost) == len(mine):
-                return RunEnded("failed", 2)
-        return RunEnded("successful", 0)
+                return RunFinished("failed", 2)
+        return RunFinished("successful", 0)
 
 
 HOSTS = quanzhou()
@@ -110,9 +112,9 @@ def consoles(_: str) -> Callable[[str], str]:
     return lambda server: block(key(list(SERVERS).index(server) + 1))
 
 
-def enter(address: str, _: Door) -> Answer:
+def enter(address: str, _: SshTarget) -> SshProbeResult:
     now = time.time()
-    return Answer(0, f"{int(now)}\n1000000\n", "", now, now)
+    return SshProbeResult(0, f"{int(now)}\n1000000\n", "", now, now)
 
 
 @pytest.fixture(autouse=True)
@@ -125,60 +127,64 @@ def memory(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 @pytest.fixture
-def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> StateDirectory:
     """Return the home of a city all of whose servers are built, with a bundle beside."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "for tests")
     monkeypatch.setattr(module, "read_plays", lambda: (BASE, ETCD, APP))
     monkeypatch.setattr(module, "find_bundle", lambda _, __: tmp_path / "bundle-1")
-    made = home_of("quanzhou", {"GOVCLOUD_HOME": str(tmp_path)})
+    made = get_state_directory("quanzhou", {"GOVCLOUD_HOME": str(tmp_path)})
     record(made, HOSTS, "a private key")
     return made
 
 
-def go(stage: Stage, options: Options = ALL, hall: Hall | None = None, ways: Ways | None = None) -> ConfigureReport:
-    return configure(QUANZHOU, options, hall or Hall(), World(ways or Ways(consoles, enter), stage))
+def go(
+    stage: Stage, options: ConfigureOptions = ALL, hall: Hall | None = None, ways: HostAccessBackends | None = None
+) -> ConfigureReport:
+    return configure(
+        QUANZHOU, options, hall or Hall(), ConfigureBackends(ways or HostAccessBackends(consoles, enter), stage)
+    )
 
 
-def verdicts(report: ConfigureReport) -> dict[str, Verdict]:
+def verdicts(report: ConfigureReport) -> dict[str, HostVerdict]:
     return {end.host: end.verdict for end in report.hosts}
 
 
-def test_configure_of_a_new_city_configures_every_host(home: Home) -> None:
+def test_configure_of_a_new_city_configures_every_host(home: StateDirectory) -> None:
     """All hosts, one run, each remembered with its server."""
     stage = Stage()
     report = go(stage)
 
     assert report.exit_code == 0
-    assert set(verdicts(report).values()) == {Verdict.CONFIGURED}
+    assert set(verdicts(report).values()) == {HostVerdict.CONFIGURED}
     assert [plays for plays, _ in stage.runs] == [["base", "etcd", "app", "configured"]]
     entries = ConfiguredHosts(home.folder / "configured.json").read()
     assert {e.server for e in entries.values()} == set(SERVERS)
-    assert {e.standing for e in entries.values()} == {Standing.DONE}
+    assert {e.standing for e in entries.values()} == {HostConfigStatus.DONE}
 
 
-def test_configure_a_second_time_touches_no_host(home: Home) -> None:
+def test_configure_a_second_time_touches_no_host(home: StateDirectory) -> None:
     """Nothing has changed, so Ansible is not even started."""
     go(Stage())
     stage = Stage()
     report = go(stage)
 
     assert stage.runs == []
-    assert set(verdicts(report).values()) == {Verdict.UNCHANGED}
+    assert set(verdicts(report).values()) == {HostVerdict.UNCHANGED}
     assert report.exit_code == 0
 
 
-def test_configure_with_refresh_takes_every_host(home: Home) -> None:
+def test_configure_with_refresh_takes_every_host(home: StateDirectory) -> None:
     """Also those that nothing changed for."""
     go(Stage())
     stage = Stage()
-    go(stage, Options(refresh=True, yes=True))
+    go(stage, ConfigureOptions(refresh=True, yes=True))
 
     assert len(stage.runs[0][1]) == 18
 
 
 def test_configure_after_a_change_of_one_role_takes_the_hosts_of_its_play(
-    home: Home, monkeypatch: pytest.MonkeyPatch
+    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The others are left alone."""
     go(Stage())
@@ -190,21 +196,23 @@ def test_configure_after_a_change_of_one_role_takes_the_hosts_of_its_play(
     assert set(stage.runs[0][1]) == ETCDS
 
 
-def test_configure_after_a_server_was_made_again_takes_that_host(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_configure_after_a_server_was_made_again_takes_that_host(
+    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Another server id is another host, with other host keys."""
     go(Stage())
     old = recorded.server_of
     monkeypatch.setattr(recorded, "server_of", lambda h: "new-id" if h.name == "files-anxi-1" else old(h))
     record(home, HOSTS, "a private key")
     stage = Stage()
-    report = go(stage, ways=Ways(lambda _: lambda _: block(key(99)), enter))
+    report = go(stage, ways=HostAccessBackends(lambda _: lambda _: block(key(99)), enter))
 
     assert stage.runs[0][1] == ["files-anxi-1"]
-    assert verdicts(report)["files-anxi-1"] is Verdict.CONFIGURED
+    assert verdicts(report)["files-anxi-1"] is HostVerdict.CONFIGURED
     assert f"{key(99)} files-anxi-1 new-id" in (home.folder / "known_hosts").read_text(encoding="utf-8")
 
 
-def test_configure_where_one_host_fails_finishes_the_others(home: Home) -> None:
+def test_configure_where_one_host_fails_finishes_the_others(home: StateDirectory) -> None:
     """Exit code 5; host, task, reason, next step; the next run takes that host alone."""
     stage = Stage()
     stage.fails = {"Etcd": {"quorum-anxi-1"}}
@@ -219,19 +227,19 @@ def test_configure_where_one_host_fails_finishes_the_others(home: Home) -> None:
     assert again.runs == [(["base", "etcd", "configured"], ["quorum-anxi-1"])]
 
 
-def test_configure_where_a_whole_play_fails_goes_on_behind_it(home: Home) -> None:
+def test_configure_where_a_whole_play_fails_goes_on_behind_it(home: StateDirectory) -> None:
     """Ansible gives up when nobody is left in a play; the other hosts still get their later plays."""
     stage = Stage()
     stage.fails = {"Etcd": ETCDS}
     report = go(stage)
 
     assert [plays for plays, _ in stage.runs] == [["base", "etcd", "app", "configured"], ["app", "configured"]]
-    assert {host for host, verdict in verdicts(report).items() if verdict is Verdict.FAILED} == ETCDS
-    assert sum(verdict is Verdict.CONFIGURED for verdict in verdicts(report).values()) == 14
+    assert {host for host, verdict in verdicts(report).items() if verdict is HostVerdict.FAILED} == ETCDS
+    assert sum(verdict is HostVerdict.CONFIGURED for verdict in verdicts(report).values()) == 14
     assert not set(stage.runs[1][1]) & ETCDS
 
 
-def test_configure_killed_amid_a_run_takes_its_hosts_again(home: Home) -> None:
+def test_configure_killed_amid_a_run_takes_its_hosts_again(home: StateDirectory) -> None:
     """What was under way is written down before it begins."""
 
     class Killed(BaseException):
@@ -243,61 +251,65 @@ def test_configure_killed_amid_a_run_takes_its_hosts_again(home: Home) -> None:
     stage = Stage()
     stage.before = die
     with pytest.raises(Killed):
-        go(stage, Options(limit=("quorum",), yes=True))
+        go(stage, ConfigureOptions(limit=("quorum",), yes=True))
     entries = ConfiguredHosts(home.folder / "configured.json").read()
-    assert {e.standing for e in entries.values()} == {Standing.ACTING}
+    assert {e.standing for e in entries.values()} == {HostConfigStatus.IN_PROGRESS}
 
     again = Stage()
-    go(again, Options(limit=("service_quorum",), yes=True))
+    go(again, ConfigureOptions(limit=("service_quorum",), yes=True))
     assert set(again.runs[0][1]) == {"quorum-donghai-1", "quorum-anxi-1", "quorum-changle-1"}
 
 
-def test_configure_keeps_silent_hosts_out_and_does_the_rest(home: Home) -> None:
+def test_configure_keeps_silent_hosts_out_and_does_the_rest(home: StateDirectory) -> None:
     """A host that cannot be entered is named; Ansible does not wait for it."""
     silent = HOSTS.by_name["files-changle-1"].address
 
-    def knock(address: str, door: Door) -> Answer:
-        return Answer(255, "", "Host key verification failed.", 0, 0) if address == silent else enter(address, door)
+    def knock(address: str, door: SshTarget) -> SshProbeResult:
+        return (
+            SshProbeResult(255, "", "Host key verification failed.", 0, 0)
+            if address == silent
+            else enter(address, door)
+        )
 
     stage = Stage()
-    report = go(stage, Options(limit=("files",), yes=True), ways=Ways(consoles, knock))
+    report = go(stage, ConfigureOptions(limit=("files",), yes=True), ways=HostAccessBackends(consoles, knock))
 
     assert report.exit_code == 5
-    assert verdicts(report)["files-changle-1"] is Verdict.FAILED
+    assert verdicts(report)["files-changle-1"] is HostVerdict.FAILED
     assert "files-changle-1" not in stage.runs[0][1]
 
 
 def test_configure_tells_what_the_console_knows_of_a_host_without_an_address(
-    home: Home, monkeypatch: pytest.MonkeyPatch
+    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It shows its host keys all the same; ssh alone would say that it is off."""
-    monkeypatch.setattr(entry, "BOOT_SECONDS", 0.0)
+    monkeypatch.setattr(login, "BOOT_TIMEOUT_S", 0.0)
     cut_off = HOSTS.by_name["files-changle-1"]
 
     def read(server: str) -> str:
         return (CONSOLES["no-address"][-1] if SERVERS[server] == cut_off else "") + consoles("")(server)
 
-    def knock(address: str, door: Door) -> Answer:
-        timeout = Answer(255, "", "Connection timed out", 0, 0)
+    def knock(address: str, door: SshTarget) -> SshProbeResult:
+        timeout = SshProbeResult(255, "", "Connection timed out", 0, 0)
         return timeout if address == cut_off.address else enter(address, door)
 
-    report = go(Stage(), Options(limit=("files",), yes=True), ways=Ways(lambda _: read, knock))
+    report = go(Stage(), ConfigureOptions(limit=("files",), yes=True), ways=HostAccessBackends(lambda _: read, knock))
 
     said = next(end.error for end in report.hosts if end.host == cut_off.name)
     assert said is not None
     assert said.what.en == "cannot be entered: Connection timed out: by its console it got no address by DHCP"
 
 
-def test_configure_makes_secrets_once_and_keeps_them(home: Home) -> None:
+def test_configure_makes_secrets_once_and_keeps_them(home: StateDirectory) -> None:
     """The second run reads what the first made."""
     go(Stage())
     before = (home.folder / "secrets.json").read_bytes()
-    go(Stage(), Options(refresh=True, yes=True))
+    go(Stage(), ConfigureOptions(refresh=True, yes=True))
 
     assert (home.folder / "secrets.json").read_bytes() == before
 
 
-def test_configure_without_the_secrets_of_running_hosts_is_refused(home: Home) -> None:
+def test_configure_without_the_secrets_of_running_hosts_is_refused(home: StateDirectory) -> None:
     """No new secrets, no run."""
     go(Stage())
     (home.folder / "secrets.json").unlink()
@@ -309,7 +321,7 @@ def test_configure_without_the_secrets_of_running_hosts_is_refused(home: Home) -
     assert not (home.folder / "secrets.json").exists()
 
 
-def test_configure_with_the_wrong_passphrase_is_refused(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_configure_with_the_wrong_passphrase_is_refused(home: StateDirectory, monkeypatch: pytest.MonkeyPatch) -> None:
     """Nothing is touched."""
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "another")
     stage = Stage()
@@ -320,7 +332,7 @@ def test_configure_with_the_wrong_passphrase_is_refused(home: Home, monkeypatch:
 
 
 def test_configure_without_a_bundle_names_the_command_that_makes_one(
-    home: Home, monkeypatch: pytest.MonkeyPatch
+    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Hosts could install nothing."""
     monkeypatch.setattr(module, "find_bundle", lambda _, __: None)
@@ -330,20 +342,20 @@ def test_configure_without_a_bundle_names_the_command_that_makes_one(
     assert "govcloud bundle" in caught.value.fix.en
 
 
-def test_configure_when_nobody_says_yes_touches_no_host(home: Home) -> None:
+def test_configure_when_nobody_says_yes_touches_no_host(home: StateDirectory) -> None:
     """The question says how many hosts."""
     hall, stage = Hall(answer=False), Stage()
 
     with pytest.raises(GateRefused, match="not confirmed"):
-        go(stage, Options(limit=("quorum",)), hall)
+        go(stage, ConfigureOptions(limit=("quorum",)), hall)
     assert hall.asked == ["quanzhou: configure 3 host(s). Type yes to go on:"]
     assert stage.runs == []
 
 
-def test_configure_limited_to_a_name_that_is_not_there_is_wrong_usage(home: Home) -> None:
+def test_configure_limited_to_a_name_that_is_not_there_is_wrong_usage(home: StateDirectory) -> None:
     """A typing error does not pass for success."""
     with pytest.raises(WrongUsage, match="no host, service or group quorums"):
-        go(Stage(), Options(limit=("quorums",), yes=True))
+        go(Stage(), ConfigureOptions(limit=("quorums",), yes=True))
 
 
 def test_configure_of_an_unbuilt_city_names_every_host_and_makes_no_secret(
@@ -354,25 +366,30 @@ def test_configure_of_an_unbuilt_city_names_every_host_and_makes_no_secret(
     stage = Stage()
     report = go(stage)
 
-    assert set(verdicts(report).values()) == {Verdict.NOT_TRIED}
+    assert set(verdicts(report).values()) == {HostVerdict.NOT_TRIED}
     assert report.exit_code == 5
     assert stage.runs == []
     assert not (tmp_path / "passphrase").exists()
 
 
-def test_configure_with_a_reason_that_holds_a_secret_does_not_tell_it(home: Home) -> None:
+def test_configure_with_a_reason_that_holds_a_secret_does_not_tell_it(home: StateDirectory) -> None:
     """Also where a role forgot to hide its result."""
     told: list[str] = []
 
-    def run(run: Run, folder: Path, hear: Callable[[Event], None], stop: threading.Event) -> RunEnded:
+    def run(run: AnsibleRun, folder: Path, hear: Callable[[AnsibleEvent], None], stop: threading.Event) -> RunFinished:
         secret = run.secrets["database_passwords"]["citizen-db"]["superuser"]["__ansible_unsafe"]
         told.append(secret)
-        hear(PlayBegan("Base"))
+        hear(PlayStarted("Base"))
         for host in run.limit:
-            hear(HostTask(host, "Act", Outcome.FAILED, f"password {secret} is too long"))
-        return RunEnded("failed", 2)
+            hear(TaskResult(host, "Act", TaskOutcome.FAILED, f"password {secret} is too long"))
+        return RunFinished("failed", 2)
 
-    report = configure(QUANZHOU, Options(("files",), yes=True), Hall(), World(Ways(consoles, enter), run))
+    report = configure(
+        QUANZHOU,
+        ConfigureOptions(("files",), yes=True),
+        Hall(),
+        ConfigureBackends(HostAccessBackends(consoles, enter), run),
+    )
 
     assert told[0] not in repr(report.document())
     assert "password [secret] is too long" in report.messages[0].what.en

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from playbooks.controller.configured import ConfiguredHosts, Entry, Standing, host_digest
+from playbooks.controller.configured import ConfiguredHosts, HostConfigRecord, HostConfigStatus, host_digest
 
 
-def entry(host: str, standing: Standing = Standing.DONE) -> Entry:
-    return Entry(host, "server-1", "digest", standing, "2026-01-01T00:00:00+08:00")
+def entry(host: str, standing: HostConfigStatus = HostConfigStatus.DONE) -> HostConfigRecord:
+    return HostConfigRecord(host, "server-1", "digest", standing, "2026-01-01T00:00:00+08:00")
 
 
 def test_entries_put_are_read_beside_the_others(tmp_path: Path) -> None:
     """A host's entry takes the place of its earlier one only."""
     store = ConfiguredHosts(tmp_path / "configured.json")
-    store.put([entry("a"), entry("b", Standing.ACTING)])
+    store.put([entry("a"), entry("b", HostConfigStatus.IN_PROGRESS)])
     store.put([entry("b")])
 
     assert ConfiguredHosts(tmp_path / "configured.json").read() == {"a": entry("a"), "b": entry("b")}

@@ -5,15 +5,15 @@ from __future__ import annotations
 import pytest
 
 from playbooks.controller.events import (
-    HIDDEN,
-    HostTask,
-    Outcome,
-    PlayBegan,
-    RunEnded,
-    TaskBegan,
-    line,
-    of_runner,
-    parse,
+    NO_LOG_REASON,
+    PlayStarted,
+    RunFinished,
+    TaskOutcome,
+    TaskResult,
+    TaskStarted,
+    decode_event,
+    encode_event,
+    from_runner_event,
 )
 
 
@@ -23,84 +23,92 @@ def told(event: str, **data: object) -> dict[str, object]:
 
 
 @pytest.mark.parametrize(
-    "event", [PlayBegan("Base"), TaskBegan("设置"), HostTask("a", "t", Outcome.CHANGED), RunEnded("failed", 2, "x\ny")]
+    "event",
+    [
+        PlayStarted("Base"),
+        TaskStarted("设置"),
+        TaskResult("a", "t", TaskOutcome.CHANGED),
+        RunFinished("failed", 2, "x\ny"),
+    ],
 )
-def test_event_sent_as_a_line_comes_back_the_same(event: PlayBegan | TaskBegan | HostTask | RunEnded) -> None:
+def test_event_sent_as_a_line_comes_back_the_same(event: PlayStarted | TaskStarted | TaskResult | RunFinished) -> None:
     """One line of text for each, whatever is in it."""
-    assert line(event).count("\n") == 1
-    assert parse(line(event)) == event
+    assert encode_event(event).count("\n") == 1
+    assert decode_event(encode_event(event)) == event
 
 
 @pytest.mark.parametrize("text", ["", "{}", "[]", "null", '{"kind": "Other"}', '{"kind": "PlayBegan"}', "not json"])
 def test_parse_of_any_other_text_is_refused(text: str) -> None:
     """A line that is no event is an error, never half an event."""
     with pytest.raises(ValueError, match=r"not an event|Expecting"):
-        parse(text)
+        decode_event(text)
 
 
 @pytest.mark.parametrize(
     ("kind", "data", "outcome"),
     [
-        ("runner_on_ok", {"res": {"changed": False}}, Outcome.OK),
-        ("runner_on_ok", {"res": {"changed": True}}, Outcome.CHANGED),
-        ("runner_on_failed", {"res": {"msg": "no"}}, Outcome.FAILED),
-        ("runner_on_failed", {"res": {"msg": "no"}, "ignore_errors": True}, Outcome.IGNORED),
-        ("runner_on_unreachable", {"res": {"msg": "no"}}, Outcome.UNREACHABLE),
-        ("runner_on_skipped", {}, Outcome.SKIPPED),
+        ("runner_on_ok", {"res": {"changed": False}}, TaskOutcome.OK),
+        ("runner_on_ok", {"res": {"changed": True}}, TaskOutcome.CHANGED),
+        ("runner_on_failed", {"res": {"msg": "no"}}, TaskOutcome.FAILED),
+        ("runner_on_failed", {"res": {"msg": "no"}, "ignore_errors": True}, TaskOutcome.IGNORED),
+        ("runner_on_unreachable", {"res": {"msg": "no"}}, TaskOutcome.UNREACHABLE),
+        ("runner_on_skipped", {}, TaskOutcome.SKIPPED),
     ],
 )
-def test_of_runner_judges_how_a_task_ended(kind: str, data: dict[str, object], outcome: Outcome) -> None:
+def test_of_runner_judges_how_a_task_ended(kind: str, data: dict[str, object], outcome: TaskOutcome) -> None:
     """Each of ansible-runner's kinds has one outcome."""
-    found = of_runner(told(kind, **data))
+    found = from_runner_event(told(kind, **data))
 
-    assert isinstance(found, HostTask)
+    assert isinstance(found, TaskResult)
     assert found.outcome is outcome
 
 
 def test_of_runner_for_what_adds_nothing_is_none() -> None:
     """Retries, items and statistics are left out."""
-    assert of_runner(told("runner_item_on_ok")) is None
-    assert of_runner({"event": "verbose", "stdout": "x"}) is None
+    assert from_runner_event(told("runner_item_on_ok")) is None
+    assert from_runner_event({"event": "verbose", "stdout": "x"}) is None
 
 
 def test_reason_of_a_hidden_task_says_only_that() -> None:
     """Where the role hides a result there is nothing to tell."""
-    found = of_runner(told("runner_on_failed", res={"censored": "the output has been hidden"}))
+    found = from_runner_event(told("runner_on_failed", res={"censored": "the output has been hidden"}))
 
-    assert isinstance(found, HostTask)
-    assert found.reason == HIDDEN
+    assert isinstance(found, TaskResult)
+    assert found.reason == NO_LOG_REASON
 
 
-@pytest.mark.parametrize(("word", "outcome"), [("changed", Outcome.CHANGED), ("ok", Outcome.OK)])
-def test_of_runner_for_a_hidden_task_counts_its_change(word: str, outcome: Outcome) -> None:
+@pytest.mark.parametrize(("word", "outcome"), [("changed", TaskOutcome.CHANGED), ("ok", TaskOutcome.OK)])
+def test_of_runner_for_a_hidden_task_counts_its_change(word: str, outcome: TaskOutcome) -> None:
     """What a role hides is its result, not that it did something."""
     hidden = {"censored": "the output has been hidden"}
-    found = of_runner({**told("runner_on_ok", res=hidden), "stdout": f"\x1b[0;33m{word}: [db-1]\x1b[0m"})
+    found = from_runner_event({**told("runner_on_ok", res=hidden), "stdout": f"\x1b[0;33m{word}: [db-1]\x1b[0m"})
 
-    assert isinstance(found, HostTask)
+    assert isinstance(found, TaskResult)
     assert found.outcome is outcome
 
 
 def test_of_runner_for_a_task_that_is_shown_asks_its_result_alone() -> None:
     """What it prints may have any words."""
-    found = of_runner({**told("runner_on_ok", res={"changed": False}), "stdout": "ok: [db-1] => it said changed: [x]"})
+    found = from_runner_event(
+        {**told("runner_on_ok", res={"changed": False}), "stdout": "ok: [db-1] => it said changed: [x]"}
+    )
 
-    assert isinstance(found, HostTask)
-    assert found.outcome is Outcome.OK
+    assert isinstance(found, TaskResult)
+    assert found.outcome is TaskOutcome.OK
 
 
 def test_reason_of_a_loop_names_the_items_that_failed() -> None:
     """Message, stderr, and each failed item's own."""
     items = [{"failed": True, "msg": "no room"}, {"msg": "fine"}, {"failed": True, "stderr": "too old"}]
-    found = of_runner(told("runner_on_failed", res={"msg": "One or more items failed", "results": items}))
+    found = from_runner_event(told("runner_on_failed", res={"msg": "One or more items failed", "results": items}))
 
-    assert isinstance(found, HostTask)
+    assert isinstance(found, TaskResult)
     assert found.reason == "One or more items failed; no room; too old"
 
 
 def test_reason_of_great_length_is_cut() -> None:
     """A megabyte of stderr does not cross the pipe."""
-    found = of_runner(told("runner_on_failed", res={"msg": "x" * 10**6}))
+    found = from_runner_event(told("runner_on_failed", res={"msg": "x" * 10**6}))
 
-    assert isinstance(found, HostTask)
+    assert isinstance(found, TaskResult)
     assert len(found.reason) == 2000

@@ -7,14 +7,14 @@ import subprocess
 import sys
 from pathlib import Path
 
-from playbooks.controller.leftovers import MARK, clear, clear_leftovers, marked
+from playbooks.controller.leftovers import RUN_FOLDER_VARIABLE, clean_up_run, clear_leftovers, find_run_processes
 
 SLEEP = (sys.executable, "-c", "import time; time.sleep(60)")
 
 
 def sleeper(run: Path | None, *words: str) -> subprocess.Popen[bytes]:
     """Start a process with the mark of a run, or without."""
-    mark = {MARK: str(run)} if run else {}
+    mark = {RUN_FOLDER_VARIABLE: str(run)} if run else {}
     return subprocess.Popen([*SLEEP, *words], env={"PATH": os.environ["PATH"], **mark})
 
 
@@ -25,7 +25,7 @@ def test_clear_ends_marked_processes_and_no_other(tmp_path: Path) -> None:
     (mine / "secrets.json").write_text("x")
     started = [sleeper(mine), sleeper(None, f"{mine}/cp/socket"), sleeper(theirs), sleeper(None)]
     try:
-        clear(mine)
+        clean_up_run(mine)
 
         assert [process.wait(5) for process in started[:2]] == [-9, -9]
         assert [process.poll() for process in started[2:]] == [None, None]
@@ -48,4 +48,4 @@ def test_clear_leftovers_takes_runs_and_leaves_keys(tmp_path: Path) -> None:
 
 def test_marked_never_names_this_process(tmp_path: Path) -> None:
     """Who clears up does not end itself."""
-    assert os.getpid() not in marked(tmp_path)
+    assert os.getpid() not in find_run_processes(tmp_path)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from playbooks.controller.events import HostTask, Outcome, PlayBegan, TaskBegan
+from playbooks.controller.events import PlayStarted, TaskOutcome, TaskResult, TaskStarted
 from playbooks.controller.progress import PlayBoard
 
 
@@ -21,11 +21,11 @@ def test_board_before_anything_waits() -> None:
 def test_board_counts_tasks_of_the_running_play() -> None:
     """A task counts for its play and its host; a skipped one for neither."""
     shown = board()
-    shown.hear(PlayBegan("Base"))
-    shown.hear(TaskBegan("Install"))
-    shown.hear(HostTask("a", "Install", Outcome.CHANGED))
-    shown.hear(HostTask("b", "Install", Outcome.OK))
-    shown.hear(HostTask("b", "Start", Outcome.SKIPPED))
+    shown.handle_event(PlayStarted("Base"))
+    shown.handle_event(TaskStarted("Install"))
+    shown.handle_event(TaskResult("a", "Install", TaskOutcome.CHANGED))
+    shown.handle_event(TaskResult("b", "Install", TaskOutcome.OK))
+    shown.handle_event(TaskResult("b", "Start", TaskOutcome.SKIPPED))
 
     base = shown.plays()[0]
     assert (base.state, base.now, base.ok, base.changed, base.failed) == ("running", "Install", 1, 1, ())
@@ -35,9 +35,9 @@ def test_board_counts_tasks_of_the_running_play() -> None:
 def test_board_remembers_where_and_why_a_host_failed() -> None:
     """Play, task and reason stay with the host when the next play begins."""
     shown = board()
-    shown.hear(PlayBegan("Base"))
-    shown.hear(HostTask("a", "Install", Outcome.FAILED, "no room"))
-    shown.hear(PlayBegan("Etcd"))
+    shown.handle_event(PlayStarted("Base"))
+    shown.handle_event(TaskResult("a", "Install", TaskOutcome.FAILED, "no room"))
+    shown.handle_event(PlayStarted("Etcd"))
 
     host = shown.hosts()["a"]
     assert (host.failed, host.play, host.task, host.reason) == (True, "Base", "Install", "no room")
@@ -47,8 +47,8 @@ def test_board_remembers_where_and_why_a_host_failed() -> None:
 def test_board_of_a_failure_that_is_ignored_counts_it_as_done() -> None:
     """Where the role goes on, the host has not failed."""
     shown = board()
-    shown.hear(PlayBegan("Base"))
-    shown.hear(HostTask("a", "Look", Outcome.IGNORED, "absent"))
+    shown.handle_event(PlayStarted("Base"))
+    shown.handle_event(TaskResult("a", "Look", TaskOutcome.IGNORED, "absent"))
 
     assert not shown.hosts()["a"].failed
     assert shown.plays()[0].failed == ()
@@ -57,9 +57,9 @@ def test_board_of_a_failure_that_is_ignored_counts_it_as_done() -> None:
 def test_board_for_a_play_that_concerns_nobody_stays_where_it_is() -> None:
     """Ansible also tells of plays without hosts."""
     shown = board()
-    shown.hear(PlayBegan("Base"))
-    shown.hear(PlayBegan("Nobody's"))
-    shown.hear(PlayBegan("Etcd"))
+    shown.handle_event(PlayStarted("Base"))
+    shown.handle_event(PlayStarted("Nobody's"))
+    shown.handle_event(PlayStarted("Etcd"))
     shown.end()
 
     assert [play.state for play in shown.plays()] == ["done", "done"]

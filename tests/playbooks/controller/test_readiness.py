@@ -10,29 +10,31 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GovcloudError
-from inventories.ansible import Door
-from playbooks.controller import readiness as module
-from playbooks.controller.readiness import Answer, command, reach
+from inventories.ansible import SshTarget
+from playbooks.controller import readiness
+from playbooks.controller.readiness import SshProbeResult, check_readiness, ssh_command
 
-DOOR = Door(Path("/run/key"), Path("/home/u/known_hosts"))
+DOOR = SshTarget(Path("/run/key"), Path("/home/u/known_hosts"))
 
 
 @pytest.fixture(autouse=True)
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     """Try again at once."""
-    monkeypatch.setattr(module, "PAUSE_SECONDS", 0.01)
+    monkeypatch.setattr(readiness, "RETRY_INTERVAL_S", 0.01)
 
 
-def answer(*, code: int = 0, free: int = 10**6, skew: float = 0.0, err: str = "", out: str | None = None) -> Answer:
+def answer(
+    *, code: int = 0, free: int = 10**6, skew: float = 0.0, err: str = "", out: str | None = None
+) -> SshProbeResult:
     """Return what a host says whose clock is `skew` seconds ahead and whose fuller disk has `free` KiB."""
     now = time.time()
     said = f"{int(now + skew)}\n{10**7}\n{free}\n" if out is None else out
-    return Answer(code, said, err, now, now + 0.1)
+    return SshProbeResult(code, said, err, now, now + 0.1)
 
 
-def failure(say: Callable[[], Answer], patience: float = 0.0) -> GovcloudError | None:
+def failure(say: Callable[[], SshProbeResult], patience: float = 0.0) -> GovcloudError | None:
     """Return why a host that answers so cannot be worked on."""
-    found = reach({"db-1": ("10.0.0.2", DOOR)}, {"db-1": patience}, threading.Event(), lambda _, __: say())
+    found = check_readiness({"db-1": ("10.0.0.2", DOOR)}, {"db-1": patience}, threading.Event(), lambda _, __: say())
     return found.get("db-1")
 
 
@@ -83,7 +85,7 @@ def test_reach_of_a_host_with_another_key_does_not_wait() -> None:
     """Whoever answers there will not become somebody else."""
     tries: list[int] = []
 
-    def say() -> Answer:
+    def say() -> SshProbeResult:
         tries.append(1)
         return answer(code=255, err="@@@@@@@\nHost key verification failed.")
 
@@ -103,8 +105,8 @@ def test_reach_of_a_host_that_talks_nonsense_is_a_failure() -> None:
 
 def test_command_to_enter_a_host_holds_no_value_of_the_topology_in_its_shell_line() -> None:
     """What the remote shell reads is the same for every host."""
-    words = command("10.0.0.2", DOOR)
+    words = ssh_command("10.0.0.2", DOOR)
 
-    assert words[-1] == module.LOOK
+    assert words[-1] == readiness.PROBE_COMMAND
     assert words[-3:-1] == ("--", "10.0.0.2")
     assert "StrictHostKeyChecking=yes" in words

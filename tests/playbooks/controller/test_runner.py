@@ -15,18 +15,18 @@ from typing import Any
 
 import pytest
 
-from inventories.ansible import unsafe
-from playbooks.controller.events import Event, HostTask, Outcome, PlayBegan, RunEnded
-from playbooks.controller.leftovers import MARK, marked
-from playbooks.controller.runner import Run, environment, run_plays
+from inventories.ansible import mark_unsafe
+from playbooks.controller.events import AnsibleEvent, PlayStarted, RunFinished, TaskOutcome, TaskResult
+from playbooks.controller.leftovers import RUN_FOLDER_VARIABLE, find_run_processes
+from playbooks.controller.runner import AnsibleRun, child_environment, run_plays
 from tests.inventories.recorded import ROOT
 
 CANARY = "canary-7f3a-never-to-be-seen"
-SECRETS = unsafe({"patroni_passwords": {"superuser": CANARY}})
+SECRETS = mark_unsafe({"patroni_passwords": {"superuser": CANARY}})
 INVENTORY: dict[str, Any] = {
     "all": {
         "hosts": {
-            name: unsafe({"ansible_connection": "local", "ansible_python_interpreter": sys.executable})
+            name: mark_unsafe({"ansible_connection": "local", "ansible_python_interpreter": sys.executable})
             for name in ("a-1", "b-1")
         },
         "children": {"runs_a": {"hosts": {"a-1": {}}}},
@@ -82,40 +82,42 @@ def folder(tmp_path: Path) -> Path:
     return made
 
 
-def run(folder: Path, play: Path | str, heard: list[Event], stop: threading.Event | None = None) -> RunEnded:
-    return run_plays(Run([play], INVENTORY, SECRETS, ["a-1", "b-1"]), folder, heard.append, stop or threading.Event())
+def run(folder: Path, play: Path | str, heard: list[AnsibleEvent], stop: threading.Event | None = None) -> RunFinished:
+    return run_plays(
+        AnsibleRun([play], INVENTORY, SECRETS, ["a-1", "b-1"]), folder, heard.append, stop or threading.Event()
+    )
 
 
 def test_run_plays_tells_plays_tasks_and_hosts(tmp_path: Path, folder: Path) -> None:
     """One host fails, with its reason; the other is done."""
-    heard: list[Event] = []
+    heard: list[AnsibleEvent] = []
     ended = run(folder, book(tmp_path, FAILS), heard)
 
     assert (ended.status, ended.code) == ("failed", 2)
-    assert PlayBegan("Try") in heard
-    assert HostTask("b-1", "Fail on one", Outcome.FAILED, "no room") in heard
-    assert HostTask("a-1", "Fail on one", Outcome.SKIPPED) in heard
+    assert PlayStarted("Try") in heard
+    assert TaskResult("b-1", "Fail on one", TaskOutcome.FAILED, "no room") in heard
+    assert TaskResult("a-1", "Fail on one", TaskOutcome.SKIPPED) in heard
 
 
 def test_run_plays_takes_a_play_without_a_file(folder: Path) -> None:
     """It finds the actions that lie beside the playbooks."""
-    heard: list[Event] = []
+    heard: list[AnsibleEvent] = []
     run(folder, '{"hosts": "runs_a", "tasks": [{"name": "Do", "govcloud_run": {"argv": ["true"]}}]}', heard)
 
-    assert HostTask("a-1", "Do", Outcome.CHANGED) in heard
+    assert TaskResult("a-1", "Do", TaskOutcome.CHANGED) in heard
 
 
 def test_run_plays_tells_what_a_hidden_task_changed(tmp_path: Path, folder: Path) -> None:
     """That nothing changed is said of roles that hide what they write, too."""
-    heard: list[Event] = []
+    heard: list[AnsibleEvent] = []
     ended = run(folder, book(tmp_path, HIDDEN_CHANGES), heard)
-    of_a = {event.task: event.outcome for event in heard if isinstance(event, HostTask) and event.host == "a-1"}
+    of_a = {event.task: event.outcome for event in heard if isinstance(event, TaskResult) and event.host == "a-1"}
 
     assert ended.code == 0, ended
     assert of_a == {
-        "Change each time": Outcome.CHANGED,
-        "Change each time in a loop": Outcome.CHANGED,
-        "Change nothing": Outcome.OK,
+        "Change each time": TaskOutcome.CHANGED,
+        "Change each time in a loop": TaskOutcome.CHANGED,
+        "Change nothing": TaskOutcome.OK,
     }
 
 
@@ -123,16 +125,16 @@ def test_run_plays_tells_what_a_hidden_task_changed(tmp_path: Path, folder: Path
 def test_run_plays_gives_secrets_to_tasks_and_shows_them_nowhere(tmp_path: Path, folder: Path) -> None:
     """The secret arrives, and no task hides why it failed; no event, argument, environment or file else has it."""
     seen: list[str] = []
-    heard: list[Event] = []
+    heard: list[AnsibleEvent] = []
 
-    def hear(event: Event) -> None:
+    def hear(event: AnsibleEvent) -> None:
         heard.append(event)
         seen.extend(leaks(folder))
 
-    run_plays(Run([book(tmp_path, PUTS_SECRET)], INVENTORY, SECRETS, ["a-1"]), folder, hear, threading.Event())
+    run_plays(AnsibleRun([book(tmp_path, PUTS_SECRET)], INVENTORY, SECRETS, ["a-1"]), folder, hear, threading.Event())
 
     assert (folder / "used-a-1").read_text(encoding="utf-8") == CANARY
-    assert HostTask("a-1", "Put it where there is no room", Outcome.FAILED, "/dev/full: File exists") in heard
+    assert TaskResult("a-1", "Put it where there is no room", TaskOutcome.FAILED, "/dev/full: File exists") in heard
     assert CANARY not in repr(heard)
     assert set(seen) <= {"secrets.json"}
     assert [path.name for path in folder.iterdir()] == ["used-a-1"]
@@ -168,7 +170,7 @@ def test_run_plays_lends_the_child_no_variable_of_ours(
 
 def test_environment_asks_for_host_keys_that_the_runner_would_not_check(tmp_path: Path) -> None:
     """ansible-runner switches checking off unless it is told otherwise."""
-    found = environment(tmp_path, {"HOME": "/root", "OS_PASSWORD": "x", "PYTHONPATH": "/x", "ANSIBLE_FORKS": "1"})
+    found = child_environment(tmp_path, {"HOME": "/root", "OS_PASSWORD": "x", "PYTHONPATH": "/x", "ANSIBLE_FORKS": "1"})
 
     assert found["ANSIBLE_HOST_KEY_CHECKING"] == "True"
     assert not {"OS_PASSWORD", "PYTHONPATH", "ANSIBLE_FORKS"} & set(found)
@@ -176,7 +178,7 @@ def test_environment_asks_for_host_keys_that_the_runner_would_not_check(tmp_path
 
 def test_run_plays_when_stopped_ends_every_process(tmp_path: Path, folder: Path) -> None:
     """A task under way is cut short, its workers too."""
-    stop, heard = threading.Event(), list[Event]()
+    stop, heard = threading.Event(), list[AnsibleEvent]()
     threading.Timer(6, stop.set).start()
     began = time.monotonic()
 
@@ -216,14 +218,14 @@ def test_run_plays_killed_leaves_no_process_and_no_secret(killed: subprocess.Pop
         assert killed.poll() is None
     time.sleep(2)
     (place,) = folder.iterdir()
-    assert list(marked(place))
+    assert list(find_run_processes(place))
     os.kill(killed.pid, signal.SIGKILL)
 
     until = time.monotonic() + 30
-    while (place.exists() or list(marked(place))) and time.monotonic() < until:
+    while (place.exists() or list(find_run_processes(place))) and time.monotonic() < until:
         time.sleep(0.2)
     assert not place.exists()
-    assert not list(marked(place))
+    assert not list(find_run_processes(place))
 
 
 def leaks(folder: Path) -> list[str]:
@@ -249,4 +251,4 @@ def content(path: Path) -> bytes:
 
 def test_mark_is_in_the_environment_of_every_process_of_a_run(tmp_path: Path) -> None:
     """That is how the next run finds them."""
-    assert environment(tmp_path, {})[MARK] == str(tmp_path)
+    assert child_environment(tmp_path, {})[RUN_FOLDER_VARIABLE] == str(tmp_path)

@@ -12,7 +12,7 @@ import pytest
 from failover_agent import Observer, Reachability, format_metrics
 from failover_etcd import EtcdUnavailable, Transaction
 from failover_policy import MAX_HANDOVERS, PLAN_LOCK
-from health.probes.exporter import parsed
+from health.probes.exporter import parse_host_metrics
 from tests.playbooks.failover.states import CLUSTER, CONFIG, FAILOVER, HEALTHY, LEADER, SYNC
 from tests.ports import free_port
 
@@ -97,7 +97,9 @@ def test_second_site_completes_the_handover_and_status_sees_the_record(agents) -
     assert after[SYNC].value == before[SYNC].value
     assert after[SYNC].revision > before[SYNC].revision
     second.refresh_metrics()
-    reading = parsed(f"node_time_seconds {time.time()}\n" + "".join(format_metrics([second])), time.time()).failover
+    reading = parse_host_metrics(
+        f"node_time_seconds {time.time()}\n" + "".join(format_metrics([second])), time.time()
+    ).failover
     count = reading.counts["db"]
     assert (count.total, count.remaining, count.last.source, count.last.target) == (1, 2, "db-a", "db-b")
     assert reading.silent_seconds < 5

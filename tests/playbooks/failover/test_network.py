@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from playbooks.controller.order import HOME
+from playbooks.controller.plays import PLAYBOOKS_DIR
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace needs root")
 
@@ -20,7 +20,7 @@ def run_isolated(program):
     prelude += "subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)\n"
     ended = subprocess.run(
         ["unshare", "--net", sys.executable, "-B", "-c", prelude + program],
-        env={**os.environ, "PYTHONPATH": str(HOME / "roles/failover/files")},
+        env={**os.environ, "PYTHONPATH": str(PLAYBOOKS_DIR / "roles/failover/files")},
         capture_output=True,
         text=True,
         timeout=60,

@@ -7,7 +7,7 @@ from itertools import permutations, product
 
 import pytest
 
-from dr_drills.evidence.journal import shared, unattended
+from dr_drills.evidence.journal import etcd_store, failover_agents
 from failover_policy import MAX_HANDOVERS, PLAN_LOCK, PLAN_PERMIT, Handover, Refusal, decide_handover
 from tests.playbooks.failover.states import CLUSTER, CONFIG, LEADER, STANDBY, SYNC, TERM, build_state, build_vote
 
@@ -59,10 +59,12 @@ def test_handover_is_refused_for_its_reason(change, code) -> None:
 
 def test_drill_that_holds_the_lock_can_permit_a_handover() -> None:
     """The agent and the controller name the same keys."""
-    state = build_state({**CONFIRMED, shared.LOCK: "a controller", unattended.PERMIT: str(TERM)})
+    state = build_state(
+        {**CONFIRMED, etcd_store.DRILL_LOCK_KEY: "a controller", failover_agents.AGENT_PERMIT_KEY: str(TERM)}
+    )
 
     assert isinstance(decide_handover(state), Handover)
-    assert (shared.LOCK, unattended.PERMIT) == (PLAN_LOCK, PLAN_PERMIT)
+    assert (etcd_store.DRILL_LOCK_KEY, failover_agents.AGENT_PERMIT_KEY) == (PLAN_LOCK, PLAN_PERMIT)
 
 
 def test_only_an_isolated_primary_is_replaced_under_any_one_way_link_failures() -> None:

@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from stacks.engine.events import Outcome, Progress
-from stacks.engine.host import RunRequest, run
-from stacks.engine.secrets import Secrets
+from stacks.engine.events import ProgressEvent, RunOutcome
+from stacks.engine.runner import RunRequest, run_stack
+from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
 from tests.stacks.engine.fake_cloud import Clouds, FakeCloud
 
 PASSPHRASE = "a phrase for tests"
-_SALT = Secrets(PASSPHRASE).salt
+_SALT = SecretsCipher(PASSPHRASE).salt
 STACK = "city.lab.base"
 
 
@@ -24,14 +24,14 @@ class Bench:
 
     def __init__(self, folder: Path, cloud: FakeCloud) -> None:
         self.folder, self.cloud, self.connect = folder, cloud, Clouds(cloud)
-        self.told: list[Progress] = []
+        self.told: list[ProgressEvent] = []
 
     def state(self, passphrase: str = PASSPHRASE, stack: str = STACK) -> StackState:
-        return StackState.open(self.folder, stack, Secrets(passphrase, _SALT))
+        return StackState.open(self.folder, stack, SecretsCipher(passphrase, _SALT))
 
     def run(
         self, mode: Any, program: Callable[[], object] | None = None, *, stack: str = STACK, **options: Any
-    ) -> Outcome:
+    ) -> RunOutcome:
         request = RunRequest(
             **{
                 "project": "govcloud",
@@ -48,16 +48,16 @@ class Bench:
             assert program is not None
             program()
 
-        return run(self.state(stack=stack), declare if program else None, request)
+        return run_stack(self.state(stack=stack), declare if program else None, request)
 
-    def update(self, program: Callable[[], object], **options: Any) -> Outcome:
+    def update(self, program: Callable[[], object], **options: Any) -> RunOutcome:
         return self.run("update", program, **options)
 
-    def preview(self, program: Callable[[], object], **options: Any) -> Outcome:
+    def preview(self, program: Callable[[], object], **options: Any) -> RunOutcome:
         return self.run("preview", program, **options)
 
 
-def ops(outcome: Outcome) -> dict[str, str]:
+def ops(outcome: RunOutcome) -> dict[str, str]:
     """Return what happened by resource name, components, providers and what stayed the same left out."""
     return {
         change.urn.rpartition("::")[2]: change.op.value

@@ -17,7 +17,7 @@ from typing import Any
 import pulumi
 import pulumi_openstack as openstack
 
-from stacks.engine.journal import Journal
+from stacks.engine.journal import StackJournal
 from stacks.engine.state import StackState
 from tests.stacks.engine.conftest import Bench
 from tests.stacks.engine.fake_cloud import FakeCloud, FakeProvider, kill_at
@@ -85,16 +85,18 @@ def faults(at: Bench) -> list[str]:
     state = at.state()
     held = sorted(resource["id"] for resource in state.live.values() if resource["type"].startswith("openstack:"))
     wrong = [] if held == sorted(at.cloud.objects) else [f"state holds {held}, the cloud {sorted(at.cloud.objects)}"]
-    wrong += [f"{name} left: {left}" for name, left in (("doomed", state.doomed), ("intents", state.intents)) if left]
-    json.dumps(state.deployment())
+    wrong += [
+        f"{name} left: {left}" for name, left in (("doomed", state.pending_deletes), ("intents", state.intents)) if left
+    ]
+    json.dumps(state.export_deployment())
     return wrong
 
 
 def _instrument(point: Callable[[str], None], at: Bench) -> None:
     at.cloud.hook = lambda where, *_: point(where)
     for owner, name in (
-        (Journal, "_write"),
-        (Journal, "clear"),
+        (StackJournal, "_write"),
+        (StackJournal, "clear"),
         (StackState, "_write_checkpoint"),
         (StackState, "close"),
     ):

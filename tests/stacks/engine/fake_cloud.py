@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from stacks.engine.provider import AnswerLost, Diff, Found, RefusedByApi, Unsupported, Window
+from stacks.engine.provider import ApiRejected, CloudObject, CreationWindow, InputDiff, ResponseLost, Unsupported
 
 Hook = Callable[[str, str, str], None]
 """Called with the point (`create:before`, `create:after`, …), the type and the name of the object."""
@@ -116,31 +116,31 @@ class FakeProvider:
             checked["__defaults"] = ["name"]
         return checked
 
-    def diff(self, type_: str, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> Diff:
+    def diff(self, type_: str, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> InputDiff:
         kind = KINDS[type_]
         changed = tuple(
             sorted(k for k in old.keys() | new.keys() if not k.startswith("__") and old.get(k) != new.get(k))
         )
         replace = changed if kind.no_update else tuple(k for k in changed if k in kind.force_new)
         explicit = kind.autoname and "name" not in (new.get("__defaults") or ())
-        return Diff(changed, replace, bool(replace) and explicit)
+        return InputDiff(changed, replace, bool(replace) and explicit)
 
-    def create(self, type_: str, inputs: Mapping[str, Any], seconds: float) -> Found:
+    def create(self, type_: str, inputs: Mapping[str, Any], seconds: float) -> CloudObject:
         plain = _plain(inputs)
         with self._call("create", type_, plain):
             for key, target in KINDS[type_].references.items():
                 if key in plain and self.cloud.objects.get(plain[key], {}).get("type") != target:
-                    raise RefusedByApi(404, f"{target} {plain[key]} not found")
+                    raise ApiRejected(404, f"{target} {plain[key]} not found")
             same = [
                 o
                 for o in self.cloud.objects.values()
                 if o["type"] == type_ and o["inputs"].get("name") == plain.get("name")
             ]
             if KINDS[type_].unique and same:
-                raise RefusedByApi(409, f"Conflict: {plain['name']} is taken")
+                raise ApiRejected(409, f"Conflict: {plain['name']} is taken")
             id_ = str(uuid.uuid4())
             self.cloud.effect(id_, type_, plain)
-        return Found(id_, self._outputs(id_))
+        return CloudObject(id_, self._outputs(id_))
 
     def read(self, type_: str, id_: str, inputs: Mapping[str, Any], seconds: float) -> dict[str, Any] | None:
         with self._call("read", type_, inputs):
@@ -157,7 +157,7 @@ class FakeProvider:
     ) -> dict[str, Any]:
         with self._call("update", type_, new):
             if id_ not in self.cloud.objects:
-                raise RefusedByApi(404, f"{id_} not found")
+                raise ApiRejected(404, f"{id_} not found")
             self.cloud.effect(id_, type_, _plain(new))
         return self._outputs(id_)
 
@@ -171,7 +171,7 @@ class FakeProvider:
                 if any(o["inputs"].get(key) == id_ for key in KINDS[o["type"]].references)
             ]
             if users:
-                raise RefusedByApi(409, f"{id_} is in use by {users}")
+                raise ApiRejected(409, f"{id_} is in use by {users}")
             if id_ in self.cloud.objects:
                 self.cloud.effect(id_, type_, None)
 
@@ -181,18 +181,20 @@ class FakeProvider:
         inputs: Mapping[str, Any],
         known: frozenset[str],
         seconds: float,
-        window: Window | None = None,
-    ) -> list[Found]:
+        window: CreationWindow | None = None,
+    ) -> list[CloudObject]:
         plain = _plain(inputs)
         with self._call("find", type_, plain):
             key = _natural_key(type_, plain)
             return [
-                Found(id_, self._outputs(id_), _stranger(o["made"], window))
+                CloudObject(id_, self._outputs(id_), _stranger(o["made"], window))
                 for id_, o in self.cloud.objects.items()
                 if o["type"] == type_ and id_ not in known and _natural_key(type_, o["inputs"]) == key
             ]
 
-    def existing(self, type_: str, inputs: Mapping[str, Any], known: frozenset[str], seconds: float) -> list[Found]:
+    def find_existing(
+        self, type_: str, inputs: Mapping[str, Any], known: frozenset[str], seconds: float
+    ) -> list[CloudObject]:
         return self.find(type_, inputs, known, seconds)
 
     def invoke(self, token: str, args: Mapping[str, Any], seconds: float) -> dict[str, Any]:
@@ -200,7 +202,7 @@ class FakeProvider:
             for id_, o in self.cloud.objects.items():
                 if o["inputs"].get("name") == args.get("name"):
                     return {"id": id_, **o["inputs"]}
-        raise RefusedByApi(404, f"{token}: nothing is named {args.get('name')}")
+        raise ApiRejected(404, f"{token}: nothing is named {args.get('name')}")
 
     def _outputs(self, id_: str) -> dict[str, Any]:
         inputs = self.cloud.objects[id_]["inputs"]
@@ -243,7 +245,7 @@ def _plain(inputs: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in inputs.items() if not key.startswith("__")}
 
 
-def _stranger(made: float, window: Window | None) -> str:
+def _stranger(made: float, window: CreationWindow | None) -> str:
     return "" if window is None or window.since <= made <= window.until else f"second {made:.0f}"
 
 
@@ -274,7 +276,7 @@ def lose_answer(point: str, *, times: int = 1) -> Hook:
     def hook(at: str, _type: str, _name: str) -> None:
         if at == point and left[0]:
             left[0] -= 1
-            raise AnswerLost("connection reset")
+            raise ResponseLost("connection reset")
 
     return hook
 
@@ -284,7 +286,7 @@ def refuse(point: str, status: int = 400, name: str = "") -> Hook:
 
     def hook(at: str, _type: str, at_name: str) -> None:
         if at == point and name in {"", at_name}:
-            raise RefusedByApi(status, "refused on purpose")
+            raise ApiRejected(status, "refused on purpose")
 
     return hook
 

@@ -26,13 +26,13 @@ def _graphs(draw: st.DrawFn) -> list[dict[str, Any]]:
 def test_order_any_graph_dependants_go_first_and_all_go(graph: list[dict[str, Any]], random: Any) -> None:
     """Whatever ends first, nothing goes while something needs it, and in the end everything has gone, once."""
     order = DeleteOrder(graph)
-    ready, gone = order.first(), []
+    ready, gone = order.list_ready(), []
 
     while ready:
         resource = ready.pop(random.randrange(len(ready)))
         gone.append(resource["urn"])
         assert all(resource["urn"] not in other["dependencies"] for other in graph if other["urn"] not in gone)
-        ready += order.after(resource)
+        ready += order.mark_deleted(resource)
 
     assert sorted(gone) == sorted(resource["urn"] for resource in graph)
 
@@ -42,4 +42,4 @@ def test_order_replaced_object_waits_for_dependants_of_its_urn() -> None:
     old = {"urn": "a", "id": "old", "delete": True}
     user = {"urn": "b", "id": "1", "dependencies": ["a"]}
 
-    assert DeleteOrder([old, user]).first() == [user]
+    assert DeleteOrder([old, user]).list_ready() == [user]

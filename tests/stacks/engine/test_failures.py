@@ -79,7 +79,7 @@ import gc, warnings
 from pathlib import Path
 import pulumi
 import pulumi_openstack as openstack
-from stacks.engine.host import RunRequest, run
+from stacks.engine.runner import RunRequest, run
 from stacks.engine.secrets import Secrets
 from stacks.engine.state import StackState
 from tests.stacks.engine.fake_cloud import Clouds, FakeCloud

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from pulumi.runtime.proto import callback_pb2, resource_pb2
 
-from stacks.engine.goals import read_goal, seconds
+from stacks.engine.goals import parse_go_duration, read_goal
 from stacks.engine.provider import Unsupported
 
 
@@ -16,14 +16,14 @@ from stacks.engine.provider import Unsupported
 )
 def test_seconds_go_duration_is_read(text: str, expected: float) -> None:
     """Durations are those of Go, as Pulumi documents them."""
-    assert seconds(text) == pytest.approx(expected)
+    assert parse_go_duration(text) == pytest.approx(expected)
 
 
 @pytest.mark.parametrize("text", ["", "5", "5 minutes", "m5", "-3s"])
 def test_seconds_other_text_is_refused(text: str) -> None:
     """What is not a duration is named, not taken for zero."""
     with pytest.raises(Unsupported, match="duration"):
-        seconds(text)
+        parse_go_duration(text)
 
 
 @pytest.mark.parametrize(
@@ -47,4 +47,4 @@ def test_resource_leaves_out_what_is_empty() -> None:
     """A plain resource has no options in state, as Pulumi writes it."""
     request = resource_pb2.RegisterResourceRequest(type="t", name="n", custom=True)
 
-    assert read_goal(request, "urn").resource({}) == {"urn": "urn", "custom": True, "type": "t"}
+    assert read_goal(request, "urn").to_resource({}) == {"urn": "urn", "custom": True, "type": "t"}

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import InputInvalid, OutsideFailed
-from stacks.engine.journal import Journal, read
+from stacks.engine.journal import StackJournal, read_journal
 
 
 @pytest.fixture
@@ -20,7 +20,7 @@ def path(tmp_path: Path) -> Path:
 
 
 def _filled(path: Path, count: int = 3) -> None:
-    book = Journal(path, 0)
+    book = StackJournal(path, 0)
     for number in range(count):
         book.append({"n": number})
     book.close()
@@ -30,7 +30,7 @@ def test_read_what_was_appended_comes_back_in_order(path: Path) -> None:
     """Records come back as written; the file is for its owner only."""
     _filled(path)
 
-    records, good = read(path)
+    records, good = read_journal(path)
 
     assert [record["n"] for record in records] == [0, 1, 2]
     assert good == path.stat().st_size
@@ -45,13 +45,13 @@ def test_read_torn_last_line_is_left_out_and_written_over(path: Path, cut: int) 
     whole = path.read_bytes()
     path.write_bytes(whole[: len(whole) - min(cut, len(whole) // 3)])
 
-    records, good = read(path)
-    book = Journal(path, good)
+    records, good = read_journal(path)
+    book = StackJournal(path, good)
     book.append({"n": "next"})
     book.close()
 
     assert [record["n"] for record in records] == [0, 1]
-    assert [record["n"] for record in read(path)[0]] == [0, 1, "next"]
+    assert [record["n"] for record in read_journal(path)[0]] == [0, 1, "next"]
 
 
 @pytest.mark.parametrize("line", [1, 2, 3])
@@ -63,7 +63,7 @@ def test_read_damaged_line_is_named_with_a_way_out(path: Path, line: int) -> Non
     path.write_bytes(b"".join(lines))
 
     with pytest.raises(InputInvalid) as caught:
-        read(path)
+        read_journal(path)
 
     assert f"s.journal:{line}" in caught.value.say("en")
     assert f"head -n {line - 1}" in caught.value.say("en")
@@ -73,7 +73,7 @@ def test_read_damaged_line_is_named_with_a_way_out(path: Path, line: int) -> Non
 def test_append_full_disk_leaves_no_half_line(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A record that found no room is refused clearly and leaves the journal readable; later ones go on."""
     _filled(path, 1)
-    book = Journal(path, read(path)[1])
+    book = StackJournal(path, read_journal(path)[1])
     real = os.write
 
     def half(fd: int, data: bytes) -> int:
@@ -87,7 +87,7 @@ def test_append_full_disk_leaves_no_half_line(path: Path, monkeypatch: pytest.Mo
     book.close()
 
     assert "disk is full" in caught.value.say("en")
-    assert [record["n"] for record in read(path)[0]] == [0, "later"]
+    assert [record["n"] for record in read_journal(path)[0]] == [0, "later"]
 
 
 def test_append_failed_sync_is_never_trusted_again(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,7 +96,7 @@ def test_append_failed_sync_is_never_trusted_again(path: Path, monkeypatch: pyte
     def broken(_: int) -> None:
         raise OSError(errno.EIO, "Input/output error")
 
-    book = Journal(path, 0)
+    book = StackJournal(path, 0)
     book.append({"n": 0})
     with monkeypatch.context() as patched:
         patched.setattr(os, "fdatasync", broken)
@@ -118,10 +118,10 @@ def test_append_many_threads_share_syncs(path: Path, monkeypatch: pytest.MonkeyP
         real(fd)
 
     monkeypatch.setattr(os, "fdatasync", counted)
-    book = Journal(path, 0)
+    book = StackJournal(path, 0)
     with ThreadPoolExecutor(16) as pool:
         list(pool.map(lambda number: book.append({"n": number}), range(400)))
     book.close()
 
-    assert sorted(record["n"] for record in read(path)[0]) == list(range(400))
+    assert sorted(record["n"] for record in read_journal(path)[0]) == list(range(400))
     assert len(syncs) < 400

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from stacks.engine.paths import differs, restore
+from stacks.engine.paths import differs_at_path, restore_paths
 
 
 @pytest.mark.parametrize(
@@ -29,11 +29,11 @@ def test_restore_path_takes_the_old_value_there_only(
     """What is at the path is as it was, the rest is as it shall be, and neither argument is altered."""
     before = repr(new)
 
-    assert restore(new, old, (path,)) == kept
+    assert restore_paths(new, old, (path,)) == kept
     assert repr(new) == before
 
 
 def test_differs_looks_at_the_path_alone() -> None:
     """A difference elsewhere is none at the path."""
-    assert differs({"m": {"x": 1}}, {"m": {"x": 2}}, "m.x")
-    assert not differs({"m": {"x": 1, "y": 1}}, {"m": {"x": 1, "y": 2}}, "m.x")
+    assert differs_at_path({"m": {"x": 1}}, {"m": {"x": 2}}, "m.x")
+    assert not differs_at_path({"m": {"x": 1, "y": 1}}, {"m": {"x": 1, "y": 2}}, "m.x")

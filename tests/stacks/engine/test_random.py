@@ -13,7 +13,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from stacks.engine.provider import AnswerLost, RefusedByApi
+from stacks.engine.provider import ApiRejected, ResponseLost
 from tests.stacks.engine.conftest import Bench
 from tests.stacks.engine.fake_cloud import FakeCloud, Hook
 from tests.stacks.engine.programs import provider
@@ -50,8 +50,8 @@ def _storm(seed: int, share: float) -> Hook:
         op, when = point.split(":")
         if op in {"create", "update", "delete"} and dice.random() < share:
             if when == "before" and dice.random() < 0.5:
-                raise RefusedByApi(400, "storm")
-            raise AnswerLost("storm")
+                raise ApiRejected(400, "storm")
+            raise ResponseLost("storm")
 
     return hook
 
@@ -86,7 +86,7 @@ def test_any_sequence_through_a_storm_ends_as_declared(shapes: list[_Shape], see
         assert held == set(cloud.objects)
         assert len(cloud.objects) == _wanted(shapes[-1])
         assert not bench.state().intents
-        assert not bench.state().doomed
+        assert not bench.state().pending_deletes
         calls = sum(cloud.calls.values())
         assert bench.update(lambda: _program(shapes[-1])).ok
         assert sum(cloud.calls.values()) == calls

@@ -7,7 +7,7 @@ import pulumi_openstack as openstack
 from pulumi import InvokeOutputOptions, Output, ResourceOptions
 
 from stacks.engine.events import Op
-from stacks.engine.values import UNKNOWN, mask, reveal
+from stacks.engine.values import UNKNOWN, mask_secrets, reveal_secrets
 from tests.stacks.engine.conftest import Bench
 from tests.stacks.engine.fake_cloud import NETWORK, FakeCloud
 from tests.stacks.engine.programs import provider
@@ -61,8 +61,8 @@ def test_stack_reference_reads_outputs_and_their_secretness(bench: Bench) -> Non
 
     outcome = bench.update(_reads_other, references=lambda name: bench.state(stack=name).outputs())
 
-    assert mask(outcome.outputs) == {"copy": 7, "secret": "[secret]"}
-    assert reveal(outcome.outputs)["secret"] == "canary"
+    assert mask_secrets(outcome.outputs) == {"copy": 7, "secret": "[secret]"}
+    assert reveal_secrets(outcome.outputs)["secret"] == "canary"
     assert "canary" not in (bench.folder / "city.lab.base.json").read_text()
 
 

@@ -12,7 +12,7 @@ import pulumi_openstack as openstack
 import pytest
 
 from stacks.engine.events import Op
-from stacks.engine.provider import BROKEN, AnswerLost
+from stacks.engine.provider import UNUSABLE_KEY, ResponseLost
 from tests.stacks.engine.conftest import Bench, ops
 from tests.stacks.engine.fake_cloud import GROUP, NETWORK, FakeCloud, Hook, lose_answer, refuse
 from tests.stacks.engine.programs import provider
@@ -32,7 +32,7 @@ def _begin(bench: Bench, op: str, name: str, **changed: object) -> None:
     held = state.live.get(urn, {})
     resource = {"urn": urn, "custom": True, "type": GROUP, "provider": f"{site['urn']}::{site['id']}"}
     inputs = {**held.get("inputs", {"name": name, "__defaults": []}), **changed}
-    state.begin(op, {**resource, **held, "inputs": inputs})
+    state.record_intent(op, {**resource, **held, "inputs": inputs})
     state.close()
 
 
@@ -46,7 +46,7 @@ def _made(cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch, hours_ago: int) -> 
 
 def _without_times(bench: Bench) -> None:
     state = bench.state()
-    exported = state.deployment()
+    exported = state.export_deployment()
     for pending in exported["deployment"]["pending_operations"]:
         del pending["at"]
     state.import_deployment(exported)
@@ -320,7 +320,7 @@ def test_site_down_during_recovery_touches_nothing_of_it(one: Bench, cloud: Fake
     _begin(one, "creating", "g")
 
     def down(*_: str) -> None:
-        raise AnswerLost("connection refused")
+        raise ResponseLost("connection refused")
 
     cloud.hook = down
     outcome = one.update(lambda: _groups("first", "g"))
@@ -340,7 +340,7 @@ def _busy(point: str, times: int, then: Callable[[], object] = lambda: None) -> 
         if at == point and left[0]:
             left[0] -= 1
             then()
-            raise AnswerLost("HTTP 503", busy=True)
+            raise ResponseLost("HTTP 503", busy=True)
 
     return hook
 
@@ -379,7 +379,7 @@ def test_create_that_was_found_broken_is_no_success(bench: Bench, cloud: FakeClo
 
     def ruined() -> None:
         (made,) = (o for o in cloud.objects.values() if o["type"] == GROUP)
-        made["inputs"][BROKEN] = "no room"
+        made["inputs"][UNUSABLE_KEY] = "no room"
 
     cloud.hook = _busy("create:after", 1, ruined)
 

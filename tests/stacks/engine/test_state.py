@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 
 from govcloud.errors import InputInvalid, OutsideFailed
-from stacks.engine.deployment import dependencies, ordered
-from stacks.engine.secrets import Secrets
+from stacks.engine.deployment import iter_dependencies, sort_by_dependencies
+from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
-from stacks.engine.values import SECRET, SIGNATURE, wrap
+from stacks.engine.values import SECRET, SIGNATURE, mark_secret
 from tests.stacks.engine.conftest import _SALT, PASSPHRASE
 
 _ROOT = "urn:pulumi:s::p::pulumi:pulumi:Stack::p-s"
@@ -27,11 +27,11 @@ def _resource(urn: str, id_: str = "1", **more: Any) -> dict[str, Any]:
 
 
 def _open(folder: Path, name: str = "s") -> StackState:
-    return StackState.open(folder, name, Secrets(PASSPHRASE, _SALT))
+    return StackState.open(folder, name, SecretsCipher(PASSPHRASE, _SALT))
 
 
 def _same(one: StackState, other: StackState) -> bool:
-    return (one.live, one.doomed, one.intents) == (other.live, other.doomed, other.intents)
+    return (one.live, one.pending_deletes, one.intents) == (other.live, other.pending_deletes, other.intents)
 
 
 def test_open_new_stack_is_empty_and_writes_nothing(tmp_path: Path) -> None:
@@ -52,24 +52,24 @@ def test_open_strange_name_is_refused(tmp_path: Path, name: str) -> None:
 def test_open_again_has_all_that_was_recorded(tmp_path: Path) -> None:
     """Each kind of record comes back from the journal, and again from the checkpoint."""
     state = _open(tmp_path)
-    number = state.begin("creating", _resource(_A, ""))
+    number = state.record_intent("creating", _resource(_A, ""))
     state.put(_resource(_A), number)
     state.put(_resource(_B, parent=_A, dependencies=[_A], propertyDependencies={"x": [_A]}))
     state.put(_resource(_A, "2"))
     state.rename(_B, f"{_B}2")
-    state.begin("deleting", _resource(_A, "1"))
-    state.drop(state.begin("updating", _resource(_A, "2")))
+    state.record_intent("deleting", _resource(_A, "1"))
+    state.drop_intent(state.record_intent("updating", _resource(_A, "2")))
     state.put(_resource("urn:pulumi:s::p::t::gone", "9"))
-    state.gone(_resource("urn:pulumi:s::p::t::gone", "9"))
+    state.record_deleted(_resource("urn:pulumi:s::p::t::gone", "9"))
     state.close()
 
     replayed = _open(tmp_path)
     assert _same(replayed, state)
-    assert set(replayed.doomed) == {(_A, "1")}
+    assert set(replayed.pending_deletes) == {(_A, "1")}
     assert [intent.op for intent in replayed.intents.values()] == ["deleting"]
     replayed.compact()
     compacted = _open(tmp_path)
-    assert (compacted.live, compacted.doomed) == (state.live, state.doomed)
+    assert (compacted.live, compacted.pending_deletes) == (state.live, state.pending_deletes)
     assert list(compacted.intents.values()) == list(state.intents.values())
     assert (tmp_path / "s.journal").read_bytes() == b""
 
@@ -85,19 +85,19 @@ def test_rename_follows_every_mention(tmp_path: Path) -> None:
     )
     state.rename(_A, f"{_A}2")
 
-    assert _A not in json.dumps(state.deployment()).replace(f"{_A}2", "")
+    assert _A not in json.dumps(state.export_deployment()).replace(f"{_A}2", "")
 
 
 def test_gone_pending_keeps_the_urn_for_its_replacement(tmp_path: Path) -> None:
     """An object deleted to make room leaves its URN, and what replaces it dooms nothing."""
     state = _open(tmp_path)
     state.put(_resource(_A))
-    state.gone(_resource(_A), pending=True)
+    state.record_deleted(_resource(_A), pending=True)
     assert state.live[_A]["pendingReplacement"]
 
     state.put(_resource(_A, "2"))
 
-    assert not state.doomed
+    assert not state.pending_deletes
     assert "pendingReplacement" not in state.live[_A]
 
 
@@ -117,7 +117,7 @@ def test_compact_killed_on_the_way_loses_nothing(tmp_path: Path, step: str, monk
     def kill(*_: object) -> None:
         raise KilledError
 
-    target = "pathlib.Path.replace" if step == "before-rename" else "stacks.engine.journal.Journal.clear"
+    target = "pathlib.Path.replace" if step == "before-rename" else "stacks.engine.journal.StackJournal.clear"
     with monkeypatch.context() as patched:
         patched.setattr(target, kill)
         with pytest.raises(KilledError):
@@ -164,8 +164,8 @@ def test_open_corrupt_checkpoint_is_named_and_left_alone(tmp_path: Path, text: s
 def test_put_secret_is_nowhere_on_disk_in_clear(tmp_path: Path) -> None:
     """Neither journal nor checkpoint shows a secret; what is not secret is there, so the search can find."""
     state = _open(tmp_path)
-    state.begin("creating", _resource(_A, "", inputs={"password": wrap("canary-1"), "name": "visible"}))
-    state.put(_resource(_A, outputs={"deep": [{"x": wrap({"y": "canary-2"})}]}))
+    state.record_intent("creating", _resource(_A, "", inputs={"password": mark_secret("canary-1"), "name": "visible"}))
+    state.put(_resource(_A, outputs={"deep": [{"x": mark_secret({"y": "canary-2"})}]}))
     journal = (tmp_path / "s.journal").read_text()
     state.compact()
     checkpoint = (tmp_path / "s.json").read_text()
@@ -178,25 +178,25 @@ def test_put_secret_is_nowhere_on_disk_in_clear(tmp_path: Path) -> None:
 def test_open_with_secrets_derives_no_key_until_asked(tmp_path: Path) -> None:
     """A list of a stack works with any passphrase; its secrets do not."""
     state = _open(tmp_path)
-    state.put(_resource(_A, inputs={"password": wrap("x")}))
+    state.put(_resource(_A, inputs={"password": mark_secret("x")}))
     state.compact()
 
-    listed = StackState.open(tmp_path, "s", Secrets("wrong"))
+    listed = StackState.open(tmp_path, "s", SecretsCipher("wrong"))
 
     assert list(listed.live) == [_A]
     with pytest.raises(InputInvalid):
-        listed.secrets.open(listed.live[_A])
+        listed.secrets.decrypt(listed.live[_A])
 
 
 def test_salt_is_in_the_journal_before_anything_sealed(tmp_path: Path) -> None:
     """A journal alone, with no checkpoint yet, opens its own secrets."""
-    state = StackState.open(tmp_path, "s", Secrets(PASSPHRASE))
-    state.begin("creating", _resource(_A, "", inputs={"password": wrap("x")}))
+    state = StackState.open(tmp_path, "s", SecretsCipher(PASSPHRASE))
+    state.record_intent("creating", _resource(_A, "", inputs={"password": mark_secret("x")}))
     state.close()
 
-    again = StackState.open(tmp_path, "s", Secrets(PASSPHRASE))
+    again = StackState.open(tmp_path, "s", SecretsCipher(PASSPHRASE))
 
-    assert again.secrets.open(again.intents[1].resource)["inputs"] == {"password": wrap("x")}
+    assert again.secrets.decrypt(again.intents[1].resource)["inputs"] == {"password": mark_secret("x")}
 
 
 def test_begin_full_disk_raises_and_holds_no_intent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -210,7 +210,7 @@ def test_begin_full_disk_raises_and_holds_no_intent(tmp_path: Path, monkeypatch:
     with monkeypatch.context() as patched:
         patched.setattr(os, "write", full)
         with pytest.raises(OutsideFailed):
-            state.begin("creating", _resource(_B, ""))
+            state.record_intent("creating", _resource(_B, ""))
         with pytest.raises(OutsideFailed):
             state.put(_resource(_B))
 
@@ -240,19 +240,19 @@ def test_compact_full_disk_keeps_checkpoint_and_journal(tmp_path: Path, monkeypa
 def test_import_deployment_of_an_export_is_the_same_stack(tmp_path: Path) -> None:
     """What is exported and taken in elsewhere is equal, pending operations and secrets included."""
     state = _open(tmp_path)
-    state.put(_resource(_ROOT, "", type="pulumi:pulumi:Stack", custom=False, outputs={"p": wrap("x")}))
+    state.put(_resource(_ROOT, "", type="pulumi:pulumi:Stack", custom=False, outputs={"p": mark_secret("x")}))
     state.put(_resource(_A, parent=_ROOT))
     state.put(_resource(_A, "2", parent=_ROOT))
-    state.begin("creating", _resource(_B, "", inputs={"s": wrap("y")}))
-    exported = state.deployment()
+    state.record_intent("creating", _resource(_B, "", inputs={"s": mark_secret("y")}))
+    exported = state.export_deployment()
 
     other = _open(tmp_path, "other")
     other.import_deployment(copy.deepcopy(exported))
 
-    again = _open(tmp_path, "other").deployment()
+    again = _open(tmp_path, "other").export_deployment()
     exported["deployment"].pop("manifest"), again["deployment"].pop("manifest")
     assert again == exported
-    assert _open(tmp_path, "other").outputs() == {"p": wrap("x")}
+    assert _open(tmp_path, "other").outputs() == {"p": mark_secret("x")}
 
 
 def test_import_deployment_shown_secrets_are_sealed(tmp_path: Path) -> None:
@@ -264,7 +264,7 @@ def test_import_deployment_shown_secrets_are_sealed(tmp_path: Path) -> None:
     state.import_deployment(data)
 
     assert "canary" not in (tmp_path / "s.json").read_text()
-    assert state.secrets.open(state.live[_A])["inputs"] == {"p": wrap("canary")}
+    assert state.secrets.decrypt(state.live[_A])["inputs"] == {"p": mark_secret("canary")}
 
 
 def test_import_deployment_of_another_secrets_provider_is_refused(tmp_path: Path) -> None:
@@ -283,9 +283,9 @@ def test_deployment_names_nothing_that_is_gone(tmp_path: Path) -> None:
     state = _open(tmp_path)
     state.put(_resource(_B, dependencies=[_A], propertyDependencies={"k": [_A]}, deletedWith=_A))
 
-    (only,) = state.deployment()["deployment"]["resources"]
+    (only,) = state.export_deployment()["deployment"]["resources"]
 
-    assert list(dependencies(only)) == []
+    assert list(iter_dependencies(only)) == []
 
 
 def test_ordered_puts_what_is_needed_first() -> None:
@@ -293,5 +293,5 @@ def test_ordered_puts_what_is_needed_first() -> None:
     resources = [_resource("c", dependencies=["b"]), _resource("b", parent="a"), _resource("a")]
     circle = [_resource("x", dependencies=["y"]), _resource("y", dependencies=["x"])]
 
-    assert [resource["urn"] for resource in ordered(resources)] == ["a", "b", "c"]
-    assert len(ordered(circle)) == 2
+    assert [resource["urn"] for resource in sort_by_dependencies(resources)] == ["a", "b", "c"]
+    assert len(sort_by_dependencies(circle)) == 2

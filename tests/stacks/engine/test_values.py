@@ -14,12 +14,12 @@ from stacks.engine.values import (
     from_struct,
     has_secret,
     has_unknown,
-    keep_secret,
-    mask,
-    reveal,
+    mark_secret,
+    mark_secret_outputs,
+    mask_secrets,
+    reveal_secrets,
     to_struct,
     without_unknown,
-    wrap,
 )
 
 _LEAVES = st.none() | st.booleans() | st.integers(-(2**50), 2**50) | st.text(max_size=8)
@@ -48,20 +48,20 @@ def test_reveal_without_secrets_returns_the_same_object() -> None:
     """Nothing is copied when there is nothing to reveal."""
     value = {"a": [1, {"b": "c"}]}
 
-    assert reveal(value) is value
+    assert reveal_secrets(value) is value
 
 
 def test_reveal_nested_secret_shows_only_what_was_hidden() -> None:
     """Secrets at any depth are shown; the original keeps its marks."""
-    value = {"a": [wrap("x"), 1], "b": wrap({"c": wrap("y")})}
+    value = {"a": [mark_secret("x"), 1], "b": mark_secret({"c": mark_secret("y")})}
 
-    assert reveal(value) == {"a": ["x", 1], "b": {"c": "y"}}
+    assert reveal_secrets(value) == {"a": ["x", 1], "b": {"c": "y"}}
     assert has_secret(value)
 
 
 def test_mask_secret_hides_its_value() -> None:
     """A masked value shows no secret text."""
-    assert mask({"a": [wrap("x")], "b": 1}) == {"a": ["[secret]"], "b": 1}
+    assert mask_secrets({"a": [mark_secret("x")], "b": 1}) == {"a": ["[secret]"], "b": 1}
 
 
 def test_has_unknown_finds_it_at_any_depth() -> None:
@@ -77,15 +77,17 @@ def test_without_unknown_keeps_the_former_value_or_none_at_all() -> None:
 
 def test_keep_secret_named_or_of_a_secret_input_is_marked() -> None:
     """An output is secret when the program says so and when the input of its name is."""
-    kept = keep_secret({"password": "p", "token": "t", "name": "n"}, {"password": wrap("p"), "name": "n"}, {"token"})
+    kept = mark_secret_outputs(
+        {"password": "p", "token": "t", "name": "n"}, {"password": mark_secret("p"), "name": "n"}, {"token"}
+    )
 
-    assert kept == {"password": wrap("p"), "token": wrap("t"), "name": "n"}
+    assert kept == {"password": mark_secret("p"), "token": mark_secret("t"), "name": "n"}
 
 
 def test_keep_secret_text_that_shows_under_another_key_is_marked() -> None:
     """A secret does not leak through an output of another name that repeats it."""
-    kept = keep_secret(
-        {"all": {"x": "canary-text!"}, "url": "u:canary-text!@h"}, {"meta": {"x": wrap("canary-text!")}}, set()
+    kept = mark_secret_outputs(
+        {"all": {"x": "canary-text!"}, "url": "u:canary-text!@h"}, {"meta": {"x": mark_secret("canary-text!")}}, set()
     )
 
     assert has_secret(kept["all"])

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from pulumi.automation.events import EngineEvent
 
-from stacks.engine.events import Change, Failed, Op, Progress
-from stacks.rollout.cli_events import Told
+from stacks.engine.events import Op, ProgressEvent, ResourceChange, ResourceFailure
+from stacks.rollout.cli_events import CliEventCollector
 
 URN = "urn:pulumi:c.e.a::govcloud::openstack:networking/network:Network::n"
 TYPE = "openstack:networking/network:Network"
@@ -27,39 +27,39 @@ def diagnostic(message: str, severity: str) -> EngineEvent:
 
 def test_events_of_an_update_are_counted_when_they_end() -> None:
     """Begun is progress, ended is a change."""
-    heard: list[Progress] = []
-    told = Told(heard.append)
-    told.hear(event("resourcePreEvent", "update", diffs=["tags"]))
+    heard: list[ProgressEvent] = []
+    told = CliEventCollector(heard.append)
+    told.handle_event(event("resourcePreEvent", "update", diffs=["tags"]))
     assert told.outcome.changes == []
-    told.hear(event("resOutputsEvent", "update", diffs=["tags"]))
-    assert told.outcome.changes == [Change(Op.UPDATE, URN, TYPE, "", ("tags",))]
+    told.handle_event(event("resOutputsEvent", "update", diffs=["tags"]))
+    assert told.outcome.changes == [ResourceChange(Op.UPDATE, URN, TYPE, "", ("tags",))]
     assert [progress.phase for progress in heard] == ["start", "done"]
 
 
 def test_events_of_a_preview_are_counted_when_they_begin() -> None:
     """Nothing ends in a preview, and nothing is progress."""
-    heard: list[Progress] = []
-    told = Told(heard.append, preview=True)
-    told.hear(event("resourcePreEvent"))
-    told.hear(event("resOutputsEvent"))
-    assert told.outcome.changes == [Change(Op.CREATE, URN, TYPE)]
+    heard: list[ProgressEvent] = []
+    told = CliEventCollector(heard.append, preview=True)
+    told.handle_event(event("resourcePreEvent"))
+    told.handle_event(event("resOutputsEvent"))
+    assert told.outcome.changes == [ResourceChange(Op.CREATE, URN, TYPE)]
     assert heard == []
 
 
 @pytest.mark.parametrize("op", ["create-replacement", "delete-replaced", "refresh", "discard"])
 def test_events_of_parts_of_a_replacement_do_not_count(op: str) -> None:
     """A replacement is one change."""
-    told = Told(lambda _: None)
-    told.hear(event("resOutputsEvent", op))
+    told = CliEventCollector(lambda _: None)
+    told.handle_event(event("resOutputsEvent", op))
     assert told.outcome.changes == []
-    told.hear(event("resOutputsEvent", "replace"))
+    told.handle_event(event("resOutputsEvent", "replace"))
     assert [change.op for change in told.outcome.changes] == [Op.REPLACE]
 
 
 def test_events_of_a_failure_carry_the_reason() -> None:
     """What the CLI said as an error is why."""
-    told = Told(lambda _: None)
-    told.hear(diagnostic("fine so far", "info"))
-    told.hear(diagnostic("HTTP 409:\n  in use", "error"))
-    told.hear(event("resOpFailedEvent", "delete"))
-    assert told.outcome.failures == [Failed(URN, Op.DELETE, "HTTP 409: in use")]
+    told = CliEventCollector(lambda _: None)
+    told.handle_event(diagnostic("fine so far", "info"))
+    told.handle_event(diagnostic("HTTP 409:\n  in use", "error"))
+    told.handle_event(event("resOpFailedEvent", "delete"))
+    assert told.outcome.failures == [ResourceFailure(URN, Op.DELETE, "HTTP 409: in use")]

@@ -12,18 +12,18 @@ from typing import Any
 import pytest
 
 from govcloud.errors import GateRefused, InputInvalid, Interrupted, OutcomeUnknown, SiteUnreachable
-from govcloud.locks import hold
+from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
-from stacks.engine.events import Failed, Op
+from stacks.engine.events import Op, ResourceFailure
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions
-from stacks.rollout.plan import Standing
+from stacks.rollout.plan import StackStatus
 from stacks.rollout.report import RunReport
-from stacks.rollout.run import Verdict
+from stacks.rollout.run import JobVerdict
 from stacks.rollout.workspace import Workspace
 from tests.stacks.city import FakeTerminal, World, backends, records_of, write_city
-from topology.addressing.ledger import path_for
+from topology.addressing.ledger import ledger_path
 
 TWO = {"health": 4, "roads": 4}
 ALL = {f"smalltown.{s}.{d}" for s in ("east", "west") for d in ("foundation", "health", "roads")}
@@ -82,9 +82,9 @@ def test_plan_without_the_ledger_of_what_stands_says_so(tmp_path: Path, world: W
     preview(path, RunOptions(), terminal, backends(world))
     assert not any("is missing" in note for note in terminal.notes)
 
-    path_for(path).unlink()
+    ledger_path(path).unlink()
     preview(path, RunOptions(), terminal, backends(world))
-    assert any(f"{path_for(path)} is missing" in note for note in terminal.notes)
+    assert any(f"{ledger_path(path)} is missing" in note for note in terminal.notes)
 
 
 def test_deploy_of_one_more_department_acts_on_its_stacks_only(tmp_path: Path, world: World) -> None:
@@ -130,19 +130,19 @@ def test_deploy_with_a_dead_site_finishes_the_others(tmp_path: Path, world: Worl
 
 def test_deploy_with_a_broken_foundation_does_not_try_its_departments(tmp_path: Path, world: World) -> None:
     """What stands on a failed foundation is left out; the other site is finished."""
-    world.broken = {"smalltown.west.foundation": Failed("a::b::c::d", Op.CREATE, "HTTP 409")}
+    world.broken = {"smalltown.west.foundation": ResourceFailure("a::b::c::d", Op.CREATE, "HTTP 409")}
     report = build(tmp_path, world, TWO)
     verdicts = {end.plan.stack: end.verdict for end in report.ended}
-    assert verdicts["smalltown.west.foundation"] is Verdict.FAILED
-    assert verdicts["smalltown.west.roads"] is Verdict.SKIPPED
-    assert verdicts["smalltown.east.roads"] is Verdict.DONE
+    assert verdicts["smalltown.west.foundation"] is JobVerdict.FAILED
+    assert verdicts["smalltown.west.roads"] is JobVerdict.SKIPPED
+    assert verdicts["smalltown.east.roads"] is JobVerdict.DONE
     assert report.exit_code == 5
 
 
 def test_deploy_with_an_unknown_outcome_ends_with_6(tmp_path: Path, world: World, home: Path) -> None:
     """A lost answer is told apart from a refusal, and the stack is looked at again."""
     stack = "smalltown.west.roads"
-    world.broken = {stack: Failed("a::b::c::d", Op.CREATE, "lost", unknown=True)}
+    world.broken = {stack: ResourceFailure("a::b::c::d", Op.CREATE, "lost", unknown=True)}
     report = build(tmp_path, world, TWO)
     assert report.exit_code == 6
     assert [type(m) for m in report.messages] == [OutcomeUnknown]
@@ -158,7 +158,7 @@ def test_deploy_stopped_before_it_recorded_the_end_looks_again(tmp_path: Path, w
     path = home / "stacks" / "smalltown" / "records" / "smalltown.east.roads.json"
     path.write_text(path.read_text().replace('"done"', '"acting"'))
     plan = preview(write_city(tmp_path, TWO), RunOptions(), FakeTerminal(), backends(world))
-    assert [(s.stack, s.standing) for s in plan.acting] == [("smalltown.east.roads", Standing.UNFINISHED)]
+    assert [(s.stack, s.status) for s in plan.stacks_to_run] == [("smalltown.east.roads", StackStatus.UNFINISHED)]
 
 
 def test_deploy_not_confirmed_touches_nothing(tmp_path: Path, world: World) -> None:
@@ -219,9 +219,9 @@ def test_deploy_sees_a_changed_image_under_its_old_name(tmp_path: Path, world: W
         plan = preview(path, RunOptions(), FakeTerminal(), backends(world))
         deploy(path, RunOptions(yes=True), FakeTerminal(), backends(world))
     image.write_bytes(b"third")
-    assert [stack.stack for stack in plan.acting] == []
+    assert [stack.stack for stack in plan.stacks_to_run] == []
     plan = preview(path, RunOptions(), FakeTerminal(), backends(world))
-    assert [stack.stack for stack in plan.acting] == ["smalltown.east.foundation", "smalltown.west.foundation"]
+    assert [stack.stack for stack in plan.stacks_to_run] == ["smalltown.east.foundation", "smalltown.west.foundation"]
 
 
 def test_deploy_without_the_file_of_an_image_touches_nothing(tmp_path: Path, world: World) -> None:
@@ -237,7 +237,10 @@ def test_deploy_without_the_file_of_an_image_touches_nothing(tmp_path: Path, wor
 def test_deploy_while_another_runs_is_refused(tmp_path: Path, world: World, home: Path) -> None:
     """Two at once: the second is told who the first is."""
     build(tmp_path, world, TWO)
-    with hold(home / "stacks" / "smalltown" / "lock", "govcloud destroy"), pytest.raises(GateRefused, match="destroy"):
+    with (
+        hold_cloud_lock(home / "stacks" / "smalltown" / "lock", "govcloud destroy"),
+        pytest.raises(GateRefused, match="destroy"),
+    ):
         build(tmp_path, world, TWO)
 
 
@@ -267,7 +270,7 @@ def test_deploy_interrupted_finishes_what_runs_and_starts_nothing_new(tmp_path: 
     assert isinstance(report.messages[-1], Interrupted)
     assert any("stopping" in note for note in terminal.notes)
     assert set(world.held) < ALL
-    assert {e.verdict for e in report.ended} <= {Verdict.DONE, Verdict.SKIPPED}
+    assert {e.verdict for e in report.ended} <= {JobVerdict.DONE, JobVerdict.SKIPPED}
     world.hold_on = None
     assert build(tmp_path, world, TWO).exit_code == 0
     assert set(world.held) == ALL

@@ -10,7 +10,7 @@ from govcloud.errors import GateRefused
 from stacks.rollout.deploy import deploy
 from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions
-from stacks.rollout.run import Verdict
+from stacks.rollout.run import JobVerdict
 from tests.stacks.city import FakeTerminal, World, backends, records_of, write_city
 
 
@@ -66,7 +66,7 @@ def test_destroy_with_a_dark_site_keeps_what_is_known_of_it(city: Path, world: W
 def test_destroy_of_one_site_leaves_the_other(city: Path, world: World) -> None:
     """--site narrows it."""
     report = destroy(city, RunOptions(sites=("east",), yes=True), FakeTerminal(), backends(world))
-    assert {end.verdict for end in report.ended} == {Verdict.DONE}
+    assert {end.verdict for end in report.ended} == {JobVerdict.DONE}
     assert {stack.split(".")[1] for stack in world.held} == {"west"}
 
 

@@ -11,15 +11,15 @@ import pytest
 
 from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
-from stacks.engine.events import Change, Op, Outcome
+from stacks.engine.events import Op, ResourceChange, RunOutcome
 from stacks.rollout.deploy import deploy
-from stacks.rollout.drift import Drifted, Kind, drift
-from stacks.rollout.engines import Run
+from stacks.rollout.drift import DriftItem, DriftKind, drift
+from stacks.rollout.engines import EngineOptions
 from stacks.rollout.options import RunOptions
 from stacks.rollout.parity import SiteSummary, expected_summary
-from stacks.rollout.preview import Backends
+from stacks.rollout.preview import DeployBackends
+from stacks.rollout.site_inventory import SiteInventory, SiteResource
 from stacks.rollout.workspace import Workspace
-from stacks.rollout.world import SiteWorld, Thing
 from stacks.shards import Shard
 from tests.stacks.city import PROJECT, FakeEngine, FakeTerminal, World, backends, claims_in, urn, write_city
 
@@ -30,8 +30,8 @@ TWO = {"health": 4, "roads": 4}
 class Hands:
     """What was done by hand: changes that a refresh shows by stack, and changes to what a site has."""
 
-    seen: dict[str, list[Change]] = field(default_factory=dict)
-    things: dict[str, tuple[Thing, ...]] = field(default_factory=dict)
+    seen: dict[str, list[ResourceChange]] = field(default_factory=dict)
+    things: dict[str, tuple[SiteResource, ...]] = field(default_factory=dict)
     summaries: dict[str, SiteSummary] = field(default_factory=dict)
     dark: tuple[str, ...] = ()
 
@@ -43,18 +43,18 @@ class LookingEngine(FakeEngine):
         super().__init__(world)
         self.hands = hands
 
-    def preview(self, shard: Shard, run: Run) -> Outcome:
+    def preview(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         outcome = super().preview(shard, run)
         extra = self.hands.seen.get(shard.stack, []) if run.refresh else []
         return replace(outcome, changes=[*outcome.changes, *extra])
 
 
 def maker(world: World, hands: Hands) -> Any:
-    def make(workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> Backends:
-        def worlds(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteWorld | GovcloudError]:
+    def make(workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> DeployBackends:
+        def worlds(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteInventory | GovcloudError]:
             assert cloud == workspace.cloud.name
             return {
-                site: SiteWorld(
+                site: SiteInventory(
                     hands.summaries.get(site) or expected_summary(workspace.shards, site), hands.things.get(site, ())
                 )
                 for site in sites
@@ -63,7 +63,7 @@ def maker(world: World, hands: Hands) -> Any:
         def reach(sites: Mapping[str, str]) -> Mapping[str, GovcloudError]:
             return {s: SiteUnreachable(Text("dark", "暗"), where=s) for s in sites if s in hands.dark}
 
-        return Backends(lambda _: LookingEngine(world, hands), reach, worlds, claims_in(world))
+        return DeployBackends(lambda _: LookingEngine(world, hands), reach, worlds, claims_in(world))
 
     return make
 
@@ -77,7 +77,7 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
     return world
 
 
-def find(folder: Path, world: World, hands: Hands) -> tuple[int, list[Drifted]]:
+def find(folder: Path, world: World, hands: Hands) -> tuple[int, list[DriftItem]]:
     report = drift(folder / "smalltown.yaml", RunOptions(), FakeTerminal(), maker(world, hands))
     return report.exit_code, list(report.rows)
 
@@ -93,34 +93,34 @@ def test_drift_shows_what_was_changed_and_what_was_removed(tmp_path: Path, world
     stack = "smalltown.east.roads"
     changed, gone = urn(stack, PROJECT, "a"), urn(stack, PROJECT, "b")
     seen = [
-        Change(Op.UPDATE, changed, PROJECT, keys=("description",)),
-        Change(Op.FORGET, gone, PROJECT),
-        Change(Op.CREATE, gone, PROJECT),
+        ResourceChange(Op.UPDATE, changed, PROJECT, keys=("description",)),
+        ResourceChange(Op.FORGET, gone, PROJECT),
+        ResourceChange(Op.CREATE, gone, PROJECT),
     ]
     assert find(tmp_path, world, Hands(seen={stack: seen})) == (
         1,
         [
-            Drifted("east", Kind.CHANGED, f"{stack} Project a", "description"),
-            Drifted("east", Kind.MISSING, f"{stack} Project b"),
+            DriftItem("east", DriftKind.CHANGED, f"{stack} Project a", "description"),
+            DriftItem("east", DriftKind.MISSING, f"{stack} Project b"),
         ],
     )
 
 
 def test_drift_shows_what_was_made_by_hand_in_a_department(tmp_path: Path, world: World) -> None:
     """An object in a department's project that no stack holds is extra; one that a stack holds is not."""
-    things = (Thing("server", "77", "by-hand", "roads"), Thing("network", "1", "ours", "roads"))
+    things = (SiteResource("server", "77", "by-hand", "roads"), SiteResource("network", "1", "ours", "roads"))
     code, rows = find(tmp_path, world, Hands(things={"west": things}))
-    assert (code, rows) == (1, [Drifted("west", Kind.EXTRA, "server by-hand", "roads 77", "77")])
+    assert (code, rows) == (1, [DriftItem("west", DriftKind.EXTRA, "server by-hand", "roads 77", "77")])
 
 
 def test_drift_shows_what_was_added_inside_a_managed_group(tmp_path: Path, world: World) -> None:
     """A port that was opened by hand; a rule of a group that is itself by hand is told with it."""
     things = (
-        Thing("rule", "77", "ingress tcp 22", "roads", inside="1"),
-        Thing("rule", "78", "ingress", "", inside="9"),
+        SiteResource("rule", "77", "ingress tcp 22", "roads", parent_id="1"),
+        SiteResource("rule", "78", "ingress", "", parent_id="9"),
     )
     code, rows = find(tmp_path, world, Hands(things={"west": things}))
-    assert (code, rows) == (1, [Drifted("west", Kind.EXTRA, "rule ingress tcp 22", "roads 77", "77")])
+    assert (code, rows) == (1, [DriftItem("west", DriftKind.EXTRA, "rule ingress tcp 22", "roads 77", "77")])
 
 
 def test_drift_shows_departments_that_are_not_alike(tmp_path: Path, world: World) -> None:
@@ -139,8 +139,8 @@ def test_drift_shows_departments_that_are_not_alike(tmp_path: Path, world: World
     code, rows = find(tmp_path, world, hands)
     assert code == 1
     assert {(row.kind, row.what) for row in rows} == {
-        (Kind.MISSING, "department roads"),
-        (Kind.EXTRA, "department ghost"),
+        (DriftKind.MISSING, "department roads"),
+        (DriftKind.EXTRA, "department ghost"),
     }
 
 
@@ -149,7 +149,7 @@ def test_drift_of_what_awaits_deploy_is_not_blamed_on_hands(tmp_path: Path, worl
     write_city(tmp_path, {**TWO, "roads": 8, "schools": 4})
     code, rows = find(tmp_path, world, Hands())
     assert code == 1
-    assert {row.kind for row in rows} == {Kind.UNDEPLOYED}
+    assert {row.kind for row in rows} == {DriftKind.UNDEPLOYED}
     assert "smalltown.east.schools" in {row.what for row in rows}
 
 

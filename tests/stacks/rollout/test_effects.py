@@ -4,29 +4,29 @@ from __future__ import annotations
 
 import pytest
 
-from stacks.engine.events import Change, Op
+from stacks.engine.events import Op, ResourceChange
 from stacks.engine.openstack.types import server_update
 from stacks.inputs import DepartmentInputs
 from stacks.rollout import ports
 from stacks.rollout.effects import (
+    EFFECT_RULES,
     FLAVOR,
     INSTANCE,
-    ROWS,
-    STOPPING,
+    RESTARTING_EFFECTS,
     VOLUME,
-    Effect,
-    Judged,
-    Size,
-    Touched,
-    disks_of,
-    sizes,
-    touched,
+    AffectedServers,
+    ServerEffect,
+    ServerSize,
+    StackChanges,
+    find_affected_servers,
+    flavor_disk_sizes,
+    server_sizes,
 )
 from tests.stacks import small
-from topology.assess.touched import Pause
+from topology.assess.server_changes import WritePause
 
 HARMLESS = {"name", "metadata", "securityGroups", "adminPass", "tags"}
-UNKNOWN = Size()
+UNKNOWN = ServerSize()
 PORT = "openstack:networking/port:Port"
 
 
@@ -34,65 +34,71 @@ def urn(type_: str, name: str, site: str = "east") -> str:
     return f"urn:pulumi:smallcity.{site}.data::govcloud::{type_}::{name}"
 
 
-def change(type_: str, name: str, *keys: str, op: Op = Op.UPDATE, site: str = "east") -> Change:
-    return Change(op, urn(type_, name, site), type_, "1", keys)
+def change(type_: str, name: str, *keys: str, op: Op = Op.UPDATE, site: str = "east") -> ResourceChange:
+    return ResourceChange(op, urn(type_, name, site), type_, "1", keys)
 
 
-def judged(*changes: Change, site: str = "east", was: Size = UNKNOWN, disk_gb: int = 10) -> Judged:
+def judged(*changes: ResourceChange, site: str = "east", was: ServerSize = UNKNOWN, disk_gb: int = 10) -> StackChanges:
     """Return the department of the small city with these changes; all its servers had one size."""
     (shard,) = (shard for shard in small.shards() if shard.stack == f"smallcity.{site}.data")
     assert isinstance(shard.typed, DepartmentInputs)
     names = [server.name for one in shard.typed.sets for server in one.servers]
     disks = {one.flavor: disk_gb for one in shard.typed.sets}
-    return Judged(shard.stack, site, changes, shard.typed.sets, dict.fromkeys(names, was), disks)
+    return StackChanges(shard.stack, site, changes, shard.typed.sets, dict.fromkeys(names, was), disks)
 
 
-def found(*stacks: Judged) -> list[Touched]:
-    return list(touched(stacks, lambda _: Pause(5.0)))
+def found(*stacks: StackChanges) -> list[AffectedServers]:
+    return list(find_affected_servers(stacks, lambda _: WritePause(5.0)))
 
 
 @pytest.mark.parametrize(
     ("made", "was", "effect"),
     [
-        (change(INSTANCE, "citizen-db-east-1", "flavorId"), Size(10), Effect.RESIZES),
-        (change(INSTANCE, "citizen-db-east-1", "flavorId"), Size(11), Effect.REFUSED),
-        (change(INSTANCE, "citizen-db-east-1", "flavorId"), Size(0), Effect.RESIZES),
-        (change(INSTANCE, "citizen-db-east-1", "powerState"), Size(10), Effect.RESTARTS),
-        (change(INSTANCE, "citizen-db-east-1", "networks", op=Op.REPLACE), Size(10), Effect.REPLACES),
-        (change(VOLUME, "citizen-db-east-1", "size"), Size(10, 51), Effect.REFUSED),
-        (change(VOLUME, "citizen-db-east-1", "size"), Size(10, 49), None),
-        (change(INSTANCE, "citizen-db-east-1", "metadata"), Size(10), None),
-        (change(INSTANCE, "citizen-db-east-1", op=Op.CREATE), Size(), None),
-        (change(PORT, "citizen-db-east-1", "securityGroupIds"), Size(10), None),
+        (change(INSTANCE, "citizen-db-east-1", "flavorId"), ServerSize(10), ServerEffect.RESIZES),
+        (change(INSTANCE, "citizen-db-east-1", "flavorId"), ServerSize(11), ServerEffect.REFUSED),
+        (change(INSTANCE, "citizen-db-east-1", "flavorId"), ServerSize(0), ServerEffect.RESIZES),
+        (change(INSTANCE, "citizen-db-east-1", "powerState"), ServerSize(10), ServerEffect.RESTARTS),
+        (change(INSTANCE, "citizen-db-east-1", "networks", op=Op.REPLACE), ServerSize(10), ServerEffect.REPLACES),
+        (change(VOLUME, "citizen-db-east-1", "size"), ServerSize(10, 51), ServerEffect.REFUSED),
+        (change(VOLUME, "citizen-db-east-1", "size"), ServerSize(10, 49), None),
+        (change(INSTANCE, "citizen-db-east-1", "metadata"), ServerSize(10), None),
+        (change(INSTANCE, "citizen-db-east-1", op=Op.CREATE), ServerSize(), None),
+        (change(PORT, "citizen-db-east-1", "securityGroupIds"), ServerSize(10), None),
     ],
 )
-def test_change_does_to_a_server_what_its_row_says(made: Change, was: Size, effect: Effect | None) -> None:
+def test_change_does_to_a_server_what_its_row_says(
+    made: ResourceChange, was: ServerSize, effect: ServerEffect | None
+) -> None:
     """What grows, is renamed or is new stops nobody."""
-    assert [one.row.effect for one in found(judged(made, was=was))] == ([effect] if effect else [])
+    assert [one.rule.effect for one in found(judged(made, was=was))] == ([effect] if effect else [])
 
 
 def test_servers_of_one_service_are_told_together_over_all_sites() -> None:
     """With the pause of their database; those of an application have none."""
     east = judged(
-        change(INSTANCE, "citizen-db-east-1", "flavorId"), change(INSTANCE, "data-portal-2", "flavorId"), was=Size(10)
+        change(INSTANCE, "citizen-db-east-1", "flavorId"),
+        change(INSTANCE, "data-portal-2", "flavorId"),
+        was=ServerSize(10),
     )
-    west = judged(change(INSTANCE, "citizen-db-west-1", "flavorId", site="west"), site="west", was=Size(10))
+    west = judged(change(INSTANCE, "citizen-db-west-1", "flavorId", site="west"), site="west", was=ServerSize(10))
     database, portal = found(east, west)
 
     assert [server.name for server in database.servers] == ["citizen-db-east-1", "citizen-db-west-1"]
-    assert (database.owner, database.service, database.pause) == ("citizen-db", "citizen-db", Pause(5.0))
+    assert (database.owner, database.service, database.pause) == ("citizen-db", "citizen-db", WritePause(5.0))
     assert (portal.owner, portal.service, portal.pause) == ("data-portal", "", None)
     assert database.document()["servers"] == ["citizen-db-east-1", "citizen-db-west-1"]
 
 
 def test_every_change_of_a_server_in_place_is_judged() -> None:
     """A step that the provider learns must be called harmless or have a row; the program never changes an image."""
-    known = {row.property for row in ROWS if row.type == INSTANCE}
+    known = {row.property for row in EFFECT_RULES if row.type == INSTANCE}
     steps = {name for names in server_update._STEPS for name in names}
 
     assert steps - known - HARMLESS == {"flavorName", "imageId", "imageName"}
-    assert {row.effect for row in ROWS} | {effect for _, effect, _ in ports.EFFECTS.values()} == set(Effect)
-    assert STOPPING - set(Effect) == set()
+    assert {row.effect for row in EFFECT_RULES} | {effect for _, effect, _ in ports.EFFECTS.values()} == set(
+        ServerEffect
+    )
+    assert RESTARTING_EFFECTS - set(ServerEffect) == set()
 
 
 def test_sizes_are_read_from_what_a_stack_holds() -> None:
@@ -102,7 +108,9 @@ def test_sizes_are_read_from_what_a_stack_holds() -> None:
         {"urn": urn(VOLUME, "a"), "type": VOLUME, "inputs": {"size": 20}},
         {"urn": urn(INSTANCE, "b"), "type": INSTANCE, "inputs": {"flavorId": "gone"}},
     ]
-    flavors = disks_of([{"urn": urn(FLAVOR, "x"), "type": FLAVOR, "id": "f1", "inputs": {"disk": 40}}, held[0]])
+    flavors = flavor_disk_sizes(
+        [{"urn": urn(FLAVOR, "x"), "type": FLAVOR, "id": "f1", "inputs": {"disk": 40}}, held[0]]
+    )
 
     assert flavors == {"f1": 40}
-    assert sizes(held, flavors) == {"a": Size(40, 20), "b": Size(0, 0)}
+    assert server_sizes(held, flavors) == {"a": ServerSize(40, 20), "b": ServerSize(0, 0)}

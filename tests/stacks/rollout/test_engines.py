@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GateRefused, OutsideFailed
-from stacks.rollout.engines import engine_name, refuse_other, require_pulumi
-from stacks.rollout.records import Record, Result
+from stacks.rollout.engines import require_pulumi, require_same_engine, select_engine
+from stacks.rollout.records import BuildRecord, BuildResult
 
-PULUMI = Record("c.east.a", "east", "department", "d", "p", "pulumi", Result.DONE, "now")
+PULUMI = BuildRecord("c.east.a", "east", "department", "d", "p", "pulumi", BuildResult.DONE, "now")
 
 
 @pytest.mark.parametrize(
@@ -22,18 +22,20 @@ PULUMI = Record("c.east.a", "east", "department", "d", "p", "pulumi", Result.DON
         (None, "pulumi", "pulumi"),
     ],
 )
-def test_engine_is_the_one_asked_for_else_the_first_else_ours(record: Record | None, asked: str, expected: str) -> None:
+def test_engine_is_the_one_asked_for_else_the_first_else_ours(
+    record: BuildRecord | None, asked: str, expected: str
+) -> None:
     """A CLI that happens to be on PATH changes nothing."""
-    assert engine_name(record, asked) == expected
+    assert select_engine(record, asked) == expected
 
 
 def test_engine_other_than_the_first_is_refused_with_the_way_to_move() -> None:
     """Another engine would build everything a second time."""
     with pytest.raises(GateRefused) as refused:
-        refuse_other(PULUMI, "embedded")
+        require_same_engine(PULUMI, "embedded")
     assert "govcloud state import c.east.a c.east.a.json --engine embedded" in refused.value.say("en")
-    refuse_other(PULUMI, "pulumi")
-    refuse_other(None, "embedded")
+    require_same_engine(PULUMI, "pulumi")
+    require_same_engine(None, "embedded")
 
 
 def test_pulumi_engine_without_the_cli_says_what_is_missing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -4,38 +4,53 @@ from __future__ import annotations
 
 import pytest
 
-from stacks.engine.provider import Found
-from stacks.engine.record import Broken
-from stacks.rollout.owners import ROWS, Claim, Question, choose, claim, owner
+from stacks.engine.provider import CloudObject
+from stacks.engine.record import ResourceError
+from stacks.rollout.owners import (
+    OWNERSHIP_RULES,
+    Ownership,
+    OwnershipQuery,
+    determine_ownership,
+    parse_owner,
+    select_owned_object,
+)
 
 PROJECT, NETWORK = "openstack:identity/project:Project", "openstack:networking/network:Network"
 SERVER, IMAGE = "openstack:compute/instance:Instance", "openstack:images/image:Image"
 ADDRESS = "openstack:networking/floatingIp:FloatingIp"
 STACK = "quanzhou.donghai.health"
 CASES = {
-    "own": [(NETWORK, f"govcloud {STACK}", Claim.OWN), (PROJECT, f"govcloud {STACK} (do not rename)", Claim.OWN)],
-    "older": [(PROJECT, "govcloud quanzhou health", Claim.OLDER), (PROJECT, "govcloud quanzhou", Claim.OLDER)],
-    "others": [
-        (NETWORK, "govcloud quanzhou.anxi.health", Claim.OTHERS),
-        (NETWORK, "govcloud quanzhou2", Claim.OTHERS),
-        (PROJECT, "govcloud xiamen health", Claim.OTHERS),
+    "own": [
+        (NETWORK, f"govcloud {STACK}", Ownership.OWN),
+        (PROJECT, f"govcloud {STACK} (do not rename)", Ownership.OWN),
     ],
-    "older-address": [(ADDRESS, "desk-1", Claim.OLDER)],
-    "unmarked": [(NETWORK, "", Claim.OLDER)],
+    "older": [
+        (PROJECT, "govcloud quanzhou health", Ownership.LEGACY),
+        (PROJECT, "govcloud quanzhou", Ownership.LEGACY),
+    ],
+    "others": [
+        (NETWORK, "govcloud quanzhou.anxi.health", Ownership.FOREIGN),
+        (NETWORK, "govcloud quanzhou2", Ownership.FOREIGN),
+        (PROJECT, "govcloud xiamen health", Ownership.FOREIGN),
+    ],
+    "older-address": [(ADDRESS, "desk-1", Ownership.LEGACY)],
+    "unmarked": [(NETWORK, "", Ownership.LEGACY)],
     "nobodys": [
-        (PROJECT, "", Claim.NOBODYS),
-        (NETWORK, "of Wang", Claim.NOBODYS),
-        (ADDRESS, "desk-2", Claim.NOBODYS),
+        (PROJECT, "", Ownership.UNOWNED),
+        (NETWORK, "of Wang", Ownership.UNOWNED),
+        (ADDRESS, "desk-2", Ownership.UNOWNED),
     ],
 }
 
 
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.id)
+@pytest.mark.parametrize("row", OWNERSHIP_RULES, ids=lambda row: row.id)
 def test_claim_of_what_is_written_follows_its_row(row: object) -> None:
     """Each row decides its own cases and no other row does."""
     for type_, told, wanted in CASES[row.id]:
-        decided = next(each for each in ROWS if each.holds(Question(type_, told.split(), STACK, "desk-1")))
-        assert (decided.id, claim(type_, told, STACK, "desk-1")) == (row.id, wanted), told
+        decided = next(
+            each for each in OWNERSHIP_RULES if each.matches(OwnershipQuery(type_, told.split(), STACK, "desk-1"))
+        )
+        assert (decided.id, determine_ownership(type_, told, STACK, "desk-1")) == (row.id, wanted), told
 
 
 @pytest.mark.parametrize(
@@ -44,11 +59,11 @@ def test_claim_of_what_is_written_follows_its_row(row: object) -> None:
 )
 def test_owner_in_a_description_is_named(told: str, whose: str) -> None:
     """The stack, or the cloud that an older version wrote; nothing where there is no mark."""
-    assert owner(told) == whose
+    assert parse_owner(told) == whose
 
 
-def found(id_: str, **outputs: object) -> Found:
-    return Found(id_, outputs)
+def found(id_: str, **outputs: object) -> CloudObject:
+    return CloudObject(id_, outputs)
 
 
 OWN, OLDER = "govcloud quanzhou.donghai.health", ""
@@ -69,9 +84,9 @@ OWN, OLDER = "govcloud quanzhou.donghai.health", ""
         (ADDRESS, [found("a", description="desk-2")], None),
     ],
 )
-def test_choice_among_what_stands_follows_the_marks(type_: str, there: list[Found], chosen: str | None) -> None:
+def test_choice_among_what_stands_follows_the_marks(type_: str, there: list[CloudObject], chosen: str | None) -> None:
     """Today's mark comes before an older one; others of the name do not hinder it."""
-    one = choose(STACK, type_, "desk-1", there)
+    one = select_owned_object(STACK, type_, "desk-1", there)
     assert (one and one.id) == chosen
 
 
@@ -87,7 +102,7 @@ def test_choice_among_what_stands_follows_the_marks(type_: str, there: list[Foun
         ([found("a", description="of Wang")], "a has its name and is of an unknown owner"),
     ],
 )
-def test_choice_that_is_unclear_is_refused(there: list[Found], words: str) -> None:
+def test_choice_that_is_unclear_is_refused(there: list[CloudObject], words: str) -> None:
     """The objects are named, with whose they are or how to tell them apart."""
-    with pytest.raises(Broken, match=words):
-        choose(STACK, NETWORK, "health-extranet", there)
+    with pytest.raises(ResourceError, match=words):
+        select_owned_object(STACK, NETWORK, "health-extranet", there)

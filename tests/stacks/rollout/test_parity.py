@@ -4,7 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from stacks.rollout.parity import Aspect, DepartmentSummary, Difference, SiteSummary, compare, expected_summary
+from stacks.rollout.parity import (
+    DepartmentSummary,
+    ParityAspect,
+    ParityDifference,
+    SiteSummary,
+    compare_site,
+    expected_summary,
+)
 from tests.stacks import small
 
 
@@ -27,7 +34,7 @@ def test_expected_summary_same_departments_are_alike_at_their_sites() -> None:
 
 def test_compare_site_as_expected_has_no_rows() -> None:
     """Nothing differs, nothing is said."""
-    assert compare("east", expected(), expected()) == ()
+    assert compare_site("east", expected(), expected()) == ()
 
 
 def test_compare_quota_changed_by_hand_is_one_row() -> None:
@@ -35,8 +42,8 @@ def test_compare_quota_changed_by_hand_is_one_row() -> None:
     data = expected().departments["data"]
     changed = replace(data, quota={**data.quota, "cores": 99})
 
-    assert compare("east", expected(), with_department(expected(), "data", changed)) == (
-        Difference("east", Aspect.QUOTA, "data.cores", "16", "99"),
+    assert compare_site("east", expected(), with_department(expected(), "data", changed)) == (
+        ParityDifference("east", ParityAspect.QUOTA, "data.cores", "16", "99"),
     )
 
 
@@ -46,29 +53,29 @@ def test_compare_access_taken_and_given_by_hand_are_rows() -> None:
     stranger, own = ("visitors", "admin"), ("data-use", "member")
     changed = replace(data, access=(data.access - {own}) | {stranger})
 
-    assert compare("east", expected(), with_department(expected(), "data", changed)) == (
-        Difference("east", Aspect.ACCESS, "data.data-use", "member", ""),
-        Difference("east", Aspect.ACCESS, "data.visitors", "", "admin"),
+    assert compare_site("east", expected(), with_department(expected(), "data", changed)) == (
+        ParityDifference("east", ParityAspect.ACCESS, "data.data-use", "member", ""),
+        ParityDifference("east", ParityAspect.ACCESS, "data.visitors", "", "admin"),
     )
 
 
 def test_compare_things_missing_are_rows_of_their_aspect() -> None:
     """Department, group, flavor and image are each named when they are gone."""
     bare = SiteSummary({}, frozenset(), {}, frozenset())
-    found = {(row.aspect, row.name) for row in compare("east", expected(), bare)}
+    found = {(row.aspect, row.name) for row in compare_site("east", expected(), bare)}
 
-    assert (Aspect.DEPARTMENT, "data") in found
-    assert (Aspect.GROUP, "smallcity-operate-provider") in found
-    assert (Aspect.FLAVOR, "smallcity-1c-1g-10d") in found
-    assert (Aspect.IMAGE, "debian-12") in found
+    assert (ParityAspect.DEPARTMENT, "data") in found
+    assert (ParityAspect.GROUP, "smallcity-operate-provider") in found
+    assert (ParityAspect.FLAVOR, "smallcity-1c-1g-10d") in found
+    assert (ParityAspect.IMAGE, "debian-12") in found
 
 
 def test_compare_flavor_of_another_size_is_one_row() -> None:
     """A flavor made again by hand with other sizes under the same name is found."""
     actual = replace(expected(), flavors={**expected().flavors, "smallcity-1c-1g-10d": (1, 2, 10)})
 
-    assert compare("east", expected(), actual) == (
-        Difference("east", Aspect.FLAVOR, "smallcity-1c-1g-10d", "1/1/10", "1/2/10"),
+    assert compare_site("east", expected(), actual) == (
+        ParityDifference("east", ParityAspect.FLAVOR, "smallcity-1c-1g-10d", "1/1/10", "1/2/10"),
     )
 
 
@@ -77,4 +84,4 @@ def test_compare_quota_that_a_site_cannot_tell_is_no_row() -> None:
     data = expected().departments["data"]
     partial = replace(data, quota={k: v for k, v in data.quota.items() if k != "volumes"})
 
-    assert compare("east", expected(), with_department(expected(), "data", partial)) == ()
+    assert compare_site("east", expected(), with_department(expected(), "data", partial)) == ()

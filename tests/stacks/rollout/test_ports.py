@@ -5,18 +5,18 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stacks.engine.events import Op
-from stacks.inputs import Opening
+from stacks.inputs import IngressRuleInput
 from stacks.network import _rule_name
-from stacks.rollout.ports import RULE, ports
+from stacks.rollout.ports import RULE, find_port_changes
 from tests.stacks.rollout.test_effects import change, judged
 
 
 def rule(op: Op, group: str, *opening, site: str = "east"):
-    return change(RULE, _rule_name(group, Opening(*opening)), op=op, site=site)
+    return change(RULE, _rule_name(group, IngressRuleInput(*opening)), op=op, site=site)
 
 
 def told(*departments, **foundations):
-    found = (one.document() for one in ports(departments, foundations))
+    found = (one.document() for one in find_port_changes(departments, foundations))
     return [(row["effect"], row["owner"], row["servers"], row["reason"]["en"], row["writes_stop"]) for row in found]
 
 

@@ -17,24 +17,24 @@ import pytest
 import yaml
 
 from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
-from govcloud.home import home_of
+from govcloud.home import get_state_directory
 from govcloud.text import Text
 from stacks.access import SiteAccess
 from stacks.engine.provider import Properties
-from stacks.engine.values import reveal
+from stacks.engine.values import reveal_secrets
 from stacks.rollout import embedded
-from stacks.rollout.claims import NETWORK, PROJECT, Holder, SiteClaims, claims_of
+from stacks.rollout.claims import NETWORK, PROJECT, ExistingObject, SiteClaims, match_claims
 from stacks.rollout.deploy import deploy, preview
-from stacks.rollout.embedded import Embedded
-from stacks.rollout.lost_ledger import SUBNET, Subnet
+from stacks.rollout.embedded import EmbeddedEngine
+from stacks.rollout.encryption import open_secrets
+from stacks.rollout.lost_ledger import SUBNET, ListedSubnet
 from stacks.rollout.options import RunOptions
-from stacks.rollout.owners import ALWAYS_MARKED, told_by
+from stacks.rollout.owners import ALWAYS_MARKED, read_mark
 from stacks.rollout.plan import PlanReport
-from stacks.rollout.preview import Backends
-from stacks.rollout.private_keys import KEYPAIR, read_key
+from stacks.rollout.preview import DeployBackends
+from stacks.rollout.private_keys import KEYPAIR, read_private_key
 from stacks.rollout.recover import RecoverInputs, recover
-from stacks.rollout.recovered import RecoverReport
-from stacks.rollout.sealing import open_secrets
+from stacks.rollout.recover_report import RecoverReport
 from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 from tests.stacks import small
@@ -62,7 +62,7 @@ class City:
         self.dark: set[str] = set()
         self.servers: dict[str, str] = {}
         self._monkeypatch = monkeypatch
-        monkeypatch.setattr(embedded, "read_access", lambda entry: SiteAccess(auth_url=f"https://{entry}"))
+        monkeypatch.setattr(embedded, "read_site_access", lambda entry: SiteAccess(auth_url=f"https://{entry}"))
         self.sit_at("first")
 
     def sit_at(self, machine: str) -> None:
@@ -77,10 +77,10 @@ class City:
     def of(self, type_: str, site: str = "east") -> dict[str, Properties]:
         return {id_: held for id_, (of, held) in self.sites[site].objects.items() if of == type_}
 
-    def make(self, workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> Backends:
+    def make(self, workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> DeployBackends:
         secrets = open_secrets(workspace.home, os.environ, terminal.note)
-        engine = Embedded(workspace.home.states, secrets, self._connect, workspace.folder, options.parallel)
-        return Backends(lambda _: engine, self._reach, lambda *_: {}, self._claims)
+        engine = EmbeddedEngine(workspace.home.states, secrets, self._connect, workspace.folder, options.parallel)
+        return DeployBackends(lambda _: engine, self._reach, lambda *_: {}, self._claims)
 
     def _connect(self, package: str, inputs: Mapping[str, Any]) -> MemoryProvider:
         entry = inputs.get("cloud") or str(inputs["authUrl"]).removeprefix("https://")
@@ -90,15 +90,19 @@ class City:
         return {site: SiteUnreachable(Text("dark", "暗"), where=site) for site in sites if site in self.dark}
 
     def _claims(self, sites: Mapping[str, str], shards: Sequence[Shard]) -> dict[str, SiteClaims | GovcloudError]:
-        def seen(site: str) -> list[Holder]:
-            return [Holder(t, o["name"], told_by(o)) for t in (PROJECT, NETWORK) for o in self.of(t, site).values()]
+        def seen(site: str) -> list[ExistingObject]:
+            return [
+                ExistingObject(t, o["name"], read_mark(o))
+                for t in (PROJECT, NETWORK)
+                for o in self.of(t, site).values()
+            ]
 
-        return {site: claims_of([s for s in shards if s.site == site], seen(site)) for site in sites}
+        return {site: match_claims([s for s in shards if s.site == site], seen(site)) for site in sites}
 
-    def subnets(self, sites: Mapping[str, str]) -> Mapping[str, Sequence[Subnet] | GovcloudError]:
+    def subnets(self, sites: Mapping[str, str]) -> Mapping[str, Sequence[ListedSubnet] | GovcloudError]:
         dark = self._reach(sites)
         return {
-            s: dark.get(s) or [Subnet(o["name"], o["cidr"], told_by(o)) for o in self.of(SUBNET, s).values()]
+            s: dark.get(s) or [ListedSubnet(o["name"], o["cidr"], read_mark(o)) for o in self.of(SUBNET, s).values()]
             for s in sites
         }
 
@@ -109,7 +113,7 @@ class City:
         return preview(self.path, RunOptions(sites), FakeTerminal(), self.make)
 
     def recover(self, *sites: str, keys: Sequence[Path] = (), says: str = "yes") -> RecoverReport:
-        given = RecoverInputs(self.servers.update, [read_key(key) for key in keys], self.make, self.subnets)
+        given = RecoverInputs(self.servers.update, [read_private_key(key) for key in keys], self.make, self.subnets)
         return recover(self.path, RunOptions(sites), FakeTerminal(says), given)
 
 
@@ -148,12 +152,12 @@ def test_recovered_city_has_nothing_to_change(city: City) -> None:
     plan = city.plan("east")
 
     assert {row.stack: (row.result, row.engine) for row in report.rows} == dict.fromkeys(STACKS, ("done", "embedded"))
-    assert report.troubles == ()
+    assert report.errors == ()
     assert changed == {f"update {USER}": 3}
-    assert (plan.exit_code, plan.acting) == (0, ())
+    assert (plan.exit_code, plan.stacks_to_run) == (0, ())
     city.deploy("east")
     assert city.changes() == changed
-    assert {path.name for path in home_of("smallcity", os.environ).folder.iterdir()} == {
+    assert {path.name for path in get_state_directory("smallcity", os.environ).folder.iterdir()} == {
         "states",
         "records",
         "salt",
@@ -165,9 +169,11 @@ def test_recovered_state_holds_what_the_lost_one_held(city: City, monkeypatch: p
     """Each resource with the id it had, and the outputs that inventories read."""
 
     def held() -> dict[str, Any]:
-        home = home_of("smallcity", os.environ)
-        engine = Embedded(home.states, open_secrets(home, os.environ, lambda _: None), city._connect, city.folder, 4)
-        outputs = {stack: reveal(dict(engine._outputs(stack) or {})) for stack in STACKS}
+        home = get_state_directory("smallcity", os.environ)
+        engine = EmbeddedEngine(
+            home.states, open_secrets(home, os.environ, lambda _: None), city._connect, city.folder, 4
+        )
+        outputs = {stack: reveal_secrets(dict(engine._outputs(stack) or {})) for stack in STACKS}
         for told in outputs.values():
             told.pop("private_key", None)
         ids = {
@@ -205,11 +211,11 @@ def test_operators_own_key_takes_the_place_of_lost_ones(city: City, tmp_path: Pa
         0,
         {"smallcity.east.data", "smallcity.east.roads"},
     )
-    assert {held["publicKey"] for held in city.of(KEYPAIR).values()} == {read_key(key).public}
+    assert {held["publicKey"] for held in city.of(KEYPAIR).values()} == {read_private_key(key).public}
     assert city.changes() == {f"update {USER}": 2, f"delete {KEYPAIR}": 2, f"create {KEYPAIR}": 2}
-    assert city.plan("east").acting == ()
+    assert city.plan("east").stacks_to_run == ()
     assert key.read_text() not in "".join(
-        path.read_text() for path in home_of("smallcity", os.environ).states.iterdir()
+        path.read_text() for path in get_state_directory("smallcity", os.environ).states.iterdir()
     )
 
 
@@ -217,7 +223,7 @@ def test_private_key_of_a_pair_is_put_back(city: City, tmp_path: Path) -> None:
     """Whoever still has it changes nothing at the site."""
     keys = [new_key(tmp_path, "rsa"), new_key(tmp_path)]
     for held in city.of(KEYPAIR).values():
-        held["publicKey"] = f"{read_key(keys[1]).public} made by Nova"
+        held["publicKey"] = f"{read_private_key(keys[1]).public} made by Nova"
     assert city.recover("east", keys=keys).exit_code == 0
     assert city.changes() == {f"update {USER}": 3}
 
@@ -227,7 +233,7 @@ def test_key_that_cannot_be_used_is_refused(tmp_path: Path) -> None:
     (tmp_path / "text").write_text("not a key")
     for path in (tmp_path / "text", new_key(tmp_path, phrase="sealed")):
         with pytest.raises(GovcloudError, match="no private key that can be used") as refused:
-            read_key(path)
+            read_private_key(path)
         assert refused.value.exit_code == 3
 
 
@@ -251,7 +257,7 @@ def test_stack_that_is_unclear_is_left_out(city: City) -> None:
 
     city.sites["east"].objects["#twin#"] = (type_, {**held, "description": "a copy of Wang's"})
     assert {row.stack for row in city.recover("east").rows} == {"smallcity.east.data"}
-    assert city.plan("east").acting == ()
+    assert city.plan("east").stacks_to_run == ()
 
 
 def test_object_that_is_missing_is_planned_and_no_more(city: City) -> None:
@@ -260,8 +266,8 @@ def test_object_that_is_missing_is_planned_and_no_more(city: City) -> None:
     city.sites["east"].objects.pop(id_)
     city.recover("east")
     plan = city.plan("east")
-    assert [stack.stack for stack in plan.acting] == ["smallcity.east.roads"]
-    assert {(str(c.op), c.urn.rpartition("::")[2]) for c in plan.acting[0].changes if c.op != "same"} >= {
+    assert [stack.stack for stack in plan.stacks_to_run] == ["smallcity.east.roads"]
+    assert {(str(c.op), c.urn.rpartition("::")[2]) for c in plan.stacks_to_run[0].changes if c.op != "same"} >= {
         ("create", "roads-use")
     }
 
@@ -274,7 +280,7 @@ def test_city_from_before_the_marks_gets_them_with_the_next_deployment(city: Cit
         held.pop("properties", None)
         (held.get("metadata") or {}).pop("govcloud", None)
     report = city.recover("east")
-    assert report.troubles == ()
+    assert report.errors == ()
 
     assert {row.stack for row in report.rows} == STACKS
     assert set(city.plan("east").counts("east")) == {"same", "update"}
@@ -285,10 +291,10 @@ def test_lost_ledger_is_read_back_from_the_subnets(city: City, tmp_path: Path) -
     file = tmp_path / "city.addresses.yaml"
     before = file.read_text()
     file.unlink()
-    assert city.recover("east").troubles == ()
+    assert city.recover("east").errors == ()
     rows = [line for line in before.splitlines() if "east" in line or "data" in line or "roads" in line]
     assert set(rows) <= set(file.read_text().splitlines())
-    assert city.plan("east").acting == ()
+    assert city.plan("east").stacks_to_run == ()
 
 
 def test_lost_ledger_waits_for_a_dark_site(city: City, tmp_path: Path) -> None:

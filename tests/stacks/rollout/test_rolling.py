@@ -8,49 +8,51 @@ from threading import Event
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from stacks.engine.events import Change, Failed, Op, Outcome
-from stacks.rollout.effects import INSTANCE, ROWS, Server, Size, Touched
-from stacks.rollout.plan import PlanReport, StackPlan, Standing
-from stacks.rollout.rolling import Rolling, first_of, merged
-from stacks.rollout.run import Ended, Verdict
+from stacks.engine.events import Op, ResourceChange, ResourceFailure, RunOutcome
+from stacks.rollout.effects import EFFECT_RULES, INSTANCE, AffectedServers, ServerSize, StackServer
+from stacks.rollout.plan import PlanReport, StackPlan, StackStatus
+from stacks.rollout.rolling import RollingRestart, merge_results, select_first_server
+from stacks.rollout.run import JobResult, JobVerdict
 
 SITES = ("east", "west", "far")
-STACKS = tuple(StackPlan(f"c.{site}.data", site, "department", Standing.CHANGED) for site in SITES)
-ROW = {row.id: row for row in ROWS}
+STACKS = tuple(StackPlan(f"c.{site}.data", site, "department", StackStatus.CHANGED) for site in SITES)
+ROW = {row.id: row for row in EFFECT_RULES}
 
 
-def resized(owner: str, service: str = "", sites: Sequence[str] = SITES, row: str = "resize") -> Touched:
-    servers = tuple(Server(f"{owner}-{site}", site, f"c.{site}.data") for site in sites)
-    return Touched(ROW[row], owner, service, servers, Size(), Size())
+def resized(owner: str, service: str = "", sites: Sequence[str] = SITES, row: str = "resize") -> AffectedServers:
+    servers = tuple(StackServer(f"{owner}-{site}", site, f"c.{site}.data") for site in sites)
+    return AffectedServers(ROW[row], owner, service, servers, ServerSize(), ServerSize())
 
 
 @dataclass
 class Act:
     """Builds a stack; `went` are the servers that were let go by then, `broken` a stack that fails."""
 
-    rolling: Rolling
+    rolling: RollingRestart
     before: frozenset[str] = frozenset()
     went: list[list[str]] = field(default_factory=list)
     broken: str = ""
 
-    def __call__(self, stacks: Sequence[StackPlan]) -> list[Ended]:
+    def __call__(self, stacks: Sequence[StackPlan]) -> list[JobResult]:
         now = self.rolling.waiting
         self.went.append(sorted(self.before - now))
         self.before = now
         return [self._one(stack) for stack in stacks]
 
-    def _one(self, stack: StackPlan) -> Ended:
+    def _one(self, stack: StackPlan) -> JobResult:
         if stack.stack == self.broken:
-            return Ended(stack, Verdict.FAILED, Outcome(failures=[Failed("u", Op.UPDATE, "no")]))
-        return Ended(stack, Verdict.DONE, Outcome(changes=[Change(Op.UPDATE, "u", INSTANCE)], api_calls=1))
+            return JobResult(stack, JobVerdict.FAILED, RunOutcome(failures=[ResourceFailure("u", Op.UPDATE, "no")]))
+        return JobResult(
+            stack, JobVerdict.DONE, RunOutcome(changes=[ResourceChange(Op.UPDATE, "u", INSTANCE)], api_calls=1)
+        )
 
 
-def rolling(*touched: Touched, turn: object = first_of) -> tuple[Rolling, Act]:
-    made = Rolling(PlanReport("c", "d", SITES, STACKS, (), touched), turn, lambda _: None)  # type: ignore[arg-type] # a lambda
+def rolling(*touched: AffectedServers, turn: object = select_first_server) -> tuple[RollingRestart, Act]:
+    made = RollingRestart(PlanReport("c", "d", SITES, STACKS, (), touched), turn, lambda _: None)  # type: ignore[arg-type] # a lambda
     return made, Act(made, made.waiting)
 
 
-FIRST = [Ended(stack, Verdict.DONE, Outcome(api_calls=1)) for stack in STACKS]
+FIRST = [JobResult(stack, JobVerdict.DONE, RunOutcome(api_calls=1)) for stack in STACKS]
 
 
 def test_servers_of_services_go_one_at_a_time_in_the_whole_cloud() -> None:
@@ -67,7 +69,7 @@ def test_servers_of_services_go_one_at_a_time_in_the_whole_cloud() -> None:
 
     assert act.went == [[f"{name}-{site}"] for name in ("db", "quorum") for site in reversed(SITES)]
     assert asked == [(name, count) for name in ("db", "quorum") for count in (3, 2, 1, 0)]
-    assert [(end.verdict, end.outcome.api_calls) for end in ended if end.outcome] == [(Verdict.DONE, 3)] * 3
+    assert [(end.verdict, end.outcome.api_calls) for end in ended if end.outcome] == [(JobVerdict.DONE, 3)] * 3
     assert not made.waiting
 
 
@@ -99,7 +101,7 @@ def test_service_whose_server_does_not_come_back_keeps_the_others() -> None:
     assert "db-east is not back" in error.what.en
     assert "db-west, db-far" in error.what.en
     assert "run deploy again" in error.fix.en
-    assert {end.plan.site for end in ended if end.verdict is Verdict.DONE} == {"east"}
+    assert {end.plan.site for end in ended if end.verdict is JobVerdict.DONE} == {"east"}
 
 
 def test_service_whose_last_server_does_not_come_back_fails() -> None:
@@ -112,7 +114,11 @@ def test_service_whose_last_server_does_not_come_back_fails() -> None:
 
     made, act = rolling(resized("db", "db"), turn=gone)
 
-    assert [end.verdict for end in made.run(FIRST, act, Event())] == [Verdict.DONE, Verdict.DONE, Verdict.FAILED]
+    assert [end.verdict for end in made.run(FIRST, act, Event())] == [
+        JobVerdict.DONE,
+        JobVerdict.DONE,
+        JobVerdict.FAILED,
+    ]
 
 
 def test_server_that_cannot_be_resized_is_the_last_to_be_tried() -> None:
@@ -123,13 +129,13 @@ def test_server_that_cannot_be_resized_is_the_last_to_be_tried() -> None:
 
     assert act.went == [["db-east"]]
     assert made.waiting == {"db-west", "db-far"}
-    assert ended[0].verdict is Verdict.FAILED
+    assert ended[0].verdict is JobVerdict.FAILED
 
 
 def test_servers_at_a_site_that_was_not_built_stay_as_they_are() -> None:
     """Neither they nor anybody after a Ctrl-C are touched."""
     made, act = rolling(resized("db", "db"))
-    made.run([Ended(STACKS[0], Verdict.FAILED), *FIRST[1:]], act, Event())
+    made.run([JobResult(STACKS[0], JobVerdict.FAILED), *FIRST[1:]], act, Event())
     assert made.waiting == {"db-east"}
 
     stop = Event()
@@ -141,7 +147,7 @@ def test_servers_at_a_site_that_was_not_built_stay_as_they_are() -> None:
 
 def test_stack_that_was_run_twice_is_told_once() -> None:
     """A failure is not forgotten by a later success."""
-    failed = Ended(STACKS[0], Verdict.FAILED, Outcome(api_calls=2))
+    failed = JobResult(STACKS[0], JobVerdict.FAILED, RunOutcome(api_calls=2))
 
-    (end,) = merged([FIRST[0], failed, FIRST[0]])
-    assert (end.verdict, end.outcome and end.outcome.api_calls) == (Verdict.FAILED, 4)
+    (end,) = merge_results([FIRST[0], failed, FIRST[0]])
+    assert (end.verdict, end.outcome and end.outcome.api_calls) == (JobVerdict.FAILED, 4)

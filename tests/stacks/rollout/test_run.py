@@ -11,41 +11,41 @@ import pytest
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
 from govcloud.text import Text
-from stacks.engine.events import Failed, Op, Outcome
-from stacks.rollout.plan import StackPlan, Standing
-from stacks.rollout.run import Ended, Job, Stage, Verdict, judged, run_jobs
+from stacks.engine.events import Op, ResourceFailure, RunOutcome
+from stacks.rollout.plan import StackPlan, StackStatus
+from stacks.rollout.run import JobResult, JobStage, JobVerdict, StackJob, result_from_outcome, run_jobs
 
-Behave = Callable[[StackPlan], Outcome]
-
-
-def job(site: str, name: str, stage: Stage = Stage.DEPARTMENTS) -> Job:
-    return Job(StackPlan(f"c.{site}.{name}", site, "department", Standing.NEW), stage)
+Behave = Callable[[StackPlan], RunOutcome]
 
 
-def verdicts(ended: list[Ended]) -> dict[str, Verdict]:
+def job(site: str, name: str, stage: JobStage = JobStage.DEPARTMENTS) -> StackJob:
+    return StackJob(StackPlan(f"c.{site}.{name}", site, "department", StackStatus.NEW), stage)
+
+
+def verdicts(ended: list[JobResult]) -> dict[str, JobVerdict]:
     return {end.plan.stack: end.verdict for end in ended}
 
 
-def run(jobs: list[Job], behave: Behave, workers: int = 2, dead: tuple[str, ...] = ()) -> list[Ended]:
+def run(jobs: list[StackJob], behave: Behave, workers: int = 2, dead: tuple[str, ...] = ()) -> list[JobResult]:
     def alive(site: str) -> GovcloudError | None:
         return SiteUnreachable(Text("dark", "暗"), where=site) if site in dead else None
 
     return run_jobs(jobs, lambda plan, _: behave(plan), workers, Event(), alive)
 
 
-def failing(plan: StackPlan, *, unknown: bool = False) -> Outcome:
-    return Outcome(failures=[Failed("a::b::x:y:Type::name", Op.CREATE, "no", unknown)])
+def failing(plan: StackPlan, *, unknown: bool = False) -> RunOutcome:
+    return RunOutcome(failures=[ResourceFailure("a::b::x:y:Type::name", Op.CREATE, "no", unknown)])
 
 
 def test_run_takes_stages_in_order() -> None:
     """Removed stacks, then the foundation, then departments."""
     order: list[str] = []
 
-    def act(plan: StackPlan) -> Outcome:
+    def act(plan: StackPlan) -> RunOutcome:
         order.append(plan.stack)
-        return Outcome()
+        return RunOutcome()
 
-    run([job("e", "dept"), job("e", "base", Stage.FOUNDATION), job("e", "old", Stage.REMOVED)], act)
+    run([job("e", "dept"), job("e", "base", JobStage.FOUNDATION), job("e", "old", JobStage.REMOVED)], act)
     assert order == ["c.e.old", "c.e.base", "c.e.dept"]
 
 
@@ -53,14 +53,14 @@ def test_run_keeps_to_its_workers_per_site() -> None:
     """No more stacks of a site at once than there are workers; two sites do not wait for each other."""
     lock, now, most = Lock(), {"e": 0, "w": 0}, {"e": 0, "w": 0}
 
-    def act(plan: StackPlan) -> Outcome:
+    def act(plan: StackPlan) -> RunOutcome:
         with lock:
             now[plan.site] += 1
             most[plan.site] = max(most[plan.site], now[plan.site])
         time.sleep(0.02)
         with lock:
             now[plan.site] -= 1
-        return Outcome()
+        return RunOutcome()
 
     run([job(site, str(number)) for site in ("e", "w") for number in range(6)], act)
     assert most == {"e": 2, "w": 2}
@@ -70,21 +70,21 @@ def test_run_of_a_slow_site_does_not_hold_the_other_up() -> None:
     """The far site is done while the near one still waits."""
     done = threading.Event()
 
-    def act(plan: StackPlan) -> Outcome:
+    def act(plan: StackPlan) -> RunOutcome:
         if plan.site == "e":
             assert done.wait(10)
         else:
             done.set()
-        return Outcome()
+        return RunOutcome()
 
-    assert set(verdicts(run([job("e", "a"), job("w", "b")], act)).values()) == {Verdict.DONE}
+    assert set(verdicts(run([job("e", "a"), job("w", "b")], act)).values()) == {JobVerdict.DONE}
 
 
 def test_run_after_a_site_died_tries_no_more_of_it() -> None:
     """After one failure and one question the rest is left out, with the same reason."""
     tried: list[str] = []
 
-    def act(plan: StackPlan) -> Outcome:
+    def act(plan: StackPlan) -> RunOutcome:
         tried.append(plan.stack)
         return failing(plan)
 
@@ -96,11 +96,11 @@ def test_run_after_a_site_died_tries_no_more_of_it() -> None:
 def test_run_with_a_failure_at_a_living_site_goes_on() -> None:
     """A department that fails does not stop the others."""
 
-    def act(plan: StackPlan) -> Outcome:
-        return failing(plan) if plan.stack == "c.e.0" else Outcome()
+    def act(plan: StackPlan) -> RunOutcome:
+        return failing(plan) if plan.stack == "c.e.0" else RunOutcome()
 
     ended = run([job("e", str(number)) for number in range(3)], act, workers=1)
-    assert list(verdicts(ended).values()) == [Verdict.FAILED, Verdict.DONE, Verdict.DONE]
+    assert list(verdicts(ended).values()) == [JobVerdict.FAILED, JobVerdict.DONE, JobVerdict.DONE]
     assert ended[0].error
     assert ended[0].error.what.en == "create Type name: no"
 
@@ -108,7 +108,7 @@ def test_run_with_a_failure_at_a_living_site_goes_on() -> None:
 def test_run_with_a_lost_answer_is_unknown_also_at_a_dead_site() -> None:
     """A site that died with a request under way leaves that outcome unknown."""
     ended = run([job("e", "a")], lambda plan: failing(plan, unknown=True), dead=("e",))
-    assert ended[0].verdict is Verdict.UNKNOWN
+    assert ended[0].verdict is JobVerdict.UNKNOWN
     assert ended[0].error
     assert ended[0].error.exit_code == 6
 
@@ -116,51 +116,51 @@ def test_run_with_a_lost_answer_is_unknown_also_at_a_dead_site() -> None:
 @pytest.mark.parametrize(
     ("error", "verdict", "code"),
     [
-        (GateRefused(Text("no", "否")), Verdict.FAILED, 4),
-        (OSError(28, "No space left", "/x"), Verdict.FAILED, 5),
-        (ZeroDivisionError("odd"), Verdict.UNKNOWN, 6),
+        (GateRefused(Text("no", "否")), JobVerdict.FAILED, 4),
+        (OSError(28, "No space left", "/x"), JobVerdict.FAILED, 5),
+        (ZeroDivisionError("odd"), JobVerdict.UNKNOWN, 6),
     ],
 )
-def test_run_contains_what_one_stack_raises(error: Exception, verdict: Verdict, code: int) -> None:
+def test_run_contains_what_one_stack_raises(error: Exception, verdict: JobVerdict, code: int) -> None:
     """Nothing that one stack raises hides what happened to the others."""
 
-    def act(plan: StackPlan) -> Outcome:
+    def act(plan: StackPlan) -> RunOutcome:
         if plan.stack == "c.e.0":
             raise error
-        return Outcome()
+        return RunOutcome()
 
     ended = run([job("e", "0"), job("e", "1")], act, workers=1)
-    assert [end.verdict for end in ended] == [verdict, Verdict.DONE]
+    assert [end.verdict for end in ended] == [verdict, JobVerdict.DONE]
     assert ended[0].error
     assert ended[0].error.exit_code == code
 
 
 def test_run_leaves_the_foundation_while_departments_stand_on_it() -> None:
     """When a department could not be destroyed, its foundation is not tried."""
-    jobs = [job("e", "dept", Stage.REMOVED), job("e", "base", Stage.LAST)]
+    jobs = [job("e", "dept", JobStage.REMOVED), job("e", "base", JobStage.DESTROY_FOUNDATION)]
 
-    def act(plan: StackPlan) -> Outcome:
-        return failing(plan) if plan.stack == "c.e.dept" else Outcome()
+    def act(plan: StackPlan) -> RunOutcome:
+        return failing(plan) if plan.stack == "c.e.dept" else RunOutcome()
 
     ended = run(jobs, act)
-    assert verdicts(ended) == {"c.e.dept": Verdict.FAILED, "c.e.base": Verdict.SKIPPED}
+    assert verdicts(ended) == {"c.e.dept": JobVerdict.FAILED, "c.e.base": JobVerdict.SKIPPED}
     assert isinstance(ended[1].error, OutsideFailed)
 
 
 def test_run_of_a_foundation_that_could_not_delete_goes_on_and_tries_again() -> None:
     """An old network may go only after the departments have left it."""
     order: list[str] = []
-    base = Job(StackPlan("c.e.foundation", "e", "foundation", Standing.CHANGED), Stage.FOUNDATION)
+    base = StackJob(StackPlan("c.e.foundation", "e", "foundation", StackStatus.CHANGED), JobStage.FOUNDATION)
 
-    def act(plan: StackPlan) -> Outcome:
+    def act(plan: StackPlan) -> RunOutcome:
         order.append(plan.stack)
         if plan.kind == "foundation" and len(order) == 1:
-            return Outcome(failures=[Failed("a::b::x:y:Network::old", Op.DELETE, "HTTP 409: in use")])
-        return Outcome()
+            return RunOutcome(failures=[ResourceFailure("a::b::x:y:Network::old", Op.DELETE, "HTTP 409: in use")])
+        return RunOutcome()
 
     ended = run([base, job("e", "dept")], act)
     assert order == ["c.e.foundation", "c.e.dept", "c.e.foundation"]
-    assert set(verdicts(ended).values()) == {Verdict.DONE}
+    assert set(verdicts(ended).values()) == {JobVerdict.DONE}
 
 
 @pytest.mark.parametrize(
@@ -171,8 +171,8 @@ def test_failure_with_a_meaning_is_told_in_both_languages_with_its_remedy(
 ) -> None:
     """The API's own words are for the log; the exit code is that of the cause."""
     why = meaning(Text("the quota is used up", "配额已用尽"), where="e", fix=Text("raise it", "请提高"))
-    failed = Failed("a::b::x:y:Network::n", Op.CREATE, "HTTP 409", unknown, why)
-    error = judged(job("e", "dept").plan, Outcome(failures=[failed])).error
+    failed = ResourceFailure("a::b::x:y:Network::n", Op.CREATE, "HTTP 409", unknown, why)
+    error = result_from_outcome(job("e", "dept").plan, RunOutcome(failures=[failed])).error
     assert error is not None
     assert error.exit_code == code
     assert error.say("en") == "c.e.dept: create Network n: the quota is used up\n  -> raise it"

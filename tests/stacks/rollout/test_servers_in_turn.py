@@ -13,16 +13,16 @@ import yaml
 
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
-from stacks.engine.secrets import Secrets
+from stacks.engine.secrets import SecretsCipher
 from stacks.rollout import embedded
 from stacks.rollout.claims import SiteClaims
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.effects import INSTANCE
-from stacks.rollout.embedded import Embedded
+from stacks.rollout.embedded import EmbeddedEngine
 from stacks.rollout.options import RunOptions
-from stacks.rollout.preview import Backends
+from stacks.rollout.preview import DeployBackends
 from stacks.rollout.report import RunReport
-from stacks.rollout.rolling import first_of
+from stacks.rollout.rolling import select_first_server
 from stacks.rollout.workspace import Workspace
 from tests.stacks import small
 from tests.stacks.city import FakeTerminal, records_of
@@ -49,16 +49,18 @@ class Town:
         (folder / "images").mkdir()
         (folder / "images" / "debian-12.raw").write_bytes(b"disk")
 
-    def make(self, workspace: Workspace, options: RunOptions, _: FakeTerminal) -> Backends:
-        engine = Embedded(workspace.home.states, Secrets("words"), self.site.connect, workspace.folder, 4)
-        return Backends(lambda _: engine, lambda _: {}, lambda *_: {}, lambda sites, _: dict.fromkeys(sites, NOBODY))
+    def make(self, workspace: Workspace, options: RunOptions, _: FakeTerminal) -> DeployBackends:
+        engine = EmbeddedEngine(workspace.home.states, SecretsCipher("words"), self.site.connect, workspace.folder, 4)
+        return DeployBackends(
+            lambda _: engine, lambda _: {}, lambda *_: {}, lambda sites, _: dict.fromkeys(sites, NOBODY)
+        )
 
     def write(self) -> Path:
         path = self.folder / "town.yaml"
         path.write_text(yaml.safe_dump(self.data, allow_unicode=True, sort_keys=False), encoding="utf-8")
         return path
 
-    def deploy(self, turn: Any = first_of) -> RunReport:
+    def deploy(self, turn: Any = select_first_server) -> RunReport:
         return deploy(self.write(), RunOptions(yes=True), FakeTerminal(), self.make, turn=turn)
 
     def flavors(self) -> Mapping[str, str]:
@@ -75,7 +77,7 @@ NOBODY = SiteClaims({})
 @pytest.fixture
 def town(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Town:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
-    monkeypatch.setattr(embedded, "read_access", lambda _: REACH)
+    monkeypatch.setattr(embedded, "read_site_access", lambda _: REACH)
     made = Town(tmp_path)
     assert made.deploy().exit_code == 0
     return made
@@ -84,7 +86,7 @@ def town(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Town:
 def test_database_gets_its_size_server_by_server_and_later_goes_on(town: Town) -> None:
     """Where the second does not come back, the third keeps its size; the next deployment changes it alone."""
     town.data["services"]["citizen-db"]["flavor"] = {"vcpus": 2, "ram_gb": 8, "disk_gb": 10}
-    (told,) = preview(town.write(), RunOptions(), FakeTerminal(), town.make).touched
+    (told,) = preview(town.write(), RunOptions(), FakeTerminal(), town.make).affected_servers
     assert {server.name for server in told.servers} == set(DATABASES)
     seen: list[int] = []
 
@@ -124,12 +126,12 @@ def test_what_would_have_to_shrink_is_refused_before_anything_changes(
 
 def test_server_is_not_moved_to_another_address(town: Town) -> None:
     """An older ledger is completed by a deployment that changes nothing; one that would move a server is refused."""
-    path = ledger.path_for(town.write())
-    whole = ledger.read(path)
-    ledger.write(path, replace(whole, servers={}))
+    path = ledger.ledger_path(town.write())
+    whole = ledger.read_ledger(path)
+    ledger.write_ledger(path, replace(whole, servers={}))
     town.deploy()
-    assert ledger.read(path) == whole
+    assert ledger.read_ledger(path) == whole
 
-    ledger.write(path, replace(whole, servers={key: (number + 1) % 8 for key, number in whole.servers.items()}))
+    ledger.write_ledger(path, replace(whole, servers={key: (number + 1) % 8 for key, number in whole.servers.items()}))
     with pytest.raises(GateRefused, match=r"other addresses: .*citizen-db-east-1 10\."):
         town.deploy()

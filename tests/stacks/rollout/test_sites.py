@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from govcloud.errors import GovcloudError, SiteUnreachable
-from stacks.rollout.sites import failures, reach
+from stacks.rollout.sites import check_site_logins, require_reachable
 from tests.stacks.engine.openstack.certificates import secured
 from tests.stacks.engine.openstack.fake_site import FakeSite
 
@@ -52,7 +52,7 @@ def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[Entry], 
 
 def told(write: Callable[[Entry], None], url: str, **more: Any) -> GovcloudError | None:
     write({"a": (url, more)})
-    return failures({"a": "a"}, {"a": 5.0}).get("a")
+    return check_site_logins({"a": "a"}, {"a": 5.0}).get("a")
 
 
 @contextmanager
@@ -167,14 +167,14 @@ def test_slow_site_is_waited_for_and_a_dark_one_is_not(write: Callable[[Entry], 
     with serving() as site, deaf() as dark:
         site.login_seconds = 3.0
         write({"slow": (f"{site.url}/identity/v3", {}), "dark": (f"{dark}/v3", {})})
-        failures({}, {})
+        check_site_logins({}, {})
         began = time.monotonic()
-        assert set(failures({"dark": "dark"}, {"dark": 60.0})) == {"dark"}
+        assert set(check_site_logins({"dark": "dark"}, {"dark": 60.0})) == {"dark"}
         assert time.monotonic() - began < 3
-        found = failures({"slow": "slow", "dark": "dark"}, {"slow": 10.0, "dark": 10.0})
+        found = check_site_logins({"slow": "slow", "dark": "dark"}, {"slow": 10.0, "dark": 10.0})
         assert "takes no connection within 2 s" in found.pop("dark").what.en
         assert not found
-        late = failures({"slow": "slow"}, {"slow": 1.0})["slow"]
+        late = check_site_logins({"slow": "slow"}, {"slow": 1.0})["slow"]
     assert isinstance(late, SiteUnreachable)
     assert "limits" in late.fix.en
 
@@ -190,7 +190,7 @@ def test_name_that_is_looked_up_for_long_holds_nobody_up(monkeypatch: pytest.Mon
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
     began = time.monotonic()
     with pytest.raises(SiteUnreachable, match=r"api\.example:5000 takes no connection"):
-        reach("http://api.example:5000/v3", 0.2)
+        require_reachable("http://api.example:5000/v3", 0.2)
     assert time.monotonic() - began < 1.5
     time.sleep(1.5)  # the thread that was left behind ends before the patch does
 
@@ -203,4 +203,4 @@ def test_site_without_a_way_to_it_says_the_kernels_reason(monkeypatch: pytest.Mo
 
     monkeypatch.setattr(socket, "create_connection", unreachable)
     with pytest.raises(SiteUnreachable, match=r"dark: 192\.0\.2\.1:5000: No route to host"):
-        reach("http://192.0.2.1:5000/v3")
+        require_reachable("http://192.0.2.1:5000/v3")

@@ -9,14 +9,14 @@ from typing import Any
 import pytest
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
-from govcloud.home import Home
-from stacks.engine.secrets import Secrets
+from govcloud.home import StateDirectory
+from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
-from stacks.engine.values import wrap
-from stacks.rollout.records import Record, Records, Result
-from stacks.rollout.sealing import open_secrets
+from stacks.engine.values import mark_secret
+from stacks.rollout.encryption import open_secrets
+from stacks.rollout.records import BuildRecord, BuildRecordStore, BuildResult
 from stacks.rollout.stack_index import known_stacks
-from stacks.rollout.states import export_text, import_file, listing, verify
+from stacks.rollout.states import export_state, import_state, list_states, verify_states
 from tests.stacks.city import FakeTerminal
 
 STACK = "smalltown.east.health"
@@ -29,49 +29,51 @@ def resource(urn: str, type_: str, **more: Any) -> dict[str, Any]:
 
 
 @pytest.fixture
-def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> StateDirectory:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
-    return Home(tmp_path / "home", "smalltown")
+    return StateDirectory(tmp_path / "home", "smalltown")
 
 
 @pytest.fixture
-def state(home: Home) -> StackState:
+def state(home: StateDirectory) -> StackState:
     """A stack with a provider and a project that holds a secret."""
     state = StackState.open(home.states, STACK, open_secrets(home, {}, lambda _: None))
     state.put(resource(PROVIDER, "pulumi:providers:openstack"))
     reference = f"{PROVIDER}::77"
-    state.put(resource(PROJECT, "openstack:identity/project:Project", provider=reference, inputs={"key": wrap("dark")}))
+    state.put(
+        resource(PROJECT, "openstack:identity/project:Project", provider=reference, inputs={"key": mark_secret("dark")})
+    )
     state.compact()
     state.close()
     return state
 
 
-def test_listing_counts_objects_and_knows_states_without_a_record(home: Home, state: StackState) -> None:
+def test_listing_counts_objects_and_knows_states_without_a_record(home: StateDirectory, state: StackState) -> None:
     """A state alone is unfinished, so that the next deploy looks at it."""
-    row = listing(None).rows[0]
+    row = list_states(None).rows[0]
     assert (row.stack, row.engine, row.result, row.resources) == (STACK, "embedded", "acting", 1)
 
 
-def test_export_then_import_gives_the_same_state(home: Home, state: StackState, tmp_path: Path) -> None:
+def test_export_then_import_gives_the_same_state(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
     """What goes out comes in again, secrets sealed on the way."""
-    text = export_text(STACK)
+    text = export_state(STACK)
     assert json.loads(text)["version"] == 3
     assert "dark" not in text
     (tmp_path / "s.json").write_text(text)
     for path in home.states.iterdir():
         path.unlink()
-    import_file(STACK, tmp_path / "s.json", FakeTerminal(), yes=True)
-    held = StackState.open(home.states, STACK, Secrets(home.key.read_text().strip()))
+    import_state(STACK, tmp_path / "s.json", FakeTerminal(), yes=True)
+    held = StackState.open(home.states, STACK, SecretsCipher(home.key_file.read_text().strip()))
     assert set(held.live) == {PROVIDER, PROJECT}
-    assert held.secrets.open(held.live[PROJECT]["inputs"])["key"] == wrap("dark")
-    assert known_stacks(home)[STACK].result is Result.ACTING
+    assert held.secrets.decrypt(held.live[PROJECT]["inputs"])["key"] == mark_secret("dark")
+    assert known_stacks(home)[STACK].result is BuildResult.IN_PROGRESS
 
 
-def test_import_over_a_state_asks_first(home: Home, state: StackState, tmp_path: Path) -> None:
+def test_import_over_a_state_asks_first(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
     """What is there is not replaced without a yes."""
-    (tmp_path / "s.json").write_text(export_text(STACK))
+    (tmp_path / "s.json").write_text(export_state(STACK))
     with pytest.raises(GateRefused, match="not confirmed"):
-        import_file(STACK, tmp_path / "s.json", FakeTerminal(says="no"), yes=False)
+        import_state(STACK, tmp_path / "s.json", FakeTerminal(says="no"), yes=False)
 
 
 @pytest.mark.parametrize(
@@ -87,57 +89,59 @@ def test_import_over_a_state_asks_first(home: Home, state: StackState, tmp_path:
     ],
 )
 def test_import_of_what_is_no_deployment_of_the_stack_changes_nothing(
-    home: Home, state: StackState, tmp_path: Path, text: str, words: str
+    home: StateDirectory, state: StackState, tmp_path: Path, text: str, words: str
 ) -> None:
     """The file is judged before anything is touched."""
     path = home.states / f"{STACK}.json"
     before = path.read_bytes()
     (tmp_path / "s.json").write_text(text)
     with pytest.raises(InputInvalid, match=words):
-        import_file(STACK, tmp_path / "s.json", FakeTerminal(), yes=True)
+        import_state(STACK, tmp_path / "s.json", FakeTerminal(), yes=True)
     assert path.read_bytes() == before
 
 
 @pytest.mark.parametrize("name", ["../x", "x", "a.b", "A.b.c", "a.b.c.d.e", "a..c"])
-def test_names_that_are_none_are_wrong_usage(home: Home, name: str) -> None:
+def test_names_that_are_none_are_wrong_usage(home: StateDirectory, name: str) -> None:
     """The name of a stack becomes a path: only names may."""
     with pytest.raises(WrongUsage, match="not the name of a stack"):
-        export_text(name)
+        export_state(name)
 
 
-def test_export_of_an_unknown_stack_is_invalid_input(home: Home) -> None:
+def test_export_of_an_unknown_stack_is_invalid_input(home: StateDirectory) -> None:
     """Nothing is made up."""
     with pytest.raises(InputInvalid, match="no such stack"):
-        export_text(STACK)
+        export_state(STACK)
 
 
 def problems() -> str:
-    report = verify(None)
+    report = verify_states(None)
     assert report.exit_code == (1 if any(row.problems for row in report.rows) else 0)
     return " ".join(problem for row in report.rows for problem in row.problems)
 
 
-def test_verify_of_a_sound_state_is_well(home: Home, state: StackState) -> None:
+def test_verify_of_a_sound_state_is_well(home: StateDirectory, state: StackState) -> None:
     """Nothing to say, exit code 0."""
     assert problems() == ""
 
 
-def test_verify_shows_an_operation_that_never_ended(home: Home, state: StackState) -> None:
+def test_verify_shows_an_operation_that_never_ended(home: StateDirectory, state: StackState) -> None:
     """A kill leaves an intent, and verify tells of it."""
     again = StackState.open(home.states, STACK, open_secrets(home, {}, lambda _: None))
-    again.begin("creating", resource(PROJECT.replace("::health", "::roads"), "openstack:identity/project:Project"))
+    again.record_intent(
+        "creating", resource(PROJECT.replace("::health", "::roads"), "openstack:identity/project:Project")
+    )
     again.close()
     assert "was begun and not ended" in problems()
 
 
-def test_verify_shows_a_damaged_file_and_the_others(home: Home, state: StackState) -> None:
+def test_verify_shows_a_damaged_file_and_the_others(home: StateDirectory, state: StackState) -> None:
     """One unreadable state does not hide the rest."""
     (home.states / "smalltown.west.health.json").write_text("{")
     assert "damaged" in problems()
-    assert len(verify(None).rows) == 2
+    assert len(verify_states(None).rows) == 2
 
 
-def test_verify_shows_a_provider_that_is_not_there(home: Home, state: StackState, tmp_path: Path) -> None:
+def test_verify_shows_a_provider_that_is_not_there(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
     """Every resource's provider must be in its stack."""
     path = home.states / f"{STACK}.json"
     data = json.loads(path.read_text())
@@ -147,16 +151,20 @@ def test_verify_shows_a_provider_that_is_not_there(home: Home, state: StackState
     assert f"names {PROVIDER}, which is not in the stack" in problems()
 
 
-def test_verify_shows_a_passphrase_that_is_not_the_right_one(home: Home, state: StackState) -> None:
+def test_verify_shows_a_passphrase_that_is_not_the_right_one(home: StateDirectory, state: StackState) -> None:
     """Secrets nobody can open are a problem."""
-    home.key.write_text("another\n")
+    home.key_file.write_text("another\n")
     assert "passphrase" in problems()
 
 
-def test_export_of_a_stack_of_the_cli_without_the_cli_says_so(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_export_of_a_stack_of_the_cli_without_the_cli_says_so(
+    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Its state is not ours to read."""
     home.make()
-    Records(home.records).finish(Record(STACK, "east", "department", "d", "p", "pulumi", Result.DONE, "now"))
+    BuildRecordStore(home.records).finish(
+        BuildRecord(STACK, "east", "department", "d", "p", "pulumi", BuildResult.DONE, "now")
+    )
     monkeypatch.setenv("PATH", str(home.root))
     with pytest.raises(OutsideFailed, match="not on PATH"):
-        export_text(STACK)
+        export_state(STACK)

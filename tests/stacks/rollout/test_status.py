@@ -16,9 +16,9 @@ from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
 from stacks.rollout.deploy import deploy
 from stacks.rollout.options import RunOptions
-from stacks.rollout.plan import Standing
-from stacks.rollout.sites import Connection, ask_all
-from stacks.rollout.status import Seen, count, counted, status
+from stacks.rollout.plan import StackStatus
+from stacks.rollout.sites import Connection, query_sites
+from stacks.rollout.status import SiteObservation, count_queries, count_site_resources, status
 from tests.stacks.city import FakeTerminal, World, backends, write_city
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 
@@ -49,9 +49,9 @@ def test_status_of_dark_sites_is_unknown_with_what_is_known_here(city: Path) -> 
     report = status(city, silent)
     assert report.exit_code == 5
     for site in report.sites:
-        assert site.trouble
-        assert (site.seen.servers, site.seen.projects) == (None, None)
-        assert site.stacks[Standing.UNCHANGED] == 3
+        assert site.error
+        assert (site.observation.servers, site.observation.projects) == (None, None)
+        assert site.stacks[StackStatus.UNCHANGED] == 3
         assert site.deployed
     assert report.document()["sites"]["east"]["servers"] == {"active": None, "total": None}
 
@@ -99,8 +99,8 @@ def test_status_of_a_slow_site_is_an_answer_with_its_seconds(
 
     east, west = report.sites
     assert report.exit_code == 0
-    assert (east.slow, west.slow) == (True, False)
-    assert (east.seen.projects, east.seen.servers, east.seen.active) == (1, 2, 2)
+    assert (east.is_slow, west.is_slow) == (True, False)
+    assert (east.observation.projects, east.observation.servers, east.observation.active) == (1, 2, 2)
     assert report.document()["sites"]["east"]["seconds"] >= 1.2
     assert str(next(status_tables(report)).rows[0][2].en).startswith("slow, 1.")
 
@@ -111,17 +111,17 @@ def test_status_of_a_changed_topology_counts_stacks_by_standing(city: Path, tmp_
     write_city(tmp_path, {"health": 5, "schools": 4})
     east = status(city, answering).sites[0]
     assert dict(east.stacks) == {
-        Standing.UNCHANGED: 1,
-        Standing.CHANGED: 1,
-        Standing.NEW: 1,
-        Standing.GONE: 1,
+        StackStatus.UNCHANGED: 1,
+        StackStatus.CHANGED: 1,
+        StackStatus.NEW: 1,
+        StackStatus.REMOVED: 1,
     }
 
 
 def test_status_never_deployed_says_so(city: Path) -> None:
     """Before the first deploy nothing is claimed."""
     east = status(city, answering).sites[0]
-    assert (east.deployed, east.stacks[Standing.NEW]) == ("", 3)
+    assert (east.deployed, east.stacks[StackStatus.NEW]) == ("", 3)
 
 
 class Pages:
@@ -142,9 +142,9 @@ class Pages:
 def test_servers_on_more_than_one_page_are_all_counted(link: Mapping[str, Any]) -> None:
     """The page after is asked for as it was given, without the words of the first."""
     pages = Pages({"servers": [{}, {}], **link}, {"servers": [{}], "links": {"next": None}})
-    seen = Seen()
+    seen = SiteObservation()
 
-    count(pages, "http://nova/v2.1", counted("quanzhou")[2], seen)
+    count_site_resources(pages, "http://nova/v2.1", count_queries("quanzhou")[2], seen)
 
     assert seen.active == 3
     asked = [("http://nova/v2.1/servers", {"all_tenants": "true", "status": "ACTIVE"}), ("http://nova/2", {})]
@@ -155,9 +155,9 @@ def test_servers_on_more_than_one_page_are_all_counted(link: Mapping[str, Any]) 
 def test_projects_are_counted_by_the_tags_of_the_cloud(url: str) -> None:
     """Another cloud's departments at the same site are not ours; a catalogue may leave the version out."""
     pages = Pages({"projects": [{}]})
-    seen = Seen()
+    seen = SiteObservation()
 
-    count(pages, url, counted("quanzhou")[0], seen)
+    count_site_resources(pages, url, count_queries("quanzhou")[0], seen)
 
     assert (seen.projects, pages.asked) == (1, [("http://keystone/v3/projects", {"tags": "govcloud,quanzhou"})])
 
@@ -165,7 +165,7 @@ def test_projects_are_counted_by_the_tags_of_the_cloud(url: str) -> None:
 @pytest.mark.slow
 def test_ask_all_with_a_site_that_hangs_is_over_in_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """One total for all sites, and the quick one's answer is kept."""
-    monkeypatch.setattr("stacks.budget.REACH_SECONDS", 0.0)
+    monkeypatch.setattr("stacks.budget.SITE_CONNECT_TIMEOUT_S", 0.0)
     monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: None)
 
     def question(site: str, _: Connection) -> str:
@@ -173,9 +173,9 @@ def test_ask_all_with_a_site_that_hangs_is_over_in_time(monkeypatch: pytest.Monk
             time.sleep(5)
         return "well"
 
-    ask_all({}, question, {})
+    query_sites({}, question, {})
     began = time.monotonic()
-    answers = ask_all({"a": "quick", "b": "slow"}, question, {"a": 1.0, "b": 1.0})
+    answers = query_sites({"a": "quick", "b": "slow"}, question, {"a": 1.0, "b": 1.0})
     assert time.monotonic() - began < 3
     assert answers["a"] == "well"
     assert isinstance(answers["b"], SiteUnreachable)
@@ -187,7 +187,7 @@ def test_ask_all_without_an_entry_in_clouds_yaml_says_what_to_do(
     """A missing entry is an input to correct, not a dead site."""
     (tmp_path / "clouds.yaml").write_text("clouds: {}\n")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
-    answer = ask_all({"a": "none"}, lambda *_: True, {"a": 10.0})["a"]
+    answer = query_sites({"a": "none"}, lambda *_: True, {"a": 10.0})["a"]
     assert isinstance(answer, GovcloudError)
     assert answer.exit_code == 3
     assert "OS_CLIENT_CONFIG_FILE" in answer.say("en")
@@ -198,7 +198,7 @@ def test_ask_all_at_a_closed_port_is_unreachable(tmp_path: Path, monkeypatch: py
     auth = "{auth_url: 'http://127.0.0.1:9/v3', username: a, password: b, project_name: c}"
     (tmp_path / "clouds.yaml").write_text(f"clouds:\n  shut: {{auth: {auth}, region_name: r}}\n")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
-    answer = ask_all({"a": "shut"}, lambda _, c: bool(c.session.get_token()), {"a": 20.0})["a"]
+    answer = query_sites({"a": "shut"}, lambda _, c: bool(c.session.get_token()), {"a": 20.0})["a"]
     assert isinstance(answer, SiteUnreachable)
 
 

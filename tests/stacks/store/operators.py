@@ -13,15 +13,15 @@ from pathlib import Path
 from unittest.mock import patch
 
 from govcloud.errors import GovcloudError
-from govcloud.home import home_of
-from stacks.rollout.working import alone
-from stacks.store import turn
+from govcloud.home import get_state_directory
+from stacks.rollout.locking import lock_cloud
+from stacks.store import lease as turn
 
 CLOUD = "smalltown"
 WORK = """
 import os, sys
 from govcloud.home import home_of
-from stacks.rollout.working import alone
+from stacks.rollout.locking import alone
 from stacks.store import turn
 
 def tell(line):
@@ -72,8 +72,8 @@ class Operator:
         notes = [] if said is None else said
         with (
             patch.dict(os.environ, self.settings),
-            patch.object(turn, "LEASE", self.lease),
-            alone(home_of(CLOUD, os.environ), "govcloud deploy", lambda text: notes.append(text.en)),
+            patch.object(turn, "LEASE_TTL_S", self.lease),
+            lock_cloud(get_state_directory(CLOUD, os.environ), "govcloud deploy", lambda text: notes.append(text.en)),
         ):
             yield
 

@@ -15,7 +15,7 @@ from tests.stacks.store.operators import CLOUD, Operator
 DIES = """
 import os, sys
 from govcloud.home import home_of
-from stacks.rollout.working import alone
+from stacks.rollout.locking import alone
 from stacks.store import objects
 
 left = int(sys.argv[1])

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 import cli
-from commands.frame import start
-from govcloud.home import home_of
+from commands.registration import run_cli
+from govcloud.home import get_state_directory
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.options import RunOptions
 from stacks.store import sharing
@@ -38,7 +38,7 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
 
 
 def join(tmp_path: Path, *more: str) -> int:
-    return start(cli.app, ["join", f"file://{tmp_path / 'store'}", "--to", str(tmp_path / "wang"), "--json", *more])
+    return run_cli(cli.app, ["join", f"file://{tmp_path / 'store'}", "--to", str(tmp_path / "wang"), "--json", *more])
 
 
 def test_join_brings_state_and_topology(
@@ -54,7 +54,7 @@ def test_join_brings_state_and_topology(
 
     assert code == 0
     assert told == [{"cloud": "smalltown", "stacks": 6, "topology": str(topology)}]
-    assert not plan.acting
+    assert not plan.stacks_to_run
     assert (tmp_path / "wang" / "smalltown.addresses.yaml").exists()
     assert (tmp_path / "wang" / "smalltown.approvers.sig").read_text(encoding="utf-8") == "signed"
 
@@ -81,14 +81,14 @@ def test_join_where_nothing_is_shared_says_what_to_do(tmp_path: Path, capsys: py
 
 def test_reader_has_what_others_did_and_goes_on_without_a_store(world: World, tmp_path: Path) -> None:
     """A look brings news; a dark store costs one warning, and what is here stays."""
-    home, notes = home_of("smalltown", os.environ), list[str]()
-    sharing.look(home, lambda text: notes.append(text.en))
+    home, notes = get_state_directory("smalltown", os.environ), list[str]()
+    sharing.try_pull_state(home, lambda text: notes.append(text.en))
     records = sorted(home.records.iterdir())
     (tmp_path / "store").rename(tmp_path / "away")
-    sharing._LOOKED.clear()
+    sharing._NEXT_PULL_AT.clear()
 
     for _ in range(2):
-        sharing.look(home, lambda text: notes.append(text.en))
+        sharing.try_pull_state(home, lambda text: notes.append(text.en))
 
     assert len(records) == 6
     assert sorted(home.records.iterdir()) == records

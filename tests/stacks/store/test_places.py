@@ -13,8 +13,8 @@ from unittest.mock import patch
 import pytest
 
 from govcloud.errors import InputInvalid
-from stacks.store.address import open_store
-from stacks.store.store import Store, StoreSilent
+from stacks.store.address import open_state_backend
+from stacks.store.backend import StateBackend, StoreSilent
 from tests.ports import free_port
 from tests.stacks.store.operators import Operator
 from tests.stacks.store.places import Place, bucket, database, folder
@@ -30,11 +30,11 @@ def place(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 
 @pytest.fixture
-def store(place: Place) -> Store:
-    return open_store(place.address, os.environ)
+def store(place: Place) -> StateBackend:
+    return open_state_backend(place.address, os.environ)
 
 
-def test_name_is_given_once(store: Store) -> None:
+def test_name_is_given_once(store: StateBackend) -> None:
     """The first content stays, whoever comes later."""
     assert store.create("once/1", b"first")
     assert not store.create("once/1", b"second")
@@ -42,7 +42,7 @@ def test_name_is_given_once(store: Store) -> None:
     assert store.read("once/1") == b"first"
 
 
-def test_name_wanted_by_many_at_once_goes_to_one(place: Place, store: Store) -> None:
+def test_name_wanted_by_many_at_once_goes_to_one(place: Place, store: StateBackend) -> None:
     """Of many who add the same version one succeeds, and its content is there."""
     if place.address.startswith("s3:"):
         pytest.skip("this S3 service looks and writes in two steps")
@@ -53,7 +53,7 @@ def test_name_wanted_by_many_at_once_goes_to_one(place: Place, store: Store) -> 
     assert store.read("race/1") == b"%d" % won.index(True)
 
 
-def test_names_are_listed_by_what_they_begin_with(store: Store) -> None:
+def test_names_are_listed_by_what_they_begin_with(store: StateBackend) -> None:
     """Only what lies below is listed, and nothing once it was deleted; deleting may be repeated."""
     for name in ("list/a/1", "list/a/2", "list/b/1"):
         store.create(name, bytes(100_000))
@@ -65,7 +65,7 @@ def test_names_are_listed_by_what_they_begin_with(store: Store) -> None:
     assert store.read("list/a/2") is None
 
 
-def test_age_is_that_of_the_store(store: Store) -> None:
+def test_age_is_that_of_the_store(store: StateBackend) -> None:
     """An age grows with time; what is not there has none."""
     store.create("age/1", b"")
     time.sleep(1.1)
@@ -98,7 +98,7 @@ def test_place_where_nobody_answers_is_silent(address: str, monkeypatch: pytest.
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "of a test")
 
     with pytest.raises(StoreSilent, match="does not answer"):
-        open_store(address.format(free_port()), os.environ).read("any")
+        open_state_backend(address.format(free_port()), os.environ).read("any")
 
 
 @pytest.mark.parametrize(
@@ -116,6 +116,6 @@ def test_place_where_nobody_answers_is_silent(address: str, monkeypatch: pytest.
 def test_address_that_cannot_be_used_is_refused(address: str, says: str, tmp_path: Path) -> None:
     """What is wrong is named before anything is asked, and a password is not repeated."""
     with pytest.raises(InputInvalid, match=says) as refused:
-        open_store(address, {"AWS_SHARED_CREDENTIALS_FILE": str(tmp_path / "none")})
+        open_state_backend(address, {"AWS_SHARED_CREDENTIALS_FILE": str(tmp_path / "none")})
 
     assert "very-secret" not in refused.value.say("en")

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from stacks.store.history import Version
-from stacks.store.turn import Copy, News
+from stacks.store.history import StateVersion
+from stacks.store.lease import RemoteChanges, WorkingCopy
 from tests.stacks.store.operators import CLOUD, Operator, kill, say, until
 
 Machine = Callable[..., Operator]
@@ -70,16 +70,16 @@ def test_second_operator_is_refused_while_the_first_is_at_work(machine: Machine)
 
 def test_one_of_two_that_a_store_let_in_at_once_goes_back(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
     """Some stores look and write in two steps: the word that stands there a moment later counts."""
-    news, wang = Copy.news, machine("wang")
+    news, wang = WorkingCopy.fetch_changes, machine("wang")
     wang.work(east="one")
 
-    def overtaken(copy: Copy, last: Version) -> News:
+    def overtaken(copy: WorkingCopy, last: StateVersion) -> RemoteChanges:
         number = max(copy.history.numbers())
-        copy.history.drop([number])
-        copy.history.add(Version(number, last.files, "govcloud deploy of Li", "turn", "seat"))
+        copy.history.prune([number])
+        copy.history.add(StateVersion(number, last.files, "govcloud deploy of Li", "turn", "seat"))
         return news(copy, last)
 
-    monkeypatch.setattr(Copy, "news", overtaken)
+    monkeypatch.setattr(WorkingCopy, "fetch_changes", overtaken)
 
     said = wang.work(east="two")
 

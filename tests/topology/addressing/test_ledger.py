@@ -16,22 +16,22 @@ from tests.topology.addressing.test_addresses import make_cloud, names
 from topology.addressing import ledger as ledgers
 from topology.addressing import ledger_text
 from topology.addressing.ledger_rules import LEDGER_RULES
-from topology.addressing.slots import Ledger
+from topology.addressing.slots import AddressLedger
 from topology.diagnostics.findings import Finding
 
-LEDGER = Ledger({"anxi": 1, "donghai": 0}, {"no": 3, "tax": 17}, {"old": 2}, {"on": 5})
-GOOD = ledger_text.render(LEDGER)
+LEDGER = AddressLedger({"anxi": 1, "donghai": 0}, {"no": 3, "tax": 17}, {"old": 2}, {"on": 5})
+GOOD = ledger_text.render_ledger(LEDGER)
 
 
 def refused(text: str) -> tuple[Finding, ...]:
     with pytest.raises(TopologyInvalid) as caught:
-        ledger_text.parse(text, "c.addresses.yaml")
+        ledger_text.parse_ledger(text, "c.addresses.yaml")
     return caught.value.findings
 
 
 def test_ledger_when_absent_is_empty(tmp_path: Path) -> None:
     """The first plan of a cloud needs no ledger."""
-    assert ledgers.read(tmp_path / "c.addresses.yaml") == Ledger()
+    assert ledgers.read_ledger(tmp_path / "c.addresses.yaml") == AddressLedger()
 
 
 @pytest.mark.slow
@@ -39,48 +39,48 @@ def test_ledger_when_absent_is_empty(tmp_path: Path) -> None:
 def test_ledger_text_of_any_names_reads_back(departments: dict[str, int]) -> None:
     """What was rendered is parsed again, also names that YAML takes for something else."""
     unique = {name: number for number, name in {n: name for name, n in departments.items()}.items()}
-    ledger = Ledger(departments=unique)
+    ledger = AddressLedger(departments=unique)
 
-    assert ledger_text.parse(ledger_text.render(ledger), "f")[0] == ledger
+    assert ledger_text.parse_ledger(ledger_text.render_ledger(ledger), "f")[0] == ledger
 
 
 def test_ledger_when_written_twice_is_left_alone(tmp_path: Path) -> None:
     """The same ledger is not written again, so its file keeps its time and its inode."""
     path = tmp_path / "c.addresses.yaml"
 
-    assert ledgers.write(path, LEDGER)
+    assert ledgers.write_ledger(path, LEDGER)
     before = path.stat()
-    assert not ledgers.write(path, LEDGER)
+    assert not ledgers.write_ledger(path, LEDGER)
     assert (before.st_ino, before.st_mtime_ns) == (path.stat().st_ino, path.stat().st_mtime_ns)
-    assert ledgers.read(path) == LEDGER
+    assert ledgers.read_ledger(path) == LEDGER
 
 
 def test_ledger_when_written_keeps_mode_and_link(tmp_path: Path) -> None:
     """A replaced ledger keeps its permissions, and a symbolic link keeps pointing to it."""
     path, link = tmp_path / "real.yaml", tmp_path / "c.addresses.yaml"
-    ledgers.write(path, Ledger())
+    ledgers.write_ledger(path, AddressLedger())
     path.chmod(0o640)
     link.symlink_to(path)
 
-    ledgers.write(link, LEDGER)
+    ledgers.write_ledger(link, LEDGER)
 
     assert link.is_symlink()
     assert stat.S_IMODE(path.stat().st_mode) == 0o640
-    assert ledgers.read(path) == LEDGER
+    assert ledgers.read_ledger(path) == LEDGER
 
 
 def test_ledger_when_disk_is_full_stays_as_it_was(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A write that fails leaves the old ledger whole and no temporary file."""
     path = tmp_path / "c.addresses.yaml"
-    ledgers.write(path, Ledger())
+    ledgers.write_ledger(path, AddressLedger())
 
     def full(_: int) -> None:
         raise OSError(28, "No space left on device")
 
     monkeypatch.setattr(os, "fsync", full)
     with pytest.raises(OutsideFailed, match="No space left"):
-        ledgers.write(path, LEDGER)
-    assert ledgers.read(path) == Ledger()
+        ledgers.write_ledger(path, LEDGER)
+    assert ledgers.read_ledger(path) == AddressLedger()
     assert list(tmp_path.iterdir()) == [path]
 
 
@@ -90,20 +90,20 @@ def test_ledger_when_damaged_is_not_overwritten(tmp_path: Path) -> None:
     path.write_text("version: 2\n")
 
     with pytest.raises(TopologyInvalid):
-        ledgers.write(path, LEDGER)
+        ledgers.write_ledger(path, LEDGER)
     assert path.read_text() == "version: 2\n"
 
 
 def test_ledger_into_missing_folder_says_so(tmp_path: Path) -> None:
     """A ledger that cannot be written stops the run before anything is built."""
     with pytest.raises(OutsideFailed, match="cannot be written"):
-        ledgers.write(tmp_path / "none" / "c.addresses.yaml", LEDGER)
+        ledgers.write_ledger(tmp_path / "none" / "c.addresses.yaml", LEDGER)
 
 
 def test_ledger_path_follows_file_or_folder(tmp_path: Path) -> None:
     """The ledger stands beside a file and inside a folder."""
-    assert ledgers.path_for(tmp_path / "quanzhou.yaml") == tmp_path / "quanzhou.addresses.yaml"
-    assert ledgers.path_for(tmp_path) == tmp_path / "addresses.yaml"
+    assert ledgers.ledger_path(tmp_path / "quanzhou.yaml") == tmp_path / "quanzhou.addresses.yaml"
+    assert ledgers.ledger_path(tmp_path) == tmp_path / "addresses.yaml"
 
 
 @pytest.mark.parametrize(
@@ -169,8 +169,8 @@ def test_ledger_with_several_faults_tells_all_at_once() -> None:
 def test_ledger_of_any_text_is_read_or_refused(text: str) -> None:
     """No text makes the reader fail in another way."""
     with suppress(TopologyInvalid):
-        ledger, _ = ledger_text.parse(text, "f")
-        assert ledger_text.parse(ledger_text.render(ledger), "f")[0] == ledger
+        ledger, _ = ledger_text.parse_ledger(text, "f")
+        assert ledger_text.parse_ledger(ledger_text.render_ledger(ledger), "f")[0] == ledger
 
 
 @pytest.mark.parametrize("kind", ["folder", "binary", "huge", "pipe"])
@@ -185,26 +185,26 @@ def test_ledger_that_is_no_text_file_is_refused(tmp_path: Path, kind: str) -> No
         path.write_bytes(b"\xff\xfe" if kind == "binary" else b"#" * (ledgers.SIZE_LIMIT + 1))
 
     with pytest.raises(InputInvalid) as caught:
-        ledgers.read(path)
+        ledgers.read_ledger(path)
     assert caught.value.where == str(path)
 
 
 def test_plan_for_number_out_of_range_names_the_line(tmp_path: Path) -> None:
     """When the zones were made smaller, the finding points into the ledger."""
     topology = tmp_path / "c.yaml"
-    path = ledgers.path_for(topology)
+    path = ledgers.ledger_path(topology)
     path.write_text("version: 1\ndepartments:\n  d: 16\n")
 
     with pytest.raises(TopologyInvalid) as caught:
-        ledgers.plan_for(make_cloud(["d"]), topology)
+        ledgers.load_address_plan(make_cloud(["d"]), topology)
     assert [(f.id, f.place.file, f.place.line) for f in caught.value.findings] == [("T407", str(path), 3)]
 
 
 def test_plan_for_cloud_with_ledger_keeps_its_numbers(tmp_path: Path) -> None:
     """The plan of a topology on disk follows the ledger beside it."""
     topology = tmp_path / "c.yaml"
-    ledgers.write(ledgers.path_for(topology), Ledger(departments={"d": 7}))
+    ledgers.write_ledger(ledgers.ledger_path(topology), AddressLedger(departments={"d": 7}))
 
-    planned = ledgers.plan_for(make_cloud(["d", "e"]), topology)
+    planned = ledgers.load_address_plan(make_cloud(["d", "e"]), topology)
 
     assert planned.ledger.departments["d"] == 7

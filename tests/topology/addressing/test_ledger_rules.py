@@ -10,7 +10,7 @@ import pytest
 from tests.topology.town import TOWN
 from topology.addressing import ledger, ledger_text
 from topology.addressing.ledger_rules import LEDGER_RULES
-from topology.diagnostics.rules import Rule
+from topology.diagnostics.rules import ValidationRule
 from topology.load import load_cloud
 from topology.validate import validate
 
@@ -19,7 +19,7 @@ PAGE = (ROOT / "docs" / "addresses.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("rule", LEDGER_RULES, ids=lambda rule: rule.id)
-def test_page_lists_rule_with_its_reason(rule: Rule) -> None:
+def test_page_lists_rule_with_its_reason(rule: ValidationRule) -> None:
     """Every id a user can meet is explained."""
     assert f"| {rule.id} | {rule.reason.en} |" in PAGE
 
@@ -28,13 +28,13 @@ def test_page_shows_a_ledger_that_reads() -> None:
     """The example ledger is one."""
     (example,) = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
 
-    assert ledger_text.parse(example, "docs/addresses.md")[0].retired_departments == {"tobacco": 77}
+    assert ledger_text.parse_ledger(example, "docs/addresses.md")[0].retired_departments == {"tobacco": 77}
 
 
 def test_page_shows_the_addresses_of_the_flagship() -> None:
     """The table of human-resources is what the flagship's plan says."""
     path = ROOT / "topology" / "quanzhou.yaml"
-    planned = ledger.plan_for(load_cloud(path), path)
+    planned = ledger.load_address_plan(load_cloud(path), path)
     sites = ("donghai", "anxi", "changle")
     rows = {
         zone: [str(planned.subnet(zone, site, "human-resources")) for site in sites] for zone in ("extranet", "private")

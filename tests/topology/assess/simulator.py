@@ -235,8 +235,8 @@ class Simulator:
         for node in self._standbys(database, town):
             yield End(PERSON, rest.lost or rest.log(node) < rest.confirmed, node, frozenset(n.site for n in nodes))
         for node in nodes:
-            voice = any(m.site == node.site and m in town.alive for m in store)
-            if node in town.alive and voice and node in {rest.former, rest.second}:
+            console = any(m.site == node.site and m in town.alive for m in store)
+            if node in town.alive and console and node in {rest.former, rest.second}:
                 behind = rest.log(node) < rest.confirmed
                 yield End(PERSON, rest.lost or behind, node, frozenset(s.site for s in (*nodes, *store)) - {node.site})
 

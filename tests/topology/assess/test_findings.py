@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from tests.topology.town import ROOT, town
-from topology.addressing.ledger import plan_for
-from topology.assess.assessment import assess
-from topology.assess.findings import ASSESS_RULES, Struck, struck
-from topology.assess.report import Report
-from topology.assess.since import Side, Since
+from topology.addressing.ledger import load_address_plan
+from topology.assess.assessment import assess_cloud
+from topology.assess.comparison import TopologyComparison, TopologyRevision
+from topology.assess.findings import ASSESS_RULES, FailureFindings, list_failure_findings
+from topology.assess.report import AssessmentReport
 from topology.diagnostics.findings import Severity
 from topology.load import cloud_of, read
 
@@ -19,12 +19,12 @@ PORTAL = "portal: {template: small, tier: standard, count: 2}"
 SAFE = PORTAL.replace("}", ", dr_count: 1}")
 
 
-def struck_in(path: Path) -> tuple[Struck, ...]:
+def struck_in(path: Path) -> tuple[FailureFindings, ...]:
     reading = read(path)
-    return tuple(struck(assess(cloud_of(reading)), reading.places))
+    return tuple(list_failure_findings(assess_cloud(cloud_of(reading)), reading.places))
 
 
-def severe(failures: tuple[Struck, ...]) -> set[str]:
+def severe(failures: tuple[FailureFindings, ...]) -> set[str]:
     return {finding.id for one in failures for finding in one.findings if finding.severity is not Severity.NOTE}
 
 
@@ -50,7 +50,7 @@ def test_findings_are_severe_exactly_when_a_promise_breaks(
     """A test report and the exit code say the same."""
     path = town(tmp_path, changes)
 
-    assert Report(assess(cloud_of(read(path)))).exit_code == code
+    assert AssessmentReport(assess_cloud(cloud_of(read(path)))).exit_code == code
     assert severe(struck_in(path)) == rules
 
 
@@ -58,9 +58,15 @@ def test_findings_since_a_revision_are_those_of_the_change(tmp_path: Path) -> No
     """What was broken before is no finding; every failure is still asked about."""
     (tmp_path / "old").mkdir()
     old, new = town(tmp_path / "old", (PORTAL, SAFE)), town(tmp_path)
-    sides = [Side(assess(cloud_of(read(path))), plan_for(cloud_of(read(path)), path)) for path in (old, new)]
+    sides = [
+        TopologyRevision(assess_cloud(cloud_of(read(path))), load_address_plan(cloud_of(read(path)), path))
+        for path in (old, new)
+    ]
     places = read(new).places
-    worse, same = (tuple(struck(sides[1].assessment, places, Since("HEAD", before, sides[1]))) for before in sides)
+    worse, same = (
+        tuple(list_failure_findings(sides[1].assessment, places, TopologyComparison("HEAD", before, sides[1])))
+        for before in sides
+    )
 
     assert severe(worse) == {"A001"}
     assert "departments.health.applications.portal" in {f.path for one in worse for f in one.findings}

@@ -9,8 +9,8 @@ import pytest
 
 from tests.topology.assess.random_clouds import random_cloud
 from tests.topology.assess.simulator import GOES_ON, NOBODY_KNOWS, OUT, PERSON, Past, Simulator
-from topology.assess.assessment import assess
-from topology.assess.judge import Grade
+from topology.assess.assessment import assess_cloud
+from topology.assess.grading import Grade
 from topology.model import Cloud
 
 QUICK, ALL = range(40), range(1000)
@@ -47,6 +47,6 @@ def _grade(how: int, *, lossy: bool) -> Grade:
 def test_assessment_of_a_random_cloud_counts_what_is_played(seed: int) -> None:
     """Every single and every double failure has the grade that playing it gives."""
     cloud = random_cloud(seed)
-    found = assess(cloud)
+    found = assess_cloud(cloud)
 
     assert (+found.singles, +found.doubles) == played(cloud)

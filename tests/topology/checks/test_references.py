@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 
 from tests.topology.town import town
-from topology.checks.references import REFERENCES, Reference
-from topology.language.shape import inner, object_at, plain
+from topology.checks.references import REFERENCES, ReferenceRule
+from topology.language.introspection import object_at, split_container_type, unwrap_type
 from topology.load import read
 from topology.model import Cloud
 
 
 @pytest.mark.parametrize("row", REFERENCES, ids=lambda row: row.rule.id)
-def test_reference_leads_to_a_key_of_the_model(row: Reference) -> None:
+def test_reference_leads_to_a_key_of_the_model(row: ReferenceRule) -> None:
     """A row whose path the model does not have would never find anything."""
     parts = [part for part in row.at.split(".") if part != "*"]
     owner_path = row.at.removesuffix(".*").split(".")[:-1]
@@ -23,7 +23,7 @@ def test_reference_leads_to_a_key_of_the_model(row: Reference) -> None:
     assert owner is not None
     assert parts[-1] in owner.model_fields
     assert row.to in Cloud.model_fields
-    kind, _ = inner(plain(owner.model_fields[parts[-1]].annotation))
+    kind, _ = split_container_type(unwrap_type(owner.model_fields[parts[-1]].annotation))
     assert bool(kind) == row.at.endswith(".*")
 
 

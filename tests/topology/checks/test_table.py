@@ -8,12 +8,12 @@ import pytest
 
 from tests.topology.town import town
 from topology.checks import CHECKS
-from topology.diagnostics.check import Check
+from topology.diagnostics.check import TopologyCheck
 from topology.load import load_cloud, read
 
 
 @pytest.mark.parametrize("row", CHECKS, ids=lambda row: row.rule.id)
-def test_check_of_good_cloud_finds_nothing(row: Check, tmp_path: Path) -> None:
+def test_check_of_good_cloud_finds_nothing(row: TopologyCheck, tmp_path: Path) -> None:
     """No row speaks without cause."""
     assert list(row.run(load_cloud(town(tmp_path)))) == []
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.topology.changes import flagship
-from topology.derived.backup_sites import kilometres
+from topology.derived.backup_sites import distance_km
 from topology.model import Location
 from topology.validate import validate
 
@@ -24,7 +24,7 @@ def test_distance_follows_the_great_circle(one, other, km) -> None:
     """Beijing to Shanghai, across the date line, and to the antipode."""
     places = (Location(latitude=north, longitude=east) for north, east in (one, other))
 
-    assert kilometres(*places) == pytest.approx(km, abs=1)
+    assert distance_km(*places) == pytest.approx(km, abs=1)
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tests.topology.town import town
-from topology.derived.dependencies import candidates
+from topology.derived.dependencies import find_candidates
 from topology.load import load_cloud
 from topology.model import Cloud
 
@@ -22,7 +22,7 @@ def test_candidates_without_a_choice_is_the_only_one(tmp_path: Path) -> None:
     """What is left out means the one service of the kind."""
     town_cloud = cloud(tmp_path, "people: {kind: postgresql", "quorum: {kind: etcd")
 
-    assert candidates(town_cloud, "people", "etcd") == ("quorum",)
+    assert find_candidates(town_cloud, "people", "etcd") == ("quorum",)
 
 
 def test_candidates_with_a_choice_is_the_one_named(tmp_path: Path) -> None:
@@ -30,8 +30,8 @@ def test_candidates_with_a_choice_is_the_one_named(tmp_path: Path) -> None:
     named = "people: {kind: postgresql, uses: [second, records]"
     town_cloud = cloud(tmp_path, named, "quorum: {kind: etcd", "second: {kind: etcd")
 
-    assert candidates(town_cloud, "people", "etcd") == ("second",)
-    assert candidates(town_cloud, "people", "repository") == ("records",)
+    assert find_candidates(town_cloud, "people", "etcd") == ("second",)
+    assert find_candidates(town_cloud, "people", "repository") == ("records",)
 
 
 def test_entrance_may_lead_to_several_apps(tmp_path: Path) -> None:
@@ -39,4 +39,4 @@ def test_entrance_may_lead_to_several_apps(tmp_path: Path) -> None:
     below = ("people: {kind: postgresql", "quorum: {kind: etcd", "entrance: {kind: dns")
     town_cloud = cloud(tmp_path, *below, "permits: {kind: app", "taxes: {kind: app")
 
-    assert candidates(town_cloud, "entrance", "app") == ("permits", "taxes")
+    assert find_candidates(town_cloud, "entrance", "app") == ("permits", "taxes")

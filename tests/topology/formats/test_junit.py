@@ -7,18 +7,18 @@ from xml.etree import ElementTree as ET
 from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE
 from topology.diagnostics.findings import Severity
-from topology.formats.junit import Case, Suite, junit
+from topology.formats.junit import JunitCase, JunitSuite, render_junit
 
 ASKED = Text("asked <&>", "问")
 
 
-def report(*cases: Case, lang: str = "en") -> ET.Element:
-    return ET.fromstring(junit("validate", [Suite("a b/文.yaml", cases)], {Severity.ERROR}, lang).encode())
+def report(*cases: JunitCase, lang: str = "en") -> ET.Element:
+    return ET.fromstring(render_junit("validate", [JunitSuite("a b/文.yaml", cases)], {Severity.ERROR}, lang).encode())
 
 
 def test_report_of_a_hostile_message_is_well_formed() -> None:
     """Markup in a message stays text, and characters XML cannot hold are replaced."""
-    root = report(Case(ASKED, (NOTE, HOSTILE)), Case(ASKED, (NOTE,)), Case(ASKED))
+    root = report(JunitCase(ASKED, (NOTE, HOSTILE)), JunitCase(ASKED, (NOTE,)), JunitCase(ASKED))
 
     (suite,) = root
     assert (suite.get("tests"), suite.get("failures")) == ("3", "1")
@@ -31,6 +31,6 @@ def test_report_of_a_hostile_message_is_well_formed() -> None:
 
 def test_report_of_a_pass_has_nothing_inside() -> None:
     """Build servers count what is left empty as passed."""
-    ((case,),) = report(Case(ASKED), lang="zh")
+    ((case,),) = report(JunitCase(ASKED), lang="zh")
 
     assert (case.get("name"), len(case)) == ("问", 0)

@@ -11,7 +11,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from tests.topology.town import BAD, town
 from topology.diagnostics.findings import Finding, Place, Severity
-from topology.formats.render import document, lines, suites
+from topology.formats.render import build_document, build_suites, format_lines
 from topology.validate import Checked, validate
 
 HOSTILE = Finding(
@@ -61,7 +61,7 @@ def test_strict_validation_fails_for_warnings_and_no_notes() -> None:
 
 def test_lines_show_place_remedy_and_count() -> None:
     """One finding is two lines; the last lines count and say what was not looked at."""
-    told = "\n".join(line.en for line in lines(validate([BAD / "duplicate-key.yaml"]))).splitlines()
+    told = "\n".join(line.en for line in format_lines(validate([BAD / "duplicate-key.yaml"]))).splitlines()
 
     assert ":5:118: error T012 sites.east.role: the key 'role' stands twice; first at " in told[0]
     assert told[1:] == [
@@ -73,7 +73,7 @@ def test_lines_show_place_remedy_and_count() -> None:
 
 def test_document_holds_both_languages() -> None:
     """Machines get everything, whatever the language of the terminal."""
-    told = document(checked(HOSTILE))
+    told = build_document(checked(HOSTILE))
 
     assert told["ok"] is False
     assert told["findings"] == [
@@ -93,7 +93,7 @@ def test_document_holds_both_languages() -> None:
 def test_suites_name_findings_without_their_lines(tmp_path: Path) -> None:
     """An edit above a finding makes no new failure of it; a good topology is one question that passed."""
     moved = replace(HOSTILE, place=Place("a b/文.yaml", 9, 9))
-    (one,), (other,), (good,) = map(suites, (checked(HOSTILE), checked(moved), validate([town(tmp_path)])))
+    (one,), (other,), (good,) = map(build_suites, (checked(HOSTILE), checked(moved), validate([town(tmp_path)])))
 
     assert one.cases[0].name == other.cases[0].name == ("T001 sites.<x>",) * 2
     assert [(case.name.en, case.findings) for case in good.cases] == [("valid", ())]

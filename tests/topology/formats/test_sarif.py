@@ -11,7 +11,7 @@ from jsonschema import Draft202012Validator
 from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE
 from topology.formats.catalogue import RULES
-from topology.formats.sarif import sarif
+from topology.formats.sarif import render_sarif
 
 
 def closed(required: str, optional: str = "", **known: Any) -> dict[str, Any]:
@@ -73,7 +73,7 @@ LOG = closed("version runs", "$schema", version={"const": "2.1.0"}, runs=several
 
 
 def log_of(*findings: Any, lang: str = "en") -> Any:
-    log = json.loads(sarif("validate", findings, (), RULES, lang))
+    log = json.loads(render_sarif("validate", findings, (), RULES, lang))
     Draft202012Validator(LOG).validate(log)
     return log["runs"][0]
 

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from topology.language.compose import compose
 from topology.language.positions import Places
-from topology.language.source import Source
+from topology.language.source import TopologyFile
+from topology.language.yaml_parser import parse_yaml
 
 TEXT = b"a:\n  b: [x, y]\n  c: 1\n"
 
 
 def places() -> Places:
-    result = compose(Source(Path("t"), "t", TEXT))
+    result = parse_yaml(TopologyFile(Path("t"), "t", TEXT))
     return Places("t", result.data, result.marks)
 
 

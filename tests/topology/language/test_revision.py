@@ -9,7 +9,7 @@ import pytest
 
 from govcloud.errors import InputInvalid
 from tests.topology.town import TOWN
-from topology.language.revision import at_revision
+from topology.language.revision import checkout_revision
 
 WHO = ("-c", "user.name=Tester", "-c", "user.email=tester@example.org", "-c", "commit.gpgsign=false")
 
@@ -42,7 +42,7 @@ def repository(tmp_path: Path) -> Path:
 
 def test_file_at_a_revision_is_what_it_was_with_its_neighbours(repository: Path) -> None:
     """The ledger and the image recipes belong to it; the working copy is not touched."""
-    with at_revision(repository / "town.yaml", "HEAD~1") as old:
+    with checkout_revision(repository / "town.yaml", "HEAD~1") as old:
         assert old.read_text(encoding="utf-8") == TOWN
         assert sorted(path.name for path in old.parent.iterdir()) == ["images", "town.addresses.yaml", "town.yaml"]
     assert not old.exists()
@@ -51,7 +51,7 @@ def test_file_at_a_revision_is_what_it_was_with_its_neighbours(repository: Path)
 
 def test_folder_at_a_revision_has_all_its_files(repository: Path) -> None:
     """Names that are not ASCII, and files that were removed since."""
-    with at_revision(repository / "split", "HEAD~1") as old:
+    with checkout_revision(repository / "split", "HEAD~1") as old:
         found = sorted(str(path.relative_to(old)) for path in old.rglob("*.yaml"))
     assert found == ["base.yaml", "departments/卫生局.yaml"]
 
@@ -60,7 +60,7 @@ def test_revision_of_a_branch_that_went_on_is_where_this_one_left_it(repository:
     """What others have changed on main since is not what this branch changes."""
     git(repository, "checkout", "-q", "-b", "mine", "HEAD~1")
 
-    with at_revision(repository / "town.yaml", "main") as old:
+    with checkout_revision(repository / "town.yaml", "main") as old:
         assert old.read_text(encoding="utf-8") == TOWN
 
 
@@ -68,7 +68,7 @@ def test_revision_in_a_hook_is_that_of_the_same_folder(repository: Path, monkeyp
     """Git sets GIT_DIR for the hooks of a worktree."""
     monkeypatch.setenv("GIT_DIR", str(repository / ".git"))
 
-    with at_revision(repository / "split", "HEAD~1") as old:
+    with checkout_revision(repository / "split", "HEAD~1") as old:
         assert (old / "base.yaml").is_file()
 
 
@@ -83,7 +83,7 @@ def test_revision_in_a_hook_is_that_of_the_same_folder(repository: Path, monkeyp
 )
 def test_revision_that_does_not_help_is_refused(repository: Path, name: str, revision: str, said: str) -> None:
     """Wrong revisions, options among them, are answered with what to do."""
-    with pytest.raises(InputInvalid, match=said) as caught, at_revision(repository / name, revision):
+    with pytest.raises(InputInvalid, match=said) as caught, checkout_revision(repository / name, revision):
         pass
     assert caught.value.fix.en
 
@@ -93,5 +93,5 @@ def test_topology_outside_a_repository_is_refused(tmp_path: Path, monkeypatch: p
     monkeypatch.setenv("GIT_CEILING_DIRECTORIES", str(tmp_path.parent))
     (tmp_path / "town.yaml").write_text(TOWN, encoding="utf-8")
 
-    with pytest.raises(InputInvalid, match="not a git repository"), at_revision(tmp_path / "town.yaml", "HEAD"):
+    with pytest.raises(InputInvalid, match="not a git repository"), checkout_revision(tmp_path / "town.yaml", "HEAD"):
         pass

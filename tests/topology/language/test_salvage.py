@@ -7,7 +7,7 @@ import copy
 import yaml
 
 from tests.topology.town import TOWN
-from topology.language.salvage import salvage
+from topology.language.salvage import salvage_cloud
 
 
 def test_salvage_drops_only_the_wrong_entries() -> None:
@@ -17,7 +17,7 @@ def test_salvage_drops_only_the_wrong_entries() -> None:
     data["links"].append(5)
     before = copy.deepcopy(data)
 
-    cloud = salvage(data, [("departments", "health", "applications", "portal", "count"), ("links", 1)])
+    cloud = salvage_cloud(data, [("departments", "health", "applications", "portal", "count"), ("links", 1)])
 
     assert cloud is not None
     assert list(cloud.departments) == ["health", "schools"]
@@ -32,7 +32,7 @@ def test_salvage_of_several_items_of_a_list_keeps_the_right_ones() -> None:
     good = data["links"][0]
     data["links"] = [dict(good, carrier=f"c{i}") if i not in {2, 10} else i for i in range(12)]
 
-    cloud = salvage(data, [("links", 2), ("links", 10)])
+    cloud = salvage_cloud(data, [("links", 2), ("links", 10)])
 
     assert cloud is not None
     assert [link.carrier for link in cloud.links] == [f"c{i}" for i in range(12) if i not in {2, 10}]
@@ -40,4 +40,4 @@ def test_salvage_of_several_items_of_a_list_keeps_the_right_ones() -> None:
 
 def test_salvage_of_hopeless_data_is_none() -> None:
     """Without a name or sites there is no cloud."""
-    assert salvage({"sites": 5}, [("sites",), ("cloud",)]) is None
+    assert salvage_cloud({"sites": 5}, [("sites",), ("cloud",)]) is None

@@ -7,7 +7,7 @@ import math
 import pytest
 import yaml
 
-from topology.language.scalars import resolve
+from topology.language.scalars import resolve_scalar
 
 AGREED = [
     "~",
@@ -34,9 +34,9 @@ TEXT = ["east", "10.64.0.0/12", "4h", "site-loss", "Sat 02:00", "nobody", "fibre
 @pytest.mark.parametrize("text", AGREED)
 def test_scalar_that_readers_agree_on_means_the_same_as_in_pyyaml(text: str) -> None:
     """Our meaning is that of the common YAML 1.1 reader, with no doubt raised."""
-    resolved = resolve(text)
+    resolved = resolve_scalar(text)
 
-    assert resolved.doubt is None
+    assert resolved.ambiguity is None
     assert resolved.value == yaml.safe_load(text)
     assert type(resolved.value) is type(yaml.safe_load(text))
 
@@ -44,19 +44,19 @@ def test_scalar_that_readers_agree_on_means_the_same_as_in_pyyaml(text: str) -> 
 @pytest.mark.parametrize("text", DOUBTFUL)
 def test_scalar_that_readers_disagree_on_raises_a_doubt(text: str) -> None:
     """What YAML 1.1 and 1.2 read differently is kept as text and marked."""
-    assert resolve(text).doubt is not None
-    assert resolve(text).value == text
+    assert resolve_scalar(text).ambiguity is not None
+    assert resolve_scalar(text).value == text
 
 
 @pytest.mark.parametrize("text", TEXT)
 def test_scalar_that_is_text_stays_text(text: str) -> None:
     """Names, networks, durations and schedules need no quotes."""
-    assert resolve(text) == ("str", text, None)
+    assert resolve_scalar(text) == ("str", text, None)
 
 
 def test_scalar_nan_is_a_number() -> None:
     """NaN is read, for the model to refuse."""
-    value = resolve(".nan").value
+    value = resolve_scalar(".nan").value
 
     assert isinstance(value, float)
     assert math.isnan(value)
@@ -66,4 +66,4 @@ def test_scalar_nan_is_a_number() -> None:
 def test_scalar_of_too_many_digits_overflows(text: str) -> None:
     """A number that long is an error, whatever it means."""
     with pytest.raises(OverflowError):
-        resolve(text)
+        resolve_scalar(text)

@@ -10,7 +10,7 @@ import pytest
 from pydantic_core.core_schema import ErrorType
 
 from tests.topology.town import town
-from topology.language.schema_errors import ROWS, SCHEMA_ROWS
+from topology.language.schema_errors import SCHEMA_ERROR_SPECS, SPEC_BY_ERROR_TYPE
 from topology.load import read
 from topology.model import Cloud
 
@@ -21,8 +21,8 @@ def test_rows_are_keyed_by_types_that_exist() -> None:
     """A renamed pydantic type would make a row dead."""
     known = {*get_args(ErrorType), *OWN_TYPES}
 
-    assert {row.type for row in SCHEMA_ROWS} <= known
-    assert len(ROWS) == len(SCHEMA_ROWS)
+    assert {row.type for row in SCHEMA_ERROR_SPECS} <= known
+    assert len(SPEC_BY_ERROR_TYPE) == len(SCHEMA_ERROR_SPECS)
 
 
 def test_rows_cover_the_types_of_the_model() -> None:
@@ -32,7 +32,7 @@ def test_rows_cover_the_types_of_the_model() -> None:
 
     for kind, error in needed.items():
         assert f'"type": "{kind}"' in kinds
-        assert error in ROWS
+        assert error in SPEC_BY_ERROR_TYPE
 
 
 @pytest.mark.parametrize(

@@ -9,12 +9,12 @@ import pytest
 
 from govcloud.errors import InputInvalid
 from topology.language import source
-from topology.language.source import digest, printable, sources
+from topology.language.source import hash_sources, printable_path, read_sources
 
 
 def refusal(path: Path) -> str:
     with pytest.raises(InputInvalid) as caught:
-        sources(path)
+        read_sources(path)
     assert caught.value.where
     assert caught.value.fix.zh
     return caught.value.what.en
@@ -44,7 +44,7 @@ def test_sources_of_folder_that_holds_itself_end(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("cloud: a")
     (tmp_path / "again").symlink_to(tmp_path, target_is_directory=True)
 
-    assert [s.path.name for s in sources(tmp_path)] == ["a.yaml"]
+    assert [s.path.name for s in read_sources(tmp_path)] == ["a.yaml"]
 
 
 def test_sources_of_pipe_are_refused(tmp_path: Path) -> None:
@@ -89,7 +89,7 @@ def test_sources_of_folder_skip_what_is_no_topology(tmp_path: Path) -> None:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("a: 1")
 
-    assert [str(s.path.relative_to(tmp_path)) for s in sources(tmp_path)] == kept
+    assert [str(s.path.relative_to(tmp_path)) for s in read_sources(tmp_path)] == kept
 
 
 def test_digest_changes_with_content_and_name_and_not_with_place(tmp_path: Path) -> None:
@@ -98,7 +98,7 @@ def test_digest_changes_with_content_and_name_and_not_with_place(tmp_path: Path)
         (tmp_path / folder).mkdir()
         (tmp_path / folder / f"{name}.yaml").write_text(text)
 
-    a, b, c, d = (digest(sources(tmp_path / f), tmp_path / f) for f in "abcd")
+    a, b, c, d = (hash_sources(read_sources(tmp_path / f), tmp_path / f) for f in "abcd")
 
     assert a == b
     assert len({a, c, d}) == 3
@@ -108,5 +108,5 @@ def test_printable_of_hostile_name_is_plain_text() -> None:
     """A file name that is no UTF-8, or drives a terminal, is shown escaped."""
     name = os.fsdecode(b"\xff\x1b[31m.yaml")
 
-    assert printable(Path(name)).isprintable()
-    assert printable(Path("泉州.yaml")) == "泉州.yaml"
+    assert printable_path(Path(name)).isprintable()
+    assert printable_path(Path("泉州.yaml")) == "泉州.yaml"

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.timers import Caller, units
-from dr_drills.drills.window import refuse_outside
+from dr_drills.drills.timers import UnitEnvironment, render_drill_units
+from dr_drills.drills.window import require_open_window
 from govcloud.errors import GateRefused
 from tests.topology.changes import flagship
-from topology.language.time_zones import in_zone
+from topology.language.time_zones import add_time_zone
 from topology.load import load_cloud
 from topology.validate import validate
 
@@ -28,19 +28,21 @@ from topology.validate import validate
 )
 def test_calendar_gets_the_clouds_zone_unless_it_has_one(zone, calendar, meant, tmp_path) -> None:
     """Without the key nothing changes."""
-    assert in_zone(load_cloud(flagship(tmp_path, {"time_zone": zone})), calendar) == meant
+    assert add_time_zone(load_cloud(flagship(tmp_path, {"time_zone": zone})), calendar) == meant
 
 
 def test_weekly_drill_of_quanzhou_runs_at_night_there(tmp_path) -> None:
     """Saturday 02:00 in China is Friday 18:00 UTC; at 02:00 UTC its window is closed."""
-    found = units(load_cloud(flagship(tmp_path, {})), Path("q.yaml"), Caller(Path("govcloud"), "op", Path(), {}), {})
+    found = render_drill_units(
+        load_cloud(flagship(tmp_path, {})), Path("q.yaml"), UnitEnvironment(Path("govcloud"), "op", Path(), {}), {}
+    )
     unit = "govcloud-drill-quanzhou-weekly-site-loss"
     window = found[f"{unit}.service"].partition("--window '")[2].partition("'")[0]
 
     assert "OnCalendar=Sat 02:00 Asia/Shanghai\n" in found[f"{unit}.timer"]
-    refuse_outside(window, datetime(2027, 1, 1, 18, 30, tzinfo=UTC))
+    require_open_window(window, datetime(2027, 1, 1, 18, 30, tzinfo=UTC))
     with pytest.raises(GateRefused):
-        refuse_outside(window, datetime(2027, 1, 2, 2, 30, tzinfo=UTC))
+        require_open_window(window, datetime(2027, 1, 2, 2, 30, tzinfo=UTC))
 
 
 @pytest.mark.parametrize(

@@ -6,10 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import Self
 
-from topology.planning.world import (
-    NOBODY,
-    Side,
-)
+from topology.planning.cluster_state import NO_SITE, ClusterSide
 
 CITY = ("a", "b")
 DR = "c"
@@ -53,7 +50,7 @@ class Sites:
     city_follows: bool = False
     dr_follows: bool = True
     dr_leads: bool = False
-    route: Side = Side.CITY
+    route: ClusterSide = ClusterSide.CITY
     acked: frozenset[int] = frozenset()
     excused: frozenset[int] = frozenset()
     written: int = 0
@@ -62,7 +59,7 @@ class Sites:
     saved: frozenset[int] = frozenset()
     discarded: frozenset[int] = frozenset()
     counted: bool = False
-    prepared: str = NOBODY
+    prepared: str = NO_SITE
     touched: frozenset[str] = field(default=frozenset())
 
     # what is so ------------------------------------------------------------------------------------------------------
@@ -117,7 +114,7 @@ class Sites:
             store = self.stores[self.store_of(site)]
             if site in self.minds and store.lease == site and self.runs(site):
                 return site
-        return NOBODY
+        return NO_SITE
 
     def acknowledges(self, site: str) -> bool:
         """Tell whether a client at this site would get a write acknowledged now."""
@@ -190,11 +187,11 @@ class Sites:
         if not self.quorum(site):
             return
         holder = store.lease
-        if holder not in {NOBODY, site} and holder not in self.minds and not self.linked(site, holder):
-            yield f"expires-{holder}", self.with_store(number, replace(store, lease=NOBODY))
+        if holder not in {NO_SITE, site} and holder not in self.minds and not self.linked(site, holder):
+            yield f"expires-{holder}", self.with_store(number, replace(store, lease=NO_SITE))
         if holder == site and site not in self.minds and not self.city_follows:
             yield f"resumes-{site}", replace(self, minds=self.minds | {site}).waiting_for(site, store.copies)
-        if holder == NOBODY and (site in store.copies or site == store.last):
+        if holder == NO_SITE and (site in store.copies or site == store.last):
             yield f"elects-{site}", self._elected(site, number, store)
         if holder == site and site in self.minds:
             yield from self._copies(site, number, store)

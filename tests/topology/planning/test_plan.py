@@ -10,17 +10,17 @@ import pytest
 from tests.topology.planning.sites import CITY, DR, SITES
 from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import CASES, Broken, finish, follow, guard_invariants, prepare, settle, wander
-from topology.planning import looks
-from topology.planning.plan import TABLE, plan
-from topology.planning.steps import Action, Case, Consent, Kind, Plan, Refusal, Undo
-from topology.planning.world import Seen, Side
+from topology.planning import predicates
+from topology.planning.cluster_state import ClusterSide, Tristate
+from topology.planning.plan import RULES_BY_PLAN_KIND, build_plan
+from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, RequiredApproval, StepAction, UndoPolicy
 
 HEALTHY = settle(Truth(), [])
 WALKS = 150
 
 
-def only_plan(kind: Kind, truth: Truth, case: Case, seat: str) -> Plan:
-    made = plan(kind, truth.observe(seat), case)
+def only_plan(kind: PlanKind, truth: Truth, case: PlanContext, seat: str) -> Plan:
+    made = build_plan(kind, truth.observe(seat), case)
     assert isinstance(made, Plan), made
     return made
 
@@ -34,7 +34,7 @@ def returned(truth: Truth) -> Truth:
     return replace(truth, cut=frozenset(), up=frozenset(SITES))
 
 
-def stroll(kind: Kind) -> None:
+def stroll(kind: PlanKind) -> None:
     """Walk many times through worlds in which a plan is followed and disturbed."""
     for seed in range(WALKS):
         random = Random(f"careless {kind} {seed}")
@@ -45,8 +45,8 @@ def stroll(kind: Kind) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", list(Kind))
-def test_plan_interrupted_anywhere_keeps_every_invariant(kind: Kind) -> None:
+@pytest.mark.parametrize("kind", list(PlanKind))
+def test_plan_interrupted_anywhere_keeps_every_invariant(kind: PlanKind) -> None:
     """Whatever happened before, and wherever a plan is interrupted and made anew, no invariant breaks."""
     ended = 0
     for seed in range(WALKS):
@@ -63,7 +63,7 @@ def test_plan_interrupted_anywhere_keeps_every_invariant(kind: Kind) -> None:
 def test_switchover_when_healthy_moves_the_primary_without_loss() -> None:
     """The synchronous copy leads afterwards, and the old primary is a copy again."""
     truth = HEALTHY.write("a")
-    made = only_plan(Kind.SWITCHOVER, truth, Case((), "b"), "b")
+    made = only_plan(PlanKind.SWITCHOVER, truth, PlanContext((), "b"), "b")
 
     after = finish(truth, made, "b", [])
 
@@ -75,7 +75,7 @@ def test_switchover_when_healthy_moves_the_primary_without_loss() -> None:
 def test_failover_when_the_site_is_dark_fences_before_it_promotes() -> None:
     """Site A is cut off: it is fenced, the lease is handed over, and a client writes at B."""
     truth = cut(HEALTHY.write("a"), "a")
-    made = only_plan(Kind.FAILOVER, truth, Case(("a",), "b"), "b")
+    made = only_plan(PlanKind.FAILOVER, truth, PlanContext(("a",), "b"), "b")
 
     after = finish(truth, made, "b", [])
 
@@ -89,9 +89,9 @@ def test_failover_when_the_copy_was_behind_is_refused() -> None:
     alone = settle(cut(HEALTHY, "b"), []).write("a")
     truth = cut(replace(alone, cut=frozenset()), "a")
 
-    made = plan(Kind.FAILOVER, truth.observe("b"), Case(("a",), "b"))
+    made = build_plan(PlanKind.FAILOVER, truth.observe("b"), PlanContext(("a",), "b"))
 
-    assert isinstance(made, Refusal)
+    assert isinstance(made, PlanRefusal)
     assert made.step.rule.id == "release-lease"
 
 
@@ -99,22 +99,22 @@ def test_failover_when_the_copies_are_unknown_is_refused() -> None:
     """What cannot be read is not a pass."""
     world = replace(cut(HEALTHY, "a").observe("b"), copies=None)
 
-    made = plan(Kind.FAILOVER, world, Case(("a",), "b"))
+    made = build_plan(PlanKind.FAILOVER, world, PlanContext(("a",), "b"))
 
-    assert isinstance(made, Refusal)
-    assert made.answer is Seen.UNKNOWN
+    assert isinstance(made, PlanRefusal)
+    assert made.answer is Tristate.UNKNOWN
 
 
 def test_city_failover_when_both_are_dark_serves_from_the_dr_site() -> None:
     """Both sites are proven off and fenced, a second person agrees, and the DR site writes."""
     truth = cut(HEALTHY.write("a"), *CITY)
-    made = only_plan(Kind.CITY_FAILOVER, truth, Case(CITY, DR), DR)
+    made = only_plan(PlanKind.CITY_FAILOVER, truth, PlanContext(CITY, DR), DR)
 
     after = finish(truth, made, DR, [])
 
     assert made.needs_second_person
     assert after.acknowledges(DR)
-    assert after.route is Side.DR
+    assert after.route is ClusterSide.DR
     assert [step.rule.id for step in made.steps][:4] == ["prove-off", "prove-off", "fence", "fence"]
 
 
@@ -122,20 +122,20 @@ def test_city_that_nobody_leads_is_not_moved_to_the_dr_site() -> None:
     """Only a leader that ends cleanly ships its last record: without one, rows that were acknowledged would be lost."""
     truth = replace(HEALTHY.write("a"), stopped=frozenset({"a"}), minds=frozenset())
 
-    made = plan(Kind.CITY_SWITCHOVER, truth.observe("b"), Case((), DR))
+    made = build_plan(PlanKind.CITY_SWITCHOVER, truth.observe("b"), PlanContext((), DR))
 
-    assert isinstance(made, Refusal)
+    assert isinstance(made, PlanRefusal)
     assert made.step.id == "city-steps-down/a"
 
 
 def test_failback_after_a_city_failover_returns_without_loss() -> None:
     """What the DR site acknowledged is in the city when the city writes again."""
     lost = cut(HEALTHY.write("a"), *CITY)
-    served = finish(lost, only_plan(Kind.CITY_FAILOVER, lost, Case(CITY, DR), DR), DR, []).write(DR)
+    served = finish(lost, only_plan(PlanKind.CITY_FAILOVER, lost, PlanContext(CITY, DR), DR), DR, []).write(DR)
     back = settle(returned(served), [])
     history: list[str] = []
 
-    after, done = follow(back, Kind.FAILBACK, Case(CITY, "a"), DR, Random(1), history)
+    after, done = follow(back, PlanKind.FAILBACK, PlanContext(CITY, "a"), DR, Random(1), history)
 
     assert done, history
     assert after.primary_of_city() == "a"
@@ -146,8 +146,8 @@ def test_failback_after_a_city_failover_returns_without_loss() -> None:
 def diverge_and_fail_back() -> Truth:
     """Return the state after a failback of a city that has one row which never reached the DR site."""
     lost = cut(HEALTHY.write("a"), *CITY)
-    served = finish(lost, only_plan(Kind.CITY_FAILOVER, lost, Case(CITY, DR), DR), DR, []).write(DR)
-    return follow(settle(returned(served), []), Kind.FAILBACK, Case(CITY, "a"), DR, Random(1), [])[0]
+    served = finish(lost, only_plan(PlanKind.CITY_FAILOVER, lost, PlanContext(CITY, DR), DR), DR, []).write(DR)
+    return follow(settle(returned(served), []), PlanKind.FAILBACK, PlanContext(CITY, "a"), DR, Random(1), [])[0]
 
 
 def test_failback_saves_the_rows_that_it_discards() -> None:
@@ -160,43 +160,51 @@ def test_failback_saves_the_rows_that_it_discards() -> None:
 
 def test_failback_without_the_saving_step_breaks_the_invariant(monkeypatch: pytest.MonkeyPatch) -> None:
     """The negative control: the model notices an unsaved row."""
-    rows = (replace(row, guard=looks.always) for row in TABLE[Kind.FAILBACK] if row.id != "save-diverged")
-    monkeypatch.setitem(TABLE, Kind.FAILBACK, tuple(rows))
+    rows = (
+        replace(row, guard=predicates.always)
+        for row in RULES_BY_PLAN_KIND[PlanKind.FAILBACK]
+        if row.id != "save-diverged"
+    )
+    monkeypatch.setitem(RULES_BY_PLAN_KIND, PlanKind.FAILBACK, tuple(rows))
 
     with pytest.raises(Broken, match="discarded"):
         diverge_and_fail_back()
 
 
-@pytest.mark.parametrize("forked", [Seen.YES, Seen.NO])
-def test_failback_guards_refuse_a_rebuild_or_rewind_before_saving(forked: Seen) -> None:
+@pytest.mark.parametrize("forked", [Tristate.YES, Tristate.NO])
+def test_failback_guards_refuse_a_rebuild_or_rewind_before_saving(forked: Tristate) -> None:
     """The guards hold by themselves, whatever the order of the steps."""
     lost = cut(HEALTHY.write("a"), *CITY)
-    served = finish(lost, only_plan(Kind.CITY_FAILOVER, lost, Case(CITY, DR), DR), DR, [])
+    served = finish(lost, only_plan(PlanKind.CITY_FAILOVER, lost, PlanContext(CITY, DR), DR), DR, [])
     world = replace(replace(returned(served), stopped=frozenset(CITY), fences=frozenset()).observe(DR), forked=forked)
-    rule = next(r for r in TABLE[Kind.FAILBACK] if r.id == ("rebuild-city" if forked is Seen.YES else "attach-city"))
+    rule = next(
+        r
+        for r in RULES_BY_PLAN_KIND[PlanKind.FAILBACK]
+        if r.id == ("rebuild-city" if forked is Tristate.YES else "attach-city")
+    )
 
-    assert rule.guard(world, Case(CITY, "a"), "a") is Seen.UNKNOWN
-    assert rule.guard(replace(world, saved=Seen.YES), Case(CITY, "a"), "a") is Seen.YES
+    assert rule.guard(world, PlanContext(CITY, "a"), "a") is Tristate.UNKNOWN
+    assert rule.guard(replace(world, saved=Tristate.YES), PlanContext(CITY, "a"), "a") is Tristate.YES
 
 
 def test_takeover_when_the_others_are_not_proven_off_does_not_begin_with_the_store() -> None:
     """The only majority may live elsewhere: proofs come first, and each needs a second person."""
     truth = cut(HEALTHY, "a", "c")
 
-    made = only_plan(Kind.TAKEOVER, truth, Case(("a", "c"), "b"), "b")
+    made = only_plan(PlanKind.TAKEOVER, truth, PlanContext(("a", "c"), "b"), "b")
 
-    assert [step.rule.action for step in made.steps][:2] == [Action.PROVE_OFF, Action.PROVE_OFF]
-    assert all(step.rule.consent is Consent.SECOND_PERSON for step in made.steps[:2])
+    assert [step.rule.action for step in made.steps][:2] == [StepAction.PROVE_OFF, StepAction.PROVE_OFF]
+    assert all(step.rule.consent is RequiredApproval.SECOND_PERSON for step in made.steps[:2])
 
 
 def test_takeover_and_take_back_return_to_three_members() -> None:
     """The survivor serves alone, then both others come back wiped, one by one."""
     truth = cut(HEALTHY.write("a"), "a", "c")
-    alone = finish(truth, only_plan(Kind.TAKEOVER, truth, Case(("a", "c"), "b"), "b"), "b", []).write("b")
+    alone = finish(truth, only_plan(PlanKind.TAKEOVER, truth, PlanContext(("a", "c"), "b"), "b"), "b", []).write("b")
     assert alone.acknowledges("b")
     history: list[str] = []
 
-    after, done = follow(returned(alone), Kind.TAKE_BACK, Case(("a", "c"), "b"), "b", Random(1), history)
+    after, done = follow(returned(alone), PlanKind.TAKE_BACK, PlanContext(("a", "c"), "b"), "b", Random(1), history)
 
     assert done, history
     assert after.stores[after.store_of("b")].members == {"a", "b", "c"}
@@ -206,17 +214,17 @@ def test_takeover_and_take_back_return_to_three_members() -> None:
 @pytest.mark.parametrize(
     ("kind", "left_out"),
     [
-        (Kind.CITY_FAILOVER, "prove-off"),
-        (Kind.TAKEOVER, "prove-off"),
-        (Kind.CITY_SWITCHOVER, "city-steps-down"),
+        (PlanKind.CITY_FAILOVER, "prove-off"),
+        (PlanKind.TAKEOVER, "prove-off"),
+        (PlanKind.CITY_SWITCHOVER, "city-steps-down"),
     ],
 )
 def test_plan_without_its_proof_makes_two_sides_that_write(
-    kind: Kind, left_out: str, monkeypatch: pytest.MonkeyPatch
+    kind: PlanKind, left_out: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The walks can fail: leave out one row and the guards, and some history breaks an invariant."""
-    careless = tuple(replace(row, guard=looks.always) for row in TABLE[kind] if row.id != left_out)
-    monkeypatch.setitem(TABLE, kind, careless)
+    careless = tuple(replace(row, guard=predicates.always) for row in RULES_BY_PLAN_KIND[kind] if row.id != left_out)
+    monkeypatch.setitem(RULES_BY_PLAN_KIND, kind, careless)
 
     with pytest.raises(Broken, match="acknowledge"):
         stroll(kind)
@@ -225,16 +233,17 @@ def test_plan_without_its_proof_makes_two_sides_that_write(
 def test_old_members_that_meet_behind_the_fence_write_beside_the_survivor() -> None:
     """Why take-back wipes first: started again without it, A and C are the old store's majority."""
     truth = cut(HEALTHY, "a", "c")
-    alone = finish(truth, only_plan(Kind.TAKEOVER, truth, Case(("a", "c"), "b"), "b"), "b", [])
+    alone = finish(truth, only_plan(PlanKind.TAKEOVER, truth, PlanContext(("a", "c"), "b"), "b"), "b", [])
 
     with pytest.raises(Broken, match="two sides acknowledge"):
         settle(replace(returned(alone), booted=frozenset()), [])
 
 
 @pytest.mark.parametrize(
-    ("kind", "case"), [(Kind.TAKEOVER, Case(("a", "c"), "b")), (Kind.CITY_FAILOVER, Case(CITY, DR))]
+    ("kind", "case"),
+    [(PlanKind.TAKEOVER, PlanContext(("a", "c"), "b")), (PlanKind.CITY_FAILOVER, PlanContext(CITY, DR))],
 )
-def test_databases_whose_power_returns_wait_for_who_took_over(kind: Kind, case: Case) -> None:
+def test_databases_whose_power_returns_wait_for_who_took_over(kind: PlanKind, case: PlanContext) -> None:
     """They were proven off, not stopped: without waiting they write beside the site that serves."""
     truth = cut(HEALTHY.write("a"), *case.lost)
     back = returned(finish(truth, only_plan(kind, truth, case, case.to), case.to, []))
@@ -262,10 +271,10 @@ def test_world_without_guards_breaks_the_invariants() -> None:
         guard_invariants(careless, [])
 
 
-@pytest.mark.parametrize("kind", list(Kind))
-def test_table_rows_have_what_a_log_needs(kind: Kind) -> None:
+@pytest.mark.parametrize("kind", list(PlanKind))
+def test_table_rows_have_what_a_log_needs(kind: PlanKind) -> None:
     """Every row has an id of its own in its plan, a reason in both languages and a time it may take."""
-    rows = TABLE[kind]
+    rows = RULES_BY_PLAN_KIND[kind]
 
     assert len({row.id for row in rows}) == len(rows)
     assert all(row.reason.en and row.reason.zh and row.timeout_s > row.predicted_s for row in rows)
@@ -274,14 +283,14 @@ def test_table_rows_have_what_a_log_needs(kind: Kind) -> None:
 def test_rows_that_promote_or_fence_are_never_undone_by_themselves() -> None:
     """Taking back a promotion, a fence or a route is a decision."""
     grave = {
-        Action.PROMOTE_DR,
-        Action.PROMOTE_CITY,
-        Action.RELEASE_LEASE,
-        Action.FENCE,
-        Action.ROUTE,
-        Action.FORCE_STORE,
+        StepAction.PROMOTE_DR,
+        StepAction.PROMOTE_CITY,
+        StepAction.RELEASE_LEASE,
+        StepAction.FENCE,
+        StepAction.ROUTE,
+        StepAction.FORCE_STORE,
     }
 
-    undone = {row.undo for rows in TABLE.values() for row in rows if row.action in grave}
+    undone = {row.undo for rows in RULES_BY_PLAN_KIND.values() for row in rows if row.action in grave}
 
-    assert undone == {Undo.PERSON}
+    assert undone == {UndoPolicy.PERSON}

@@ -10,9 +10,10 @@ import pytest
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
 from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import CASES, finish, follow, perform, prepare, settle, wander
-from topology.planning.plan import plan
-from topology.planning.recovery import SITUATIONS, WELL, Advice, advise
-from topology.planning.steps import Case, Kind, Plan
+from topology.planning.plan import build_plan
+from topology.planning.recovery import DIAGNOSIS_RULES, ServiceDiagnosis, diagnose_service
+from topology.planning.recovery import HEALTHY as WELL
+from topology.planning.steps import Plan, PlanContext, PlanKind
 
 HEALTHY = settle(Truth(), [])
 WALKS = 20
@@ -24,8 +25,8 @@ def cut(*sites: str) -> Truth:
     return settle(replace(HEALTHY.write("a"), cut=frozenset(sites)), [])
 
 
-def after(kind: Kind, case: Case, truth: Truth) -> Truth:
-    made = plan(kind, truth.observe(OPERATOR), case)
+def after(kind: PlanKind, case: PlanContext, truth: Truth) -> Truth:
+    made = build_plan(kind, truth.observe(OPERATOR), case)
     assert isinstance(made, Plan), made
     return settle(finish(truth, made, case.to, []), [])
 
@@ -34,16 +35,16 @@ def healed(truth: Truth) -> Truth:
     return settle(replace(truth, cut=frozenset(), up=frozenset(SITES)), [])
 
 
-def asked(truth: Truth) -> tuple[str, Kind | None]:
-    advice = advise(truth.observe(OPERATOR))
+def asked(truth: Truth) -> tuple[str, PlanKind | None]:
+    advice = diagnose_service(truth.observe(OPERATOR))
     return advice.situation, advice.plan.kind if advice.plan else None
 
 
-def recovered(truth: Truth, random: Random, history: list[str]) -> tuple[Truth, Advice]:
+def recovered(truth: Truth, random: Random, history: list[str]) -> tuple[Truth, ServiceDiagnosis]:
     """Do what is advised until there is nothing to do; return how it is then."""
     for _ in range(ROUNDS):
         truth = settle(truth, history)
-        advice = advise(truth.observe(OPERATOR))
+        advice = diagnose_service(truth.observe(OPERATOR))
         history.append(f"[{advice.situation}]")
         if advice.plan is None:
             return truth, advice
@@ -51,23 +52,23 @@ def recovered(truth: Truth, random: Random, history: list[str]) -> tuple[Truth, 
     raise AssertionError(f"no end: {history}")
 
 
-CITY_LOST, SURVIVOR = Case(CITY, DR), Case(("a", DR), "b")
+CITY_LOST, SURVIVOR = PlanContext(CITY, DR), PlanContext(("a", DR), "b")
 STATES = {
     "well": (HEALTHY, None),
     "site-lost": (cut("b"), None),
     "dr-lost": (cut(DR), None),
-    "city-lost": (cut("a", "b"), Kind.CITY_FAILOVER),
+    "city-lost": (cut("a", "b"), PlanKind.CITY_FAILOVER),
     "city-waits": (
         settle(replace(HEALTHY.without_power("a").without_power("b"), up=frozenset(SITES), cut=frozenset({DR})), []),
         None,
     ),
-    "majority-lost": (cut("a", DR), Kind.TAKEOVER),
+    "majority-lost": (cut("a", DR), PlanKind.TAKEOVER),
     "nobody-answers": (cut(*SITES), None),
-    "dr-leads-alone": (after(Kind.CITY_FAILOVER, CITY_LOST, cut("a", "b")), None),
-    "dr-leads": (healed(after(Kind.CITY_FAILOVER, CITY_LOST, cut("a", "b"))), Kind.FAILBACK),
-    "survivor-alone": (after(Kind.TAKEOVER, SURVIVOR, cut("a", DR)), None),
-    "survivor-leads": (healed(after(Kind.TAKEOVER, SURVIVOR, cut("a", DR))), Kind.TAKE_BACK),
-    "without-copy": (healed(after(Kind.FAILOVER, Case(("a",), "b"), cut("a"))), Kind.REPROTECT),
+    "dr-leads-alone": (after(PlanKind.CITY_FAILOVER, CITY_LOST, cut("a", "b")), None),
+    "dr-leads": (healed(after(PlanKind.CITY_FAILOVER, CITY_LOST, cut("a", "b"))), PlanKind.FAILBACK),
+    "survivor-alone": (after(PlanKind.TAKEOVER, SURVIVOR, cut("a", DR)), None),
+    "survivor-leads": (healed(after(PlanKind.TAKEOVER, SURVIVOR, cut("a", DR))), PlanKind.TAKE_BACK),
+    "without-copy": (healed(after(PlanKind.FAILOVER, PlanContext(("a",), "b"), cut("a"))), PlanKind.REPROTECT),
 }
 
 
@@ -83,14 +84,14 @@ def test_primary_that_is_lost_is_replaced_before_its_lease_ends() -> None:
     """The copy is there: nobody waits for the lease."""
     truth = replace(HEALTHY.write("a"), cut=frozenset({"a"}))
 
-    assert asked(truth) == ("primary-lost", Kind.FAILOVER)
+    assert asked(truth) == ("primary-lost", PlanKind.FAILOVER)
 
 
 def test_site_that_shall_lead_is_taken_where_there_is_a_choice() -> None:
     """Both sites of the city could."""
     truth, _ = STATES["dr-leads"]
 
-    led = {to: advise(truth.observe(OPERATOR), to).plan for to in CITY}
+    led = {to: diagnose_service(truth.observe(OPERATOR), to).plan for to in CITY}
 
     assert {to: made.case.to for to, made in led.items() if made} == {"a": "a", "b": "b"}
 
@@ -99,21 +100,21 @@ def test_database_that_is_no_copy_is_never_promoted() -> None:
     """The last primary wrote without a copy: nobody else may lead, and the refusals say why."""
     behind = HEALTHY.with_store(0, replace(HEALTHY.stores[0], copies=frozenset())).waiting_for("a", frozenset())
 
-    advice = advise(replace(behind.write("a"), cut=frozenset({"a"})).observe(OPERATOR))
+    advice = diagnose_service(replace(behind.write("a"), cut=frozenset({"a"})).observe(OPERATOR))
 
     assert advice.plan is None
     assert advice.refused
 
 
-@pytest.mark.parametrize("kind", list(Kind))
-def test_interrupted_plan_and_faults_end_well_once_the_sites_are_back(kind: Kind) -> None:
+@pytest.mark.parametrize("kind", list(PlanKind))
+def test_interrupted_plan_and_faults_end_well_once_the_sites_are_back(kind: PlanKind) -> None:
     """Any plan, cut off anywhere, with faults and writes around it: what is advised then leads to a city that is well."""
     for seed in range(WALKS):
         random, history = Random(f"recover {kind} {seed}"), []
         case, seats = random.choice(CASES[kind])
         truth = prepare(kind, case, random, history)
         for _ in range(random.randrange(8)):
-            made = plan(kind, truth.observe(OPERATOR), case)
+            made = build_plan(kind, truth.observe(OPERATOR), case)
             if not isinstance(made, Plan) or not made.steps:
                 break
             truth = perform(truth, made.steps[0], case, random.choice(seats), history)
@@ -127,4 +128,4 @@ def test_interrupted_plan_and_faults_end_well_once_the_sites_are_back(kind: Kind
 
 def test_each_situation_has_a_name_of_its_own() -> None:
     """Scripts tell them apart by it."""
-    assert len({row.id for row in SITUATIONS}) == len(SITUATIONS)
+    assert len({row.id for row in DIAGNOSIS_RULES}) == len(DIAGNOSIS_RULES)

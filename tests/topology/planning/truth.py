@@ -5,26 +5,26 @@ from __future__ import annotations
 from dataclasses import replace
 
 from tests.topology.planning.sites import CITY, DR, NEW, OLD, OPERATOR, SITES, Sites, Store
-from topology.planning.steps import Case, Step
-from topology.planning.world import (
-    NOBODY,
-    WHO_KNOWS,
-    Member,
-    NodeView,
-    Role,
-    Seen,
-    Side,
-    SiteView,
-    World,
-    seen,
+from topology.planning.cluster_state import (
+    NO_SITE,
+    UNKNOWN_SITE,
+    ClusterSide,
+    ClusterState,
+    EtcdMemberState,
+    NodeRole,
+    ObservedNode,
+    ObservedSite,
+    Tristate,
+    to_tristate,
 )
+from topology.planning.steps import PlanContext, PlanStep
 
 
 class Truth(Sites):
     """The sites as an operator sees them and acts on them."""
 
     # what is seen of it ----------------------------------------------------------------------------------------------
-    def observe(self, seat: str) -> World:
+    def observe(self, seat: str) -> ClusterState:
         """Return what an operator sitting at a site can know."""
         near = {site: self.linked(seat, site) for site in SITES}
         seat = self.ear(seat)
@@ -32,26 +32,26 @@ class Truth(Sites):
         asks = self.quorum(seat) and (number == NEW or len(self.stores[number].members) > 1)
         store = self.stores[number]
         forced = self._forced()
-        return World(
+        return ClusterState(
             sites={site: self._site(site, near) for site in SITES},
             nodes={site: self._node(site, near) for site in SITES},
             city=CITY,
             dr=DR,
-            holder=store.lease if asks else WHO_KNOWS,
+            holder=store.lease if asks else UNKNOWN_SITE,
             copies=store.copies if asks or seat not in self.wiped else None,
-            quorum=seen(asks),
-            members={site: self._member(site, store) if asks else Member.UNKNOWN for site in SITES},
-            one_store=seen(self._one_store() if all(near.values()) else None),
-            forced=forced if forced and near[forced] else NOBODY,
+            quorum=to_tristate(asks),
+            members={site: self._member(site, store) if asks else EtcdMemberState.UNKNOWN for site in SITES},
+            one_store=to_tristate(self._one_store() if all(near.values()) else None),
+            forced=forced if forced and near[forced] else NO_SITE,
             follows={
-                Side.CITY: seen(self.city_follows if any(near[s] for s in CITY) else None),
-                Side.DR: seen(self.dr_follows if near[DR] else None),
+                ClusterSide.CITY: to_tristate(self.city_follows if any(near[s] for s in CITY) else None),
+                ClusterSide.DR: to_tristate(self.dr_follows if near[DR] else None),
             },
-            forked=seen(self._forked() if self.compared else None),
-            saved=seen(True if self.counted or self.city_follows or self.dr_follows else None),
+            forked=to_tristate(self._forked() if self.compared else None),
+            saved=to_tristate(True if self.counted or self.city_follows or self.dr_follows else None),
             prepared=self.prepared,
             route=self.route,
-            writes=seen(self.wrote_last),
+            writes=to_tristate(self.wrote_last),
         )
 
     def _one_store(self) -> bool:
@@ -61,67 +61,67 @@ class Truth(Sites):
         """Return who leads the new store, until every member is in it again."""
         members = self.stores[NEW].members
         if members in (frozenset(), frozenset(SITES)):
-            return NOBODY
+            return NO_SITE
         return next(iter(members)) if len(members) == 1 else self.stores[NEW].lease
 
-    def _member(self, site: str, store: Store) -> Member:
+    def _member(self, site: str, store: Store) -> EtcdMemberState:
         if site in store.members:
-            return Member.IN
-        return Member.WIPED if site in self.wiped else Member.OLD
+            return EtcdMemberState.IN
+        return EtcdMemberState.WIPED if site in self.wiped else EtcdMemberState.OLD
 
     def _forked(self) -> bool:
         return any(self.log(DR)[: len(self.log(site))] != self.log(site) for site in CITY)
 
-    def _site(self, site: str, near: dict[str, bool]) -> SiteView:
+    def _site(self, site: str, near: dict[str, bool]) -> ObservedSite:
         borders = [other for other in SITES if other != site and near[other]]
         lists = {(other, site) in self.fences for other in borders}
         fenced = next(iter(lists)) if len(lists) == 1 else None
         off = site in self.touched and (site in self.stopped or site not in self.up)
-        return SiteView(seen(near[site]), seen(fenced), seen(off))
+        return ObservedSite(to_tristate(near[site]), to_tristate(fenced), to_tristate(off))
 
-    def _node(self, site: str, near: dict[str, bool]) -> NodeView:
+    def _node(self, site: str, near: dict[str, bool]) -> ObservedNode:
         if not near[site] or (site in self.booted and site not in self.stopped):
-            return NodeView(Role.UNKNOWN, Seen.UNKNOWN, Seen.UNKNOWN)
+            return ObservedNode(NodeRole.UNKNOWN, Tristate.UNKNOWN, Tristate.UNKNOWN)
         if not self.runs(site):
-            return NodeView(Role.STOPPED, Seen.NO, Seen.UNKNOWN)
+            return ObservedNode(NodeRole.STOPPED, Tristate.NO, Tristate.UNKNOWN)
         source = self._source(site)
-        streams = source != NOBODY and self.linked(site, source) and self._is_prefix(site, source)
-        return NodeView(self._role(site), seen(streams or source == NOBODY), self._complete(site, near))
+        streams = source != NO_SITE and self.linked(site, source) and self._is_prefix(site, source)
+        return ObservedNode(self._role(site), to_tristate(streams or source == NO_SITE), self._complete(site, near))
 
-    def _role(self, site: str) -> Role:
+    def _role(self, site: str) -> NodeRole:
         if site == DR:
-            return Role.PRIMARY if self.dr_leads else Role.STANDBY_LEADER
-        return Role.PRIMARY if site in self.minds else Role.STANDBY
+            return NodeRole.PRIMARY if self.dr_leads else NodeRole.STANDBY_LEADER
+        return NodeRole.PRIMARY if site in self.minds else NodeRole.STANDBY
 
     def _source(self, site: str) -> str:
         """Return whom a site follows now, NOBODY when it leads or nobody leads."""
         if site == DR:
-            return NOBODY if self.dr_leads else self.primary_of_city()
+            return NO_SITE if self.dr_leads else self.primary_of_city()
         if self.city_follows:
             return DR
-        return NOBODY if site in self.minds else self.primary_of_city()
+        return NO_SITE if site in self.minds else self.primary_of_city()
 
     def _is_prefix(self, site: str, source: str) -> bool:
         return self.log(source)[: len(self.log(site))] == self.log(site)
 
-    def _complete(self, site: str, near: dict[str, bool]) -> Seen:
+    def _complete(self, site: str, near: dict[str, bool]) -> Tristate:
         others = CITY if site == DR else (DR,)
         if not all(near[other] for other in others):
-            return Seen.UNKNOWN
-        return seen(all(set(self.log(other)) <= set(self.log(site)) for other in others))
+            return Tristate.UNKNOWN
+        return to_tristate(all(set(self.log(other)) <= set(self.log(site)) for other in others))
 
     # what a step does ------------------------------------------------------------------------------------------------
-    def act(self, step: Step, case: Case, seat: str) -> Truth:
+    def act(self, step: PlanStep, case: PlanContext, seat: str) -> Truth:
         """Return the world after a step that an executor at the seat did as far as it could."""
         return getattr(self, f"_{step.rule.action.name.lower()}")(step.target, case, self.ear(seat))  # type: ignore[no-any-return]  # every action returns a Truth
 
-    def _fence(self, site: str, _case: Case, seat: str) -> Truth:
+    def _fence(self, site: str, _case: PlanContext, seat: str) -> Truth:
         return replace(self, fences=self.fences | {(o, site) for o in SITES if o != site and self.linked(seat, o)})
 
-    def _unfence(self, site: str, _case: Case, _seat: str) -> Truth:
+    def _unfence(self, site: str, _case: PlanContext, _seat: str) -> Truth:
         return replace(self, fences=frozenset(f for f in self.fences if f[1] != site))
 
-    def _prove_off(self, site: str, _case: Case, _seat: str) -> Truth:
+    def _prove_off(self, site: str, _case: PlanContext, _seat: str) -> Truth:
         """Its hosts are entered, and their databases stay stopped; else the site has no power until somebody gives it back."""
         proven = replace(self, touched=self.touched | {site})
         if not self.linked(OPERATOR, site):
@@ -129,7 +129,7 @@ class Truth(Sites):
         stopped = replace(proven, stopped=self.stopped | {site}, minds=self.minds - {site})
         return replace(stopped, watched=frozenset()) if site == DR else stopped
 
-    def _switch(self, to: str, _case: Case, seat: str) -> Truth:
+    def _switch(self, to: str, _case: PlanContext, seat: str) -> Truth:
         number = self.store_of(seat)
         store, leader = self.stores[number], self.primary_of_city()
         if not (leader and self.quorum(seat) and to in store.copies and self.linked(leader, to)):
@@ -138,29 +138,29 @@ class Truth(Sites):
         moved = moved.with_store(number, replace(store, lease=to, last=to, copies=frozenset()))
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
 
-    def _release_lease(self, to: str, case: Case, seat: str) -> Truth:
+    def _release_lease(self, to: str, case: PlanContext, seat: str) -> Truth:
         """One transaction: it fails when the lease or the copies are not as they were read."""
         number = self.store_of(seat)
         store = self.stores[number]
-        if not (self.quorum(seat) and self.runs(to) and to in store.copies and store.lease in (*case.lost, NOBODY)):
+        if not (self.quorum(seat) and self.runs(to) and to in store.copies and store.lease in (*case.lost, NO_SITE)):
             return self
         moved = replace(self, minds=self.minds | {to}).with_store(
             number, replace(store, lease=to, last=to, copies=frozenset())
         )
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
 
-    def _await_lease(self, _to: str, _case: Case, _seat: str) -> Truth:
+    def _await_lease(self, _to: str, _case: PlanContext, _seat: str) -> Truth:
         return self
 
-    def _force_store(self, to: str, _case: Case, _seat: str) -> Truth:
+    def _force_store(self, to: str, _case: PlanContext, _seat: str) -> Truth:
         old = self.stores[OLD]
         view = tuple((site, NEW if site == to else number) for site, number in self.view)
         return replace(self, view=view).with_store(NEW, replace(old, members=frozenset({to})))
 
-    def _wipe_member(self, site: str, _case: Case, _seat: str) -> Truth:
+    def _wipe_member(self, site: str, _case: PlanContext, _seat: str) -> Truth:
         return replace(self, wiped=self.wiped | {site})
 
-    def _add_member(self, site: str, _case: Case, seat: str) -> Truth:
+    def _add_member(self, site: str, _case: PlanContext, seat: str) -> Truth:
         number = self.store_of(seat)
         if not (self.quorum(seat) and self.linked(seat, site)):
             return self
@@ -169,11 +169,11 @@ class Truth(Sites):
         store = self.stores[number]
         return joined.with_store(number, replace(store, members=store.members | {site}))
 
-    def _start(self, site: str, _case: Case, _seat: str) -> Truth:
+    def _start(self, site: str, _case: PlanContext, _seat: str) -> Truth:
         started = replace(self, stopped=self.stopped - {site}, touched=self.touched - {site})
         return replace(started, booted=self.booted - {site})
 
-    def _promote_dr(self, _site: str, _case: Case, _seat: str) -> Truth:
+    def _promote_dr(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
         """What only the city had is given up, knowingly."""
         if not self.runs(DR):
             return self
@@ -181,25 +181,25 @@ class Truth(Sites):
         promoted = replace(self, dr_leads=True, dr_follows=False, excused=self.excused | lost, compared=False)
         return replace(promoted, wrote_last=False, counted=False)
 
-    def _compare_forks(self, _site: str, _case: Case, _seat: str) -> Truth:
+    def _compare_forks(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
         return replace(self, compared=True)
 
-    def _save_diverged(self, _site: str, _case: Case, _seat: str) -> Truth:
+    def _save_diverged(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
         if not all(self.linked(OPERATOR, site) for site in SITES):
             return self
         beyond = {row for site in CITY for row in self.log(site)} - set(self.log(DR))
         return replace(self, saved=self.saved | beyond, counted=True)
 
-    def _prepare_move(self, to: str, _case: Case, _seat: str) -> Truth:
+    def _prepare_move(self, to: str, _case: PlanContext, _seat: str) -> Truth:
         return replace(self, prepared=to) if self.runs(to) else self
 
-    def _rebuild_city(self, _site: str, _case: Case, _seat: str) -> Truth:
+    def _rebuild_city(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
         rebuilt = self
         for site in CITY:
             rebuilt = rebuilt.rewind_to_dr(site)
         return rebuilt
 
-    def _attach_city(self, _site: str, _case: Case, _seat: str) -> Truth:
+    def _attach_city(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
         """Stop cleanly where it leads, ship the rest, follow."""
         leader = self.primary_of_city()
         after = replace(self, city_follows=True, minds=frozenset(), stopped=self.stopped - set(CITY), wrote_last=False)
@@ -211,14 +211,14 @@ class Truth(Sites):
             after.store_of(CITY[0]), replace(held, lease=leader or CITY[0], last=leader or CITY[0], copies=frozenset())
         )
 
-    def _demote_dr(self, _site: str, _case: Case, _seat: str) -> Truth:
+    def _demote_dr(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
         after = replace(self, dr_leads=False, dr_follows=True, wrote_last=False)
         for site in CITY:
             if self.linked(site, DR) and self.runs(site):
                 after = after.rewind_to_dr(site)
         return after
 
-    def _promote_city(self, to: str, _case: Case, seat: str) -> Truth:
+    def _promote_city(self, to: str, _case: PlanContext, seat: str) -> Truth:
         number = self.store_of(to)
         if not self.quorum(to) or self.dr_leads:
             return self
@@ -226,11 +226,11 @@ class Truth(Sites):
         led = self.with_store(number, replace(self.stores[number], lease=to, last=to, copies=frozenset()))
         return replace(led, city_follows=False, minds=frozenset({to}), wrote_last=False).waiting_for(to, frozenset())
 
-    def _route(self, _site: str, _case: Case, _seat: str) -> Truth:
-        return replace(self, route=Side.DR if self.dr_leads else Side.CITY)
+    def _route(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
+        return replace(self, route=ClusterSide.DR if self.dr_leads else ClusterSide.CITY)
 
-    def _await_copy(self, _site: str, _case: Case, _seat: str) -> Truth:
+    def _await_copy(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
         return self
 
-    def _verify_write(self, to: str, _case: Case, _seat: str) -> Truth:
-        return replace(self.write(to), prepared=NOBODY)
+    def _verify_write(self, to: str, _case: PlanContext, _seat: str) -> Truth:
+        return replace(self.write(to), prepared=NO_SITE)

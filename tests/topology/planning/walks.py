@@ -7,20 +7,20 @@ from random import Random
 
 from tests.topology.planning.sites import CITY, DR, SITES
 from tests.topology.planning.truth import Truth
-from topology.planning.plan import plan
-from topology.planning.steps import Case, Consent, Kind, Plan, Refusal, Step
+from topology.planning.plan import build_plan
+from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, RequiredApproval
 
-CASES: dict[Kind, tuple[tuple[Case, tuple[str, ...]], ...]] = {
-    Kind.SWITCHOVER: tuple((Case((), to), CITY) for to in CITY),
-    Kind.FAILOVER: ((Case(("a",), "b"), ("b", "c")), (Case(("b",), "a"), ("a", "c"))),
-    Kind.FAILOVER_BY_LEASE: ((Case(("a",), "b"), ("b", "c")), (Case(("b",), "a"), ("a", "c"))),
-    Kind.REPROTECT: ((Case(("a",), "b"), ("b", "c")), (Case(("b",), "a"), ("a", "c"))),
-    Kind.TAKEOVER: ((Case(("a", "c"), "b"), ("b",)), (Case(("b", "c"), "a"), ("a",))),
-    Kind.TAKE_BACK: ((Case(("a", "c"), "b"), ("b",)), (Case(("b", "c"), "a"), ("a",))),
-    Kind.RESTART: ((Case(SITES, "b"), SITES), (Case(CITY, "a"), SITES)),
-    Kind.CITY_FAILOVER: ((Case(CITY, DR), (DR,)),),
-    Kind.CITY_SWITCHOVER: ((Case((), DR), (DR, "a")),),
-    Kind.FAILBACK: ((Case(CITY, "a"), (DR, "a")), (Case(CITY, "b"), (DR, "b"))),
+CASES: dict[PlanKind, tuple[tuple[PlanContext, tuple[str, ...]], ...]] = {
+    PlanKind.SWITCHOVER: tuple((PlanContext((), to), CITY) for to in CITY),
+    PlanKind.FAILOVER: ((PlanContext(("a",), "b"), ("b", "c")), (PlanContext(("b",), "a"), ("a", "c"))),
+    PlanKind.FAILOVER_BY_LEASE: ((PlanContext(("a",), "b"), ("b", "c")), (PlanContext(("b",), "a"), ("a", "c"))),
+    PlanKind.REPROTECT: ((PlanContext(("a",), "b"), ("b", "c")), (PlanContext(("b",), "a"), ("a", "c"))),
+    PlanKind.TAKEOVER: ((PlanContext(("a", "c"), "b"), ("b",)), (PlanContext(("b", "c"), "a"), ("a",))),
+    PlanKind.TAKE_BACK: ((PlanContext(("a", "c"), "b"), ("b",)), (PlanContext(("b", "c"), "a"), ("a",))),
+    PlanKind.RESTART: ((PlanContext(SITES, "b"), SITES), (PlanContext(CITY, "a"), SITES)),
+    PlanKind.CITY_FAILOVER: ((PlanContext(CITY, DR), (DR,)),),
+    PlanKind.CITY_SWITCHOVER: ((PlanContext((), DR), (DR, "a")),),
+    PlanKind.FAILBACK: ((PlanContext(CITY, "a"), (DR, "a")), (PlanContext(CITY, "b"), (DR, "b"))),
 }
 SETTLING = 12
 
@@ -66,47 +66,51 @@ def settle(truth: Truth, history: list[str]) -> Truth:
     return truth
 
 
-def perform(truth: Truth, step: Step, case: Case, seat: str, history: list[str]) -> Truth:
+def perform(truth: Truth, step: PlanStep, case: PlanContext, seat: str, history: list[str]) -> Truth:
     """Return the world after one step; what a second person agreed to lose is no loss."""
     history.append(step.id)
     after = truth.act(step, case, seat)
-    if step.rule.consent is Consent.SECOND_PERSON and after.acknowledges(case.to):
+    if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(case.to):
         after = replace(after, excused=after.excused | (after.acked - set(after.log(case.to))))
     guard_invariants(after, history)
     return after
 
 
-BEFORE: dict[Kind, tuple[Kind, ...]] = {
-    Kind.REPROTECT: (Kind.FAILOVER,),
-    Kind.TAKE_BACK: (Kind.TAKEOVER,),
-    Kind.FAILBACK: (Kind.CITY_FAILOVER, Kind.CITY_SWITCHOVER),
+BEFORE: dict[PlanKind, tuple[PlanKind, ...]] = {
+    PlanKind.REPROTECT: (PlanKind.FAILOVER,),
+    PlanKind.TAKE_BACK: (PlanKind.TAKEOVER,),
+    PlanKind.FAILBACK: (PlanKind.CITY_FAILOVER, PlanKind.CITY_SWITCHOVER),
 }
 
 
-def prepare(kind: Kind, case: Case, random: Random, history: list[str]) -> Truth:
+def prepare(kind: PlanKind, case: PlanContext, random: Random, history: list[str]) -> Truth:
     """Return a world in which the plan has something to do: what it follows on has happened, and the lost came back."""
     truth = settle(Truth(), history)
     if kind not in BEFORE:
         return wander(truth, random, history, faults=random.randrange(3))
     first = random.choice(BEFORE[kind])
-    earlier = next(c for c, _ in CASES[first] if first in {Kind.CITY_FAILOVER, Kind.CITY_SWITCHOVER} or c == case)
-    if first is not Kind.CITY_SWITCHOVER:
+    earlier = next(
+        c for c, _ in CASES[first] if first in {PlanKind.CITY_FAILOVER, PlanKind.CITY_SWITCHOVER} or c == case
+    )
+    if first is not PlanKind.CITY_SWITCHOVER:
         truth = replace(truth.write("a") if random.random() < 0.7 else truth, cut=frozenset(earlier.lost))
     truth, _ = follow(truth, first, earlier, earlier.to, random, history)
     return replace(wander(truth, random, history, faults=0, steps=4), cut=frozenset(), up=frozenset(SITES))
 
 
-def follow(truth: Truth, kind: Kind, case: Case, seat: str, random: Random, history: list[str]) -> tuple[Truth, bool]:
+def follow(
+    truth: Truth, kind: PlanKind, case: PlanContext, seat: str, random: Random, history: list[str]
+) -> tuple[Truth, bool]:
     """Follow a plan, made anew after every step; return the world and whether the plan came to its end."""
     for _ in range(40):
-        made = plan(kind, truth.observe(seat), case)
-        if isinstance(made, Refusal):
+        made = build_plan(kind, truth.observe(seat), case)
+        if isinstance(made, PlanRefusal):
             history.append(f"refused {made.step.id} {made.answer}")
             return truth, False
         if not made.steps:
             return truth, True
         truth = perform(truth, made.steps[0], case, seat, history)
-        if kind is Kind.FAILBACK and random.random() < 0.15:
+        if kind is PlanKind.FAILBACK and random.random() < 0.15:
             history.append("controller-dies")
             truth = replace(truth, counted=False, prepared="")
         if random.random() < 0.6:

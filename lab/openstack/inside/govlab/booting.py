@@ -20,9 +20,9 @@ from govlab.bases import Bases, NoBase
 from govlab.border import Border
 from govlab.hosts import DeclaredHost
 from govlab.watch import Watch
-from lab.hosts import disks, groups
-from lab.hosts.machine import Machine
-from lab.hosts.spec import DEFAULT_DISK_GB, Spec, read_card, read_volume, read_volumes
+from lab.hosts import cgroups, disks
+from lab.hosts.machine import LabMachine
+from lab.hosts.spec import DEFAULT_DISK_GB, MachineSpec, read_nic, read_volume, read_volumes
 
 MARK = "govcloud_service"
 CONSOLE_BYTES = 100 * 1024
@@ -41,28 +41,28 @@ class BootingHost(DeclaredHost):
     """A compute driver that boots containers; they survive a Nova restart and are found again by server UUID."""
 
     def init_host(self, host: str) -> None:
-        self._watch = Watch(self._ended)
+        self._watch = Watch(self._on_host_stopped)
         super().init_host(host)
 
     def _adopt(self, server: objects.Instance) -> None:
         super()._adopt(server)
         if self._machine(server).running():
-            self._follow(server.uuid)
+            self._watch_host(server.uuid)
 
-    def _machine(self, server: objects.Instance) -> Machine:
-        return Machine(conf.CONF.govlab.namespace, Path(conf.CONF.govlab.folder) / server.uuid)
+    def _machine(self, server: objects.Instance) -> LabMachine:
+        return LabMachine(conf.CONF.govlab.namespace, Path(conf.CONF.govlab.folder) / server.uuid)
 
-    def _boots(self, server: objects.Instance) -> bool:
+    def _should_boot(self, server: objects.Instance) -> bool:
         """Return whether the server has a container or should get one."""
         return self._machine(server).known or conf.CONF.govlab.boot == "all" or MARK in server.metadata
 
-    def _follow(self, uuid: str) -> None:
+    def _watch_host(self, uuid: str) -> None:
         name = f"{conf.CONF.govlab.namespace}/{uuid}"
-        self._watch.add(uuid, groups.events(name))
-        if not groups.populated(name):
-            self._ended(uuid)
+        self._watch.add(uuid, cgroups.events_file(name))
+        if not cgroups.is_populated(name):
+            self._on_host_stopped(uuid)
 
-    def _ended(self, uuid: str) -> None:
+    def _on_host_stopped(self, uuid: str) -> None:
         """Notify Nova that a host has powered itself off or was killed."""
         self.emit_event(event.LifecycleEvent(uuid, event.EVENT_LIFECYCLE_STOPPED))
 
@@ -71,7 +71,7 @@ class BootingHost(DeclaredHost):
 
     def spawn(self, context: Any, instance: objects.Instance, *args: Any, power_on: bool = True, **kwargs: Any) -> None:
         super().spawn(context, instance, *args, power_on=power_on, **kwargs)
-        if power_on and self._boots(instance):
+        if power_on and self._should_boot(instance):
             try:
                 self._start(instance, kwargs.get("network_info"), kwargs.get("block_device_info"))
             except HostFailed as failed:
@@ -81,16 +81,16 @@ class BootingHost(DeclaredHost):
         machine = self._machine(server)
         try:
             if not machine.known:
-                machine.save(self._specify(server, network_info, block_device_info))
+                machine.save(self._build_spec(server, network_info, block_device_info))
             machine.resize(server.flavor.memory_mb)
             machine.boot()
         except (GovcloudError, NoBase, OSError) as error:
             raise HostFailed(reason=str(error)) from error
-        self._follow(server.uuid)
+        self._watch_host(server.uuid)
         BORDER.ask()
 
-    def _specify(self, server: objects.Instance, network_info: Any, block_device_info: Any) -> Spec:
-        return Spec(
+    def _build_spec(self, server: objects.Instance, network_info: Any, block_device_info: Any) -> MachineSpec:
+        return MachineSpec(
             uuid=server.uuid,
             name=server.hostname,
             base=str(BASES.find(server.image_ref)),
@@ -98,14 +98,14 @@ class BootingHost(DeclaredHost):
             key=server.key_data,
             user_data=server.user_data,
             metadata=dict(server.metadata),
-            cards=tuple(read_card(index, vif) for index, vif in enumerate(network_info or ())),
+            cards=tuple(read_nic(index, vif) for index, vif in enumerate(network_info or ())),
             volumes=read_volumes(block_device_info),
             disk_gb=server.flavor.root_gb or DEFAULT_DISK_GB,
         )
 
     def power_on(self, context: Any, instance: objects.Instance, network_info: Any, *args: Any, **kwargs: Any) -> None:
         super().power_on(context, instance, network_info, *args, **kwargs)
-        if self._boots(instance):
+        if self._should_boot(instance):
             self._start(instance, network_info, args[0] if args else kwargs.get("block_device_info"))
 
     def resume_state_on_host_boot(
@@ -116,7 +116,7 @@ class BootingHost(DeclaredHost):
         share_info: Any,
         block_device_info: Any = None,
     ) -> None:
-        if self._boots(instance):
+        if self._should_boot(instance):
             self._start(instance, network_info, block_device_info)
 
     def power_off(self, instance: objects.Instance, timeout: int = 0, retry_interval: int = 0) -> None:
@@ -147,11 +147,13 @@ class BootingHost(DeclaredHost):
     def get_info(self, instance: objects.Instance, use_cache: bool = True) -> hardware.InstanceInfo:  # noqa: FBT001, FBT002 - nova's signature
         found = super().get_info(instance, use_cache)
         machine = self._machine(instance)
-        if not self._boots(instance):
+        if not self._should_boot(instance):
             return found
         if not machine.running():
             return hardware.InstanceInfo(state=power_state.SHUTDOWN)
-        return hardware.InstanceInfo(state=power_state.PAUSED if groups.frozen(machine.group) else power_state.RUNNING)
+        return hardware.InstanceInfo(
+            state=power_state.PAUSED if cgroups.is_frozen(machine.group) else power_state.RUNNING
+        )
 
     def pause(self, instance: objects.Instance) -> None:
         self._freeze(instance, frozen=True)
@@ -168,7 +170,7 @@ class BootingHost(DeclaredHost):
     def _freeze(self, server: objects.Instance, *, frozen: bool) -> None:
         machine = self._machine(server)
         if machine.running():
-            groups.freeze(machine.group, frozen=frozen)
+            cgroups.freeze(machine.group, frozen=frozen)
 
     def attach_volume(
         self,
@@ -198,13 +200,13 @@ class BootingHost(DeclaredHost):
             machine.detach_volume(mountpoint)
 
     def extend_volume(self, context: Any, connection_info: dict[str, Any], *args: Any) -> None:
-        disks.grow(connection_info["data"]["device_path"])
+        disks.resize_loop_device(connection_info["data"]["device_path"])
 
     def attach_interface(self, context: Any, instance: objects.Instance, image_meta: Any, vif: Any) -> None:
         super().attach_interface(context, instance, image_meta, vif)
         machine = self._machine(instance)
         if machine.known:
-            machine.attach_card(read_card(machine.next_card(), vif))
+            machine.attach_card(read_nic(machine.next_card(), vif))
             BORDER.ask()
 
     def detach_interface(self, context: Any, instance: objects.Instance, vif: Any) -> None:
@@ -243,7 +245,7 @@ class BootingHost(DeclaredHost):
         power_on: bool = True,  # noqa: FBT001, FBT002 - nova's signature
     ) -> None:
         super().finish_revert_migration(context, instance, network_info, migration, block_device_info, power_on)
-        if power_on and self._boots(instance):
+        if power_on and self._should_boot(instance):
             self._start(instance, network_info, block_device_info)
 
     def confirm_migration(self, context: Any, migration: Any, instance: objects.Instance, network_info: Any) -> None:
@@ -251,6 +253,6 @@ class BootingHost(DeclaredHost):
             self.instances.pop(instance.uuid, None)  # the container now belongs to the destination compute host
 
     def check_can_live_migrate_destination(self, context: Any, instance: objects.Instance, *args: Any) -> Any:
-        if self._boots(instance):
+        if self._should_boot(instance):
             raise exception.MigrationPreCheckError(reason="a host of a lab does not move while it runs")
         return super().check_can_live_migrate_destination(context, instance, *args)

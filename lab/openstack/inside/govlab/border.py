@@ -16,7 +16,7 @@ class Border:
     """A client that requests resyncs in a background thread, so that requests are batched and no boot has to wait."""
 
     def __init__(self) -> None:
-        self._wanted = threading.Event()
+        self._requested = threading.Event()
         self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
 
@@ -24,25 +24,25 @@ class Border:
         """Request a resync without waiting; until it is done, a new host runs but is unreachable."""
         with self._lock:
             if self._thread is None:  # started lazily, because threads do not survive the fork into the site
-                self._thread = threading.Thread(target=self._work, daemon=True)
+                self._thread = threading.Thread(target=self._sync_loop, daemon=True)
                 self._thread.start()
-        self._wanted.set()
+        self._requested.set()
 
-    def _work(self) -> None:
+    def _sync_loop(self) -> None:
         while True:
-            self._wanted.wait()
-            self._wanted.clear()
+            self._requested.wait()
+            self._requested.clear()
             sync(conf.CONF.govlab.network)
 
 
 def sync(path: str) -> None:
     """Wait until the edge router has applied Neutron's current state; a failure is only logged."""
     try:
-        with socket.socket(socket.AF_UNIX) as line:
-            line.settimeout(ANSWER_S)
-            line.connect(path)
-            line.sendall(b"sync\n")
-            answer = line.recv(100)
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(ANSWER_S)
+            connection.connect(path)
+            connection.sendall(b"sync\n")
+            answer = connection.recv(100)
     except OSError as error:
         LOG.warning("the border router does not answer: %s", error)
     else:

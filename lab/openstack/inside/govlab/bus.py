@@ -11,11 +11,11 @@ from oslo_messaging._drivers import impl_fake
 IDLE_S = 0.5
 
 
-class _Doorbell:
+class _WakeableTime:
     """A replacement for the fake transport's `time` module that wakes listeners, which otherwise poll every 50 ms."""
 
     def __init__(self) -> None:
-        self._rung = threading.Condition()
+        self._condition = threading.Condition()
         self._count = 0
         self._seen = threading.local()
 
@@ -23,21 +23,21 @@ class _Doorbell:
         return time.time()
 
     def ring(self) -> None:
-        with self._rung:
+        with self._condition:
             self._count += 1
-            self._rung.notify_all()
+            self._condition.notify_all()
 
     def sleep(self, _seconds: float) -> None:
         """Wait for the next message; return immediately if one has arrived since this thread last polled."""
-        with self._rung:
+        with self._condition:
             if getattr(self._seen, "count", -1) == self._count:
-                self._rung.wait(IDLE_S)
+                self._condition.wait(IDLE_S)
             self._seen.count = self._count
 
 
 def wake_on_message() -> None:
     """Replace the transport's polling by a wake-up; call once, before any RPC server starts."""
-    bell = _Doorbell()
+    bell = _WakeableTime()
     deliver = impl_fake.FakeExchange.deliver_message
 
     def deliver_message(self: Any, *args: Any, **kwargs: Any) -> None:

@@ -74,7 +74,7 @@ def node_uuid(name: str) -> str:
     return str(uuid.uuid5(uuid.NAMESPACE_DNS, name))
 
 
-class _AnyOfOurs(str):
+class _AnyLocalHostName(str):
     """A host name that compares equal to the name of every compute host in this process."""
 
     __slots__ = ()
@@ -85,14 +85,14 @@ class _AnyOfOurs(str):
     __hash__ = str.__hash__
 
 
-class _Settings:
+class _MultiHostConf:
     """A proxy for Nova's CONF, for code that assumes one compute host per process and compares with `CONF.host`."""
 
     def __getattr__(self, name: str) -> Any:
         value = getattr(conf.CONF, name)
-        return _AnyOfOurs(value) if name == "host" else value
+        return _AnyLocalHostName(value) if name == "host" else value
 
 
 def own_every_host() -> None:
     """Allow detaching volumes from servers on every compute host of this process, not only on the first."""
-    block_device.CONF = _Settings()
+    block_device.CONF = _MultiHostConf()

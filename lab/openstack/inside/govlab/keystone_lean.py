@@ -57,15 +57,15 @@ def remember_roles() -> None:
             here.limited = False
             roles.forget(project)
 
-    def create_grant(self: Any, *words: Any, **told: Any) -> Any:
-        if told.get("inherited_to_projects") or not told.get("project_id"):
-            return grant(self, *words, **told)
-        with limited_to(told["project_id"]):
-            return grant(self, *words, **told)
+    def create_grant(self: Any, *args: Any, **kwargs: Any) -> Any:
+        if kwargs.get("inherited_to_projects") or not kwargs.get("project_id"):
+            return grant(self, *args, **kwargs)
+        with limited_to(kwargs["project_id"]):
+            return grant(self, *args, **kwargs)
 
-    def create_project(self: Any, project_id: str, *words: Any, **told: Any) -> Any:
+    def create_project(self: Any, project_id: str, *args: Any, **kwargs: Any) -> Any:
         with limited_to(project_id):
-            return create(self, project_id, *words, **told)
+            return create(self, project_id, *args, **kwargs)
 
     def get_roles_for_user_and_project(self: Any, user_id: str, project_id: str) -> list[str]:
         return roles.of(self, user_id, project_id)

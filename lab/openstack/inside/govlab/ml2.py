@@ -23,9 +23,9 @@ class InstantMechanismDriver(api.MechanismDriver):
     def initialize(self) -> None:
         self._nudges = Nudges()
         for event in (events.AFTER_CREATE, events.AFTER_UPDATE):
-            registry.subscribe(self._floating_changed, resources.FLOATING_IP, event)
+            registry.subscribe(self._on_floating_ip_changed, resources.FLOATING_IP, event)
 
-    def _floating_changed(self, _resource: str, _event: str, _trigger: Any, payload: Any) -> None:
+    def _on_floating_ip_changed(self, _resource: str, _event: str, _trigger: Any, payload: Any) -> None:
         """Set a floating IP's status, as an L3 agent would."""
         latest = payload.latest_state or {}
         bound = latest.get("port_id") or latest.get("fixed_port_id")

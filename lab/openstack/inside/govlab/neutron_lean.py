@@ -29,11 +29,11 @@ def remember_arguments() -> None:
 
 def skip_echoes() -> None:
     """Skip notifying Nova of a port that Nova itself has just attached, which would only make it reread the port."""
-    tell = Notifier.send_network_change
+    notify = Notifier.send_network_change
 
     def send_network_change(self: Any, action: str, before: Any, after: Any) -> None:
         if action != "update_port" or before.get("device_id") == after["port"]["device_id"]:
-            tell(self, action, before, after)
+            notify(self, action, before, after)
 
     Notifier.send_network_change = send_network_change
 
@@ -53,7 +53,7 @@ def skip_segment_inventories() -> None:
     segments.NovaSegmentNotifier = lambda: None
 
 
-class _Call(local):
+class _CallCache(local):
     """The thread-local cache of what the current API call has read since its last write."""
 
     stamp: Any = None
@@ -62,11 +62,11 @@ class _Call(local):
 
 def remember_reads() -> None:
     """Cache the router and subnet lookups that each step of one API call repeats."""
-    L3_NAT_dbonly_mixin._get_router = _once_per_call(L3_NAT_dbonly_mixin._get_router)
-    DbBasePluginCommon._get_subnets_by_network = _once_per_call(DbBasePluginCommon._get_subnets_by_network)
+    L3_NAT_dbonly_mixin._get_router = _cache_per_call(L3_NAT_dbonly_mixin._get_router)
+    DbBasePluginCommon._get_subnets_by_network = _cache_per_call(DbBasePluginCommon._get_subnets_by_network)
 
 
-def _once_per_call(read: Read, call: _Call = _Call()) -> Read:  # noqa: B008 - one cache shared by all wrappers
+def _cache_per_call(read: Read, call: _CallCache = _CallCache()) -> Read:  # noqa: B008 - one cache shared by all wrappers
     """Return `read` with a cache that lasts until the API call ends or writes; transactions bypass the cache."""
 
     def known(self: Any, context: Any, key: str) -> Any:

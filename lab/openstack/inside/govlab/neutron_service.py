@@ -35,8 +35,8 @@ def serve(seat: Seat) -> None:
     """Answer network requests until killed."""
     os.environ["OS_NEUTRON_CONFIG_DIR"] = seat.etc
     os.environ["OS_NEUTRON_CONFIG_FILES"] = "neutron.conf"
-    for spare in LEAN:  # patch before the plugins are created, because they keep references to the originals
-        spare()
+    for apply_patch in LEAN:  # patch before the plugins are created, because they keep references to the originals
+        apply_patch()
     application = server.boot_server(api.api_server)
     policy.init()  # concurrent first requests would otherwise see half-loaded rules and get a 403
     web.serve(application, seat)

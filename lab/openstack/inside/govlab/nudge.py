@@ -34,41 +34,41 @@ class Nudges:
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self._socket.setblocking(False)
         for event in CHANGES:
-            registry.subscribe(self._port_changed, resources.PORT, event)
+            registry.subscribe(self._on_port_changed, resources.PORT, event)
             for resource in WATCHED:
-                registry.subscribe(self._changed, resource, event)
+                registry.subscribe(self._on_resource_changed, resource, event)
 
-    def _changed(self, _resource: str, _event: str, _trigger: Any, payload: Any) -> None:
-        self._send({payload.resource_id, *_ids(payload.states), *_ids(payload.metadata)})
+    def _on_resource_changed(self, _resource: str, _event: str, _trigger: Any, payload: Any) -> None:
+        self._send({payload.resource_id, *_find_uuids(payload.states), *_find_uuids(payload.metadata)})
 
-    def _port_changed(self, _resource: str, event: str, _trigger: Any, payload: Any) -> None:
+    def _on_port_changed(self, _resource: str, event: str, _trigger: Any, payload: Any) -> None:
         """Send the IDs of the port, its device and its security groups; its network is not affected."""
         states = [state for state in payload.states if isinstance(state, dict)]
-        if event == events.AFTER_UPDATE and len(states) > 1 and not _differ(states[0], states[-1]):
+        if event == events.AFTER_UPDATE and len(states) > 1 and not _has_relevant_change(states[0], states[-1]):
             return
         members = {f"member:{group}" for state in states for group in state.get("security_groups") or ()}
         owners = {state.get("device_id") for state in states}
         self._send({payload.resource_id, *owners, *members})
 
-    def _send(self, words: set[str | None]) -> None:
+    def _send(self, ids: set[str | None]) -> None:
         try:
-            self._socket.sendto(" ".join(sorted(filter(None, words))).encode(), cfg.CONF.govlab.nudge)
+            self._socket.sendto(" ".join(sorted(filter(None, ids))).encode(), cfg.CONF.govlab.nudge)
         except OSError:
             return  # the edge router also resyncs every three minutes
 
 
-def _differ(before: dict[str, Any], after: dict[str, Any]) -> bool:
+def _has_relevant_change(before: dict[str, Any], after: dict[str, Any]) -> bool:
     return any(before.get(key) != after.get(key) for key in HELD_TO)
 
 
-def _ids(value: Any) -> Iterator[str]:
+def _find_uuids(value: Any) -> Iterator[str]:
     """Yield every UUID found in nested dicts, lists, tuples and sets."""
     if isinstance(value, str):
         if UUID.match(value):
             yield value
     elif isinstance(value, dict):
         for part in value.values():
-            yield from _ids(part)
+            yield from _find_uuids(part)
     elif isinstance(value, list | tuple | set):
         for part in value:
-            yield from _ids(part)
+            yield from _find_uuids(part)

@@ -96,10 +96,10 @@ def read_what_there_is() -> None:
     """Set the loading strategies: join small relationships and skip empty ones, since even an empty join is slow."""
     for relations, how in CHOICES.items():
         for relation in relations:
-            _read(relation, how)
+            _set_loading_strategy(relation, how)
 
 
-def _read(relation: Relation, how: How) -> None:
+def _set_loading_strategy(relation: Relation, how: How) -> None:
     found = find(relation)
     if relation.back:
         found.backref[1]["lazy"] = how
@@ -119,29 +119,29 @@ MADE = "govlab_made"
 
 def know_the_new() -> None:
     """Skip loading a new object's child rows when its transaction created no rows of the child's class."""
-    event.listen(Session, "after_flush", _note_kinds)
-    event.listen(Session, "before_commit", _settle_the_new, insert=True)  # before Neutron's hook loads the rest
+    event.listen(Session, "after_flush", _record_new_classes)
+    event.listen(Session, "before_commit", _mark_children_empty, insert=True)  # before Neutron's hook loads the rest
 
 
-def _note_kinds(session: Any, _flushed: Any) -> None:
-    session.info.setdefault(MADE, set()).update(type(one) for one in session.new)
+def _record_new_classes(session: Any, _flushed: Any) -> None:
+    session.info.setdefault(MADE, set()).update(type(instance) for instance in session.new)
 
 
-def _settle_the_new(session: Any) -> None:
+def _mark_children_empty(session: Any) -> None:
     if session.new:
         session.flush()
     if session.get_transaction().nested:
         return
     kinds = session.info.pop(MADE, ())
-    for one in session.info.get("_load_rels", ()):
-        state = inspect(one)
-        for name, kind, many in _owned(state.mapper) if one in session else ():
+    for instance in session.info.get("_load_rels", ()):
+        state = inspect(instance)
+        for name, kind, many in _child_relationships(state.mapper) if instance in session else ():
             if name not in state.dict and not any(issubclass(made, kind) for made in kinds):
-                set_committed_value(one, name, [] if many else None)
+                set_committed_value(instance, name, [] if many else None)
 
 
 @cache
-def _owned(mapper: Any) -> tuple[tuple[str, type, bool], ...]:
+def _child_relationships(mapper: Any) -> tuple[tuple[str, type, bool], ...]:
     """Return (name, class, is_list) for each eagerly loaded relationship to rows with a foreign key to this model."""
     return tuple(
         (relation.key, relation.mapper.class_, bool(relation.uselist))

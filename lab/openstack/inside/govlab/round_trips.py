@@ -18,24 +18,24 @@ TRUSTED_S = 1.0
 """A connection that was pinged within this many seconds is not pinged again."""
 
 
-class _Written(local):
+class _WriteCounter(local):
     """A thread-local count of the SQL statements that may have written data."""
 
     count = 0
 
 
-WRITTEN = _Written()
+WRITTEN = _WriteCounter()
 
 
 def spare() -> None:
     """Patch out the database calls and thread switches that cost time and have no effect."""
-    _ping_seldom()
-    _end_once()
-    BaseCursor.nextset = _no_further_set
+    _throttle_pings()
+    _skip_empty_transactions()
+    BaseCursor.nextset = _no_next_result_set
     engines._thread_yield = lambda *_: None  # noqa: SLF001 - only useful with green threads
 
 
-def _ping_seldom() -> None:
+def _throttle_pings() -> None:
     ping = MySQLDialect_mysqldb.do_ping
 
     def do_ping(self: Any, connection: Any) -> bool:
@@ -48,7 +48,7 @@ def _ping_seldom() -> None:
     MySQLDialect_mysqldb.do_ping = do_ping
 
 
-def _end_once() -> None:
+def _skip_empty_transactions() -> None:
     """Skip commit and rollback outside a transaction; closing a session or releasing a connection issues one."""
     query = BaseCursor._query  # noqa: SLF001 - what every statement goes through
 
@@ -70,6 +70,6 @@ def _end_once() -> None:
     Connection.commit, Connection.rollback = once(Connection.commit), once(Connection.rollback)
 
 
-def _no_further_set(cursor: Any) -> None:
+def _no_next_result_set(cursor: Any) -> None:
     """Report that there is no further result set; no service sends several statements at once."""
     del cursor.messages[:]

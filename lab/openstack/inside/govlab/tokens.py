@@ -24,35 +24,35 @@ class TokenCache:
 
     def get(self, key: str) -> bytes | None:
         """Return the stored value, or None if it is missing or expired."""
-        until, value = self._entries.get(key) or self._found(key)
-        return value if until > now() else None
+        expires_at, value = self._entries.get(key) or self._load_shared(key)
+        return value if expires_at > now() else None
 
     def set(self, key: str, value: bytes, time: float = 300) -> None:
         """Store `value` for `time` seconds."""
-        until = now() + time
-        self._keep(key, until, value)
+        expires_at = now() + time
+        self._store_local(key, expires_at, value)
         with suppress(OSError):  # the other services then validate the token with Keystone themselves
             self._folder.mkdir(mode=0o700, exist_ok=True)
             draft = self._folder / f"{get_native_id()}.new"
-            draft.write_bytes(b"%d\n%b" % (until, value))
+            draft.write_bytes(b"%d\n%b" % (expires_at, value))
             draft.rename(self._path(key))
 
-    def _found(self, key: str) -> tuple[float, bytes]:
+    def _load_shared(self, key: str) -> tuple[float, bytes]:
         """Load and cache the entry that another service stored; return an expired entry if there is none."""
         try:
-            until, value = self._path(key).read_bytes().split(b"\n", 1)
+            expires_at, value = self._path(key).read_bytes().split(b"\n", 1)
         except OSError:
             return 0.0, b""
-        self._keep(key, float(until), value)
-        return float(until), value
+        self._store_local(key, float(expires_at), value)
+        return float(expires_at), value
 
-    def _keep(self, key: str, until: float, value: bytes) -> None:
+    def _store_local(self, key: str, expires_at: float, value: bytes) -> None:
         with self._lock:
             if len(self._entries) >= CACHE_ENTRIES:
                 self._entries.clear()
                 for path in self._folder.glob("*"):
                     path.unlink(missing_ok=True)
-            self._entries[key] = (until, value)
+            self._entries[key] = (expires_at, value)
 
     def _path(self, key: str) -> Path:
         return self._folder / key.rpartition("/")[2]

@@ -36,30 +36,30 @@ class SparseFileDriver(driver.VolumeDriver):
     def check_for_setup_error(self) -> None:
         pass
 
-    def _file(self, thing: Any) -> Path:
-        return self._folder / thing.id
+    def _file(self, resource: Any) -> Path:
+        return self._folder / resource.id
 
-    def _size(self, path: Path, gib: int) -> None:
+    def _resize_file(self, path: Path, gib: int) -> None:
         with path.open("ab") as file:
             file.truncate(gib << 30)
 
     def _update_volume_stats(self) -> None:
         total = self.configuration.govlab_capacity_gb
-        promised = sum(f.stat().st_size for f in self._folder.iterdir()) >> 30
+        provisioned = sum(f.stat().st_size for f in self._folder.iterdir()) >> 30
         self._stats = {
             "volume_backend_name": self.configuration.safe_get("volume_backend_name"),
             "vendor_name": "govlab",
             "driver_version": self.VERSION,
             "storage_protocol": "file",
             "total_capacity_gb": total,
-            "free_capacity_gb": max(0, total - promised),
-            "allocated_capacity_gb": promised,
+            "free_capacity_gb": max(0, total - provisioned),
+            "allocated_capacity_gb": provisioned,
             "reserved_percentage": 0,
             "multiattach": True,
         }
 
     def create_volume(self, volume: Any) -> None:
-        self._size(self._file(volume), volume.size)
+        self._resize_file(self._file(volume), volume.size)
 
     def delete_volume(self, volume: Any) -> None:
         self._file(volume).unlink(missing_ok=True)
@@ -78,10 +78,10 @@ class SparseFileDriver(driver.VolumeDriver):
 
     def _copy(self, source: Any, volume: Any) -> None:
         shutil.copyfile(self._file(source), self._file(volume))
-        self._size(self._file(volume), volume.size)
+        self._resize_file(self._file(volume), volume.size)
 
     def extend_volume(self, volume: Any, new_size: int) -> None:
-        self._size(self._file(volume), new_size)
+        self._resize_file(self._file(volume), new_size)
 
     def clone_image(
         self,
@@ -95,7 +95,7 @@ class SparseFileDriver(driver.VolumeDriver):
         del image_location
         with self._file(volume).open("wb") as file:
             image_service.download(context, image_meta["id"], file)
-        self._size(self._file(volume), volume.size)
+        self._resize_file(self._file(volume), volume.size)
         return {}, True
 
     def copy_volume_to_image(self, context: Any, volume: Any, image_service: Any, image_meta: dict[str, Any]) -> None:

@@ -33,32 +33,32 @@ class Watch:
     def drop(self, identity: str) -> None:
         """Stop watching the host."""
         with self._lock:
-            for number in [number for number, (_, who) in self._files.items() if who == identity]:
-                self._forget(number)
+            for fd in [fd for fd, (_, who) in self._files.items() if who == identity]:
+                self._unregister(fd)
 
-    def _forget(self, number: int) -> None:
-        file, _ = self._files.pop(number)
-        self._epoll.unregister(number)
+    def _unregister(self, fd: int) -> None:
+        file, _ = self._files.pop(fd)
+        self._epoll.unregister(fd)
         file.close()
 
     def _listen(self) -> None:
         while True:
-            for number, _ in self._epoll.poll():
-                if (identity := self._emptied(number)) is not None:
+            for fd, _ in self._epoll.poll():
+                if (identity := self._stopped_server(fd)) is not None:
                     threading.Thread(target=self._ended, args=(identity,), daemon=True).start()
 
-    def _emptied(self, number: int) -> str | None:
+    def _stopped_server(self, fd: int) -> str | None:
         """Return the server UUID if its cgroup has become empty; None if it still runs or is no longer watched."""
         with self._lock:
-            if number not in self._files:
+            if fd not in self._files:
                 return None
-            file, identity = self._files[number]
+            file, identity = self._files[fd]
             try:
                 file.seek(0)
                 if b"populated 0" not in file.read():
                     return None
             except OSError:  # the group has been removed
-                self._forget(number)
+                self._unregister(fd)
                 return None
-            self._forget(number)
+            self._unregister(fd)
             return identity

@@ -4,13 +4,23 @@ from __future__ import annotations
 
 from urllib.parse import quote
 
-from stacks.engine.openstack.api import Api
+from stacks.engine.openstack.api import OpenStackApi
 from stacks.engine.openstack.resource import CONFLICT_SECONDS
-from stacks.engine.openstack.rows import Change, Inputs, Kind, Outputs, Property, Raw, Special, created_at, untold
+from stacks.engine.openstack.specs import (
+    ApiObject,
+    Inputs,
+    ObjectUpdate,
+    Outputs,
+    PropertySpec,
+    ResourceTypeSpec,
+    TypeHooks,
+    created_at,
+    no_creation_time,
+)
 from stacks.engine.openstack.types.properties import DESCRIPTION, REGION, VALUE_SPECS
-from stacks.engine.openstack.types.quota import quota_kind
-from stacks.engine.openstack.types.storage import volume_status
-from stacks.engine.provider import RefusedByApi
+from stacks.engine.openstack.types.quota import make_quota_spec
+from stacks.engine.openstack.types.storage import wait_for_volume_status
+from stacks.engine.provider import ApiRejected
 
 _FLAVOR_VERSION = "2.61"
 """The first microversion in which a flavor includes its description and extra specs."""
@@ -25,7 +35,7 @@ _QUOTAS = (
 )
 
 
-def _flavor_specs(api: Api, raw: Raw, inputs: Inputs) -> Raw:
+def _set_extra_specs(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
     specs = inputs.get("extraSpecs")
     if not specs:
         return raw
@@ -33,7 +43,7 @@ def _flavor_specs(api: Api, raw: Raw, inputs: Inputs) -> Raw:
     return {**raw, "extra_specs": answer["extra_specs"]}
 
 
-def _update_flavor(api: Api, change: Change) -> Raw:
+def _update_flavor(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
     path = f"/flavors/{quote(change.id, safe='')}"
     if "description" in change.changed:
         body = {"flavor": {"description": change.new.get("description") or None}}
@@ -48,43 +58,43 @@ def _update_flavor(api: Api, change: Change) -> Raw:
     return dict(api.get("compute", path, version=_FLAVOR_VERSION)["flavor"])
 
 
-def _find_flavor(api: Api, inputs: Inputs) -> list[Raw]:
+def _find_flavor(api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
     listed = api.get("compute", "/flavors/detail", {"is_public": "None"}, version=_FLAVOR_VERSION)["flavors"]
     return [raw for raw in listed if raw["name"] == inputs["name"]]
 
 
-def _keypair_query(inputs: Inputs) -> Raw:
+def _keypair_query(inputs: Inputs) -> ApiObject:
     return {"user_id": inputs["userId"]} if inputs.get("userId") else {}
 
 
-def _read_keypair(api: Api, id_: str, inputs: Inputs) -> Raw | None:
+def _read_keypair(api: OpenStackApi, id_: str, inputs: Inputs) -> ApiObject | None:
     path = f"/os-keypairs/{quote(id_, safe='')}"
     answer = api.get_or_none("compute", path, _keypair_query(inputs), _KEYPAIR_VERSION)
     return None if answer is None else dict(answer["keypair"])
 
 
-def _delete_keypair(api: Api, id_: str, inputs: Inputs) -> None:
+def _delete_keypair(api: OpenStackApi, id_: str, inputs: Inputs) -> None:
     user = f"?user_id={quote(inputs['userId'], safe='')}" if inputs.get("userId") else ""
     api.delete("compute", f"/os-keypairs/{quote(id_, safe='')}{user}", _KEYPAIR_VERSION)
 
 
-def _keypair_outputs(raw: Raw, _inputs: Inputs) -> Outputs:
+def _keypair_outputs(raw: ApiObject, _inputs: Inputs) -> Outputs:
     """Include the private key only if present: the API returns it only once, so a read must not clear it."""
     shown = {"fingerprint": raw["fingerprint"]}
     return {**shown, "privateKey": raw["private_key"]} if raw.get("private_key") else shown
 
 
-def _lost_key(_raw: Raw, inputs: Inputs) -> str:
+def _explain_lost_key(_raw: ApiObject, inputs: Inputs) -> str:
     return "" if inputs.get("publicKey") else "its private key was returned only once, to a run that was interrupted"
 
 
-def _server_group_body(_api: Api, inputs: Inputs, body: Raw) -> Raw:
+def _server_group_body(_api: OpenStackApi, inputs: Inputs, body: ApiObject) -> ApiObject:
     body["policy"] = inputs.get("policies")
     most = (inputs.get("rules") or {}).get("maxServerPerHost")
     return body | ({"rules": {"max_server_per_host": most}} if most else {})
 
 
-def _find_server_group(api: Api, inputs: Inputs) -> list[Raw]:
+def _find_server_group(api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
     groups = api.get("compute", "/os-server-groups", version=_GROUP_VERSION)["server_groups"]
     mine = api.project_id
     return [
@@ -94,11 +104,11 @@ def _find_server_group(api: Api, inputs: Inputs) -> list[Raw]:
     ]
 
 
-def _policy(raw: Raw, _inputs: Inputs) -> str:
+def _read_policy(raw: ApiObject, _inputs: Inputs) -> str:
     return str(raw.get("policy") or "")
 
 
-def _rules(raw: Raw, _inputs: Inputs) -> Raw | None:
+def _read_rules(raw: ApiObject, _inputs: Inputs) -> ApiObject | None:
     most = (raw.get("rules") or {}).get("max_server_per_host")
     return {"maxServerPerHost": most} if most else None
 
@@ -108,141 +118,143 @@ def _attachment_path(id_: str) -> str:
     return f"/servers/{server}/os-volume_attachments/{attachment}"
 
 
-def _attach(api: Api, inputs: Inputs) -> Raw:
+def _attach(api: OpenStackApi, inputs: Inputs) -> ApiObject:
     body = {"volumeId": inputs["volumeId"]}
     body |= {name: inputs[name] for name in ("device", "tag") if inputs.get(name)}
     version = _MULTIATTACH_VERSION if inputs.get("multiattach") else _ATTACH_TAG_VERSION if "tag" in body else ""
     path = f"/servers/{inputs['instanceId']}/os-volume_attachments"
     # Nova rejects this while the server has another task in progress, such as another attachment.
-    made = api.insist(
+    made = api.retry_on_status(
         lambda: api.send("POST", "compute", path, {"volumeAttachment": body}, version=version), CONFLICT_SECONDS
     )
     return dict(made["volumeAttachment"])
 
 
-def _attached(api: Api, raw: Raw, _inputs: Inputs) -> Raw:
-    volume_status(api, raw["volumeId"], frozenset({"in-use"}))
+def _wait_attached(api: OpenStackApi, raw: ApiObject, _inputs: Inputs) -> ApiObject:
+    wait_for_volume_status(api, raw["volumeId"], frozenset({"in-use"}))
     return raw
 
 
-def _read_attachment(api: Api, id_: str, _inputs: Inputs) -> Raw | None:
+def _read_attachment(api: OpenStackApi, id_: str, _inputs: Inputs) -> ApiObject | None:
     answer = api.get_or_none("compute", _attachment_path(id_))
     return None if answer is None else dict(answer["volumeAttachment"])
 
 
-def _detach(api: Api, id_: str, inputs: Inputs) -> None:
+def _detach(api: OpenStackApi, id_: str, inputs: Inputs) -> None:
     """Detach, and wait until the volume can be attached elsewhere or deleted."""
-    api.insist(lambda: api.delete("compute", _attachment_path(id_)), CONFLICT_SECONDS)
+    api.retry_on_status(lambda: api.delete("compute", _attachment_path(id_)), CONFLICT_SECONDS)
     api.poll(lambda: True if _read_attachment(api, id_, inputs) is None else None, f"detachment of {id_}")
     try:
-        volume_status(api, id_.partition("/")[2], frozenset({"available", "in-use"}))
-    except RefusedByApi as refused:
+        wait_for_volume_status(api, id_.partition("/")[2], frozenset({"available", "in-use"}))
+    except ApiRejected as refused:
         if refused.status != 404:
             raise
 
 
-def _find_attachment(api: Api, inputs: Inputs) -> list[Raw]:
+def _find_attachment(api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
     answer = api.get_or_none("compute", f"/servers/{inputs['instanceId']}/os-volume_attachments")
     listed = answer["volumeAttachments"] if answer else []
     return [raw for raw in listed if raw["volumeId"] == inputs["volumeId"]]
 
 
-def _forced(name: str, type_: type = int, *, api: str | None = None, default: float | None = None) -> Property:
-    return Property(name, type_, api=api, force_new=True, default=default)
+def _force_new_property(
+    name: str, type_: type = int, *, api: str | None = None, default: float | None = None
+) -> PropertySpec:
+    return PropertySpec(name, type_, api=api, force_new=True, default=default)
 
 
-FLAVOR = Kind(
+FLAVOR = ResourceTypeSpec(
     "openstack:compute/flavor:Flavor",
     "compute",
     "/flavors",
     "flavor",
     (
         REGION,
-        Property("name", force_new=True, autoname=True),
+        PropertySpec("name", force_new=True, autoname=True),
         DESCRIPTION,
-        _forced("ram"),
-        _forced("vcpus"),
-        _forced("disk"),
-        Property("swap", int, force_new=True, read=lambda raw, _: raw.get("swap") or 0),
-        _forced("ephemeral", api="OS-FLV-EXT-DATA:ephemeral"),
-        _forced("rxTxFactor", float, api="rxtx_factor", default=1),
-        _forced("isPublic", bool, api="os-flavor-access:is_public"),
-        Property("flavorId", api="id", force_new=True, computed=True),
-        Property("extraSpecs", dict, api="", computed=True, read=lambda raw, _: raw.get("extra_specs") or {}),
+        _force_new_property("ram"),
+        _force_new_property("vcpus"),
+        _force_new_property("disk"),
+        PropertySpec("swap", int, force_new=True, read=lambda raw, _: raw.get("swap") or 0),
+        _force_new_property("ephemeral", api="OS-FLV-EXT-DATA:ephemeral"),
+        _force_new_property("rxTxFactor", float, api="rxtx_factor", default=1),
+        _force_new_property("isPublic", bool, api="os-flavor-access:is_public"),
+        PropertySpec("flavorId", api="id", force_new=True, computed=True),
+        PropertySpec("extraSpecs", dict, api="", computed=True, read=lambda raw, _: raw.get("extra_specs") or {}),
     ),
-    made=untold,
+    creation_time=no_creation_time,
     version=_FLAVOR_VERSION,
-    special=Special(
+    hooks=TypeHooks(
         body=lambda _api, inputs, body: {"os-flavor-access:is_public": bool(inputs.get("isPublic")), **body},
-        finish=_flavor_specs,
+        finish=_set_extra_specs,
         update=_update_flavor,
         find=_find_flavor,
         clashes=lambda old, new: bool(new.get("flavorId")) and old.get("flavorId") == new.get("flavorId"),
     ),
 )
-KEYPAIR = Kind(
+KEYPAIR = ResourceTypeSpec(
     "openstack:compute/keypair:Keypair",
     "compute",
     "/os-keypairs",
     "keypair",
     (
         REGION,
-        Property("name", force_new=True, autoname=True),
-        Property("publicKey", force_new=True, computed=True),
-        Property("userId", force_new=True, computed=True, echo=True),
+        PropertySpec("name", force_new=True, autoname=True),
+        PropertySpec("publicKey", force_new=True, computed=True),
+        PropertySpec("userId", force_new=True, computed=True, echo=True),
         VALUE_SPECS,
     ),
-    made=created_at,
+    creation_time=created_at,
     version=_KEYPAIR_VERSION,
     secret=frozenset({"privateKey"}),
-    special=Special(
+    hooks=TypeHooks(
         read=_read_keypair,
         delete=_delete_keypair,
         find=lambda api, inputs: [raw for raw in [_read_keypair(api, inputs["name"], inputs)] if raw],
         outputs=_keypair_outputs,
         identify=lambda raw: str(raw["name"]),
-        broken=_lost_key,
+        unusable_reason=_explain_lost_key,
     ),
 )
-SERVER_GROUP = Kind(
+SERVER_GROUP = ResourceTypeSpec(
     "openstack:compute/serverGroup:ServerGroup",
     "compute",
     "/os-server-groups",
     "server_group",
     (
         REGION,
-        Property("name", force_new=True, autoname=True),
-        Property("policies", api="", force_new=True, read=_policy),
-        Property("rules", dict, api="", force_new=True, computed=True, read=_rules),
+        PropertySpec("name", force_new=True, autoname=True),
+        PropertySpec("policies", api="", force_new=True, read=_read_policy),
+        PropertySpec("rules", dict, api="", force_new=True, computed=True, read=_read_rules),
         VALUE_SPECS,
     ),
-    made=untold,
+    creation_time=no_creation_time,
     version=_GROUP_VERSION,
-    special=Special(
+    hooks=TypeHooks(
         body=_server_group_body,
         find=_find_server_group,
         outputs=lambda raw, _: {"members": raw.get("members") or []},
     ),
 )
-VOLUME_ATTACH = Kind(
+VOLUME_ATTACH = ResourceTypeSpec(
     "openstack:compute/volumeAttach:VolumeAttach",
     "compute",
     "/servers",
     "volumeAttachment",
     (
         REGION,
-        Property("instanceId", api="serverId", force_new=True),
-        Property("volumeId", api="volumeId", force_new=True),
-        Property("device", computed=True, echo=True, read=lambda raw, _: raw.get("device") or ""),
-        Property("multiattach", bool, api="", force_new=True, echo=True),
-        Property("tag", api="", force_new=True, echo=True),
+        PropertySpec("instanceId", api="serverId", force_new=True),
+        PropertySpec("volumeId", api="volumeId", force_new=True),
+        PropertySpec("device", computed=True, echo=True, read=lambda raw, _: raw.get("device") or ""),
+        PropertySpec("multiattach", bool, api="", force_new=True, echo=True),
+        PropertySpec("tag", api="", force_new=True, echo=True),
     ),
-    made=untold,
+    creation_time=no_creation_time,
     natural_key=("instanceId", "volumeId"),
-    minutes={"create": 10, "delete": 10},
-    special=Special(
+    timeout_minutes={"create": 10, "delete": 10},
+    hooks=TypeHooks(
         create=_attach,
-        finish=_attached,
+        finish=_wait_attached,
         read=_read_attachment,
         delete=_detach,
         find=_find_attachment,
@@ -257,5 +269,5 @@ KINDS = (
     KEYPAIR,
     SERVER_GROUP,
     VOLUME_ATTACH,
-    quota_kind("openstack:compute/quotaSetV2:QuotaSetV2", "compute", "/os-quota-sets", "quota_set", _QUOTAS),
+    make_quota_spec("openstack:compute/quotaSetV2:QuotaSetV2", "compute", "/os-quota-sets", "quota_set", _QUOTAS),
 )

@@ -6,13 +6,37 @@ import ipaddress
 from collections.abc import Callable
 from typing import Any
 
-from stacks.engine.openstack.api import Api
-from stacks.engine.openstack.canonical import address, addresses, as_set, covers, folded, network, plain
-from stacks.engine.openstack.rows import Change, Inputs, Kind, Outputs, Property, Raw, Special, created_at, untold
-from stacks.engine.openstack.types.neutron import ADMIN_STATE, AVAILABILITY_ZONES, NAMED, TEN_MINUTES, TENANT
+from stacks.engine.openstack.api import OpenStackApi
+from stacks.engine.openstack.canonical import (
+    is_subset_of,
+    normalize_address,
+    normalize_addresses,
+    normalize_case,
+    normalize_cidr,
+    normalize_set,
+    normalize_value,
+)
+from stacks.engine.openstack.specs import (
+    ApiObject,
+    Inputs,
+    ObjectUpdate,
+    Outputs,
+    PropertySpec,
+    ResourceTypeSpec,
+    TypeHooks,
+    created_at,
+    no_creation_time,
+)
+from stacks.engine.openstack.types.neutron import (
+    ADMIN_STATE,
+    AVAILABILITY_ZONES,
+    NAMED_PROPERTIES,
+    TENANT,
+    TIMEOUT_MINUTES,
+)
 from stacks.engine.openstack.types.properties import NAME, REGION
-from stacks.engine.openstack.types.quota import quota_kind
-from stacks.engine.openstack.types.tags import TAGS, all_tags, set_tags, update_with_tags
+from stacks.engine.openstack.types.quota import make_quota_spec
+from stacks.engine.openstack.types.tags import TAGS, make_tagged_update_hook, make_tagging_hook, read_all_tags
 
 _SEGMENT = {
     "networkType": "provider:network_type",
@@ -30,7 +54,7 @@ _QUOTAS = (
 )
 
 
-def _segments(raw: Raw, _inputs: Inputs) -> list[Raw]:
+def _read_segments(raw: ApiObject, _inputs: Inputs) -> list[ApiObject]:
     listed = raw.get("segments") or ([raw] if raw.get("provider:network_type") else [])
     return [
         {
@@ -42,7 +66,7 @@ def _segments(raw: Raw, _inputs: Inputs) -> list[Raw]:
     ]
 
 
-def _network_body(_api: Api, inputs: Inputs, body: Raw) -> Raw:
+def _network_body(_api: OpenStackApi, inputs: Inputs, body: ApiObject) -> ApiObject:
     """Add the segments to the body. A single one is set inline, as not every driver has the multi-segment extension."""
     segments = [
         {api: segment[name] for name, api in _SEGMENT.items() if segment.get(name) not in {None, ""}}
@@ -51,25 +75,25 @@ def _network_body(_api: Api, inputs: Inputs, body: Raw) -> Raw:
     return body | (segments[0] if len(segments) == 1 else {"segments": segments} if segments else {})
 
 
-def _update_network(api: Api, change: Change) -> Raw:
+def _update_network(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
     body = _network_body(api, change.new, change.body) if "segments" in change.changed else change.body
-    changed = Change(change.id, change.old, change.new, change.changed, body)
-    return update_with_tags("/networks", "network")(api, changed)
+    changed = ObjectUpdate(change.id, change.old, change.new, change.changed, body)
+    return make_tagged_update_hook("/networks", "network")(api, changed)
 
 
-def _subnet_body(_api: Api, inputs: Inputs, body: Raw) -> Raw:
+def _subnet_body(_api: OpenStackApi, inputs: Inputs, body: ApiObject) -> ApiObject:
     return body | ({"gateway_ip": None} if inputs.get("noGateway") else {})
 
 
-def _update_subnet(api: Api, change: Change) -> Raw:
+def _update_subnet(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
     body = dict(change.body)
     if change.changed & {"gatewayIp", "noGateway"}:
         body["gateway_ip"] = None if change.new.get("noGateway") else change.new.get("gatewayIp")
-    changed = Change(change.id, change.old, change.new, change.changed, body)
-    return update_with_tags("/subnets", "subnet")(api, changed)
+    changed = ObjectUpdate(change.id, change.old, change.new, change.changed, body)
+    return make_tagged_update_hook("/subnets", "subnet")(api, changed)
 
 
-def _overlap(old: Inputs, new: Inputs) -> bool:
+def _subnets_overlap(old: Inputs, new: Inputs) -> bool:
     """Return whether the old and new subnets may overlap in one network, which Neutron rejects."""
     if old.get("networkId") != new.get("networkId"):
         return False
@@ -79,86 +103,98 @@ def _overlap(old: Inputs, new: Inputs) -> bool:
         return True
 
 
-def _finish_group(api: Api, raw: Raw, inputs: Inputs) -> Raw:
+def _finish_group(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
     if inputs.get("deleteDefaultRules"):
         for rule in raw.get("security_group_rules") or []:
             api.delete("network", f"/security-group-rules/{rule['id']}")
-    return set_tags("/security-groups")(api, raw, inputs)
+    return make_tagging_hook("/security-groups")(api, raw, inputs)
 
 
-def _same_rule(old: Inputs, new: Inputs) -> bool:
+def _is_duplicate_rule(old: Inputs, new: Inputs) -> bool:
     """Return whether two rules differ at most in their description, which Neutron rejects as a duplicate."""
     return all(old.get(name) == new.get(name) for name in _RULE_KEY)
 
 
-def _rule(name: str, type_: type = str, *, computed: bool = False, same: Callable[[Any], Any] = plain) -> Property:
-    return Property(name, type_, force_new=True, computed=computed, same=same)
+def _rule_property(
+    name: str, type_: type = str, *, computed: bool = False, same: Callable[[Any], Any] = normalize_value
+) -> PropertySpec:
+    return PropertySpec(name, type_, force_new=True, computed=computed, normalize=same)
 
 
-def _rbac_owner(raw: Raw, _inputs: Inputs) -> Outputs:
+def _rbac_owner(raw: ApiObject, _inputs: Inputs) -> Outputs:
     return {"projectId": raw.get("project_id") or ""}
 
 
 KINDS = (
-    Kind(
+    ResourceTypeSpec(
         "openstack:networking/network:Network",
         "network",
         "/networks",
         "network",
         (
-            *NAMED,
+            *NAMED_PROPERTIES,
             ADMIN_STATE,
             AVAILABILITY_ZONES,
-            Property("shared", bool, computed=True),
-            Property("external", bool, api="router:external", computed=True),
-            Property("segments", list, api="", computed=True, same=as_set, agrees=covers, read=_segments),
-            Property("transparentVlan", bool, api="vlan_transparent", force_new=True, computed=True),
-            Property("portSecurityEnabled", bool, computed=True),
-            Property("mtu", int, computed=True),
-            Property("dnsDomain", computed=True),
-            Property("qosPolicyId", computed=True),
+            PropertySpec("shared", bool, computed=True),
+            PropertySpec("external", bool, api="router:external", computed=True),
+            PropertySpec(
+                "segments",
+                list,
+                api="",
+                computed=True,
+                normalize=normalize_set,
+                agrees=is_subset_of,
+                read=_read_segments,
+            ),
+            PropertySpec("transparentVlan", bool, api="vlan_transparent", force_new=True, computed=True),
+            PropertySpec("portSecurityEnabled", bool, computed=True),
+            PropertySpec("mtu", int, computed=True),
+            PropertySpec("dnsDomain", computed=True),
+            PropertySpec("qosPolicyId", computed=True),
         ),
-        made=created_at,
+        creation_time=created_at,
         natural_key=("name", "tenantId"),
-        minutes=TEN_MINUTES,
-        special=Special(body=_network_body, finish=set_tags("/networks"), update=_update_network, outputs=all_tags),
+        timeout_minutes=TIMEOUT_MINUTES,
+        hooks=TypeHooks(
+            body=_network_body, finish=make_tagging_hook("/networks"), update=_update_network, outputs=read_all_tags
+        ),
     ),
-    Kind(
+    ResourceTypeSpec(
         "openstack:networking/subnet:Subnet",
         "network",
         "/subnets",
         "subnet",
         (
-            *NAMED,
-            Property("networkId", force_new=True),
-            Property("cidr", force_new=True, computed=True, same=network),
-            Property("prefixLength", int, api="prefixlen", force_new=True, echo=True),
-            Property("allocationPools", list, computed=True, same=as_set, fields=_POOL),
-            Property("gatewayIp", computed=True, same=address),
-            Property("noGateway", bool, api="", read=lambda raw, _: not raw.get("gateway_ip")),
-            Property("ipVersion", int, force_new=True, default=4),
-            Property("enableDhcp", bool, default=True),
-            Property("dnsNameservers", list, same=addresses),
-            Property("dnsPublishFixedIp", bool),
-            Property("ipv6AddressMode", api="ipv6_address_mode", force_new=True, computed=True),
-            Property("ipv6RaMode", api="ipv6_ra_mode", force_new=True, computed=True),
-            Property("segmentId"),
-            Property("subnetpoolId", force_new=True),
-            Property("serviceTypes", list, computed=True),
+            *NAMED_PROPERTIES,
+            PropertySpec("networkId", force_new=True),
+            PropertySpec("cidr", force_new=True, computed=True, normalize=normalize_cidr),
+            PropertySpec("prefixLength", int, api="prefixlen", force_new=True, echo=True),
+            PropertySpec("allocationPools", list, computed=True, normalize=normalize_set, fields=_POOL),
+            PropertySpec("gatewayIp", computed=True, normalize=normalize_address),
+            PropertySpec("noGateway", bool, api="", read=lambda raw, _: not raw.get("gateway_ip")),
+            PropertySpec("ipVersion", int, force_new=True, default=4),
+            PropertySpec("enableDhcp", bool, default=True),
+            PropertySpec("dnsNameservers", list, normalize=normalize_addresses),
+            PropertySpec("dnsPublishFixedIp", bool),
+            PropertySpec("ipv6AddressMode", api="ipv6_address_mode", force_new=True, computed=True),
+            PropertySpec("ipv6RaMode", api="ipv6_ra_mode", force_new=True, computed=True),
+            PropertySpec("segmentId"),
+            PropertySpec("subnetpoolId", force_new=True),
+            PropertySpec("serviceTypes", list, computed=True),
         ),
-        made=created_at,
+        creation_time=created_at,
         natural_key=("name", "networkId", "cidr"),
-        minutes=TEN_MINUTES,
+        timeout_minutes=TIMEOUT_MINUTES,
         exclusive=(("gatewayIp", "noGateway"), ("cidr", "prefixLength")),
-        special=Special(
+        hooks=TypeHooks(
             body=_subnet_body,
-            finish=set_tags("/subnets"),
+            finish=make_tagging_hook("/subnets"),
             update=_update_subnet,
-            outputs=all_tags,
-            clashes=_overlap,
+            outputs=read_all_tags,
+            clashes=_subnets_overlap,
         ),
     ),
-    Kind(
+    ResourceTypeSpec(
         "openstack:networking/secGroup:SecGroup",
         "network",
         "/security-groups",
@@ -166,63 +202,65 @@ KINDS = (
         (
             REGION,
             NAME,
-            Property("description", computed=True),
+            PropertySpec("description", computed=True),
             TENANT,
             TAGS,
-            Property("deleteDefaultRules", bool, api="", force_new=True, echo=True),
-            Property("stateful", bool, computed=True),
+            PropertySpec("deleteDefaultRules", bool, api="", force_new=True, echo=True),
+            PropertySpec("stateful", bool, computed=True),
         ),
-        made=created_at,
+        creation_time=created_at,
         natural_key=("name", "tenantId"),
-        minutes={"delete": 10},
-        special=Special(
-            finish=_finish_group, update=update_with_tags("/security-groups", "security_group"), outputs=all_tags
+        timeout_minutes={"delete": 10},
+        hooks=TypeHooks(
+            finish=_finish_group,
+            update=make_tagged_update_hook("/security-groups", "security_group"),
+            outputs=read_all_tags,
         ),
     ),
-    Kind(
+    ResourceTypeSpec(
         "openstack:networking/secGroupRule:SecGroupRule",
         "network",
         "/security-group-rules",
         "security_group_rule",
         (
             REGION,
-            Property("description", force_new=True),
+            PropertySpec("description", force_new=True),
             TENANT,
-            _rule("securityGroupId"),
-            _rule("direction"),
-            _rule("ethertype"),
-            _rule("protocol", same=folded),
-            _rule("portRangeMin", int),
-            _rule("portRangeMax", int),
-            _rule("remoteIpPrefix", computed=True, same=network),
-            _rule("remoteGroupId", computed=True),
-            _rule("remoteAddressGroupId", computed=True),
+            _rule_property("securityGroupId"),
+            _rule_property("direction"),
+            _rule_property("ethertype"),
+            _rule_property("protocol", same=normalize_case),
+            _rule_property("portRangeMin", int),
+            _rule_property("portRangeMax", int),
+            _rule_property("remoteIpPrefix", computed=True, same=normalize_cidr),
+            _rule_property("remoteGroupId", computed=True),
+            _rule_property("remoteAddressGroupId", computed=True),
         ),
-        made=created_at,
+        creation_time=created_at,
         natural_key=_RULE_KEY,
-        minutes={"delete": 10},
+        timeout_minutes={"delete": 10},
         exclusive=(
             ("remoteIpPrefix", "remoteGroupId"),
             ("remoteIpPrefix", "remoteAddressGroupId"),
             ("remoteGroupId", "remoteAddressGroupId"),
         ),
-        special=Special(clashes=_same_rule),
+        hooks=TypeHooks(clashes=_is_duplicate_rule),
     ),
-    Kind(
+    ResourceTypeSpec(
         "openstack:networking/rbacPolicyV2:RbacPolicyV2",
         "network",
         "/rbac-policies",
         "rbac_policy",
         (
             REGION,
-            Property("action", force_new=True),
-            Property("objectType", force_new=True),
-            Property("objectId", force_new=True),
-            Property("targetTenant"),
+            PropertySpec("action", force_new=True),
+            PropertySpec("objectType", force_new=True),
+            PropertySpec("objectId", force_new=True),
+            PropertySpec("targetTenant"),
         ),
-        made=untold,
+        creation_time=no_creation_time,
         natural_key=("action", "objectType", "objectId", "targetTenant"),
-        special=Special(outputs=_rbac_owner),
+        hooks=TypeHooks(outputs=_rbac_owner),
     ),
-    quota_kind("openstack:networking/quotaV2:QuotaV2", "network", "/quotas", "quota", _QUOTAS),
+    make_quota_spec("openstack:networking/quotaV2:QuotaV2", "network", "/quotas", "quota", _QUOTAS),
 )

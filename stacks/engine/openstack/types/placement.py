@@ -4,26 +4,26 @@ from __future__ import annotations
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from stacks.engine.openstack.api import Api
-from stacks.engine.openstack.rows import Inputs
-from stacks.engine.provider import AnswerLost, RefusedByApi
+from stacks.engine.openstack.api import OpenStackApi
+from stacks.engine.openstack.specs import Inputs
+from stacks.engine.provider import ApiRejected, ResponseLost
 
-_SAYINGS = ("No valid host", "Exhausted all hosts", "nti-affinity instance group policy")
+_NO_HOST_MESSAGES = ("No valid host", "Exhausted all hosts", "nti-affinity instance group policy")
 """Nova's messages when the scheduler finds no host, or when the build fails on every candidate host."""
 _GROUP_VERSION = "2.64"
-_APART = "anti-affinity"
+_ANTI_AFFINITY = "anti-affinity"
 
 
-def no_host(api: Api, inputs: Inputs, message: str) -> OutsideFailed | None:
+def explain_scheduling_failure(api: OpenStackApi, inputs: Inputs, message: str) -> OutsideFailed | None:
     """Return a user-facing error with the likely cause of a scheduling failure, or None for other failures."""
-    if not any(saying in message for saying in _SAYINGS):
+    if not any(saying in message for saying in _NO_HOST_MESSAGES):
         return None
-    apart = _kept_apart(api, inputs)
-    if apart > 1:
+    group_size = _count_anti_affinity_members(api, inputs)
+    if group_size > 1:
         what = Text(
-            f"the server cannot be scheduled: its anti-affinity group has {apart} servers,"
-            f" and the site has fewer than {apart} hypervisors with free capacity",
-            f"没有主机可容纳该服务器：它属于须各占一台主机的 {apart} 台服务器之一，而该中心有余量的主机不足 {apart} 台",
+            f"the server cannot be scheduled: its anti-affinity group has {group_size} servers,"
+            f" and the site has fewer than {group_size} hypervisors with free capacity",
+            f"没有主机可容纳该服务器：它属于须各占一台主机的 {group_size} 台服务器之一，而该中心有余量的主机不足 {group_size} 台",
         )
         fix = Text(
             "add hypervisors (`openstack hypervisor list`), or place fewer such servers at the site in the topology",
@@ -38,13 +38,13 @@ def no_host(api: Api, inputs: Inputs, message: str) -> OutsideFailed | None:
     return OutsideFailed(what, code="server-unschedulable", where=api.site, fix=fix)
 
 
-def _kept_apart(api: Api, inputs: Inputs) -> int:
+def _count_anti_affinity_members(api: OpenStackApi, inputs: Inputs) -> int:
     """Return the size of the server's anti-affinity group, or 0 if it has none or the lookup fails."""
     hints = inputs.get("schedulerHints") or []
     group = next((str(hint["group"]) for hint in hints if hint.get("group")), "")
     try:
         found = api.get_or_none("compute", f"/os-server-groups/{group}", version=_GROUP_VERSION) if group else None
-    except (RefusedByApi, AnswerLost):
+    except (ApiRejected, ResponseLost):
         return 0
-    told = (found or {}).get("server_group") or {}
-    return len(told.get("members") or ()) if told.get("policy") == _APART else 0
+    server_group = (found or {}).get("server_group") or {}
+    return len(server_group.get("members") or ()) if server_group.get("policy") == _ANTI_AFFINITY else 0

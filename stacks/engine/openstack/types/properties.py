@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from stacks.engine.openstack.rows import Property
+from stacks.engine.openstack.specs import PropertySpec
 
-REGION = Property("region", api="", force_new=True, computed=True, echo=True)
-NAME = Property("name", autoname=True)
-DESCRIPTION = Property("description")
-VALUE_SPECS = Property("valueSpecs", dict, api="", force_new=True, echo=True)
+REGION = PropertySpec("region", api="", force_new=True, computed=True, echo=True)
+NAME = PropertySpec("name", autoname=True)
+DESCRIPTION = PropertySpec("description")
+VALUE_SPECS = PropertySpec("valueSpecs", dict, api="", force_new=True, echo=True)

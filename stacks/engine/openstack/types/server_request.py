@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import base64
 
-from stacks.engine.openstack.api import Api
-from stacks.engine.openstack.rows import Inputs, Raw
-from stacks.engine.openstack.types.nics import wanted_cards
-from stacks.engine.openstack.types.server_state import VERSION
-from stacks.engine.provider import RefusedByApi
+from stacks.engine.openstack.api import OpenStackApi
+from stacks.engine.openstack.specs import ApiObject, Inputs
+from stacks.engine.openstack.types.nics import build_requested_nics
+from stacks.engine.openstack.types.server_state import SERVER_MICROVERSION
+from stacks.engine.provider import ApiRejected
 
 _CREATE_TAGS_VERSION = "2.52"
 _NETWORK_MODE_VERSION = "2.37"
@@ -36,68 +36,68 @@ _DEVICE = {
 }
 
 
-def flavor_id(api: Api, inputs: Inputs) -> str:
+def resolve_flavor_id(api: OpenStackApi, inputs: Inputs) -> str:
     if inputs.get("flavorId"):
         return str(inputs["flavorId"])
     flavors = api.get("compute", "/flavors", {"is_public": "None"})["flavors"]
     name = inputs.get("flavorName")
-    return _only([flavor["id"] for flavor in flavors if flavor["name"] == name], api, f"flavors are named {name}")
+    return _expect_one([flavor["id"] for flavor in flavors if flavor["name"] == name], api, f"flavors are named {name}")
 
 
-def image_id(api: Api, inputs: Inputs) -> str:
+def resolve_image_id(api: OpenStackApi, inputs: Inputs) -> str:
     """Return the image's id, "" for a server that boots from a volume."""
     name = inputs.get("imageName")
     if inputs.get("imageId") or not name:
         return str(inputs.get("imageId") or "")
     images = api.get("image", "/images", {"name": name})["images"]
-    return _only([image["id"] for image in images], api, f"images are named {name}")
+    return _expect_one([image["id"] for image in images], api, f"images are named {name}")
 
 
-def _only(found: list[str], api: Api, what: str) -> str:
+def _expect_one(found: list[str], api: OpenStackApi, what: str) -> str:
     if len(found) != 1:
-        raise RefusedByApi(404, f"site {api.site}: {len(found)} {what}; expected exactly one")
+        raise ApiRejected(404, f"site {api.site}: {len(found)} {what}; expected exactly one")
     return found[0]
 
 
-def create_server(api: Api, inputs: Inputs) -> Raw:
-    server: Raw = {
+def create_server(api: OpenStackApi, inputs: Inputs) -> ApiObject:
+    server: ApiObject = {
         "name": inputs["name"],
-        "flavorRef": flavor_id(api, inputs),
-        "imageRef": image_id(api, inputs),
-        "networks": inputs.get("networkMode") or wanted_cards(api, inputs) or _any_network(inputs),
+        "flavorRef": resolve_flavor_id(api, inputs),
+        "imageRef": resolve_image_id(api, inputs),
+        "networks": inputs.get("networkMode") or build_requested_nics(api, inputs) or _default_networks(inputs),
         "security_groups": [{"name": name} for name in inputs.get("securityGroups") or []],
         "metadata": inputs.get("metadata"),
         "config_drive": inputs.get("configDrive"),
         "adminPass": inputs.get("adminPass"),
         "key_name": inputs.get("keyPair"),
         "availability_zone": inputs.get("availabilityZone") or inputs.get("availabilityZoneHints"),
-        "user_data": _encoded(inputs.get("userData")),
-        "block_device_mapping_v2": _devices(inputs),
+        "user_data": _encode_user_data(inputs.get("userData")),
+        "block_device_mapping_v2": _build_block_devices(inputs),
         "tags": inputs.get("tags"),
     }
-    body: Raw = {"server": {key: value for key, value in server.items() if value}}
+    body: ApiObject = {"server": {key: value for key, value in server.items() if value}}
     hints = (inputs.get("schedulerHints") or [{}])[0]
     sent = {key: hints[name] for name, key in _HINTS.items() if hints.get(name)}
     if sent:
         body["os:scheduler_hints"] = sent
-    return dict(api.send("POST", "compute", "/servers", body, version=_create_version(inputs))["server"])
+    return dict(api.send("POST", "compute", "/servers", body, version=_choose_microversion(inputs))["server"])
 
 
-def _any_network(inputs: Inputs) -> str:
+def _default_networks(inputs: Inputs) -> str:
     """Return the default `networks` value. From microversion 2.37, Nova requires an explicit "auto"."""
-    return "" if _create_version(inputs) == VERSION else "auto"
+    return "" if _choose_microversion(inputs) == SERVER_MICROVERSION else "auto"
 
 
-def _create_version(inputs: Inputs) -> str:
+def _choose_microversion(inputs: Inputs) -> str:
     """Return the lowest microversion that supports all the inputs."""
     if any(device.get("volumeType") for device in inputs.get("blockDevices") or []):
         return _VOLUME_TYPE_VERSION
     if inputs.get("tags"):
         return _CREATE_TAGS_VERSION
-    return _NETWORK_MODE_VERSION if inputs.get("networkMode") else VERSION
+    return _NETWORK_MODE_VERSION if inputs.get("networkMode") else SERVER_MICROVERSION
 
 
-def _encoded(user_data: str | None) -> str | None:
+def _encode_user_data(user_data: str | None) -> str | None:
     """Return the user data in base64, unless the program has already encoded it."""
     if not user_data:
         return None
@@ -108,7 +108,7 @@ def _encoded(user_data: str | None) -> str | None:
     return user_data
 
 
-def _devices(inputs: Inputs) -> list[Raw]:
+def _build_block_devices(inputs: Inputs) -> list[ApiObject]:
     return [
         {
             "boot_index": 0,

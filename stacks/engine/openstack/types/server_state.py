@@ -4,76 +4,80 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from stacks.engine.openstack.api import Api
-from stacks.engine.openstack.rows import Raw
-from stacks.engine.provider import RefusedByApi
+from stacks.engine.openstack.api import OpenStackApi
+from stacks.engine.openstack.specs import ApiObject
+from stacks.engine.provider import ApiRejected
 
-VERSION = "2.26"
+SERVER_MICROVERSION = "2.26"
 """A microversion in which a server includes its tags and still includes its flavor ID."""
 
 _GONE = frozenset({"DELETED", "SOFT_DELETED"})
-_SLEEP = {"SHUTOFF": "os-stop", "PAUSED": "pause", "SHELVED_OFFLOADED": "shelve"}
-_WAKE = {"SHUTOFF": "os-start", "PAUSED": "unpause", "SHELVED": "unshelve", "SHELVED_OFFLOADED": "unshelve"}
-AT_REST = frozenset({"ACTIVE", "SHELVED", "ERROR", *_SLEEP})
+_STOP_ACTIONS = {"SHUTOFF": "os-stop", "PAUSED": "pause", "SHELVED_OFFLOADED": "shelve"}
+_START_ACTIONS = {"SHUTOFF": "os-start", "PAUSED": "unpause", "SHELVED": "unshelve", "SHELVED_OFFLOADED": "unshelve"}
+STABLE_STATUSES = frozenset({"ACTIVE", "SHELVED", "ERROR", *_STOP_ACTIONS})
 
 
-def get_server(api: Api, id_: str) -> Raw | None:
+def get_server(api: OpenStackApi, id_: str) -> ApiObject | None:
     """Return the server, None when it is gone."""
-    answer = api.get_or_none("compute", f"/servers/{id_}", version=VERSION)
+    answer = api.get_or_none("compute", f"/servers/{id_}", version=SERVER_MICROVERSION)
     return None if answer is None or answer["server"]["status"] in _GONE else dict(answer["server"])
 
 
-def wait_for(api: Api, id_: str, wanted: Iterable[str], what: str) -> Raw:
+def wait_for_status(api: OpenStackApi, id_: str, wanted: Iterable[str], what: str) -> ApiObject:
     """Wait until the server has a `wanted` status and return it. Raises ApiRejected if it goes to ERROR."""
     targets = frozenset(wanted)
 
-    def probe() -> Raw | None:
+    def probe() -> ApiObject | None:
         server = get_server(api, id_)
         if server is None:
-            raise RefusedByApi(404, f"site {api.site}: server {id_} disappeared during its {what}")
+            raise ApiRejected(404, f"site {api.site}: server {id_} disappeared during its {what}")
         if server["status"] == "ERROR" and "ERROR" not in targets:
-            raise RefusedByApi(500, f"site {api.site}: server {server['name']} went to ERROR: {fault(server)}")
-        return server if server["status"] in targets and not _busy(server) else None
+            raise ApiRejected(
+                500, f"site {api.site}: server {server['name']} went to ERROR: {get_fault_message(server)}"
+            )
+        return server if server["status"] in targets and not _has_task(server) else None
 
-    return api.poll(probe, f"{what} of server {id_}", like=f"server {what}")
+    return api.poll(probe, f"{what} of server {id_}", wait_kind=f"server {what}")
 
 
-def wait_at_rest(api: Api, id_: str) -> Raw:
+def wait_until_stable(api: OpenStackApi, id_: str) -> ApiObject:
     """Wait until the server is in any stable status with no task in progress, and return it."""
-    return wait_for(api, id_, AT_REST, "creation")
+    return wait_for_status(api, id_, STABLE_STATUSES, "creation")
 
 
-def wait_gone(api: Api, id_: str) -> None:
+def wait_until_deleted(api: OpenStackApi, id_: str) -> None:
     """Wait until the server is deleted. Raises ApiRejected with its fault if the deletion fails."""
 
     def probe() -> bool | None:
         server = get_server(api, id_)
-        if server and server["status"] == "ERROR" and not _busy(server):
-            raise RefusedByApi(500, f"site {api.site}: server {server['name']} was not deleted: {fault(server)}")
+        if server and server["status"] == "ERROR" and not _has_task(server):
+            raise ApiRejected(
+                500, f"site {api.site}: server {server['name']} was not deleted: {get_fault_message(server)}"
+            )
         return True if server is None else None
 
     api.poll(probe, f"deletion of server {id_}")
 
 
-def set_power(api: Api, server: Raw, wanted: str) -> Raw:
+def set_power(api: OpenStackApi, server: ApiObject, wanted: str) -> ApiObject:
     """Set a server's power state to `wanted`: active, shutoff, paused or shelved_offloaded."""
     target, now = wanted.upper(), server["status"]
     if target == now:
         return server
-    action = _SLEEP.get(target) or _WAKE.get(now)
+    action = _STOP_ACTIONS.get(target) or _START_ACTIONS.get(now)
     if action is None:
-        raise RefusedByApi(409, f"site {api.site}: server {server['name']} cannot change from {now} to {target}")
-    act(api, server["id"], {action: None})
-    return wait_for(api, server["id"], (target,), f"change to {target}")
+        raise ApiRejected(409, f"site {api.site}: server {server['name']} cannot change from {now} to {target}")
+    send_server_action(api, server["id"], {action: None})
+    return wait_for_status(api, server["id"], (target,), f"change to {target}")
 
 
-def act(api: Api, id_: str, action: Raw) -> None:
+def send_server_action(api: OpenStackApi, id_: str, action: ApiObject) -> None:
     api.send("POST", "compute", f"/servers/{id_}/action", action)
 
 
-def fault(server: Raw) -> str:
+def get_fault_message(server: ApiObject) -> str:
     return str((server.get("fault") or {}).get("message") or "no reason given")
 
 
-def _busy(server: Raw) -> bool:
+def _has_task(server: ApiObject) -> bool:
     return bool(server.get("OS-EXT-STS:task_state"))

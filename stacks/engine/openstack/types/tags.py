@@ -4,39 +4,39 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from stacks.engine.openstack.api import Api
-from stacks.engine.openstack.canonical import as_set
-from stacks.engine.openstack.rows import Change, Inputs, Outputs, Property, Raw
+from stacks.engine.openstack.api import OpenStackApi
+from stacks.engine.openstack.canonical import normalize_set
+from stacks.engine.openstack.specs import ApiObject, Inputs, ObjectUpdate, Outputs, PropertySpec
 
 
-def _wanted_and_there(raw: Raw, inputs: Inputs) -> list[str] | None:
+def _read_managed_tags(raw: ApiObject, inputs: Inputs) -> list[str] | None:
     tags = inputs.get("tags")
     return None if tags is None else [tag for tag in tags if tag in (raw.get("tags") or [])]
 
 
-TAGS = Property("tags", list, api="", same=as_set, read=_wanted_and_there)
+TAGS = PropertySpec("tags", list, api="", normalize=normalize_set, read=_read_managed_tags)
 
 
-def all_tags(raw: Raw, _inputs: Inputs) -> Outputs:
+def read_all_tags(raw: ApiObject, _inputs: Inputs) -> Outputs:
     return {"allTags": raw.get("tags") or []}
 
 
-def set_tags(path: str) -> Callable[[Api, Raw, Inputs], Raw]:
+def make_tagging_hook(path: str) -> Callable[[OpenStackApi, ApiObject, Inputs], ApiObject]:
     """Return a hook that tags a newly created object of this collection."""
 
-    def finish(api: Api, raw: Raw, inputs: Inputs) -> Raw:
+    def finish(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
         tags = inputs.get("tags")
-        return {**raw, **_replace(api, path, raw["id"], tags)} if tags else raw
+        return {**raw, **_replace_tags(api, path, raw["id"], tags)} if tags else raw
 
     return finish
 
 
-def update_with_tags(path: str, key: str) -> Callable[[Api, Change], Raw]:
+def make_tagged_update_hook(path: str, key: str) -> Callable[[OpenStackApi, ObjectUpdate], ApiObject]:
     """Return an update hook for a Neutron object that has tags."""
 
-    def update(api: Api, change: Change) -> Raw:
+    def update(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
         if "tags" in change.changed:
-            _replace(api, path, change.id, change.new.get("tags") or [])
+            _replace_tags(api, path, change.id, change.new.get("tags") or [])
         one = f"{path}/{change.id}"
         answer = api.send("PUT", "network", one, {key: change.body}) if change.body else api.get("network", one)
         return dict(answer[key])
@@ -44,5 +44,5 @@ def update_with_tags(path: str, key: str) -> Callable[[Api, Change], Raw]:
     return update
 
 
-def _replace(api: Api, path: str, id_: str, tags: list[str]) -> Raw:
+def _replace_tags(api: OpenStackApi, path: str, id_: str, tags: list[str]) -> ApiObject:
     return {"tags": api.send("PUT", "network", f"{path}/{id_}/tags", {"tags": tags})["tags"]}

@@ -4,15 +4,21 @@ from __future__ import annotations
 
 import pytest
 
-from dr_drills.drills.forecast import foresee, timeline
-from dr_drills.drills.scenarios.catalogue import find, named, names
-from dr_drills.drills.scenarios.faults import BY_ID
-from dr_drills.drills.scenarios.scenario import KIND_OF, Aim
-from dr_drills.drills.script import Choice, Script, Stage, aim, write
+from dr_drills.drills.forecast import predict_steps, predict_timeline
+from dr_drills.drills.resolution import (
+    ResolutionContext,
+    ResolvedScenario,
+    TargetSelection,
+    resolve_scenario,
+    resolve_target,
+)
+from dr_drills.drills.scenarios.catalogue import find_scenario_file, list_scenario_names, load_named_scenario
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID
+from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, SymbolicTarget
 from govcloud.errors import GateRefused, WrongUsage
 from tests.dr_drills import city
-from topology.language.drill_requirements import REHEARSALS, Rehearsal
-from topology.planning.world import NodeView, Role, SiteView, World
+from topology.language.drill_requirements import SCENARIO_REQUIREMENTS, ScenarioRequirements
+from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite
 
 MENDING = {
     *("city-failover", "failback", "failover", "reprotect", "restart", "take-back", "takeover"),
@@ -30,12 +36,12 @@ NEEDED = {"site": "donghai", "carrier": "telecom"}
 HOSTS = {("citizen-db", site): f"citizen-db-{site}-1" for site in ("donghai", "anxi", "changle")}
 
 
-def healthy(holder: str = "donghai") -> World:
+def healthy(holder: str = "donghai") -> ClusterState:
     other = {"donghai": "anxi", "anxi": "donghai"}[holder]
-    roles = {holder: Role.PRIMARY, other: Role.STANDBY, "changle": Role.STANDBY_LEADER}
-    return World(
-        sites={site: SiteView() for site in roles},
-        nodes={site: NodeView(role) for site, role in roles.items()},
+    roles = {holder: NodeRole.PRIMARY, other: NodeRole.STANDBY, "changle": NodeRole.STANDBY_LEADER}
+    return ClusterState(
+        sites={site: ObservedSite() for site in roles},
+        nodes={site: ObservedNode(role) for site, role in roles.items()},
         city=("donghai", "anxi"),
         dr="changle",
         holder=holder,
@@ -43,32 +49,32 @@ def healthy(holder: str = "donghai") -> World:
     )
 
 
-def stage(choice: Choice | None = None, holder: str = "donghai") -> Stage:
-    return Stage(city.cloud(), {"citizen-db": healthy(holder)}, HOSTS, choice or Choice())
+def stage(choice: TargetSelection | None = None, holder: str = "donghai") -> ResolutionContext:
+    return ResolutionContext(city.cloud(), {"citizen-db": healthy(holder)}, HOSTS, choice or TargetSelection())
 
 
-def written(name: str, holder: str = "donghai", site: str = "donghai") -> Script:
-    scenario = named(name)
-    chosen = Choice(**{need: {**NEEDED, "site": site}[need] for need in scenario.needs})
-    return write(scenario, stage(chosen, holder), scenario.levels[-1])
+def written(name: str, holder: str = "donghai", site: str = "donghai") -> ResolvedScenario:
+    scenario = load_named_scenario(name)
+    chosen = TargetSelection(**{need: {**NEEDED, "site": site}[need] for need in scenario.needs})
+    return resolve_scenario(scenario, stage(chosen, holder), scenario.levels[-1])
 
 
 def test_catalogue_of_scenarios_has_all_that_were_promised() -> None:
     """Each is a file of its own, named as the scenario in it."""
-    assert set(names()) == ISSUED | MENDING
-    assert {name for name in names() if named(name).mends} == MENDING
-    assert all(named(name).scenario == name for name in names())
+    assert set(list_scenario_names()) == ISSUED | MENDING
+    assert {name for name in list_scenario_names() if load_named_scenario(name).mends} == MENDING
+    assert all(load_named_scenario(name).scenario == name for name in list_scenario_names())
 
 
 def test_topology_knows_of_every_scenario_what_it_needs_and_takes_away() -> None:
     """The language is below the drills and cannot ask them; none that mends can be had by the clock."""
 
-    def known(name: str) -> Rehearsal:
-        scenario = named(name)
+    def known(name: str) -> ScenarioRequirements:
+        scenario = load_named_scenario(name)
         gone = tuple(str(fault.target) for fault in scenario.faults if fault.fault in {"cut", "power"})
-        return Rehearsal(scenario.needs, scenario.levels, gone)
+        return ScenarioRequirements(scenario.needs, scenario.levels, gone)
 
-    assert {name: known(name) for name in ISSUED} == REHEARSALS
+    assert {name: known(name) for name in ISSUED} == SCENARIO_REQUIREMENTS
 
 
 @pytest.mark.parametrize("site", ["donghai", "anxi"])
@@ -77,12 +83,12 @@ def test_topology_knows_of_every_scenario_what_it_needs_and_takes_away() -> None
 def test_scenario_aimed_at_quanzhou_can_be_foreseen(name: str, holder: str, site: str) -> None:
     """Every target has a name there, every fault exists, and no step of its plan would be refused, whoever leads."""
     script = written(name, holder, site)
-    steps = foresee(script, {"citizen-db": healthy(holder)})
+    steps = predict_steps(script, {"citizen-db": healthy(holder)})
 
-    assert all(fault.kind in BY_ID[fault.fault].kinds for fault in script.faults)
+    assert all(fault.kind in FAULTS_BY_ID[fault.fault].kinds for fault in script.faults)
     assert [one.step.id for one in steps if one.refused] == []
     assert bool(script.courses) == (script.scenario.recovery.by in {"lease", "plan"})
-    assert {row[0] for row in timeline(steps, script)} >= {"hold", "heal"}
+    assert {row[0] for row in predict_timeline(steps, script)} >= {"hold", "heal"}
 
 
 @pytest.mark.parametrize("name", CATALOGUE)
@@ -90,13 +96,13 @@ def test_script_written_down_and_read_again_is_the_same(name: str) -> None:
     """What a dead controller was to do can be read from its journal."""
     script = written(name)
 
-    assert Script.parse(script.document()) == script
+    assert ResolvedScenario.parse(script.document()) == script
 
 
 def test_scenario_without_what_it_needs_is_wrong_usage() -> None:
     """The message says which option is missing."""
     with pytest.raises(WrongUsage) as refused:
-        write(named("site-network-loss"), stage(), "full")
+        resolve_scenario(load_named_scenario("site-network-loss"), stage(), "full")
 
     assert "--site" in refused.value.fix.en
 
@@ -104,7 +110,7 @@ def test_scenario_without_what_it_needs_is_wrong_usage() -> None:
 def test_scenario_for_a_site_there_is_not_names_those_there_are() -> None:
     """A slip of the hand is told from the topology's names."""
     with pytest.raises(WrongUsage) as refused:
-        write(named("site-network-loss"), stage(Choice(site="dongai")), "full")
+        resolve_scenario(load_named_scenario("site-network-loss"), stage(TargetSelection(site="dongai")), "full")
 
     assert "donghai" in refused.value.fix.zh
 
@@ -114,22 +120,25 @@ def test_scenario_for_a_site_there_is_not_names_those_there_are() -> None:
 def test_scenario_that_hits_the_primary_is_refused_for_another_site(name: str, holder: str, other: str) -> None:
     """Whoever names one site must not break a host at the other; without a name, or with the right one, it goes on."""
     with pytest.raises(GateRefused) as refused:
-        write(named(name), stage(Choice(site=other), holder), "full")
+        resolve_scenario(load_named_scenario(name), stage(TargetSelection(site=other), holder), "full")
 
     assert refused.value.where == f"--site {other}"
     assert holder in refused.value.what.en
     assert holder in refused.value.what.zh
-    unnamed, rightly = (write(named(name), stage(Choice(site=site), holder), "full") for site in ("", holder))
+    unnamed, rightly = (
+        resolve_scenario(load_named_scenario(name), stage(TargetSelection(site=site), holder), "full")
+        for site in ("", holder)
+    )
     assert [fault.name for fault in unnamed.faults] == [f"citizen-db-{holder}-1"]
     assert (unnamed.faults, unnamed.courses) == (rightly.faults, rightly.courses)
 
 
 def test_scenario_that_hits_the_primary_and_a_site_takes_any_site() -> None:
     """The site that is named is what one of its faults hits, wherever the primary is."""
-    scenario = named("host-crash")
-    both = scenario.model_copy(update={"faults": (*scenario.faults, *named("site-network-loss").faults)})
+    scenario = load_named_scenario("host-crash")
+    both = scenario.model_copy(update={"faults": (*scenario.faults, *load_named_scenario("site-network-loss").faults)})
 
-    script = write(both, stage(Choice(site="anxi")), "full")
+    script = resolve_scenario(both, stage(TargetSelection(site="anxi")), "full")
     assert [fault.name for fault in script.faults] == ["citizen-db-donghai-1", "anxi"]
 
 
@@ -137,7 +146,9 @@ def test_scenario_that_hits_the_primary_and_a_site_takes_any_site() -> None:
 def test_scenario_whose_plans_lead_through_active_sites_is_refused_for_the_dr_site(name: str) -> None:
     """The DR site cannot be the one of the city that is to lead, or was lost."""
     with pytest.raises(WrongUsage) as refused:
-        write(named(name), stage(Choice(site="changle")), named(name).levels[-1])
+        resolve_scenario(
+            load_named_scenario(name), stage(TargetSelection(site="changle")), load_named_scenario(name).levels[-1]
+        )
 
     assert refused.value.where == "--site changle"
     assert "donghai, anxi" in refused.value.fix.en
@@ -145,28 +156,36 @@ def test_scenario_whose_plans_lead_through_active_sites_is_refused_for_the_dr_si
 
 def test_fault_that_can_hit_the_dr_site_takes_its_name() -> None:
     """No plan is carried out: its OpenStack may be broken as any other."""
-    assert write(named("api-outage"), stage(Choice(site="changle")), "full").faults[0].name == "changle"
+    assert (
+        resolve_scenario(load_named_scenario("api-outage"), stage(TargetSelection(site="changle")), "full")
+        .faults[0]
+        .name
+        == "changle"
+    )
 
 
 def test_scenario_of_no_name_is_answered_with_near_ones() -> None:
     """The suggestion is one of the catalogue."""
     with pytest.raises(WrongUsage) as refused:
-        find("site-netwrk-loss")
+        find_scenario_file("site-netwrk-loss")
 
     assert "site-network-loss" in refused.value.fix.en
 
 
 def test_aim_at_the_primary_follows_who_is_primary_now() -> None:
     """A host is chosen from what is observed, never from the file."""
-    assert aim(Aim.PRIMARY_HOST, stage()) == ("citizen-db-donghai-1",)
-    assert aim(Aim.PRIMARY_HOST, stage(holder="anxi")) == ("citizen-db-anxi-1",)
-    assert aim(Aim.SYNC_HOST, stage(holder="anxi")) == ("citizen-db-donghai-1",)
-    assert aim(Aim.OTHER_SITE, stage(holder="anxi")) == ("donghai",)
+    assert resolve_target(SymbolicTarget.PRIMARY_HOST, stage()) == ("citizen-db-donghai-1",)
+    assert resolve_target(SymbolicTarget.PRIMARY_HOST, stage(holder="anxi")) == ("citizen-db-anxi-1",)
+    assert resolve_target(SymbolicTarget.SYNC_HOST, stage(holder="anxi")) == ("citizen-db-donghai-1",)
+    assert resolve_target(SymbolicTarget.OTHER_SITE, stage(holder="anxi")) == ("donghai",)
 
 
 def test_aim_at_lines_means_those_between_or_beyond_the_active_sites() -> None:
     """Direct lines join active sites, DR lines lead away; together they are all lines."""
-    direct, away = aim(Aim.DIRECT_LINKS, stage()), aim(Aim.DR_LINKS, stage())
+    direct, away = (
+        resolve_target(SymbolicTarget.DIRECT_LINKS, stage()),
+        resolve_target(SymbolicTarget.DR_LINKS, stage()),
+    )
 
     assert direct == ("donghai-anxi-unicom", "donghai-anxi-telecom")
     assert len(direct) + len(away) == len(city.cloud().links)
@@ -174,12 +193,14 @@ def test_aim_at_lines_means_those_between_or_beyond_the_active_sites() -> None:
 
 def test_aim_at_a_primary_nobody_knows_is_refused() -> None:
     """Unknown is not the first site of the file."""
-    unknown = Stage(city.cloud(), {"citizen-db": World({}, {}, (), "", "?", None)}, HOSTS, Choice())
+    unknown = ResolutionContext(
+        city.cloud(), {"citizen-db": ClusterState({}, {}, (), "", "?", None)}, HOSTS, TargetSelection()
+    )
 
     with pytest.raises(GateRefused):
-        aim(Aim.PRIMARY_HOST, unknown)
+        resolve_target(SymbolicTarget.PRIMARY_HOST, unknown)
 
 
 def test_aims_that_can_be_written_all_have_a_kind() -> None:
     """No aim of the language is without a kind of target."""
-    assert set(KIND_OF) == set(Aim)
+    assert set(KIND_BY_TARGET) == set(SymbolicTarget)

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.approvals.approval import Agreement, agreement, approve
-from dr_drills.evidence.approvals.pinning import approvers_of
-from dr_drills.evidence.approvals.statement import Statement
+from dr_drills.evidence.approvals.approval import VerifiedApproval, sign_approval, verify_approval
+from dr_drills.evidence.approvals.approvers_file import load_approvers
+from dr_drills.evidence.approvals.statement import ApprovalStatement
 from topology.load import load_cloud
 from topology.model import Cloud
 
@@ -60,9 +60,9 @@ class City:
         words = ["ssh-keygen", "-q", "-Y", "sign", "-n", f"approvers@{cloud}", "-f", str(self.keys(by)), str(self.file)]
         subprocess.run(words, check=True, capture_output=True, timeout=20)
 
-    def approved(self, who: str = CHEN) -> Agreement:
-        made = approve(Statement.new("quanzhou", "a" * 64, "b" * 64, who), self.keys(who))
-        return agreement(made, approvers_of(self.path, self.cloud, self.path.parent, who))
+    def approved(self, who: str = CHEN) -> VerifiedApproval:
+        made = sign_approval(ApprovalStatement.new("quanzhou", "a" * 64, "b" * 64, who), self.keys(who))
+        return verify_approval(made, load_approvers(self.path, self.cloud, self.path.parent, who))
 
 
 @pytest.fixture

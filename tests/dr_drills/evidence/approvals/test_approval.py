@@ -10,20 +10,28 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.approvals.approval import Agreement, Approval, Due, agreement, approve, read_approval, refuse
+from dr_drills.evidence.approvals.approval import (
+    Approval,
+    ApprovalRequirement,
+    VerifiedApproval,
+    read_approval,
+    require_valid_approval,
+    sign_approval,
+    verify_approval,
+)
 from dr_drills.evidence.approvals.approvers import Approvers
-from dr_drills.evidence.approvals.pinning import approvers_file
-from dr_drills.evidence.approvals.signing import fingerprint, signed_by
-from dr_drills.evidence.approvals.statement import Statement
+from dr_drills.evidence.approvals.approvers_file import find_approvers_file
+from dr_drills.evidence.approvals.signing import compute_fingerprint, find_signing_key
+from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.errors import GateRefused, InputInvalid
 from tests.dr_drills.evidence.approvals.conftest import public
 
 PLAN, TOPOLOGY = "a" * 64, "b" * 64
-DUE = Due("quanzhou", PLAN, TOPOLOGY, frozenset({"lin.wei"}))
+DUE = ApprovalRequirement("quanzhou", PLAN, TOPOLOGY, frozenset({"lin.wei"}))
 
 
 def signed(keys: Callable[[str], Path], who: str = "chen.jing", **changes: str) -> Approval:
-    return approve(replace(Statement.new("quanzhou", PLAN, TOPOLOGY, who), **changes), keys(who))
+    return sign_approval(replace(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, who), **changes), keys(who))
 
 
 def allowed(keys: Callable[[str], Path], *names: str) -> Approvers:
@@ -34,8 +42,8 @@ def listed(*lines: str) -> Approvers:
     return Approvers("".join(f"{line}\n" for line in lines).encode())
 
 
-def checked(keys: Callable[[str], Path], approval: Approval) -> Agreement:
-    return agreement(approval, allowed(keys, "chen.jing", "lin.wei"))
+def checked(keys: Callable[[str], Path], approval: Approval) -> VerifiedApproval:
+    return verify_approval(approval, allowed(keys, "chen.jing", "lin.wei"))
 
 
 def test_approval_of_a_second_person_counts_and_names_the_key(keys: Callable[[str], Path], tmp_path: Path) -> None:
@@ -44,9 +52,9 @@ def test_approval_of_a_second_person_counts_and_names_the_key(keys: Callable[[st
     path.write_text(signed(keys).text, encoding="utf-8")
     found = checked(keys, read_approval(path))
 
-    refuse(found, DUE, datetime.now(UTC))
+    require_valid_approval(found, DUE, datetime.now(UTC))
     assert found.who == "chen.jing"
-    assert found.key == fingerprint(public(keys("chen.jing")))
+    assert found.key == compute_fingerprint(public(keys("chen.jing")))
     assert found.document()["plan_sha256"] == PLAN
 
 
@@ -62,11 +70,11 @@ def test_approval_of_a_second_person_counts_and_names_the_key(keys: Callable[[st
     ],
 )
 def test_approval_that_is_stale_or_the_operators_own_is_refused(
-    keys: Callable[[str], Path], due: Due, later: timedelta, word: str
+    keys: Callable[[str], Path], due: ApprovalRequirement, later: timedelta, word: str
 ) -> None:
     """The message says what it is, and the way out names the plan that is due."""
     with pytest.raises(GateRefused, match=word) as refused:
-        refuse(checked(keys, signed(keys)), due, datetime.now(UTC) + later)
+        require_valid_approval(checked(keys, signed(keys)), due, datetime.now(UTC) + later)
 
     assert due.plan_sha256 in refused.value.fix.en
 
@@ -76,7 +84,7 @@ def test_approval_with_a_key_of_the_operators_own_is_refused(keys: Callable[[str
     found = checked(keys, signed(keys))
 
     with pytest.raises(GateRefused, match="own"):
-        refuse(found, replace(DUE, own_keys=frozenset({found.key})), None)
+        require_valid_approval(found, replace(DUE, own_keys=frozenset({found.key})), None)
 
 
 @pytest.mark.parametrize(
@@ -94,19 +102,21 @@ def test_approval_by_the_operator_under_another_line_is_refused(
     people = {"lin": public(keys("lin.wei")), "other": public(keys("other"))}
     found = listed(*(line.format(**people) for line in lines))
     who = found.entries[-1].names[0]
-    made = approve(Statement.new("quanzhou", PLAN, TOPOLOGY, who), keys("lin.wei"))
+    made = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, who), keys("lin.wei"))
 
     with pytest.raises(GateRefused, match="the operator"):
-        refuse(agreement(made, found), DUE, datetime.now(UTC))
+        require_valid_approval(verify_approval(made, found), DUE, datetime.now(UTC))
 
 
 def test_approvers_by_a_pattern_count_as_openssh_has_it(keys: Callable[[str], Path]) -> None:
     """A list that names people by a pattern, or in quotes, goes on working."""
-    made = approve(Statement.new("quanzhou", PLAN, TOPOLOGY, "chen@gov.example"), keys("chen.jing"))
+    made = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "chen@gov.example"), keys("chen.jing"))
 
-    refuse(agreement(made, listed(f'"*@gov.example" {public(keys("chen.jing"))}')), DUE, datetime.now(UTC))
+    require_valid_approval(
+        verify_approval(made, listed(f'"*@gov.example" {public(keys("chen.jing"))}')), DUE, datetime.now(UTC)
+    )
     with pytest.raises(GateRefused, match="not one of"):
-        agreement(made, listed(f"*@other.example {public(keys('chen.jing'))}"))
+        verify_approval(made, listed(f"*@other.example {public(keys('chen.jing'))}"))
 
 
 def test_approval_whose_key_belongs_to_the_operator_too_is_refused(keys: Callable[[str], Path]) -> None:
@@ -114,7 +124,7 @@ def test_approval_whose_key_belongs_to_the_operator_too_is_refused(keys: Callabl
     shared = listed(f"chen.jing,lin.wei {public(keys('chen.jing'))}")
 
     with pytest.raises(GateRefused, match="the operator"):
-        refuse(agreement(signed(keys), shared), DUE, datetime.now(UTC))
+        require_valid_approval(verify_approval(signed(keys), shared), DUE, datetime.now(UTC))
 
 
 def test_approval_that_another_run_had_is_refused(keys: Callable[[str], Path]) -> None:
@@ -122,7 +132,7 @@ def test_approval_that_another_run_had_is_refused(keys: Callable[[str], Path]) -
     found = checked(keys, signed(keys))
 
     with pytest.raises(GateRefused, match="another run"):
-        refuse(found, replace(DUE, used=[found.approval.statement]), datetime.now(UTC))
+        require_valid_approval(found, replace(DUE, used=[found.approval.statement]), datetime.now(UTC))
 
 
 def test_approval_with_a_changed_word_is_forged(keys: Callable[[str], Path]) -> None:
@@ -130,16 +140,16 @@ def test_approval_with_a_changed_word_is_forged(keys: Callable[[str], Path]) -> 
     made = signed(keys, plan_sha256="d" * 64)
     forged = replace(made, statement=made.statement.replace("d" * 64, PLAN))
 
-    assert signed_by(made.statement, made.signature) is not None
-    assert signed_by(forged.statement, forged.signature) is None
+    assert find_signing_key(made.statement, made.signature) is not None
+    assert find_signing_key(forged.statement, forged.signature) is None
     with pytest.raises(GateRefused, match="forged"):
         checked(keys, forged)
 
 
 def test_approval_by_a_strangers_key_is_refused(keys: Callable[[str], Path]) -> None:
     """Neither a name that is not listed nor a listed name with another key counts."""
-    stranger = approve(Statement.new("quanzhou", PLAN, TOPOLOGY, "mallory"), keys("mallory"))
-    posing = approve(Statement.new("quanzhou", PLAN, TOPOLOGY, "chen.jing"), keys("mallory"))
+    stranger = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "mallory"), keys("mallory"))
+    posing = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "chen.jing"), keys("mallory"))
 
     for made in (stranger, posing):
         with pytest.raises(GateRefused, match="not one of"):
@@ -151,7 +161,7 @@ def test_approval_after_the_keys_time_is_refused(keys: Callable[[str], Path]) ->
     over = listed(f'chen.jing valid-before="20200101" {public(keys("chen.jing"))}')
 
     with pytest.raises(GateRefused, match="counted until 2020-01-01"):
-        agreement(signed(keys), over)
+        verify_approval(signed(keys), over)
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", "\xff", json.dumps({"statement": 1}), "[" * 100000])
@@ -168,7 +178,7 @@ def test_approval_of_no_digest_or_no_name_is_invalid() -> None:
     """A slip of the hand is told before anything is signed."""
     for plan, who in (("a1b2", "chen.jing"), (PLAN, "*"), (PLAN, "-f")):
         with pytest.raises(InputInvalid):
-            Statement.new("quanzhou", plan, TOPOLOGY, who)
+            ApprovalStatement.new("quanzhou", plan, TOPOLOGY, who)
 
 
 def test_approvers_file_lies_with_the_topology_before_the_home(tmp_path: Path) -> None:
@@ -176,11 +186,11 @@ def test_approvers_file_lies_with_the_topology_before_the_home(tmp_path: Path) -
     topology, home = tmp_path / "city.yaml", tmp_path / "home"
     home.mkdir()
     with pytest.raises(GateRefused, match="no approvers file"):
-        approvers_file(topology, home)
+        find_approvers_file(topology, home)
     (home / "approvers").touch(0o600)
-    assert approvers_file(topology, home) == home / "approvers"
+    assert find_approvers_file(topology, home) == home / "approvers"
     (tmp_path / "city.approvers").touch(0o644)
-    assert approvers_file(topology, home) == tmp_path / "city.approvers"
+    assert find_approvers_file(topology, home) == tmp_path / "city.approvers"
     (tmp_path / "city.approvers").chmod(0o666)
     with pytest.raises(GateRefused, match="others"):
-        approvers_file(topology, home)
+        find_approvers_file(topology, home)

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.journal.elsewhere import Elsewhere
-from dr_drills.evidence.journal.quorum import Quorum
-from dr_drills.evidence.journal.shared import PREFIX
+from dr_drills.evidence.journal.etcd_client import EtcdClient
+from dr_drills.evidence.journal.etcd_store import DRILLS_PREFIX
+from dr_drills.evidence.journal.replication import ReplicationTargets
 from govcloud.parallel import NoAnswer
-from health.probes import etcd as probe
+from health.probes import etcd
 from tests.dr_drills.pretence import AUTHORITY, KEYS, certified
 from tests.ports import free_port
 
@@ -55,7 +55,7 @@ class Trio:
         until = time.monotonic() + 30
         while True:
             try:
-                self.quorum().row("/")
+                self.quorum().get_key("/")
             except NoAnswer:
                 if time.monotonic() > until:
                     raise
@@ -63,11 +63,11 @@ class Trio:
             else:
                 return
 
-    def quorum(self) -> Quorum:
-        return Quorum("quorum", ADDRESSES, KEYS)
+    def quorum(self) -> EtcdClient:
+        return EtcdClient("quorum", ADDRESSES, KEYS)
 
-    def elsewhere(self) -> Elsewhere:
-        return Elsewhere(self.quorum(), ttl_s=TTL_S)
+    def elsewhere(self) -> ReplicationTargets:
+        return ReplicationTargets(self.quorum(), ttl_s=TTL_S)
 
     def _words(self, number: int) -> list[str]:
         here = ADDRESSES[number]
@@ -100,8 +100,8 @@ def members(etcd_program: str, tmp_path_factory: pytest.TempPathFactory) -> Iter
 @pytest.fixture
 def trio(members: Trio, monkeypatch: pytest.MonkeyPatch) -> Trio:
     """Return the members, all up and without any run."""
-    monkeypatch.setattr(probe, "PORT", members.client)
+    monkeypatch.setattr(etcd, "PORT", members.client)
     members.heal()
-    everything = {"key": probe.coded(PREFIX), "range_end": probe.coded(PREFIX[:-1] + "0")}
+    everything = {"key": etcd.encode_base64(DRILLS_PREFIX), "range_end": etcd.encode_base64(DRILLS_PREFIX[:-1] + "0")}
     members.quorum().call("kv/deleterange", everything)
     return members

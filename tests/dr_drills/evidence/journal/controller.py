@@ -7,27 +7,27 @@ import sys
 import time
 from pathlib import Path
 
-from dr_drills.evidence.journal import holder
-from dr_drills.evidence.journal.elsewhere import Elsewhere
+from dr_drills.evidence.journal import lock_holder
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
-from dr_drills.evidence.journal.quorum import Quorum
-from health.probes import etcd as probe
-from health.probes.trust import Keys
+from dr_drills.evidence.journal.replication import ReplicationTargets
+from health.probes import etcd
+from health.probes.credentials import ProbeCredentials
 
 
 def main(folder: str, keys: str, port: str, addresses: str, ttl: str, boot: str, fate: str) -> None:
     """Write a fault's intent; then `die` by kill -9, or `stay`. A `boot` of its own makes it another machine."""
-    probe.PORT = int(port)
+    etcd.PORT = int(port)
     if boot:
-        setattr(holder, "boot_id", lambda: boot)  # noqa: B010 - the name is one that the module only imports
+        setattr(lock_holder, "read_boot_id", lambda: boot)  # noqa: B010 - the name is one that the module only imports
     authority, certificate, key = (
         Path(keys, name).read_text(encoding="ascii") for name in ("ca", "operator", "operator-key")
     )
-    elsewhere = Elsewhere(
-        Quorum("quorum", tuple(addresses.split(",")), Keys(authority, certificate, key)), ttl_s=int(ttl)
+    elsewhere = ReplicationTargets(
+        EtcdClient("quorum", tuple(addresses.split(",")), ProbeCredentials(authority, certificate, key)), ttl_s=int(ttl)
     )
-    journal = Journal.begin(Path(folder), Path(folder).name, {}, elsewhere=elsewhere)
+    journal = Journal.begin(Path(folder), Path(folder).name, {}, targets=elsewhere)
     journal.append(EventKind.FAULT_INTENT, "cut-site", fault="cut", target={"kind": "site", "name": "donghai"})
     sys.stdout.write("written\n")
     sys.stdout.flush()

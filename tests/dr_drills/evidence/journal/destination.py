@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from dr_drills.evidence.journal.heads import put_whole
+from dr_drills.evidence.journal.heads import write_text_atomically
 
 
 @dataclass(frozen=True)
@@ -18,4 +18,4 @@ class FolderDestination:
 
     def put(self, name: str, text: str) -> None:
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        put_whole(self.folder / name, text)
+        write_text_atomically(self.folder / name, text)

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.journal.break_glass import break_glass, digest_to_sign, last_seen
+from dr_drills.evidence.journal.break_glass import digest_to_sign, read_newest_member_journal, resume_without_quorum
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import JOURNAL
 from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer
 from tests.dr_drills.evidence.journal.conftest import ADDRESSES, Trio
-from tests.dr_drills.evidence.journal.test_shared import CUT, RUN, begun, kept, kinds, resumed
+from tests.dr_drills.evidence.journal.test_etcd_store import CUT, RUN, begun, kept, kinds, resumed
 
 pytestmark = pytest.mark.slow
 
@@ -30,7 +30,7 @@ def test_break_glass_with_a_majority_is_refused(trio: Trio, tmp_path: Path) -> N
     begun(tmp_path, trio).close()
 
     with pytest.raises(GateRefused, match="majority of the store answers"):
-        break_glass(tmp_path / RUN, trio.quorum(), (), {})
+        resume_without_quorum(tmp_path / RUN, trio.quorum(), (), {})
 
 
 @pytest.mark.parametrize(
@@ -52,7 +52,7 @@ def test_break_glass_without_two_persons_is_refused(
     trio.stop(0, 1)
 
     with pytest.raises(GateRefused, match="two persons must sign"):
-        break_glass(tmp_path / "b" / RUN, trio.quorum(), [Signature(who, digest, key) for who, key in by], {})
+        resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), [Signature(who, digest, key) for who, key in by], {})
     assert not (tmp_path / "b" / RUN / JOURNAL).exists()
 
 
@@ -62,9 +62,9 @@ def test_break_glass_goes_on_from_what_one_member_has_seen(trio: Trio, tmp_path:
         journal.append(EventKind.FAULT_INTENT, "cut-site", **CUT)
         head = journal.head
     trio.stop(0, 1)
-    seen = last_seen(trio.quorum(), RUN)
+    seen = read_newest_member_journal(trio.quorum(), RUN)
     signed = [Signature(who, digest_to_sign(RUN, seen.events[-1]), f"key of {who}") for who in ("lin", "chen")]
-    with break_glass(tmp_path / "b" / RUN, trio.quorum(), signed, {"operator": "lin"}) as here:
+    with resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), signed, {"operator": "lin"}) as here:
         told = here.events[2]
         here.append(EventKind.STEP_DONE, "promote-dr", step="promote-dr")
 
@@ -83,14 +83,14 @@ def test_break_glass_goes_on_from_what_one_member_has_seen(trio: Trio, tmp_path:
 def test_break_glass_outranks_what_the_city_wrote_meanwhile(trio: Trio, tmp_path: Path) -> None:
     """Two persons decided: the city's controller is superseded, its events stay as evidence, its fault is healed."""
     journal = begun(tmp_path / "a", trio)
-    assert journal.settle()
+    assert journal.flush()
     trio.stop(0, 1)
-    seen = last_seen(trio.quorum(), RUN)
+    seen = read_newest_member_journal(trio.quorum(), RUN)
     signed = [Signature(who, digest_to_sign(RUN, seen.events[-1]), f"key of {who}") for who in ("lin", "chen")]
-    break_glass(tmp_path / "b" / RUN, trio.quorum(), signed, {}).close()
+    resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), signed, {}).close()
     journal.append(EventKind.FAULT_INTENT, "cut-site", **CUT)
     trio.heal()
-    assert journal.settle(15)
+    assert journal.flush(15)
     journal.close()
     with resumed(tmp_path / "b", trio) as here:
         fault = here.events[-1]
@@ -104,4 +104,4 @@ def test_last_seen_without_any_member_is_no_answer(trio: Trio) -> None:
     trio.stop(0, 1, 2)
 
     with pytest.raises(NoAnswer, match="no member"):
-        last_seen(trio.quorum(), RUN)
+        read_newest_member_journal(trio.quorum(), RUN)

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.journal.elsewhere import Elsewhere
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
 from dr_drills.evidence.journal.heads import read_head
-from dr_drills.evidence.journal.verify import check
+from dr_drills.evidence.journal.replication import ReplicationTargets
+from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from tests.dr_drills.evidence.journal.destination import FolderDestination
 from tests.house.sources import ROOT
@@ -53,7 +53,7 @@ def test_append_reads_back_as_the_same_events(tmp_path: Path) -> None:
 
     assert read_events(tmp_path) == written
     assert read_head(tmp_path / HEAD) == journal.head
-    assert check((tmp_path / JOURNAL).read_bytes(), journal.head) == ()
+    assert verify_journal((tmp_path / JOURNAL).read_bytes(), journal.head) == ()
 
 
 def test_begin_where_a_journal_is_gets_refused(tmp_path: Path) -> None:
@@ -118,7 +118,7 @@ def test_append_to_a_full_disk_fails_and_keeps_whole_lines(tmp_path: Path, monke
     monkeypatch.setattr("dr_drills.evidence.journal.local.os.write", half)
     with pytest.raises(OutsideFailed, match="disk is full"):
         journal.append(EventKind.APPROVAL, "", who="chen" * 50)
-    monkeypatch.undo()
+    monkeypatch.start_rollback()
     with pytest.raises(OutsideFailed):
         journal.append(EventKind.APPROVAL, "", who="chen")
     journal.close()
@@ -129,10 +129,10 @@ def test_copies_to_an_open_and_a_shut_place_name_the_open_one(tmp_path: Path) ->
     """One place that cannot be written to hinders no other, and is not said to have the head."""
     shut, open_place = FolderDestination(tmp_path / "file" / "below"), FolderDestination(tmp_path / "open")
     (tmp_path / "file").write_text("", encoding="utf-8")
-    elsewhere = Elsewhere(copies=(shut, open_place))
-    with Journal.begin(tmp_path / "run", "run-1", {}, elsewhere=elsewhere) as journal:
+    elsewhere = ReplicationTargets(copies=(shut, open_place))
+    with Journal.begin(tmp_path / "run", "run-1", {}, targets=elsewhere) as journal:
         journal.append(EventKind.PHASE_ENDED, "gate", phase="gate")
-        told = journal.settle()
+        told = journal.flush()
 
     assert told == (str(tmp_path / "open"),)
     assert read_head(tmp_path / "open" / "run-1.head.json") == journal.head

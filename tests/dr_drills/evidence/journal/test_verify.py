@@ -6,37 +6,39 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from dr_drills.evidence.journal.event import Event, EventKind, lines_of, next_event
-from dr_drills.evidence.journal.heads import head_of
-from dr_drills.evidence.journal.verify import REASONS, Head, check, sound_events
+from dr_drills.evidence.journal.event import Event, EventKind, build_next_event, encode_events
+from dr_drills.evidence.journal.heads import build_head
+from dr_drills.evidence.journal.verify import RULE_DESCRIPTIONS, JournalHead, read_intact_prefix, verify_journal
 
 RUN = "20261122-site-network-loss"
 
 
 def chain(count: int = 8, run: str = RUN) -> tuple[Event, ...]:
     """Return a journal of so many events, all unlike."""
-    events = [next_event(None, "2026-11-22T02:00:00.000Z", 100.0, EventKind.RUN_BEGAN, "", {"run": run})]
+    events = [build_next_event(None, "2026-11-22T02:00:00.000Z", 100.0, EventKind.RUN_BEGAN, "", {"run": run})]
     for number in range(1, count):
         data = {"phase": f"phase-{number}", "seconds": number / 7, "words": {"zh": "隔离", "en": "fence"}}
-        events.append(next_event(events[-1], "2026-11-22T02:00:01.000Z", 100.5 + number, EventKind.GATE, "g1", data))
+        events.append(
+            build_next_event(events[-1], "2026-11-22T02:00:01.000Z", 100.5 + number, EventKind.GATE, "g1", data)
+        )
     return tuple(events)
 
 
 EVENTS = chain()
-LINES = tuple(event.line() for event in EVENTS)
+LINES = tuple(event.to_line() for event in EVENTS)
 RAW = b"".join(LINES)
-HEAD = head_of(EVENTS)
+HEAD = build_head(EVENTS)
 
 
-def rules(raw: bytes, head: Head | None = HEAD) -> set[str]:
-    return {finding.rule for finding in check(raw, head)}
+def rules(raw: bytes, head: JournalHead | None = HEAD) -> set[str]:
+    return {finding.rule for finding in verify_journal(raw, head)}
 
 
 def test_check_of_an_untouched_journal_finds_nothing() -> None:
     """What was written is what is read; an older head is no reproach."""
-    assert check(RAW, HEAD) == ()
-    assert check(RAW, head_of(EVENTS[:3])) == ()
-    assert sound_events(RAW) == EVENTS
+    assert verify_journal(RAW, HEAD) == ()
+    assert verify_journal(RAW, build_head(EVENTS[:3])) == ()
+    assert read_intact_prefix(RAW) == EVENTS
 
 
 @given(at=st.integers(0, len(RAW) - 1), mask=st.integers(1, 255))
@@ -45,17 +47,17 @@ def test_check_of_any_flipped_byte_finds_it(at: int, mask: int) -> None:
     raw = bytearray(RAW)
     raw[at] ^= mask
     line = RAW[:at].count(b"\n") + 1
-    found = check(bytes(raw), HEAD)
+    found = verify_journal(bytes(raw), HEAD)
 
     assert found
     assert found[0].line in {line, line + 1}
-    assert sound_events(bytes(raw)) == EVENTS[: line - 1]
+    assert read_intact_prefix(bytes(raw)) == EVENTS[: line - 1]
 
 
 @given(keep=st.integers(0, len(RAW) - 1))
 def test_check_of_any_dropped_tail_finds_it(keep: int) -> None:
     """Cut anywhere, in a line or between two."""
-    assert check(RAW[:keep], HEAD)
+    assert verify_journal(RAW[:keep], HEAD)
 
 
 @given(order=st.permutations(range(len(LINES))))
@@ -71,15 +73,17 @@ def test_check_of_any_other_choice_of_lines_finds_it(numbers: list[int]) -> None
     """Lines left out, repeated, moved: only the whole journal passes."""
     assume(numbers != list(range(len(LINES))))
 
-    assert check(b"".join(LINES[number] for number in numbers), HEAD)
+    assert verify_journal(b"".join(LINES[number] for number in numbers), HEAD)
 
 
 @given(at=st.integers(0, len(EVENTS) - 1), words=st.text(max_size=20))
 def test_check_of_any_forged_line_finds_it(at: int, words: str) -> None:
     """A line made anew with a digest that is right for it does not fit between its neighbours, nor under the head."""
     before = EVENTS[at - 1] if at else None
-    forged = next_event(before, EVENTS[at].at, EVENTS[at].clock_s, EventKind.APPROVAL, "", {"who": words, "run": RUN})
-    raw = b"".join([*LINES[:at], forged.line(), *LINES[at + 1 :]])
+    forged = build_next_event(
+        before, EVENTS[at].at, EVENTS[at].clock_s, EventKind.APPROVAL, "", {"who": words, "run": RUN}
+    )
+    raw = b"".join([*LINES[:at], forged.to_line(), *LINES[at + 1 :]])
 
     assert rules(raw) & {"V05", "V07"}
 
@@ -87,7 +91,7 @@ def test_check_of_any_forged_line_finds_it(at: int, words: str) -> None:
 @given(st.integers(1, 12))
 def test_check_of_any_replaced_journal_finds_it(count: int) -> None:
     """A journal of another run, whole in itself, is not the one the head was taken of."""
-    other = lines_of(chain(count, "another"))
+    other = encode_events(chain(count, "another"))
 
     assert rules(other) & {"V06", "V07"}
     assert rules(other, None) == {"V08"}
@@ -98,7 +102,7 @@ def test_check_of_any_inserted_bytes_finds_them(extra: bytes) -> None:
     """Something between two lines."""
     assume(extra)
 
-    assert check(LINES[0] + extra + b"".join(LINES[1:]), HEAD)
+    assert verify_journal(LINES[0] + extra + b"".join(LINES[1:]), HEAD)
 
 
 @pytest.mark.parametrize(
@@ -119,16 +123,16 @@ def test_check_of_any_inserted_bytes_finds_them(extra: bytes) -> None:
 )
 def test_check_of_each_kind_of_damage_names_rule_and_line(raw: bytes, rule: str, line: int) -> None:
     """Each has its own words, in both languages, with the line that they are of."""
-    first = check(raw, HEAD)[0]
+    first = verify_journal(raw, HEAD)[0]
 
     assert (first.rule, first.line) == (rule, line)
-    assert rule in REASONS
+    assert rule in RULE_DESCRIPTIONS
     assert f"line {line} " in first.message.en
     assert f"第 {line} 行" in first.message.zh
 
 
 def test_check_without_a_head_is_unknown() -> None:
     """A whole chain proves nothing about its end; that is said, and is no failure."""
-    (finding,) = check(RAW, None)
+    (finding,) = verify_journal(RAW, None)
 
     assert (finding.rule, finding.verdict) == ("V08", "unknown")

@@ -9,21 +9,21 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from dr_drills.evidence.journal.event import Event, lines_of
+from dr_drills.evidence.journal.event import Event, encode_events
 from dr_drills.evidence.journal.file import HEAD, JOURNAL
-from dr_drills.evidence.journal.heads import head_of, put_text
+from dr_drills.evidence.journal.heads import build_head, write_json_atomically
 from dr_drills.evidence.report.files import write_report
+from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from dr_drills.workloads.attempts import Attempt
-from dr_drills.workloads.record import ATTEMPTS
 from tests.dr_drills.evidence.report.runs import attempts, site_lost
 
 
 def lay(folder: Path, events: Sequence[Event], tried: Sequence[Attempt]) -> Path:
     """Write a run's folder as an executor leaves it, its report included."""
     folder.mkdir(parents=True)
-    (folder / JOURNAL).write_bytes(lines_of(events))
-    put_text(folder / HEAD, head_of(events).document())
-    (folder / ATTEMPTS).write_bytes(recorded(tried))
+    (folder / JOURNAL).write_bytes(encode_events(events))
+    write_json_atomically(folder / HEAD, build_head(events).document())
+    (folder / ATTEMPTS_FILE).write_bytes(recorded(tried))
     write_report(folder, ["anxi"])
     return folder
 

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from dr_drills.evidence.approvals.approval import Agreement, Approval
-from dr_drills.evidence.approvals.statement import Statement
-from dr_drills.evidence.journal.event import Event, EventKind, next_event
-from dr_drills.workloads.attempts import Attempt, Outcome
+from dr_drills.evidence.approvals.approval import Approval, VerifiedApproval
+from dr_drills.evidence.approvals.statement import ApprovalStatement
+from dr_drills.evidence.journal.event import Event, EventKind, build_next_event
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 
 START = datetime(2026, 11, 22, 2, 0, tzinfo=UTC)
 CLOCK_S = 5000.0
@@ -80,8 +80,8 @@ MgAAAFMAAAALc3NoLWVkMjU1MTkAAABAGRgK8x5Qi+4HcFOwvkrrCVU3GG80pGTmKSY2Vv
 oaSwvr1VhttPIibhWvJ2CLqljifMTaLa9LSpsr8wSfcOFVBw==
 -----END SSH SIGNATURE-----
 """
-SAID = Statement("quanzhou", "a91c" * 16, "3b5d" * 16, "chen.jing", "2026-11-22T01:50:00+00:00", "5e" * 16)
-AGREED: dict[str, Any] = Agreement(Approval(SAID.text, SIGNATURE), KEY, ("chen.jing",)).document()
+SAID = ApprovalStatement("quanzhou", "a91c" * 16, "3b5d" * 16, "chen.jing", "2026-11-22T01:50:00+00:00", "5e" * 16)
+AGREED: dict[str, Any] = VerifiedApproval(Approval(SAID.text, SIGNATURE), KEY, ("chen.jing",)).document()
 FAULT: dict[str, Any] = {
     "fault": "cut",
     "target": {"kind": "site", "name": "donghai"},
@@ -108,7 +108,7 @@ class Builder:
     def at(self, t: float, kind: EventKind, row: str = "", /, **data: Any) -> None:
         told = (START + timedelta(seconds=t)).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         last = self.events[-1] if self.events else None
-        self.events.append(next_event(last, told, CLOCK_S + t, kind, row, data))
+        self.events.append(build_next_event(last, told, CLOCK_S + t, kind, row, data))
 
     def phase(self, name: str, began: float, ended: float) -> None:
         self.at(began, EventKind.PHASE_BEGAN, name, phase=name)
@@ -205,7 +205,9 @@ def without(events: Iterable[Event], *kinds: EventKind) -> tuple[Event, ...]:
     for event in events:
         if event.kind not in kinds:
             last = left[-1] if left else None
-            left.append(next_event(last, event.at, event.clock_s, EventKind(event.kind), event.row, dict(event.data)))
+            left.append(
+                build_next_event(last, event.at, event.clock_s, EventKind(event.kind), event.row, dict(event.data))
+            )
     return tuple(left)
 
 
@@ -217,9 +219,9 @@ def attempts(
     for name, _service, _kind, seconds in clients:
         for number in range(30, round(until * 10)):
             t, back = number / 10, FAULT_T + seconds
-            outcome = Outcome.ACKNOWLEDGED
+            outcome = AttemptOutcome.ACKNOWLEDGED
             if FAULT_T <= t < back:
-                outcome = Outcome.INDETERMINATE if t < FAULT_T + 0.9 else Outcome.REFUSED
+                outcome = AttemptOutcome.INDETERMINATE if t < FAULT_T + 0.9 else AttemptOutcome.REFUSED
             began = CLOCK_S + t
             made.append(Attempt(name, f"{name}-{number}", began, began + 0.02, outcome, "anxi"))
     return tuple(made)

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from dr_drills.evidence.journal.event import Event, EventKind, lines_of
-from dr_drills.evidence.journal.heads import head_of
-from dr_drills.evidence.journal.verify import check, sound_events
-from dr_drills.evidence.report.assemble import report_of, verdict_of
-from dr_drills.evidence.report.rules import RULES
+from dr_drills.evidence.journal.event import Event, EventKind, encode_events
+from dr_drills.evidence.journal.heads import build_head
+from dr_drills.evidence.journal.verify import read_intact_prefix, verify_journal
+from dr_drills.evidence.report.assemble import build_drill_report, compute_final_verdict
+from dr_drills.evidence.report.rules import VERDICT_RULES
 from tests.dr_drills.evidence.report.runs import (
     CLIENTS,
     CLOCK_S,
@@ -31,7 +31,7 @@ SECOND = {"consent": "second-person"}
 
 def said(events: tuple[Event, ...], tried: tuple[Any, ...] = attempts()) -> dict[str, str]:
     """Return the verdict of each rule that does not pass, and of the whole."""
-    document = report_of(events, (), tried)
+    document = build_drill_report(events, (), tried)
     rows = {row["rule"]: row["verdict"] for row in document["reasons"] if row["verdict"] != "pass"}
     return {**rows, "whole": document["verdict"]}
 
@@ -51,18 +51,18 @@ def ledger(**changes: Any) -> dict[str, Any]:
 
 def test_report_of_a_good_run_passes_every_rule() -> None:
     """Nothing is missing, nothing is too slow; the document is JSON as it stands."""
-    document = report_of(site_lost(), (), attempts(), ["anxi", "changle"])
+    document = build_drill_report(site_lost(), (), attempts(), ["anxi", "changle"])
 
     assert document["verdict"] == "pass"
-    assert [row["rule"] for row in document["reasons"]] == [rule.id for rule in RULES]
+    assert [row["rule"] for row in document["reasons"]] == [rule.id for rule in VERDICT_RULES]
     assert json.loads(json.dumps(document)) == document
-    assert document["chain"]["head"] == head_of(site_lost()).document()
+    assert document["chain"]["head"] == build_head(site_lost()).document()
 
 
 def test_report_of_a_later_interruption_that_was_short_says_how_many_there_were() -> None:
     """A way back to the city is an interruption too, and is within the promise as the first is."""
-    rows = report_of(site_lost(whole(back_s=30.0, spans=[later(5.0, 5.2)])), (), attempts())["reasons"]
-    earlier = report_of(site_lost({"early": [later(5.0, 5.2)]}), (), attempts())["reasons"]
+    rows = build_drill_report(site_lost(whole(back_s=30.0, spans=[later(5.0, 5.2)])), (), attempts())["reasons"]
+    earlier = build_drill_report(site_lost({"early": [later(5.0, 5.2)]}), (), attempts())["reasons"]
 
     assert (rows[0]["verdict"], "the longest of 2" in rows[0]["en"]) == ("pass", True)
     assert (earlier[0]["verdict"], "the longest of 2" in earlier[0]["en"]) == ("pass", True)
@@ -70,7 +70,7 @@ def test_report_of_a_later_interruption_that_was_short_says_how_many_there_were(
 
 def test_report_of_steps_has_predicted_measured_and_budget() -> None:
     """Each step with what was foreseen, what it took, and what it was allowed."""
-    step = report_of(site_lost(), (), attempts())["steps"][0]
+    step = build_drill_report(site_lost(), (), attempts())["steps"][0]
 
     assert (step["rule"], step["predicted_s"], step["measured_s"], step["budget_s"]) == (
         "await-lease",
@@ -158,7 +158,9 @@ def test_report_of_a_loss_allowed_in_seconds_is_judged_by_age(
 ) -> None:
     """A row acknowledged 5.2 s before the fault is within six seconds; one without a time has no age."""
     lost = ledger(lost=300, lost_since_s=None if since_s is None else CLOCK_S + since_s)
-    document = report_of(site_lost(lost, expect={"rto_s": 60, "rpo_rows": None, "rpo_s": rpo_s}), (), attempts())
+    document = build_drill_report(
+        site_lost(lost, expect={"rto_s": 60, "rpo_rows": None, "rpo_s": rpo_s}), (), attempts()
+    )
 
     assert next(row["verdict"] for row in document["reasons"] if row["rule"] == "R02") == verdict
 
@@ -171,7 +173,7 @@ def test_report_of_a_loss_after_the_drill_cut_the_copy_off_counts_from_there(sin
     run.at(3.0, EventKind.FAULT_INTENT, "cut", **FAULT)
     run.at(13.0, EventKind.FAULT_INTENT, "power", **{**FAULT, "fault": "power"})
     run.at(50.0, EventKind.MEASURED, "", **{**measured(), **ledger(lost=90, lost_since_s=CLOCK_S + since_s)})
-    document = report_of(run.events, (), ())
+    document = build_drill_report(run.events, (), ())
 
     assert next(row["verdict"] for row in document["reasons"] if row["rule"] == "R02") == verdict
 
@@ -197,7 +199,7 @@ def test_report_of_a_fast_failover_says_who_decided_it(row: str, told: dict[str,
     run.at(0.0, EventKind.RUN_BEGAN, **FACTS)
     run.at(2.0, EventKind.GATE, row, **told)
     run.at(3.0, EventKind.STEP_INTENT, "release-lease", step="release-lease/anxi", rule="release-lease", target="anxi")
-    document = report_of(run.events, (), ())
+    document = build_drill_report(run.events, (), ())
 
     assert next(one["verdict"] for one in document["reasons"] if one["rule"] == "R12") == verdict
 
@@ -206,9 +208,9 @@ def test_verdict_before_the_end_is_what_the_report_says_after_it() -> None:
     """The executor writes into the last event what the report will find."""
     lost = site_lost(ledger(lost=2))
 
-    assert verdict_of(site_lost()[:-1], attempts()) == ("pass", [])
-    assert verdict_of(lost[:-1], attempts())[0] == "fail"
-    assert [row["rule"] for row in verdict_of(lost[:-1], attempts())[1]] == ["R02"]
+    assert compute_final_verdict(site_lost()[:-1], attempts()) == ("pass", [])
+    assert compute_final_verdict(lost[:-1], attempts())[0] == "fail"
+    assert [row["rule"] for row in compute_final_verdict(lost[:-1], attempts())[1]] == ["R02"]
 
 
 def test_report_of_an_unnoticed_fault_passes() -> None:
@@ -243,8 +245,8 @@ def test_report_of_clients_that_were_silent_is_unknown() -> None:
 
 def test_report_of_a_damaged_journal_fails() -> None:
     """The events before the damage are told, and the line of the damage."""
-    raw = lines_of(site_lost()).replace(b'"lost":0', b'"lost":1')
-    document = report_of(sound_events(raw), check(raw, None), attempts())
+    raw = encode_events(site_lost()).replace(b'"lost":0', b'"lost":1')
+    document = build_drill_report(read_intact_prefix(raw), verify_journal(raw, None), attempts())
     chain = next(row for row in document["reasons"] if row["rule"] == "R06")
 
     assert document["verdict"] == "fail"
@@ -254,7 +256,7 @@ def test_report_of_a_damaged_journal_fails() -> None:
 
 def test_report_of_no_events_is_no_pass() -> None:
     """Nothing at all proves nothing."""
-    document = report_of((), (), ())
+    document = build_drill_report((), (), ())
 
     assert document["verdict"] == "unknown"
     assert document["chain"]["head"] is None
@@ -268,7 +270,7 @@ def test_report_of_a_run_resumed_after_a_boot_goes_on_in_time() -> None:
     run.at(65.0, EventKind.RESUMED, "", boot_id="another")
     booted = [*run.events[:2], *(_earlier(event, 4000.0) for event in run.events[2:])]
 
-    assert [event["t"] for event in report_of(booted)["events"]] == [0.0, 5.0, 65.0]
+    assert [event["t"] for event in build_drill_report(booted)["events"]] == [0.0, 5.0, 65.0]
 
 
 def test_report_outage_is_of_the_worst_client() -> None:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from dr_drills.evidence.report.assemble import report_of
-from dr_drills.workloads.outage import outage, whole
+from dr_drills.evidence.report.assemble import build_drill_report
+from dr_drills.workloads.outage import combine_outages, compute_client_outage
 from tests.dr_drills.evidence.report.runs import CLOCK_S, FAULT_T, attempts, site_lost
 
 
@@ -14,10 +14,10 @@ def judge(down_s: float, pause: tuple[float, float], *, is_legacy: bool = False)
     fault_s = CLOCK_S + FAULT_T
     tried = attempts([("writer", "db", "writer", down_s)])
     tried = tuple(one for one in tried if not pause[0] < one.began_s - fault_s < pause[1])
-    measured = whole([outage(tried, fault_s, 10.0)]).document()
+    measured = combine_outages([compute_client_outage(tried, fault_s, 10.0)]).document()
     if is_legacy:
         del measured["observed"]
-    report = report_of(site_lost({"whole": measured, "outages": []}), (), tried)
+    report = build_drill_report(site_lost({"whole": measured, "outages": []}), (), tried)
     return report["verdict"], round(measured["low_s"]), round(measured["high_s"])
 
 

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.journal.elsewhere import Elsewhere
-from dr_drills.evidence.journal.event import EventKind, lines_of, next_event
+from dr_drills.evidence.journal.event import EventKind, build_next_event, encode_events
 from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
-from dr_drills.evidence.journal.heads import head_of, put_text
+from dr_drills.evidence.journal.heads import build_head, write_json_atomically
+from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.evidence.report.files import DOCUMENT, PAGE, REASONS, audit, document_of, write_report
-from dr_drills.workloads.record import ATTEMPTS
+from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from govcloud.errors import InputInvalid
 from tests.dr_drills.evidence.journal.destination import FolderDestination
 from tests.dr_drills.evidence.report.folders import good_run
@@ -52,8 +52,8 @@ def test_audit_of_an_untouched_run_finds_nothing(tmp_path: Path) -> None:
     ("change", "rule"),
     [
         (replaced(JOURNAL, '"samples":964', '"samples":965'), "V02"),
-        (replaced(ATTEMPTS, '"refused"', '"acknowledged"'), "V10"),
-        (lambda folder: (folder / ATTEMPTS).unlink(), "V10"),
+        (replaced(ATTEMPTS_FILE, '"refused"', '"acknowledged"'), "V10"),
+        (lambda folder: (folder / ATTEMPTS_FILE).unlink(), "V10"),
         (replaced(DOCUMENT, '"lost": 0', '"lost": 1'), "V11"),
         (replaced(DOCUMENT, "{", "["), "V11"),
         (replaced(PAGE, "24.10", "14.10"), "V12"),
@@ -78,7 +78,7 @@ def test_audit_of_a_shortened_run_with_its_head_is_found_elsewhere(tmp_path: Pat
     head = kept(folder)
     lines = (folder / JOURNAL).read_bytes().splitlines(keepends=True)[:-1]
     (folder / JOURNAL).write_bytes(b"".join(lines))
-    put_text(folder / HEAD, head_of(read_events(folder)).document())
+    write_json_atomically(folder / HEAD, build_head(read_events(folder)).document())
 
     assert {finding.rule for finding in audit(folder, head)} == {"V06"}
     assert {finding.rule for finding in audit(folder / JOURNAL)} == {"V08"}
@@ -89,9 +89,11 @@ def test_audit_of_a_run_written_anew_is_found_elsewhere(tmp_path: Path) -> None:
     """A forged run, whole in itself, does not have the digest that another site keeps."""
     folder = good_run(tmp_path / "run")
     head = folder.joinpath(HEAD).rename(tmp_path / "kept.json")
-    forged = [next_event(None, "2026-11-22T02:00:00.000Z", 1.0, EventKind.RUN_BEGAN, "", {"run": "x"})]
-    forged += [next_event(forged[0], "2026-11-22T02:00:00.000Z", 2.0, EventKind.RUN_ENDED, "", {"verdict": "pass"})]
-    (folder / JOURNAL).write_bytes(lines_of(forged))
+    forged = [build_next_event(None, "2026-11-22T02:00:00.000Z", 1.0, EventKind.RUN_BEGAN, "", {"run": "x"})]
+    forged += [
+        build_next_event(forged[0], "2026-11-22T02:00:00.000Z", 2.0, EventKind.RUN_ENDED, "", {"verdict": "pass"})
+    ]
+    (folder / JOURNAL).write_bytes(encode_events(forged))
 
     assert {str(finding.verdict) for finding in audit(folder, head)} == {"fail"}
 
@@ -136,11 +138,11 @@ def test_audit_of_a_report_by_another_version_is_unknown(tmp_path: Path) -> None
 
 def test_report_of_a_real_journal_passes_its_audit(tmp_path: Path) -> None:
     """What the journal itself writes, by its own clocks, is what the audit accepts."""
-    elsewhere = Elsewhere(copies=(FolderDestination(tmp_path / "anxi"),))
-    with Journal.begin(tmp_path / "run", "run", {**FACTS, "run": "run"}, elsewhere=elsewhere) as journal:
+    elsewhere = ReplicationTargets(copies=(FolderDestination(tmp_path / "anxi"),))
+    with Journal.begin(tmp_path / "run", "run", {**FACTS, "run": "run"}, targets=elsewhere) as journal:
         for event in site_lost()[1:]:
             journal.append(EventKind(event.kind), event.row, **event.data)
-        write_report(tmp_path / "run", journal.settle())
+        write_report(tmp_path / "run", journal.flush())
     document = json.loads((tmp_path / "run" / DOCUMENT).read_text(encoding="utf-8"))
 
     assert audit(tmp_path / "run", tmp_path / "anxi" / "run.head.json") == ()
@@ -160,6 +162,6 @@ def test_audit_of_nothing_is_invalid(tmp_path: Path) -> None:
 def test_document_of_a_run_without_attempts_is_no_pass(tmp_path: Path) -> None:
     """What clients tried is part of the evidence."""
     folder = good_run(tmp_path / "run")
-    (folder / ATTEMPTS).unlink()
+    (folder / ATTEMPTS_FILE).unlink()
 
     assert document_of(folder)["verdict"] == "fail"

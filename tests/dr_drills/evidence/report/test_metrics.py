@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import pytest
 
 from dr_drills.evidence.report import publish
-from dr_drills.evidence.report.metrics import metrics_of
-from govcloud.home import home_of
+from dr_drills.evidence.report.metrics import render_report_metrics
+from govcloud.home import get_state_directory
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 
@@ -26,7 +26,7 @@ REPORTS = {
 
 @pytest.fixture
 def home(tmp_path):
-    found = home_of("town", {"GOVCLOUD_HOME": str(tmp_path)})
+    found = get_state_directory("town", {"GOVCLOUD_HOME": str(tmp_path)})
     for run, report in REPORTS.items():
         (found.folder / run).mkdir(parents=True)
         (found.folder / run / "report.json").write_text(json.dumps(report))
@@ -35,7 +35,7 @@ def home(tmp_path):
 
 def test_last_run_that_ended_counts(home):
     """An unknown verdict is no pass, rows that were not counted are not zero, and a restore is no rehearsal."""
-    assert [line.split() for line in metrics_of(home).splitlines() if not line.startswith("#")] == [
+    assert [line.split() for line in render_report_metrics(home).splitlines() if not line.startswith("#")] == [
         ['govcloud_drill_passed{scenario="cut"}', "0"],
         ['govcloud_drill_timestamp_seconds{scenario="cut"}', "86400.0"],
         ['govcloud_drill_outage_seconds{scenario="cut"}', "4.5"],
@@ -55,7 +55,7 @@ def test_monitoring_server_that_is_away_holds_up_no_other(home, tmp_path, monkey
             raise NoAnswer(Text("dark", "无应答"))
         subprocess.run(words, timeout=seconds, check=True, umask=0o077)
 
-    publish.publish(home, SimpleNamespace(run=run), ("away", "here"), said.append)
+    publish.publish_metrics(home, SimpleNamespace(run=run), ("away", "here"), said.append)
 
-    assert (file.read_text(), file.stat().st_mode & 0o777) == (metrics_of(home), 0o644)
+    assert (file.read_text(), file.stat().st_mode & 0o777) == (render_report_metrics(home), 0o644)
     assert [one.en for one in said] == ["away did not get the result: dark"]

@@ -15,8 +15,8 @@ import pytest
 
 from dr_drills.evidence import phases
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.report.assemble import report_of
-from dr_drills.evidence.report.page import render, style_hash
+from dr_drills.evidence.report.assemble import build_drill_report
+from dr_drills.evidence.report.page import compute_style_hash, render_report_html
 from dr_drills.evidence.report.words import PHASES
 from tests.dr_drills.evidence.report.runs import FAULT, SITES, attempts, measured, site_lost, without
 
@@ -50,7 +50,9 @@ class Elements(HTMLParser):
 
 
 def page(events: Any = None, tried: Any = None) -> str:
-    return render(report_of(events or site_lost(), (), attempts() if tried is None else tried, ["anxi", "changle"]))
+    return render_report_html(
+        build_drill_report(events or site_lost(), (), attempts() if tried is None else tried, ["anxi", "changle"])
+    )
 
 
 def test_page_of_a_run_loads_nothing_from_anywhere() -> None:
@@ -63,7 +65,7 @@ def test_page_of_a_run_loads_nothing_from_anywhere() -> None:
     assert not {"src", "href", "style", "xlink:href"} & names
     assert not [name for name in names if name.startswith("on")]
     assert not re.search(r"https?://|@import|url\((?!#)", shown)
-    assert f"default-src 'none'; style-src '{style_hash()}'" in html.unescape(shown)
+    assert f"default-src 'none'; style-src '{compute_style_hash()}'" in html.unescape(shown)
     assert elements.open == []
 
 
@@ -79,8 +81,8 @@ def test_page_of_hostile_names_shows_them_as_text() -> None:
 
 def test_page_of_a_run_convinces_by_its_facts() -> None:
     """Verdict, people, hashes, bounds, ledger and chain head stand in it, in both languages."""
-    document = report_of(site_lost(), (), attempts(), ["anxi", "changle"])
-    shown = render(document)
+    document = build_drill_report(site_lost(), (), attempts(), ["anxi", "changle"])
+    shown = render_report_html(document)
 
     for fact in (
         "通过",
@@ -142,7 +144,7 @@ def test_page_map_marks_the_lines_that_broke(target: dict[str, str], lost: int, 
 @pytest.mark.slow
 def test_every_phase_has_a_name_and_a_colour_on_the_page() -> None:
     """A phase that the page does not know would be drawn black."""
-    style = html.unescape(render(report_of(site_lost(), (), attempts())))
+    style = html.unescape(render_report_html(build_drill_report(site_lost(), (), attempts())))
 
     assert list(PHASES) == [phase.id for phase in phases.PHASES]
     assert [name for name in PHASES if not re.search(rf"\.{name}\b[^{{}}]*{{ fill: #", style)] == []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from dr_drills.evidence.report.predict import Prediction, learn
+from dr_drills.evidence.report.predict import StepDurationPrediction, predict_step_durations
 
 
 def run(*steps: tuple[str, float | None, str]) -> dict[str, Any]:
@@ -19,9 +19,12 @@ def test_learn_from_past_runs_is_the_median_with_its_number() -> None:
         run(("switch", 9.0, "yes")),
     ]
 
-    assert learn(past) == {"fence": Prediction(0.3, 1, 0.3, 0.3), "switch": Prediction(2.6, 3, 2.4, 9.0)}
+    assert predict_step_durations(past) == {
+        "fence": StepDurationPrediction(0.3, 1, 0.3, 0.3),
+        "switch": StepDurationPrediction(2.6, 3, 2.4, 9.0),
+    }
 
 
 def test_learn_from_steps_not_proven_is_nothing() -> None:
     """A step that ended in doubt took its timeout, not its time."""
-    assert learn([run(("switch", 30.0, "unknown"), ("fence", None, "yes")), {}]) == {}
+    assert predict_step_durations([run(("switch", 30.0, "unknown"), ("fence", None, "yes")), {}]) == {}

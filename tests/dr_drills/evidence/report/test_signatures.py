@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from dr_drills.evidence.approvals.signing import fingerprint
-from dr_drills.evidence.journal.event import Event, EventKind, next_event
-from dr_drills.evidence.report.signatures import signature_findings
+from dr_drills.evidence.approvals.signing import compute_fingerprint
+from dr_drills.evidence.journal.event import Event, EventKind, build_next_event
+from dr_drills.evidence.report.signatures import verify_approval_signatures
 from tests.dr_drills.evidence.approvals.conftest import CHEN, OFFICE, City, city, keys, public
 
 __all__ = ["city", "keys"]
@@ -17,13 +17,13 @@ __all__ = ["city", "keys"]
 
 def run(approval: dict[str, Any], kind: EventKind = EventKind.APPROVAL) -> list[Event]:
     """Return the events of a run that somebody approved, or that two let go on without a majority."""
-    began = next_event(None, "2026-11-22T02:00:00.000Z", 1.0, EventKind.RUN_BEGAN, "", {"cloud": "quanzhou"})
+    began = build_next_event(None, "2026-11-22T02:00:00.000Z", 1.0, EventKind.RUN_BEGAN, "", {"cloud": "quanzhou"})
     data = approval if kind is EventKind.APPROVAL else {"signatures": [approval]}
-    return [began, next_event(began, began.at, 2.0, kind, "", data)]
+    return [began, build_next_event(began, began.at, 2.0, kind, "", data)]
 
 
 def rules(events: list[Event], supervisor: str = "") -> list[str]:
-    return [finding.rule for finding in signature_findings(events, supervisor)]
+    return [finding.rule for finding in verify_approval_signatures(events, supervisor)]
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def test_approval_by_a_listed_person_passes_and_a_forged_one_fails(
     kind: EventKind, approval: dict[str, Any], city: City
 ) -> None:
     """The signature of what he said, that of the list, and his line in it."""
-    office, stranger = (fingerprint(public(city.keys(who))) or "" for who in (OFFICE, "lin.wei"))
+    office, stranger = (compute_fingerprint(public(city.keys(who))) or "" for who in (OFFICE, "lin.wei"))
     assert rules(run(approval, kind), office) == []
     assert rules(run(approval, kind), stranger) == ["V14"]
 

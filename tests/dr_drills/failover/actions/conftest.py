@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from govcloud.parallel import NoAnswer
-from health.probes import etcd as probe
-from health.probes.web import Web
+from health.probes import etcd
+from health.probes.http_client import ProbeClient
 from tests.dr_drills.pretence import AUTHORITY, KEYS, certified
 from tests.ports import free_port
 
@@ -32,14 +32,14 @@ def member(etcd_program: str, tmp_path_factory: pytest.TempPathFactory) -> Itera
 
 
 @pytest.fixture
-def store(member: int, monkeypatch: pytest.MonkeyPatch) -> Web:
+def store(member: int, monkeypatch: pytest.MonkeyPatch) -> ProbeClient:
     """Return a client; the member answers at HOME, and holds nothing of a cluster."""
-    monkeypatch.setattr(probe, "PORT", member)
-    web, until = Web(KEYS, 5), time.monotonic() + 20
+    monkeypatch.setattr(etcd, "PORT", member)
+    web, until = ProbeClient(KEYS, 5), time.monotonic() + 20
     while True:
         try:
-            everything = {"key": probe.coded("/"), "range_end": probe.coded("0")}
-            probe.call(web, HOME, "kv/deleterange", everything)
+            everything = {"key": etcd.encode_base64("/"), "range_end": etcd.encode_base64("0")}
+            etcd.call_etcd(web, HOME, "kv/deleterange", everything)
         except NoAnswer:
             if time.monotonic() > until:
                 raise

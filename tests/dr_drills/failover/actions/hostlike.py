@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from dr_drills.failover.hosts.borders import Refusing
+from dr_drills.failover.hosts.fencer import FenceStatus
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
@@ -56,13 +56,13 @@ class Rules:
     deaf: frozenset[str] = frozenset()
     refused: set[tuple[str, str]] = field(default_factory=set)
 
-    def fence(self, site: str) -> Refusing:
+    def fence(self, site: str) -> FenceStatus:
         self.refused |= {(other, site) for other in OTHERS[site] if other not in self.deaf}
-        return self.fenced()[site]
+        return self.read_fences()[site]
 
-    def unfence(self, site: str) -> Refusing:
+    def unfence(self, site: str) -> FenceStatus:
         self.refused -= {(other, site) for other in OTHERS[site] if other not in self.deaf}
-        return self.fenced()[site]
+        return self.read_fences()[site]
 
-    def fenced(self) -> dict[str, dict[str, bool | None]]:
+    def read_fences(self) -> dict[str, dict[str, bool | None]]:
         return {site: {other: (other, site) in self.refused for other in others} for site, others in OTHERS.items()}

@@ -9,39 +9,43 @@ from itertools import chain, repeat
 
 import pytest
 
-from dr_drills.failover.actions.table import ROWS, ActionRow
-from dr_drills.failover.actions.tools import Tools
-from dr_drills.failover.observe.evidence import Evidence
+from dr_drills.failover.actions.registry import ACTION_SPECS, ActionSpec
+from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.observe.evidence import StepEvidence
 from tests.dr_drills import city
 from tests.dr_drills.pretence import KEYS
-from topology.planning.steps import Action, Case, Rule, Step
-from topology.planning.world import NodeView, Role, Seen, SiteView, World
+from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite, Tristate
+from topology.planning.steps import PlanContext, PlanStep, StepAction, StepRule
 
 SITES = ("donghai", "anxi", "changle")
-CASE = Case(("donghai",), "anxi")
-NODES = {"donghai": NodeView(Role.PRIMARY), "anxi": NodeView(), "changle": NodeView(Role.STANDBY_LEADER)}
-WELL = World(
-    {site: SiteView() for site in SITES}, NODES, ("donghai", "anxi"), "changle", "donghai", frozenset({"anxi"})
+CASE = PlanContext(("donghai",), "anxi")
+NODES = {
+    "donghai": ObservedNode(NodeRole.PRIMARY),
+    "anxi": ObservedNode(),
+    "changle": ObservedNode(NodeRole.STANDBY_LEADER),
+}
+WELL = ClusterState(
+    {site: ObservedSite() for site in SITES}, NODES, ("donghai", "anxi"), "changle", "donghai", frozenset({"anxi"})
 )
-LOST = replace(WELL, nodes={**NODES, "donghai": NodeView(Role.UNKNOWN)}).with_site(
-    "donghai", reached=Seen.NO, off=Seen.UNKNOWN
+LOST = replace(WELL, nodes={**NODES, "donghai": ObservedNode(NodeRole.UNKNOWN)}).with_site(
+    "donghai", reached=Tristate.NO, off=Tristate.UNKNOWN
 )
-TAKEN = replace(LOST, holder="anxi", nodes={**LOST.nodes, "anxi": NodeView(Role.PRIMARY)}, copies=frozenset())
+TAKEN = replace(LOST, holder="anxi", nodes={**LOST.nodes, "anxi": ObservedNode(NodeRole.PRIMARY)}, copies=frozenset())
 
 
-def step(rule: Rule, target: str = "anxi", timeout_s: float = 1.0) -> Step:
-    return Step(replace(rule, timeout_s=timeout_s), target)
+def step(rule: StepRule, target: str = "anxi", timeout_s: float = 1.0) -> PlanStep:
+    return PlanStep(replace(rule, timeout_s=timeout_s), target)
 
 
-def tools() -> Tools:
-    made = Tools.of(city.everyone(), "citizen-db", KEYS)
-    made.note(Evidence())
+def tools() -> ActionTools:
+    made = ActionTools.for_service(city.everyone(), "citizen-db", KEYS)
+    made.record_evidence(StepEvidence())
     return made
 
 
-def looks(*worlds: World) -> Callable[[], World]:
+def looks(*worlds: ClusterState) -> Callable[[], ClusterState]:
     """Return what sees these worlds, the last one for ever."""
-    row: Iterator[World] = chain(worlds, repeat(worlds[-1]))
+    row: Iterator[ClusterState] = chain(worlds, repeat(worlds[-1]))
     return lambda: next(row)
 
 
@@ -59,9 +63,9 @@ class Calls:
 
 
 @contextmanager
-def acting(patch: pytest.MonkeyPatch, action: Action, failure: Exception | None = None) -> Iterator[Calls]:
+def acting(patch: pytest.MonkeyPatch, action: StepAction, failure: Exception | None = None) -> Iterator[Calls]:
     """Put a counter in the place of an action."""
     calls = Calls(failure)
     with patch.context() as inner:
-        inner.setitem(ROWS, action, ActionRow(calls, again=ROWS[action].again))
+        inner.setitem(ACTION_SPECS, action, ActionSpec(calls, repeats=ACTION_SPECS[action].repeats))
         yield calls

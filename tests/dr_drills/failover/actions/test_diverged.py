@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from dr_drills.failover.actions.diverged import save_diverged
-from dr_drills.failover.actions.refused import NeedsOperator
+from dr_drills.failover.actions.diverged import save_diverged_writes
+from dr_drills.failover.actions.errors import NeedsOperator
 from govcloud.parallel import NoAnswer
 from tests.dr_drills.city import PRIMARY, REMOTE, STANDBY
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
-from tests.dr_drills.failover.actions.test_forks import TEXT
-from topology.planning.rows_dr import SAVE_DIVERGED
+from tests.dr_drills.failover.actions.test_timelines import TEXT
+from topology.planning.dr_rules import SAVE_DIVERGED
 
 
 def counted(transactions: int, wal_bytes: int, *, timeline: int = 2, exact: bool = True) -> dict[str, Any]:
@@ -47,9 +47,9 @@ def test_each_history_with_commits_is_copied_once(primary, standby, copied):
     """WAL without a commit needs no copy, unless some of it could not be read."""
     made = tools()
     made.hosts = CountingHosts({PRIMARY: primary, STANDBY: standby})
-    save_diverged(made, LOST, CASE, step(SAVE_DIVERGED))
+    save_diverged_writes(made, LOST, CASE, step(SAVE_DIVERGED))
 
-    assert [copy["host"] for copy in made.proven.saved] == copied
+    assert [copy["host"] for copy in made.service_evidence.saved] == copied
 
 
 @pytest.mark.parametrize(
@@ -61,5 +61,5 @@ def test_unfinished_copy_is_no_evidence_of_saving(outcome, error):
     made.hosts = CountingHosts({PRIMARY: counted(5, 900), STANDBY: {}}, outcome)
 
     with pytest.raises(error, match=PRIMARY):
-        save_diverged(made, LOST, CASE, step(SAVE_DIVERGED))
-    assert made.proven.saved is None
+        save_diverged_writes(made, LOST, CASE, step(SAVE_DIVERGED))
+    assert made.service_evidence.saved is None

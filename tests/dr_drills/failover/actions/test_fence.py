@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from dr_drills.failover.actions.fence import fence, unfence
+from dr_drills.failover.actions.fence import fence_site, unfence_site
 from govcloud.errors import OutsideFailed
 from tests.dr_drills.failover.actions.hostlike import Rules
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
-from topology.planning.rows_shared import FENCE, UNFENCE
+from topology.planning.shared_rules import FENCE, UNFENCE
 
 
 def test_fence_is_there_when_every_border_says_so() -> None:
@@ -16,10 +16,10 @@ def test_fence_is_there_when_every_border_says_so() -> None:
     made, rules = tools(), Rules()
     made.borders = rules
     for _ in range(2):
-        fence(made, LOST, CASE, step(FENCE, "donghai"))
+        fence_site(made, LOST, CASE, step(FENCE, "donghai"))
     assert rules.refused == {("anxi", "donghai"), ("changle", "donghai")}
 
-    unfence(made, LOST, CASE, step(UNFENCE, "donghai"))
+    unfence_site(made, LOST, CASE, step(UNFENCE, "donghai"))
     assert not rules.refused
 
 
@@ -29,4 +29,4 @@ def test_fence_that_one_border_did_not_take_is_none() -> None:
     made.borders = Rules(deaf=frozenset({"changle"}))
 
     with pytest.raises(OutsideFailed, match="lets it in: changle"):
-        fence(made, LOST, CASE, step(FENCE, "donghai"))
+        fence_site(made, LOST, CASE, step(FENCE, "donghai"))

@@ -10,23 +10,23 @@ from typing import Any
 import pytest
 
 from dr_drills.failover.actions import patroni
-from dr_drills.failover.actions.refused import Refused
-from dr_drills.failover.actions.tools import Tools
-from dr_drills.failover.observe.keys import Held, StoreKeys
+from dr_drills.failover.actions.errors import Refused
+from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.observe.keys import EtcdValue, PatroniKeys
 from govcloud.parallel import NoAnswer
 from health.probes import patroni as probe
 from tests.dr_drills import city
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, WELL, step, tools
 from tests.dr_drills.pretence import certified, serving
-from topology.planning.rows_city import SWITCH
-from topology.planning.rows_dr import DEMOTE_DR, PROMOTE_DR
-from topology.planning.steps import Case
+from topology.planning.city_rules import SWITCH
+from topology.planning.dr_rules import DEMOTE_DR, PROMOTE_DR
+from topology.planning.steps import PlanContext
 
 SYNC = f'{{"leader": "{city.PRIMARY}", "sync_standby": "{city.STANDBY}"}}'
 
 
 @contextmanager
-def at_home(patch: pytest.MonkeyPatch, status: int = 200) -> Iterator[tuple[Tools, list[tuple[str, str, Any]]]]:
+def at_home(patch: pytest.MonkeyPatch, status: int = 200) -> Iterator[tuple[ActionTools, list[tuple[str, str, Any]]]]:
     """Lend tools whose servers are all one that is here, and the changes it was asked for."""
     asked: list[tuple[str, str, Any]] = []
 
@@ -47,20 +47,20 @@ def at_home(patch: pytest.MonkeyPatch, status: int = 200) -> Iterator[tuple[Tool
         yield made, asked
 
 
-def held(leader: str = city.PRIMARY) -> StoreKeys:
-    return StoreKeys("citizen-db", 9, {"leader": Held(leader, 3), "sync": Held(SYNC, 4)})
+def held(leader: str = city.PRIMARY) -> PatroniKeys:
+    return PatroniKeys("citizen-db", 9, {"leader": EtcdValue(leader, 3), "sync": EtcdValue(SYNC, 4)})
 
 
 def test_promoted_dr_cluster_is_told_to_follow_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
     """What was compared before says nothing of the history that begins."""
     with at_home(monkeypatch) as (made, asked):
-        made.note(made.proven.compared(forked=False))
+        made.record_evidence(made.service_evidence.with_fork_result(forked=False))
         patroni.promote_dr(made, LOST, CASE, step(PROMOTE_DR, "changle"))
 
     assert asked == [
         ("PATCH", "/config", {"standby_cluster": None, "slots": {"citizen_db_city": {"type": "physical"}}})
     ]
-    assert made.proven.forked is None
+    assert made.service_evidence.forked is None
 
 
 def test_demoted_dr_cluster_follows_as_it_was_declared(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -87,9 +87,9 @@ def test_switch_names_both_sides_and_is_not_asked_twice(
     leader: str, wanted: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Once the new site leads there is nothing to hand over."""
-    monkeypatch.setattr(patroni, "read_first", lambda *_: ("", held(leader)))
+    monkeypatch.setattr(patroni, "read_from_first_member", lambda *_: ("", held(leader)))
     with at_home(monkeypatch) as (made, asked):
-        patroni.switch(made, WELL, Case((), "anxi"), step(SWITCH))
+        patroni.switch_over(made, WELL, PlanContext((), "anxi"), step(SWITCH))
 
     order = {"leader": city.PRIMARY, "candidate": city.STANDBY}
     assert asked == [("POST", "/switchover", order)] * wanted
@@ -98,4 +98,4 @@ def test_switch_names_both_sides_and_is_not_asked_twice(
 def test_candidate_at_a_site_without_a_copy_is_refused() -> None:
     """The copies are named."""
     with pytest.raises(Refused, match=f"copies: {city.STANDBY}"):
-        patroni.candidate(tools().database.city, held(), "donghai", promised=True)
+        patroni.choose_candidate(tools().database.city, held(), "donghai", synchronous=True)

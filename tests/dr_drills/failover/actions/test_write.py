@@ -12,21 +12,21 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from dr_drills.failover.actions.tools import Tools
-from dr_drills.failover.actions.write import verify_write, write
-from dr_drills.failover.observe.evidence import Wrote
+from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.actions.write import make_test_write, verify_write
+from dr_drills.failover.observe.evidence import VerifiedWrite
 from govcloud.parallel import NoAnswer
-from health.probes.database import Login
-from health.probes.trust import Keys
+from health.probes.credentials import ProbeCredentials
+from health.probes.database import DatabaseLogin
 from tests.dr_drills.failover.actions.scripted import LOST, step, tools
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.ports import free_port
-from topology.planning.rows_shared import VERIFY_WRITE
-from topology.planning.steps import Case
+from topology.planning.shared_rules import VERIFY_WRITE
+from topology.planning.steps import PlanContext
 
 PROGRAMS = Path("/usr/lib/postgresql/15/bin")
 USER = "certificates"
-KEYS = Keys(AUTHORITY.certificate, passwords={USER: "secret"})
+KEYS = ProbeCredentials(AUTHORITY.certificate, passwords={USER: "secret"})
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.skipif(os.geteuid() != 0 or not (PROGRAMS / "initdb").exists(), reason="needs root and PostgreSQL 15"),
@@ -69,13 +69,13 @@ def ask(folder: Path, number: int, statement: str) -> None:
     run("psql", "-h", folder, "-p", str(number), "-d", "postgres", "-qc", statement)
 
 
-def login(number: int) -> Login:
-    return Login("127.0.0.1", USER, USER, number, proxied=True)
+def login(number: int) -> DatabaseLogin:
+    return DatabaseLogin("127.0.0.1", USER, USER, number, proxied=True)
 
 
 def test_write_is_acknowledged_and_tells_who_took_it(server: tuple[Path, int]) -> None:
     """The owner of a database needs no other right for it."""
-    written = write(login(server[1]), KEYS, 5)
+    written = make_test_write(login(server[1]), KEYS, 5)
 
     assert (written.address, written.timeline) == ("127.0.0.1", 1)
 
@@ -86,7 +86,7 @@ def test_write_moves_the_log_and_leaves_no_row(server: tuple[Path, int]) -> None
     with psycopg.connect(words, autocommit=True) as connection:
         count = "SELECT pg_snapshot_xmax(pg_current_snapshot())::text::bigint"
         before = connection.execute(count).fetchone()
-        write(login(server[1]), KEYS, 5)
+        make_test_write(login(server[1]), KEYS, 5)
         after = connection.execute(count).fetchone()
 
     assert before is not None
@@ -108,7 +108,7 @@ def test_write_that_no_copy_confirmed_is_no_answer(server: tuple[Path, int]) -> 
             ["psql", "-h", str(folder), "-p", str(number), "-d", "postgres", "-qc", cancel], user="postgres", cwd="/"
         ) as cancelling:
             with pytest.raises(NoAnswer, match="canceling wait for synchronous replication"):
-                write(login(number), KEYS, 30)
+                make_test_write(login(number), KEYS, 30)
             assert cancelling.wait(30) == 0
     finally:
         ask(folder, number, "ALTER SYSTEM RESET synchronous_standby_names")
@@ -121,7 +121,7 @@ def test_write_that_the_server_refuses_is_no_answer(server: tuple[Path, int]) ->
     ask(folder, number, f"ALTER ROLE {USER} PASSWORD 'another'")
     try:
         with pytest.raises(NoAnswer, match="password authentication failed"):
-            write(login(number), KEYS, 5)
+            make_test_write(login(number), KEYS, 5)
     finally:
         ask(folder, number, f"ALTER ROLE {USER} PASSWORD 'secret'")
 
@@ -135,9 +135,9 @@ def test_database_without_an_application_is_written_to_on_its_host(server, monke
             environ = {**os.environ, "PGHOST": str(folder), "PGPORT": str(port)}
             return subprocess.check_output(words, env=environ, cwd="/", text=True, timeout=seconds)
 
-    monkeypatch.setattr(Tools, "apps", ())
+    monkeypatch.setattr(ActionTools, "app_hosts", ())
     made = tools()
     made.hosts = Here()
-    verify_write(made, LOST, Case(("donghai",), "anxi"), step(VERIFY_WRITE, "anxi"))
+    verify_write(made, LOST, PlanContext(("donghai",), "anxi"), step(VERIFY_WRITE, "anxi"))
 
-    assert made.proven.wrote == Wrote("anxi", 1)
+    assert made.service_evidence.wrote == VerifiedWrite("anxi", 1)

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 import pytest
 
 from dr_drills.failover.detection import reach
-from dr_drills.failover.detection.looks import program
+from dr_drills.failover.detection.probes import read_probe_script
 
 
 @contextmanager
@@ -42,7 +42,7 @@ def test_reach_tells_an_open_and_a_refused_port_from_a_silent_one_within_its_tim
         with listening() as closed:
             pass
         began = time.monotonic()
-        found = reach.answering([there, closed, quiet], 0.3)
+        found = reach.probe_tcp_targets([there, closed, quiet], 0.3)
 
         assert set(found) == {there, closed}
         assert 0.25 < time.monotonic() - began < 1.0
@@ -52,7 +52,7 @@ def test_reach_tells_an_open_and_a_refused_port_from_a_silent_one_within_its_tim
 def test_reach_on_a_host_with_nothing_but_python_says_the_same() -> None:
     """The module's text is a program by itself: the host has nothing else of ours."""
     with listening() as there, silent() as quiet:
-        words = [sys.executable, "-I", "-S", "-c", program(), "0.3", there, quiet]
+        words = [sys.executable, "-I", "-S", "-c", read_probe_script(), "0.3", there, quiet]
         done = subprocess.run(words, capture_output=True, text=True, timeout=20, check=True, env={})
 
     assert done.stdout.split() == [there]

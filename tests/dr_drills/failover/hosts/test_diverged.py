@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from dr_drills.failover.hosts.diverged import find_fork, parse_lsn
-from dr_drills.failover.hosts.postgresql import build_command
+from dr_drills.failover.hosts.postgresql import build_script_command
 
 PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/none"))
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.geteuid() == 0 else {}
@@ -41,7 +41,7 @@ class Crashed:
 
     def request(self, verb: str, remote: list[tuple[int, int]], reserve: str = "1 << 20") -> dict[str, Any]:
         """Run the program as the controller does, until it is no longer busy."""
-        python, *options, source = build_command("diverged")
+        python, *options, source = build_script_command("diverged")
         source = source.replace("RESERVE = 1 << 30", f"RESERVE = {reserve}")
         python = shutil.which(python, path="/usr/bin") or sys.executable
         words = (python, *options, source, verb, PROGRAMS, self.data, json.dumps(remote))

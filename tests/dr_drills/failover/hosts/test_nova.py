@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
-from dr_drills.failover.hosts.nova import NovaPower, Server
+from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from govcloud.errors import GovcloudError
 from tests.stacks.engine.openstack.fake_site import FakeSite, Reply, answer
 
@@ -34,7 +34,7 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSite]:
     entry: dict[str, Any] = {"auth": auth, "region_name": "east"}
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
     (tmp_path / "clouds.yaml").write_text(yaml.safe_dump({"clouds": {"east": entry}}), encoding="utf-8")
-    monkeypatch.setattr("dr_drills.failover.hosts.nova.PAUSE_S", 0.01)
+    monkeypatch.setattr("dr_drills.failover.hosts.nova.POLL_INTERVAL_S", 0.01)
     made.on("POST", ACTION, answer(202))
     yield made
     made.close()
@@ -42,7 +42,7 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSite]:
 
 @pytest.fixture
 def power() -> NovaPower:
-    return NovaPower({"db-1": Server("east", "id-1")})
+    return NovaPower({"db-1": NovaServerRef("east", "id-1")})
 
 
 def orders(site: FakeSite) -> list[Any]:
@@ -65,7 +65,7 @@ def test_server_of_which_nova_says_anything_else_is_not_off(
     site: FakeSite, power: NovaPower, told: Reply, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Its host may be dead to Nova and run on."""
-    monkeypatch.setattr("dr_drills.failover.hosts.nova.SHUT_S", 0.1)
+    monkeypatch.setattr("dr_drills.failover.hosts.nova.SHUTDOWN_TIMEOUT_S", 0.1)
     site.on("GET", PATH, told)
 
     assert not power.off("db-1")
@@ -80,7 +80,7 @@ def test_site_that_does_not_answer_says_nothing_of_its_servers(site: FakeSite, p
         power.off("db-1")
     site.close()
     with pytest.raises(GovcloudError):
-        NovaPower({"db-1": Server("east", "id-1")}).shut_off("db-1")
+        NovaPower({"db-1": NovaServerRef("east", "id-1")}).shut_off("db-1")
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from dr_drills.failover.observe.loss import COUNT, Loss, rate_of
+from dr_drills.failover.observe.loss import COUNT_ROWS_SCRIPT, DataLossEstimate, parse_write_rate
 from tests.dr_drills.pretence import certified
 from tests.dr_drills.workloads.server import running
 
@@ -20,7 +20,14 @@ def test_count_of_a_real_wal_grows_by_the_rows_that_changed():
     with running(certified("127.0.0.1")) as server:
 
         def count():
-            words = ["sh", "-c", COUNT, "count", server.folder / "data" / "pg_wal", server.programs / "pg_waldump"]
+            words = [
+                "sh",
+                "-c",
+                COUNT_ROWS_SCRIPT,
+                "count",
+                server.folder / "data" / "pg_wal",
+                server.programs / "pg_waldump",
+            ]
             return subprocess.check_output(words, text=True, timeout=30)
 
         server.admin("CREATE TABLE t (n int PRIMARY KEY)")
@@ -31,7 +38,7 @@ def test_count_of_a_real_wal_grows_by_the_rows_that_changed():
         after = count()
 
     assert int(after.split()[0]) - int(before.split()[0]) == 30 + 5 + 2
-    assert rate_of(after) > 0
+    assert parse_write_rate(after) > 0
 
 
 @pytest.mark.parametrize(
@@ -44,11 +51,11 @@ def test_count_of_a_real_wal_grows_by_the_rows_that_changed():
 )
 def test_rate_needs_two_commits_at_different_times(counted, rate):
     """Anything less is unknown, not zero."""
-    assert rate_of(counted) == rate
+    assert parse_write_rate(counted) == rate
 
 
 def test_loss_is_the_rate_times_the_seconds_since_the_newest_commit():
     """A clock that is behind gives no negative loss."""
-    assert Loss(NOW, 2.5).rows(NOW + timedelta(seconds=10)) == 25
-    assert Loss(NOW).rows(NOW + timedelta(seconds=10)) is None
-    assert Loss(NOW, 2.5).seconds(NOW - timedelta(seconds=10)) == 0
+    assert DataLossEstimate(NOW, 2.5).rows(NOW + timedelta(seconds=10)) == 25
+    assert DataLossEstimate(NOW).rows(NOW + timedelta(seconds=10)) is None
+    assert DataLossEstimate(NOW, 2.5).seconds(NOW - timedelta(seconds=10)) == 0

@@ -11,20 +11,20 @@ from threading import Event
 
 import pytest
 
-from dr_drills.drills.script import Move
-from dr_drills.evidence.run_log import Log
+from dr_drills.drills.resolution import PlanRequest
+from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.actions import execute
-from dr_drills.failover.executor import REFUSED_S, Courses
+from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor
 from dr_drills.failover.hosts.activity import classify_process, list_activities
-from dr_drills.failover.observe.progress import ProgressSample, ProgressWatch, Replay
+from dr_drills.failover.observe.progress import ProgressSample, ProgressWatch, ReplayStatus
 from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed
 from tests.dr_drills.city import STANDBY, well
 from tests.dr_drills.drills.stand import A_LOST, FAST, SERVICE, Done, Stand
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, TAKEN, step, tools
-from tests.operations.maintenance.test_turns import STOPPED, Scripted, now
-from topology.planning.rows_city import AWAIT_LEASE
-from topology.planning.steps import Kind
-from topology.planning.world import Seen
+from tests.operations.maintenance.test_restart_order import STOPPED, Scripted, now
+from topology.planning.city_rules import AWAIT_LEASE
+from topology.planning.cluster_state import Tristate
+from topology.planning.steps import PlanKind
 
 MB = 1 << 20
 
@@ -67,7 +67,7 @@ def rewinding(pid: int, size: int, switches: int = 0, *, on_disk: bool = False) 
 )
 def test_replay_is_progress_only_while_it_gains(positions_and_lags, expected):
     """A healthy standby of a busy primary moves all the time, and must not keep a stuck step alive."""
-    samples = (ProgressSample({"db": Replay(at * MB, lag * MB)}) for at, lag in positions_and_lags)
+    samples = (ProgressSample({"db": ReplayStatus(at * MB, lag * MB)}) for at, lag in positions_and_lags)
 
     assert list_advances(samples) == expected
 
@@ -115,24 +115,24 @@ def test_real_process_is_listed_with_the_bytes_it_moved():
     assert (found["kind"], found["bytes"] >= 30000) == ("rewind", True)
 
 
-@pytest.mark.parametrize(("polls", "answer"), [(10**6, Seen.YES), (0, Seen.UNKNOWN)])
+@pytest.mark.parametrize(("polls", "answer"), [(10**6, Tristate.YES), (0, Tristate.UNKNOWN)])
 @pytest.mark.parametrize("before", [LOST, replace(LOST, copies=None)], ids=["action", "guard"])
 def test_step_outlasts_its_timeout_only_with_progress(before, polls, answer, monkeypatch):
     """The standby needs many times the timeout to be promoted."""
-    monkeypatch.setattr(execute, "PAUSE", 0.02)
+    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.02)
     monkeypatch.setattr(execute, "watch_progress", lambda *_: Advancing(polls))
     worlds = iter([*[before] * 20, TAKEN])
 
     result = execute.run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, tools(), lambda: next(worlds))
 
-    assert (result.answer is Seen.YES) == (answer is Seen.YES)
+    assert (result.answer is Tristate.YES) == (answer is Tristate.YES)
 
 
 def carry_out_failover(cloud: Stand, **changes) -> None:
     operations = replace(cloud.operations(), **changes)
     with cloud.begin(FAST) as journal:
-        courses = Courses(Log(journal, operations.tell, operations.seconds), operations, approved=False)
-        courses.carry_out([Move(Kind.FAILOVER, A_LOST)], [SERVICE])
+        courses = PlanExecutor(RunLog(journal, operations.tell, operations.seconds), operations, approved=False)
+        courses.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], [SERVICE])
 
 
 @pytest.mark.parametrize("polls", [0, 20])
@@ -146,7 +146,7 @@ def test_closed_guard_is_waited_for_until_progress_ends(polls, tmp_path):
 
     with pytest.raises(GateRefused):
         carry_out_failover(cloud, observe=lambda: worlds, sleep=sleep, watch_step=lambda *_: Advancing(polls))
-    assert cloud.now - began == pytest.approx(10 * polls + REFUSED_S, abs=10)
+    assert cloud.now - began == pytest.approx(10 * polls + GUARD_TIMEOUT_S, abs=10)
 
 
 @pytest.mark.parametrize(("is_final", "attempts"), [(True, 1), (False, 3)])
@@ -156,7 +156,7 @@ def test_step_that_failed_for_good_is_not_repeated(is_final, attempts, tmp_path)
 
     with pytest.raises(OutcomeUnknown):
         carry_out_failover(
-            Stand(tmp_path, "b"), act=lambda *_: calls.append(1) or Done(Seen.UNKNOWN, is_final=is_final)
+            Stand(tmp_path, "b"), act=lambda *_: calls.append(1) or Done(Tristate.UNKNOWN, is_final=is_final)
         )
     assert len(calls) == attempts
 

@@ -8,12 +8,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 import topology
-from dr_drills.drills.cloud import fleet_of
+from dr_drills.drills.cloud import build_fleet
 from dr_drills.failover.repair.state import (
-    ETCD,
-    PATRONI,
+    ETCD_UNIT,
+    PATRONI_UNIT,
     CloudState,
-    DatabaseState,
+    DatabaseHostState,
     HostReport,
     HostState,
     Repair,
@@ -22,15 +22,15 @@ from dr_drills.failover.repair.state import (
 )
 from dr_drills.failover.repair.units import list_units
 from govcloud.text import Text
-from health.probes.fleet import Place
-from health.verdicts import Row, Verdict
-from inventories.hosts import register
+from health.probes.fleet import Host
+from health.verdicts import CheckResult, Verdict
+from inventories.hosts import build_host_registry
 from tests.topology.planning.sites import DR, OPERATOR, SITES
 from tests.topology.planning.truth import Truth
 from tests.topology.planning.walks import settle
-from topology.addressing.ledger import plan_for
+from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
-from topology.planning.world import Role, Seen, Side, World
+from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 
 QUANZHOU = Path(topology.__path__[0]) / "quanzhou.yaml"
 SERVICE = "citizen-db"
@@ -49,11 +49,11 @@ class Failure(NamedTuple):
 
 
 @cache
-def list_places() -> tuple[Place, ...]:
+def list_places() -> tuple[Host, ...]:
     """Return Quanzhou's hosts, with the site names of the model."""
     cloud = load_cloud(QUANZHOU)
     names = dict(zip(cloud.sites, SITES, strict=True))
-    places = fleet_of(register(cloud, plan_for(cloud, QUANZHOU))).places
+    places = build_fleet(build_host_registry(cloud, load_address_plan(cloud, QUANZHOU))).hosts
     return tuple(replace(place, site=names[place.site]) for place in places)
 
 
@@ -63,7 +63,7 @@ def get_host(kind: str, site: str) -> str:
 
 
 @cache
-def get_units(place: Place) -> tuple[str, ...]:
+def get_units(place: Host) -> tuple[str, ...]:
     """Leave out chrony, which counts only where time servers are declared."""
     return tuple(unit for unit in list_units(place) if unit != "chrony.service")
 
@@ -101,32 +101,34 @@ class ModelCloud:
 
     def observe(self) -> CloudState:
         hosts = tuple(self._observe_host(place) for place in list_places())
-        checks = [Row("S71", Verdict.UNKNOWN, "hosts", host.name, SILENT) for host in hosts if not host.report]
-        checks += [Row("S13", Verdict.FAIL, "etcd", one.host, SILENT) for one in self.failures if one.unit == ETCD]
+        checks = [CheckResult("S71", Verdict.UNKNOWN, "hosts", host.name, SILENT) for host in hosts if not host.report]
+        checks += [
+            CheckResult("S13", Verdict.FAIL, "etcd", one.host, SILENT) for one in self.failures if one.unit == ETCD_UNIT
+        ]
         fenced = frozenset(site for other, site in self.truth.fences if self.truth.linked(OPERATOR, other))
         dark = {site: SILENT for site in SITES if not self.truth.linked(OPERATOR, site)}
         return CloudState(hosts, {SERVICE: self._observe_world()}, tuple(checks), fenced, dark)
 
     def _sync(self, before: ModelCloud) -> ModelCloud:
-        stopped = self.kept_down | self._list_down("postgresql", PATRONI)
-        wiped = (self.truth.wiped - before._list_down("etcd", ETCD)) | self._list_down("etcd", ETCD)
+        stopped = self.kept_down | self._list_down("postgresql", PATRONI_UNIT)
+        wiped = (self.truth.wiped - before._list_down("etcd", ETCD_UNIT)) | self._list_down("etcd", ETCD_UNIT)
         return replace(self, truth=replace(self.truth, stopped=stopped, wiped=wiped, minds=self.truth.minds - stopped))
 
     def _list_down(self, kind: str, unit: str) -> frozenset[str]:
         hosts = {one.host for one in self.failures if one.unit in {"", unit}}
         return frozenset(site for site in SITES if get_host(kind, site) in hosts)
 
-    def _observe_world(self) -> World:
+    def _observe_world(self) -> ClusterState:
         """The real observer cannot tell a stopped database from a silent one, nor read a cluster without its etcd."""
         world = self.truth.observe(OPERATOR)
-        world = world.with_nodes(dict.fromkeys(self.truth.stopped, Role.UNKNOWN), Seen.UNKNOWN)
-        if DR in self._list_down("postgresql", ETCD):
-            world = world.with_follows(Side.DR, Seen.UNKNOWN)
-        if world.quorum is not Seen.YES:
-            world = replace(world.with_follows(Side.CITY, Seen.UNKNOWN), forced="")
+        world = world.with_nodes(dict.fromkeys(self.truth.stopped, NodeRole.UNKNOWN), Tristate.UNKNOWN)
+        if DR in self._list_down("postgresql", ETCD_UNIT):
+            world = world.with_follows(ClusterSide.DR, Tristate.UNKNOWN)
+        if world.quorum is not Tristate.YES:
+            world = replace(world.with_follows(ClusterSide.CITY, Tristate.UNKNOWN), forced="")
         return world
 
-    def _observe_host(self, place: Place) -> HostState:
+    def _observe_host(self, place: Host) -> HostState:
         if not self.truth.linked(OPERATOR, place.site):
             return HostState(place, None)
         if Failure(place.host) in self.failures:
@@ -134,13 +136,13 @@ class ModelCloud:
         stopped = {one.unit for one in self.failures if one.host == place.host}
         database = None
         if place.kind == "postgresql":
-            database = DatabaseState(self.truth.runs(place.site), kept_down=place.site in self.kept_down)
-            stopped |= {PATRONI} if database.kept_down else set()
+            database = DatabaseHostState(self.truth.runs(place.site), kept_down=place.site in self.kept_down)
+            stopped |= {PATRONI_UNIT} if database.kept_down else set()
         return HostState(place, HostReport(_build_units(place, frozenset(stopped)), database=database))
 
 
 @cache
-def _build_units(place: Place, stopped: frozenset[str]) -> dict[str, UnitState]:
+def _build_units(place: Host, stopped: frozenset[str]) -> dict[str, UnitState]:
     return {unit: UnitState("inactive", "dead") if unit in stopped else UnitState() for unit in get_units(place)}
 
 

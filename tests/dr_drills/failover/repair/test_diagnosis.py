@@ -8,26 +8,26 @@ from typing import Any
 
 import pytest
 
-from dr_drills.failover.repair.diagnosis import diagnose
+from dr_drills.failover.repair.diagnosis import diagnose_cloud
 from dr_drills.failover.repair.guards import is_plan_needed
 from dr_drills.failover.repair.state import (
-    ETCD,
-    PATRONI,
+    ETCD_UNIT,
+    PATRONI_UNIT,
     ClientImpact,
     CloudState,
-    DatabaseState,
-    Finding,
+    DatabaseHostState,
     Repair,
     RepairAction,
+    RepairFinding,
     UnitState,
 )
-from health.verdicts import Row, Verdict
+from health.verdicts import CheckResult, Verdict
 from tests.dr_drills.failover.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host, list_failures
 from tests.topology.planning.sites import CITY, DR, SITES
 from tests.topology.planning.test_recovery import HEALTHY, STATES
-from topology.planning.recovery import advise
-from topology.planning.steps import Kind
-from topology.planning.world import Seen
+from topology.planning.cluster_state import Tristate
+from topology.planning.recovery import diagnose_service
+from topology.planning.steps import PlanKind
 
 CLOUD = ModelCloud(HEALTHY.write("a"))
 PRIMARY, STANDBY, REMOTE = (get_host("postgresql", site) for site in SITES)
@@ -37,7 +37,7 @@ ROUNDS = 3
 
 
 def list_repairs(state: CloudState) -> set[Repair]:
-    return {one.repair for one in diagnose(state) if one.repair}
+    return {one.repair for one in diagnose_cloud(state) if one.repair}
 
 
 def repair_all(cloud: ModelCloud) -> ModelCloud:
@@ -50,13 +50,13 @@ def repair_all(cloud: ModelCloud) -> ModelCloud:
 def check_recovery(failed: ModelCloud) -> None:
     state = failed.observe()
     visible = {one for one in failed.failures if not one.unit or Failure(one.host) not in failed.failures}
-    assert {Failure(one.where, one.unit) for one in diagnose(state)} == visible
-    assert not any(is_plan_needed(state, SERVICE, kind) for kind in (Kind.RESTART, Kind.REPROTECT))
+    assert {Failure(one.where, one.unit) for one in diagnose_cloud(state)} == visible
+    assert not any(is_plan_needed(state, SERVICE, kind) for kind in (PlanKind.RESTART, PlanKind.REPROTECT))
 
     cloud = repair_all(failed)
 
     assert not cloud.failures, failed.failures
-    assert advise(cloud.observe().worlds[SERVICE]).is_well, failed.failures
+    assert diagnose_service(cloud.observe().worlds[SERVICE]).is_healthy, failed.failures
     assert cloud.truth.acked <= set(cloud.truth.log(cloud.truth.primary_of_city()))
 
 
@@ -71,22 +71,22 @@ def change_report(state: CloudState, name: str, **changes: Any) -> CloudState:
 
 
 def fail_check(state: CloudState, rule: str, where: str) -> CloudState:
-    return replace(state, checks=(*state.checks, Row(rule, Verdict.FAIL, SERVICE, where, SILENT)))
+    return replace(state, checks=(*state.checks, CheckResult(rule, Verdict.FAIL, SERVICE, where, SILENT)))
 
 
-def get_only_finding(state: CloudState) -> Finding:
-    (found,) = diagnose(state)
+def get_only_finding(state: CloudState) -> RepairFinding:
+    (found,) = diagnose_cloud(state)
     return found
 
 
 def test_healthy_cloud_has_no_findings() -> None:
     """The control for every other test."""
-    assert diagnose(CLOUD.observe()) == ()
+    assert diagnose_cloud(CLOUD.observe()) == ()
 
 
 def test_every_single_failure_is_named_and_repaired() -> None:
     """Each host and each unit, both before and after Patroni has reacted."""
-    assert {ETCD, PATRONI, "pdns.service", "nginx.service"} <= {one.unit for one in list_failures()}
+    assert {ETCD_UNIT, PATRONI_UNIT, "pdns.service", "nginx.service"} <= {one.unit for one in list_failures()}
     for failure in list_failures():
         check_recovery(CLOUD.fail(failure))
         check_recovery(CLOUD.fail(failure).settle())
@@ -97,7 +97,7 @@ def test_every_pair_of_failures_is_named_and_repaired() -> None:
     """At the same moment, and one after the other with a write in between."""
     for first, second in combinations(list_failures(), 2):
         check_recovery(CLOUD.fail(first, second))
-        if first.unit in {"", ETCD, PATRONI} and second.unit in {"", ETCD, PATRONI}:
+        if first.unit in {"", ETCD_UNIT, PATRONI_UNIT} and second.unit in {"", ETCD_UNIT, PATRONI_UNIT}:
             for one, other in ((first, second), (second, first)):
                 cloud = CLOUD.fail(one).settle()
                 check_recovery(replace(cloud, truth=cloud.truth.write("a").write("b")).fail(other).settle())
@@ -108,23 +108,23 @@ def test_cloud_in_which_everything_is_down_is_started_in_order(*, servers: bool)
     """The city's databases start last, once etcd and the DR site show that nobody took over."""
     failed = CLOUD.fail(*(one for one in list_failures() if bool(one.unit) != servers)).settle()
 
-    first = {one.host for one in list_repairs(failed.observe()) if one.unit in {"", PATRONI}}
+    first = {one.host for one in list_repairs(failed.observe()) if one.unit in {"", PATRONI_UNIT}}
 
     assert not first & {PRIMARY, STANDBY}
     check_recovery(failed)
 
 
 @pytest.mark.parametrize(("situation", "lost"), [("dr-leads", CITY), ("survivor-leads", ("a", DR))])
-@pytest.mark.parametrize("unit", ["", PATRONI])
+@pytest.mark.parametrize("unit", ["", PATRONI_UNIT])
 def test_database_given_up_for_a_takeover_is_never_started(situation: str, lost: tuple[str, ...], unit: str) -> None:
     """Whatever else has failed with it, even the evidence of the takeover. The new primary is started, though."""
     given_up = {Failure(get_host("postgresql", site), unit) for site in lost}
     cloud = ModelCloud.from_truth(STATES[situation][0]).fail(*given_up)
     (new,) = set(SITES) - set(lost)
 
-    for other in (one for one in list_failures() if one.unit in {"", ETCD, PATRONI}):
+    for other in (one for one in list_failures() if one.unit in {"", ETCD_UNIT, PATRONI_UNIT}):
         assert given_up <= repair_all(cloud.fail(other).settle()).failures, other
-    for failure in (Failure(get_host("postgresql", new)), Failure(get_host("postgresql", new), PATRONI)):
+    for failure in (Failure(get_host("postgresql", new)), Failure(get_host("postgresql", new), PATRONI_UNIT)):
         assert failure.repair in list_repairs(cloud.fail(failure).settle().observe())
 
 
@@ -135,7 +135,7 @@ def test_database_that_a_plan_stopped_is_left_to_the_planner() -> None:
     found = get_only_finding(state)
 
     assert (found.id, found.where, found.repair) == ("database-kept-down", STANDBY, None)
-    assert is_plan_needed(state, SERVICE, Kind.RESTART)
+    assert is_plan_needed(state, SERVICE, PlanKind.RESTART)
 
 
 def test_database_is_not_started_while_a_site_that_may_have_taken_over_is_unreachable() -> None:
@@ -149,11 +149,11 @@ def test_database_is_not_started_while_a_site_that_may_have_taken_over_is_unreac
 
 def test_etcd_is_not_started_for_a_database_that_was_given_up_and_still_runs() -> None:
     """A quorum is all that it lacks to write again."""
-    failure = Failure(MEMBER, ETCD)
+    failure = Failure(MEMBER, ETCD_UNIT)
     state = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(failure).observe()
 
     assert failure.repair in list_repairs(state)
-    assert not list_repairs(change_report(state, PRIMARY, database=DatabaseState(running=True)))
+    assert not list_repairs(change_report(state, PRIMARY, database=DatabaseHostState(running=True)))
 
 
 def test_lost_site_is_one_finding_and_a_fence_needs_a_plan() -> None:
@@ -163,7 +163,7 @@ def test_lost_site_is_one_finding_and_a_fence_needs_a_plan() -> None:
 
     assert (lost.component, lost.where, lost.needs_operator) == ("site", "b", True)
     assert (get_only_finding(fenced).id, list_repairs(fenced)) == ("site-fenced", set())
-    assert is_plan_needed(fenced, SERVICE, Kind.REPROTECT)
+    assert is_plan_needed(fenced, SERVICE, PlanKind.REPROTECT)
 
 
 @pytest.mark.parametrize(
@@ -207,7 +207,7 @@ def test_standby_that_is_about_to_become_synchronous_needs_no_operator() -> None
     weakened = fail_check(CLOUD.observe(), "S08", STANDBY)
 
     assert get_only_finding(weakened).needs_operator
-    rejoining = diagnose(fail_check(weakened, "S02", STANDBY))
+    rejoining = diagnose_cloud(fail_check(weakened, "S02", STANDBY))
     assert {(one.rule, one.needs_operator) for one in rejoining} == {("S02", False), ("S08", False)}
 
 
@@ -219,12 +219,12 @@ def test_failing_check_or_probe_without_a_known_cause_is_still_a_finding() -> No
     assert (paused.id, paused.command, paused.needs_operator) == ("cluster-paused", "patronictl resume", True)
     assert get_only_finding(fail_check(state, "S61", "")).component == "link"
     assert get_only_finding(fail_check(state, "S99", STANDBY)).rule == "S99"
-    assert diagnose(replace(state, clients=(ClientImpact("permits", "app", Seen.UNKNOWN, SILENT),)))
+    assert diagnose_cloud(replace(state, clients=(ClientImpact("permits", "app", Tristate.UNKNOWN, SILENT),)))
 
 
 def test_etcd_member_without_data_is_replaced_only_beside_healthy_members() -> None:
     """It is never just started, and never replaced in a takeover."""
-    lost = Failure(MEMBER, ETCD)
+    lost = Failure(MEMBER, ETCD_UNIT)
 
     def list_actions(cloud: ModelCloud) -> list[RepairAction]:
         state = change_report(cloud.observe(), MEMBER, etcd_has_data=False)
@@ -237,22 +237,22 @@ def test_etcd_member_without_data_is_replaced_only_beside_healthy_members() -> N
 
 def test_interrupted_member_replacement_is_not_taken_for_a_takeover() -> None:
     """A member is missing in both cases, but taking sites back would stop healthy databases."""
-    state = change_report(CLOUD.fail(Failure(MEMBER, ETCD)).observe(), MEMBER, etcd_has_data=False)
+    state = change_report(CLOUD.fail(Failure(MEMBER, ETCD_UNIT)).observe(), MEMBER, etcd_has_data=False)
     state = replace(state, worlds={SERVICE: replace(state.worlds[SERVICE], forced="a")})
 
-    assert list_repairs(state) == {Repair(RepairAction.REPLACE_ETCD_MEMBER, MEMBER, ETCD)}
-    assert not is_plan_needed(state, SERVICE, Kind.TAKE_BACK)
+    assert list_repairs(state) == {Repair(RepairAction.REPLACE_ETCD_MEMBER, MEMBER, ETCD_UNIT)}
+    assert not is_plan_needed(state, SERVICE, PlanKind.TAKE_BACK)
 
 
 def test_replica_that_cannot_rewind_is_reseeded_only_from_a_primary() -> None:
     """An old error in the log of a replica that streams again means nothing."""
 
     def observe(cloud: ModelCloud) -> CloudState:
-        return change_report(cloud.observe(), STANDBY, database=DatabaseState(replay_error="pg_rewind: error"))
+        return change_report(cloud.observe(), STANDBY, database=DatabaseHostState(replay_error="pg_rewind: error"))
 
-    without_primary = CLOUD.fail(Failure(PRIMARY, PATRONI))
+    without_primary = CLOUD.fail(Failure(PRIMARY, PATRONI_UNIT))
 
-    assert not diagnose(observe(CLOUD))
+    assert not diagnose_cloud(observe(CLOUD))
     assert [one.action for one in list_repairs(fail_check(observe(CLOUD), "S03", STANDBY))] == ["reseed-replica"]
     assert {one.host for one in list_repairs(fail_check(observe(without_primary), "S03", STANDBY))} == {PRIMARY}
 
@@ -261,6 +261,6 @@ def test_city_server_that_is_off_after_a_dr_takeover_is_left_to_the_operator() -
     """A failback needs it, so the command is named."""
     state = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(Failure(PRIMARY)).observe()
 
-    found = next(one for one in diagnose(change_host(state, PRIMARY, server_id="id-1")) if one.where == PRIMARY)
+    found = next(one for one in diagnose_cloud(change_host(state, PRIMARY, server_id="id-1")) if one.where == PRIMARY)
 
     assert (found.repair, found.command) == (None, "openstack server start id-1")

@@ -8,31 +8,38 @@ from typing import Any
 
 import pytest
 
-from dr_drills.drills.runs import alone, drills_folder
+from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock
 from dr_drills.evidence.journal.file import read_events
-from dr_drills.failover.repair.execute import close_interrupted, list_interrupted, lock_for_repairs, run_repairs
-from dr_drills.failover.repair.state import Component, Finding
+from dr_drills.failover.repair.execute import (
+    close_interrupted_repair,
+    list_interrupted_repairs,
+    lock_for_repairs,
+    run_repairs,
+)
+from dr_drills.failover.repair.state import FailedComponent, RepairFinding
 from govcloud.errors import GateRefused, OutsideFailed
-from govcloud.home import Home, home_of
-from govcloud.locks import hold
+from govcloud.home import StateDirectory, get_state_directory
+from govcloud.locks import hold_cloud_lock
 from tests.dr_drills.failover.repair.model import SILENT, Failure
 
-FINDINGS = [Finding("server-off", Component.HOST, host, SILENT, repair=Failure(host).repair) for host in ("a", "b")]
+FINDINGS = [
+    RepairFinding("server-off", FailedComponent.HOST, host, SILENT, repair=Failure(host).repair) for host in ("a", "b")
+]
 
 
 @pytest.fixture
-def home(tmp_path: Path) -> Home:
-    found = home_of("city", {"GOVCLOUD_HOME": str(tmp_path)})
+def home(tmp_path: Path) -> StateDirectory:
+    found = get_state_directory("city", {"GOVCLOUD_HOME": str(tmp_path)})
     found.make()
     return found
 
 
-def test_repair_is_journaled_first_and_a_failure_stops_no_other(home: Home) -> None:
+def test_repair_is_journaled_first_and_a_failure_stops_no_other(home: StateDirectory) -> None:
     """At the moment of each order, the journal on disk already announces it."""
     announced = {}
 
     def start(host: str) -> None:
-        (folder,) = list_interrupted(home)
+        (folder,) = list_interrupted_repairs(home)
         announced[host] = any(event.data.get("host") == host for event in read_events(folder)[1:])
         if host == "a":
             raise OutsideFailed(SILENT)
@@ -42,30 +49,35 @@ def test_repair_is_journaled_first_and_a_failure_stops_no_other(home: Home) -> N
 
     assert announced == {"a": True, "b": True}
     assert [one.error for one in results] == [SILENT, None]
-    assert not list_interrupted(home)
+    assert not list_interrupted_repairs(home)
 
 
-def test_journal_of_a_killed_controller_is_closed_as_unknown(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_journal_of_a_killed_controller_is_closed_as_unknown(
+    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """It says who went on."""
     cloud: Any = None
 
     def die(*_: object) -> None:
         raise SystemExit
 
-    monkeypatch.setattr("dr_drills.failover.repair.execute.ask", die)
+    monkeypatch.setattr("dr_drills.failover.repair.execute.call_parallel", die)
     with pytest.raises(SystemExit):
         run_repairs(FINDINGS, cloud, cloud, home)
-    (folder,) = list_interrupted(home)
+    (folder,) = list_interrupted_repairs(home)
 
-    close_interrupted(folder)
+    close_interrupted_repair(folder)
 
     assert [event.kind for event in read_events(folder)][-3:] == ["step-intent", "resumed", "run-ended"]
-    assert not list_interrupted(home)
+    assert not list_interrupted_repairs(home)
 
 
-def test_nothing_is_repaired_beside_a_deployment_or_a_plan(home: Home) -> None:
+def test_nothing_is_repaired_beside_a_deployment_or_a_plan(home: StateDirectory) -> None:
     """Both stop services on purpose."""
-    for other in (hold(home.lock, "govcloud deploy"), alone(drills_folder(home), "govcloud drill run")):
+    for other in (
+        hold_cloud_lock(home.lock, "govcloud deploy"),
+        hold_local_drill_lock(get_drills_directory(home), "govcloud drill run"),
+    ):
         with other, pytest.raises(GateRefused), lock_for_repairs(home, print):
             pass
     with lock_for_repairs(home, print):

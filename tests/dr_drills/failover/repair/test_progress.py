@@ -5,16 +5,23 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from dr_drills.failover.repair.progress import BOOT_S, STALL_S, RecoveryProgress
-from dr_drills.failover.repair.state import CloudState, Component, DatabaseState, Finding, HostReport, HostState
+from dr_drills.failover.repair.progress import BOOT_TIMEOUT_S, STALL_S, RecoveryProgress
+from dr_drills.failover.repair.state import (
+    CloudState,
+    DatabaseHostState,
+    FailedComponent,
+    HostReport,
+    HostState,
+    RepairFinding,
+)
 from tests.dr_drills.failover.repair.model import SILENT, Failure, list_places
 
 PLACE = list_places()[0]
-BEHIND = Finding("check-failed", Component.SERVICE, PLACE.host, SILENT, rule="S04")
+BEHIND = RepairFinding("check-failed", FailedComponent.SERVICE, PLACE.host, SILENT, rule="S04")
 HOUR = 3600
 
 
-def measure_wait(observe: Callable[[int], tuple[CloudState, list[Finding]]], *started: Failure) -> int:
+def measure_wait(observe: Callable[[int], tuple[CloudState, list[RepairFinding]]], *started: Failure) -> int:
     """Return after how many seconds the wait ends, an hour at most."""
     progress = RecoveryProgress(0)
     progress.record_attempts((one.repair for one in started), 0)
@@ -27,7 +34,7 @@ def measure_wait(observe: Callable[[int], tuple[CloudState, list[Finding]]], *st
 
 
 def build_state(copied: int, lag: int | None = None, process: str = "1") -> CloudState:
-    host = HostState(PLACE, HostReport({}, database=DatabaseState(copied={process: copied << 20})))
+    host = HostState(PLACE, HostReport({}, database=DatabaseHostState(copied={process: copied << 20})))
     return CloudState((host,), lag_bytes={} if lag is None else {PLACE.host: lag})
 
 
@@ -47,7 +54,7 @@ def test_replica_that_gets_nowhere_is_given_up() -> None:
 def test_checks_that_flap_do_not_prolong_the_wait() -> None:
     """Five of them, in every combination."""
 
-    def observe(now: int) -> tuple[CloudState, list[Finding]]:
+    def observe(now: int) -> tuple[CloudState, list[RepairFinding]]:
         return CloudState(()), [BEHIND, *(replace(BEHIND, rule=str(bit)) for bit in range(5) if hash((now, bit)) % 2)]
 
     assert measure_wait(observe) < 2 * STALL_S
@@ -57,7 +64,10 @@ def test_server_that_was_started_gets_time_to_boot() -> None:
     """Longer than a host that is merely unreachable."""
     silent = CloudState(()), [replace(BEHIND, id="host-unreachable")]
 
-    assert (measure_wait(lambda _: silent, Failure(PLACE.host)), measure_wait(lambda _: silent)) == (BOOT_S, STALL_S)
+    assert (measure_wait(lambda _: silent, Failure(PLACE.host)), measure_wait(lambda _: silent)) == (
+        BOOT_TIMEOUT_S,
+        STALL_S,
+    )
 
 
 def test_wait_outlasts_the_last_finding_briefly() -> None:

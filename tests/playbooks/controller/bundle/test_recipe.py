@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import InputInvalid
-from playbooks.controller.bundle.recipe import HOME, LEAST, Recipe, read_recipe
+from playbooks.controller.bundle.recipe import MINIMAL_PACKAGES, PLAYBOOKS_DIR, BundleRecipe, read_bundle_recipe
 from topology.load import load_cloud
 from topology.model import Cloud, Image
 
-TOPOLOGY = HOME.parent / "topology"
+TOPOLOGY = PLAYBOOKS_DIR.parent / "topology"
 
 
 @pytest.fixture(scope="module")
@@ -23,17 +23,17 @@ def cloud() -> Cloud:
 @pytest.fixture
 def home(tmp_path: Path) -> Path:
     """Return a copy of the list of packages and of the locks."""
-    shutil.copy(HOME / "bundle.yaml", tmp_path)
-    shutil.copytree(HOME / "locks", tmp_path / "locks")
-    for path in HOME.glob("roles/*/packages.yml"):
-        (tmp_path / path.parent.relative_to(HOME)).mkdir(parents=True)
-        shutil.copy(path, tmp_path / path.relative_to(HOME))
+    shutil.copy(PLAYBOOKS_DIR / "bundle.yaml", tmp_path)
+    shutil.copytree(PLAYBOOKS_DIR / "locks", tmp_path / "locks")
+    for path in PLAYBOOKS_DIR.glob("roles/*/packages.yml"):
+        (tmp_path / path.parent.relative_to(PLAYBOOKS_DIR)).mkdir(parents=True)
+        shutil.copy(path, tmp_path / path.relative_to(PLAYBOOKS_DIR))
     return tmp_path
 
 
 def test_recipe_of_the_cloud_has_packages_and_locks_of_every_role(cloud: Cloud) -> None:
     """The list that ships is whole: each role with Python packages has a lock that fits."""
-    recipe = read_recipe(cloud, TOPOLOGY)
+    recipe = read_bundle_recipe(cloud, TOPOLOGY)
     assert {"base", "repository", "etcd", "patroni", "haproxy", "dns", "backup", "app"} <= set(recipe.debian)
     assert {"build", "patroni", "app", "object_store"} == set(recipe.locks)
     assert recipe.build <= {pin.name for found in recipe.locks.values() for pin in found}
@@ -43,28 +43,31 @@ def test_recipe_of_the_cloud_has_packages_and_locks_of_every_role(cloud: Cloud) 
 
 def test_recipe_of_another_package_is_another_bundle(cloud: Cloud, home: Path) -> None:
     """A package more gives another name, the same text the same."""
-    before = read_recipe(cloud, TOPOLOGY, home).fingerprint
-    assert before == read_recipe(cloud, TOPOLOGY, home).fingerprint
+    before = read_bundle_recipe(cloud, TOPOLOGY, home).fingerprint
+    assert before == read_bundle_recipe(cloud, TOPOLOGY, home).fingerprint
     (home / "roles/haproxy/packages.yml").write_text("debian: [socat, haproxy]", encoding="utf-8")
-    assert read_recipe(cloud, TOPOLOGY, home).fingerprint != before
+    assert read_bundle_recipe(cloud, TOPOLOGY, home).fingerprint != before
 
 
 def test_packages_of_an_optional_role_are_only_for_clouds_with_its_kind(cloud: Cloud, home: Path) -> None:
     """A new role is found by its folder, and leaves the bundle of other clouds as it is."""
     without = cloud.model_copy(update={"services": cloud.of_kind("repository")})
-    before = read_recipe(without, TOPOLOGY, home).fingerprint
+    before = read_bundle_recipe(without, TOPOLOGY, home).fingerprint
     (home / "roles/resolver").mkdir()
     (home / "roles/resolver/packages.yml").write_text("{only_with: dns, debian: [unbound]}", encoding="utf-8")
 
-    assert read_recipe(cloud, TOPOLOGY, home).debian["resolver"] == ("unbound",)
-    assert read_recipe(without, TOPOLOGY, home).fingerprint == before
+    assert read_bundle_recipe(cloud, TOPOLOGY, home).debian["resolver"] == ("unbound",)
+    assert read_bundle_recipe(without, TOPOLOGY, home).fingerprint == before
 
 
 def test_recipe_of_an_unknown_image_counts_on_the_least(cloud: Cloud, home: Path) -> None:
     """Of an image that is no recipe nothing is known but that Ansible works on it."""
     image = Image(file="images/debian-12.qcow2", disk_format="qcow2")
-    assert read_recipe(cloud.model_copy(update={"images": {"own": image}}), home, HOME).base == LEAST
-    assert read_recipe(cloud, TOPOLOGY).base > LEAST
+    assert (
+        read_bundle_recipe(cloud.model_copy(update={"images": {"own": image}}), home, PLAYBOOKS_DIR).base
+        == MINIMAL_PACKAGES
+    )
+    assert read_bundle_recipe(cloud, TOPOLOGY).base > MINIMAL_PACKAGES
 
 
 @pytest.mark.parametrize(
@@ -86,12 +89,12 @@ def test_recipe_that_contradicts_itself_is_refused(
     assert old in text
     path.write_text(text.replace(old, new), encoding="utf-8")
     with pytest.raises(InputInvalid) as refused:
-        read_recipe(cloud, TOPOLOGY, home)
+        read_bundle_recipe(cloud, TOPOLOGY, home)
     assert said in refused.value.say("en")
     assert str(home) in refused.value.where
 
 
 def test_recipe_folder_lies_in_the_cache(cloud: Cloud, tmp_path: Path) -> None:
     """The folder is named by what it is made from."""
-    recipe: Recipe = read_recipe(cloud, TOPOLOGY)
+    recipe: BundleRecipe = read_bundle_recipe(cloud, TOPOLOGY)
     assert recipe.folder(tmp_path) == tmp_path / f"bundle-{recipe.fingerprint}"

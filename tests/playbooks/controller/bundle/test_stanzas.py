@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import lzma
 
-from playbooks.controller.bundle.stanzas import Stanza, index_files, parse
+from playbooks.controller.bundle.stanzas import Stanza, index_files, parse_stanzas
 
 TEXT = """\
 Package: libnginx-mod-http-echo
@@ -23,7 +23,7 @@ def test_stanza_with_epoch_has_the_archives_name_and_apts() -> None:
     """The archive leaves the epoch out of a file's name; `apt-get download` writes its colon as %3a."""
     stanza = Stanza(TEXT)
     assert stanza.file == "libnginx-mod-http-echo_0.63-4_amd64.deb"
-    assert stanza.fetched == "libnginx-mod-http-echo_1%3a0.63-4_amd64.deb"
+    assert stanza.download_name == "libnginx-mod-http-echo_1%3a0.63-4_amd64.deb"
 
 
 def test_folded_field_is_read_whole() -> None:
@@ -33,12 +33,12 @@ def test_folded_field_is_read_whole() -> None:
 
 def test_parse_of_two_stanzas_yields_both() -> None:
     """Stanzas are parted by empty lines, however many."""
-    assert [s.name for s in parse(f"{TEXT}\n\n\nPackage: b\n\n")] == ["libnginx-mod-http-echo", "b"]
+    assert [s.name for s in parse_stanzas(f"{TEXT}\n\n\nPackage: b\n\n")] == ["libnginx-mod-http-echo", "b"]
 
 
 def test_installed_stanza_has_dpkgs_status() -> None:
     """What apt shall take for installed says so, and keeps the rest."""
-    lines = Stanza(TEXT).installed().splitlines()
+    lines = Stanza(TEXT).status_entry().splitlines()
     assert lines[:2] == ["Package: libnginx-mod-http-echo", "Status: install ok installed"]
     assert "Version: 1:0.63-4" in lines
 

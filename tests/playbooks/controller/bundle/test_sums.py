@@ -15,18 +15,18 @@ def folder(tmp_path: Path) -> Path:
     (tmp_path / "debs").mkdir()
     (tmp_path / "debs" / "a_1.deb").write_bytes(b"a")
     (tmp_path / "Release").write_bytes(b"r")
-    sums.write(tmp_path)
+    sums.write_checksums(tmp_path)
     return tmp_path
 
 
 def test_write_is_what_sha256sum_checks(folder: Path) -> None:
     """A person can check a bundle without govcloud."""
-    subprocess.run(["sha256sum", "--check", "--quiet", sums.NAME], cwd=folder, check=True, timeout=10)
+    subprocess.run(["sha256sum", "--check", "--quiet", sums.CHECKSUM_FILE], cwd=folder, check=True, timeout=10)
 
 
 def test_damage_of_a_whole_folder_is_none(folder: Path) -> None:
     """What was written is found again."""
-    assert sums.damage(sums.read(folder), sums.take(folder)) == []
+    assert sums.find_mismatches(sums.read_checksums(folder), sums.compute_checksums(folder)) == []
 
 
 @pytest.mark.parametrize(
@@ -44,9 +44,9 @@ def test_damage_names_the_file(folder: Path, name: str, content: bytes | None, f
         (folder / name).unlink()
     else:
         (folder / name).write_bytes(content)
-    assert sums.damage(sums.read(folder), sums.take(folder)) == found
+    assert sums.find_mismatches(sums.read_checksums(folder), sums.compute_checksums(folder)) == found
 
 
 def test_read_without_list_is_empty(tmp_path: Path) -> None:
     """A folder without a list has nothing to compare with."""
-    assert sums.read(tmp_path) == {}
+    assert sums.read_checksums(tmp_path) == {}

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from stacks.engine.openstack.provider import OpenStackProvider, connector
+from stacks.engine.openstack.provider import OpenStackProvider, make_provider_factory
 from tests.stacks.engine.openstack.fake_site import FakeSite
 
 
@@ -21,7 +21,7 @@ def site() -> Iterator[FakeSite]:
 
 @pytest.fixture
 def provider(site: FakeSite) -> OpenStackProvider:
-    return connector()("openstack", site.inputs())
+    return make_provider_factory()("openstack", site.inputs())
 
 
 @pytest.fixture

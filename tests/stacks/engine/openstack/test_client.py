@@ -11,24 +11,24 @@ from pathlib import Path
 import pytest
 
 from stacks.engine.openstack import client as client_module
-from stacks.engine.openstack.answers import Ask, NotReached
-from stacks.engine.openstack.client import Client, Gates
-from stacks.engine.openstack.identity import Identity
-from stacks.engine.provider import AnswerLost, RefusedByApi
+from stacks.engine.openstack.client import OpenStackClient, SiteLimiter
+from stacks.engine.openstack.identity import KeystoneTokenCache
+from stacks.engine.openstack.responses import ApiRequest, RequestNotSent
+from stacks.engine.provider import ApiRejected, ResponseLost
 from tests.stacks.engine.openstack.certificates import secured
 from tests.stacks.engine.openstack.fake_site import TOKEN, FakeSite, answer, reset, slow
 
 NETS = "/network/v2.0/networks"
-GET = Ask("GET", "network", "/networks")
-POST = Ask("POST", "network", "/networks", body={"network": {"name": "n"}})
+GET = ApiRequest("GET", "network", "/networks")
+POST = ApiRequest("POST", "network", "/networks", body={"network": {"name": "n"}})
 
 
-def client_of(site: FakeSite, gates: Gates | None = None, **inputs: str) -> Client:
+def client_of(site: FakeSite, gates: SiteLimiter | None = None, **inputs: str) -> OpenStackClient:
     given = site.inputs(**inputs)
-    return Client(given, Identity(given), gates or Gates({}), lambda _site: None)
+    return OpenStackClient(given, KeystoneTokenCache(given), gates or SiteLimiter({}), lambda _site: None)
 
 
-def call(client: Client, ask: Ask, seconds: float = 10) -> object:
+def call(client: OpenStackClient, ask: ApiRequest, seconds: float = 10) -> object:
     return client.call(ask, time.monotonic() + seconds)
 
 
@@ -68,7 +68,7 @@ def test_401_once_logs_in_again_and_repeats(site: FakeSite) -> None:
 def test_401_twice_is_refused(site: FakeSite) -> None:
     """A token that is no good when fresh will not get better."""
     site.on("GET", NETS, answer(401, {"error": {"message": "no"}}))
-    with pytest.raises(RefusedByApi) as caught:
+    with pytest.raises(ApiRejected) as caught:
         call(client_of(site), GET)
     assert caught.value.status == 401
     assert len(site.seen) == 2
@@ -100,7 +100,7 @@ def test_429_beyond_the_budget_is_refused_at_once(site: FakeSite) -> None:
     """A wait that can't fit is not begun."""
     site.on("GET", NETS, answer(429, {"error": {"message": "slow down"}}, Retry_After="60"))
     start = time.monotonic()
-    with pytest.raises(RefusedByApi, match="slow down") as caught:
+    with pytest.raises(ApiRejected, match="slow down") as caught:
         call(client_of(site), GET, seconds=5)
     assert caught.value.status == 429
     assert time.monotonic() - start < 2
@@ -119,7 +119,7 @@ def test_503_for_ever_is_lost_within_the_budget(site: FakeSite) -> None:
     """The budget ends the retries."""
     site.on("POST", NETS, answer(503))
     start = time.monotonic()
-    with pytest.raises(AnswerLost, match="HTTP 503"):
+    with pytest.raises(ResponseLost, match="HTTP 503"):
         call(client_of(site), POST, seconds=2)
     assert 2 <= len(site.seen) < client_module._BUSY_TRIES
     assert time.monotonic() - start < 3
@@ -128,7 +128,7 @@ def test_503_for_ever_is_lost_within_the_budget(site: FakeSite) -> None:
 def test_500_on_post_is_lost_and_sent_once(site: FakeSite) -> None:
     """A failed POST may have made the object: it must not be repeated."""
     site.on("POST", NETS, answer(500, {"NeutronError": {"message": "deadlock"}}), answer(201, {}))
-    with pytest.raises(AnswerLost, match="deadlock"):
+    with pytest.raises(ResponseLost, match="deadlock"):
         call(client_of(site), POST)
     assert len(site.seen) == 1
 
@@ -143,7 +143,7 @@ def test_500_on_get_is_repeated(site: FakeSite) -> None:
 def test_reset_after_post_is_lost_and_sent_once(site: FakeSite) -> None:
     """The request arrived whole, the answer never came."""
     site.on("POST", NETS, reset, answer(201, {}))
-    with pytest.raises(AnswerLost, match="connection was lost"):
+    with pytest.raises(ResponseLost, match="connection was lost"):
         call(client_of(site), POST)
     assert len(site.seen) == 1
 
@@ -161,9 +161,9 @@ def test_slow_post_is_lost_at_the_deadline(site: FakeSite) -> None:
     """`seconds` bounds the whole call."""
     site.on("POST", NETS, slow(3, answer(201, {})))
     client = client_of(site)
-    client.access(time.monotonic() + 5)
+    client.get_token(time.monotonic() + 5)
     start = time.monotonic()
-    with pytest.raises(AnswerLost):
+    with pytest.raises(ResponseLost):
         call(client, POST, seconds=0.5)
     assert time.monotonic() - start < 1.5
 
@@ -171,10 +171,10 @@ def test_slow_post_is_lost_at_the_deadline(site: FakeSite) -> None:
 def test_no_time_left_sends_nothing(site: FakeSite) -> None:
     """A POST that was not sent made nothing; a GET tells nothing."""
     client = client_of(site)
-    client.access(time.monotonic() + 5)
-    with pytest.raises(NotReached, match="not sent"):
+    client.get_token(time.monotonic() + 5)
+    with pytest.raises(RequestNotSent, match="not sent"):
         call(client, POST, seconds=0)
-    with pytest.raises(AnswerLost, match="not sent"):
+    with pytest.raises(ResponseLost, match="not sent"):
         call(client, GET, seconds=0)
     assert site.seen == []
 
@@ -183,11 +183,11 @@ def test_no_time_left_sends_nothing(site: FakeSite) -> None:
 def test_4xx_is_refused_with_site_request_and_reason(site: FakeSite, status: int) -> None:
     """The message says what, where and why."""
     site.on("POST", NETS, answer(status, {"NeutronError": {"message": "Quota exceeded for resources: ['network']."}}))
-    with pytest.raises(RefusedByApi) as caught:
+    with pytest.raises(ApiRejected) as caught:
         call(client_of(site), POST)
     told = str(caught.value)
     assert caught.value.status == status
-    assert not isinstance(caught.value, NotReached)
+    assert not isinstance(caught.value, RequestNotSent)
     assert "network POST /networks" in told
     assert "Quota exceeded" in told
     assert site.url in told
@@ -196,9 +196,9 @@ def test_4xx_is_refused_with_site_request_and_reason(site: FakeSite, status: int
 def test_refused_connection_is_not_reached(site: FakeSite) -> None:
     """Nothing was sent: a definite answer with status 0, at once."""
     client = client_of(site)
-    client.access(time.monotonic() + 5)
+    client.get_token(time.monotonic() + 5)
     site.close()
-    with pytest.raises(NotReached, match=r"network API at .* does not answer \(connect timeout 5 s\)") as caught:
+    with pytest.raises(RequestNotSent, match=r"network API at .* does not answer \(connect timeout 5 s\)") as caught:
         call(client, POST)
     assert caught.value.status == 0
 
@@ -209,8 +209,8 @@ def test_refused_connection_on_login_is_not_reached() -> None:
         held.bind(("127.0.0.1", 0))
         url = f"http://127.0.0.1:{held.getsockname()[1]}/v3"
         given = {"authUrl": url, "userName": "a", "password": "b", "tenantName": "c"}
-        client = Client(given, Identity(given), Gates({}), lambda _site: None)
-        with pytest.raises(NotReached, match="identity API at"):
+        client = OpenStackClient(given, KeystoneTokenCache(given), SiteLimiter({}), lambda _site: None)
+        with pytest.raises(RequestNotSent, match="identity API at"):
             call(client, GET)
 
 
@@ -227,18 +227,18 @@ def test_dead_site_fails_after_one_connect_timeout_for_all_threads(
             filler.setblocking(False)
             filler.connect_ex(deaf.getsockname())
         given = site.inputs(authUrl=f"http://127.0.0.1:{deaf.getsockname()[1]}/v3")
-        client = Client(given, Identity(given), Gates({}), lambda _site: None)
+        client = OpenStackClient(given, KeystoneTokenCache(given), SiteLimiter({}), lambda _site: None)
         start = time.monotonic()
         with ThreadPoolExecutor(8) as pool:
             failures = list(pool.map(lambda _: _failure(client), range(8)))
-    assert all(isinstance(failure, NotReached) for failure in failures)
+    assert all(isinstance(failure, RequestNotSent) for failure in failures)
     assert time.monotonic() - start < 2
 
 
-def _failure(client: Client) -> BaseException | None:
+def _failure(client: OpenStackClient) -> BaseException | None:
     try:
         call(client, GET)
-    except RefusedByApi as refused:
+    except ApiRejected as refused:
         return refused
     return None
 
@@ -246,7 +246,7 @@ def _failure(client: Client) -> BaseException | None:
 def test_wrong_password_is_refused_without_the_password(site: FakeSite) -> None:
     """A login that is refused says so, and shows no secret."""
     site.login_status = 401
-    with pytest.raises(RefusedByApi) as caught:
+    with pytest.raises(ApiRejected) as caught:
         call(client_of(site), GET)
     assert caught.value.status == 401
     assert "hunter2" not in str(caught.value)
@@ -256,8 +256,8 @@ def test_wrong_password_is_refused_without_the_password(site: FakeSite) -> None:
 def test_message_that_repeats_a_secret_hides_it(site: FakeSite) -> None:
     """Keystone quotes a password that breaks its rules."""
     site.on("POST", "/identity/v3/users", answer(400, {"error": {"message": "password 's3cret-word' is too short"}}))
-    ask = Ask("POST", "identity", "/users", body={"user": {"name": "u", "password": "s3cret-word"}})
-    with pytest.raises(RefusedByApi, match="too short") as caught:
+    ask = ApiRequest("POST", "identity", "/users", body={"user": {"name": "u", "password": "s3cret-word"}})
+    with pytest.raises(ApiRejected, match="too short") as caught:
         call(client_of(site), ask)
     assert "s3cret-word" not in str(caught.value)
 
@@ -276,9 +276,12 @@ def test_log_has_no_token_and_no_password(site: FakeSite, caplog: pytest.LogCapt
 def test_gate_limits_calls_of_all_clients_of_a_site(site: FakeSite, clouds_yaml: str) -> None:
     """An account given by address counts with the entry of the same Keystone, and has its name."""
     site.on("GET", NETS, slow(0.1, answer(200, {})))
-    gates = Gates({"east": 2, "missing": 1})
+    gates = SiteLimiter({"east": 2, "missing": 1})
     by_entry = {"cloud": clouds_yaml}
-    clients = [client_of(site, gates), Client(by_entry, Identity(by_entry), gates, lambda _site: None)]
+    clients = [
+        client_of(site, gates),
+        OpenStackClient(by_entry, KeystoneTokenCache(by_entry), gates, lambda _site: None),
+    ]
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda number: call(clients[number % 2], GET), range(8)))
     assert site.most_under_way == 2
@@ -300,7 +303,7 @@ def test_counted_is_told_of_every_request(site: FakeSite) -> None:
     site.on("GET", NETS, answer(503), answer(200, {}))
     told: list[str] = []
     given = site.inputs()
-    client = Client(given, Identity(given), Gates({}), told.append)
+    client = OpenStackClient(given, KeystoneTokenCache(given), SiteLimiter({}), told.append)
     call(client, GET)
     assert len(told) == client.calls == 3
 
@@ -308,8 +311,8 @@ def test_counted_is_told_of_every_request(site: FakeSite) -> None:
 def test_missing_service_is_not_reached(site: FakeSite) -> None:
     """A catalog without the service sends nothing."""
     client = client_of(site)
-    client.access(time.monotonic() + 5).endpoints.pop("network")  # type: ignore[attr-defined]  # a dict underneath
-    with pytest.raises(NotReached, match="catalog has no network service") as caught:
+    client.get_token(time.monotonic() + 5).endpoints.pop("network")  # type: ignore[attr-defined]  # a dict underneath
+    with pytest.raises(RequestNotSent, match="catalog has no network service") as caught:
         call(client, GET)
     assert caught.value.meaning is not None
     assert "no networking (Neutron) for region east, interface public" in caught.value.meaning.what.en
@@ -320,13 +323,13 @@ def test_trouble_with_a_certificate_or_a_proxy_is_named(tmp_path: Path, monkeypa
     tls, authority = secured(tmp_path)
     site = FakeSite(tls)
     site.on("GET", NETS, answer(200, {}))
-    with pytest.raises(NotReached) as caught:
+    with pytest.raises(RequestNotSent) as caught:
         call(client_of(site), GET)
     client = client_of(site, cacertFile=str(authority))
     call(client, GET)
     monkeypatch.setenv("https_proxy", "http://127.0.0.1:9")
     monkeypatch.setenv("no_proxy", "")
-    with pytest.raises(NotReached) as through:
+    with pytest.raises(RequestNotSent) as through:
         call(client, GET)
     site.close()
     assert "signed by an authority that is not known" in str(caught.value.meaning)

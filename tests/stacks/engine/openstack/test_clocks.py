@@ -4,11 +4,17 @@ from __future__ import annotations
 
 import pytest
 
-from stacks.engine.openstack.clocks import BLIND_MARGIN, MARGIN, SLOW, ahead, outside
-from stacks.engine.provider import Window
+from stacks.engine.openstack.clocks import (
+    SKEW_MARGIN_S,
+    SLOW_RESPONSE_S,
+    UNKNOWN_SKEW_MARGIN_S,
+    is_outside_window,
+    measure_clock_skew,
+)
+from stacks.engine.provider import CreationWindow
 
 NOON = 1_795_348_800.0  # 2026-11-22T12:00:00Z
-WINDOW = Window(NOON, NOON + 600)
+WINDOW = CreationWindow(NOON, NOON + 600)
 
 
 @pytest.mark.parametrize(
@@ -26,15 +32,15 @@ WINDOW = Window(NOON, NOON + 600)
 )
 def test_outside_reads_every_form_of_time(made: str, *, out: bool) -> None:
     """Services write UTC with and without its mark; what is no time decides nothing."""
-    assert outside(WINDOW, made, 0.0) is out
+    assert is_outside_window(WINDOW, made, 0.0) is out
 
 
-@pytest.mark.parametrize(("clock_ahead", "margin"), [(0.0, MARGIN), (None, BLIND_MARGIN)])
+@pytest.mark.parametrize(("clock_ahead", "margin"), [(0.0, SKEW_MARGIN_S), (None, UNKNOWN_SKEW_MARGIN_S)])
 def test_outside_allows_more_where_the_clock_is_unknown(clock_ahead: float | None, margin: float) -> None:
     """Without a Date header the service's clock may differ by more."""
-    early = Window(NOON + margin - 1, NOON + 600)
-    assert not outside(early, "2026-11-22T12:00:00Z", clock_ahead)
-    assert outside(Window(early.since + 2, early.until), "2026-11-22T12:00:00Z", clock_ahead)
+    early = CreationWindow(NOON + margin - 1, NOON + 600)
+    assert not is_outside_window(early, "2026-11-22T12:00:00Z", clock_ahead)
+    assert is_outside_window(CreationWindow(early.since + 2, early.until), "2026-11-22T12:00:00Z", clock_ahead)
 
 
 @pytest.mark.parametrize(
@@ -48,11 +54,11 @@ def test_outside_allows_more_where_the_clock_is_unknown(clock_ahead: float | Non
 )
 def test_ahead_is_the_date_header_less_our_time(headers: dict[str, str], seconds: float | None) -> None:
     """None where the answer does not tell."""
-    assert ahead(headers, NOON - 1, NOON) == seconds
+    assert measure_clock_skew(headers, NOON - 1, NOON) == seconds
 
 
 def test_ahead_of_a_slow_answer_is_unknown() -> None:
     """A list that takes a minute to come was dated somewhere in that minute."""
     headers = {"date": "Sun, 22 Nov 2026 12:00:30 GMT"}
-    assert ahead(headers, NOON - SLOW - 1, NOON) is None
-    assert ahead(headers, NOON - SLOW + 1, NOON) == 30.0
+    assert measure_clock_skew(headers, NOON - SLOW_RESPONSE_S - 1, NOON) is None
+    assert measure_clock_skew(headers, NOON - SLOW_RESPONSE_S + 1, NOON) == 30.0

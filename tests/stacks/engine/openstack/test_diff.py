@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from stacks.engine.openstack.provider import connect
-from stacks.engine.provider import BROKEN, Diff
+from stacks.engine.provider import UNUSABLE_KEY, InputDiff
 
 PROVIDER = connect("openstack", {"cloud": "nowhere"})
 NETWORK = "openstack:networking/network:Network"
@@ -19,7 +19,7 @@ INSTANCE = "openstack:compute/instance:Instance"
 MADE = {"__defaults": ["name"], "name": "n-1"}
 
 
-def diff(type_: str, old: dict[str, Any], new: dict[str, Any], outputs: dict[str, Any] | None = None) -> Diff:
+def diff(type_: str, old: dict[str, Any], new: dict[str, Any], outputs: dict[str, Any] | None = None) -> InputDiff:
     return PROVIDER.diff(type_, old, new, outputs or {})
 
 
@@ -71,7 +71,7 @@ def test_values_that_differ_are_a_change(type_: str, name: str, one: Any, other:
 def test_given_name_makes_a_replacement_delete_first() -> None:
     """Two objects can't have the one name."""
     old, new = {"name": "n", "tenantId": "a", "__defaults": []}, {"name": "n", "tenantId": "b", "__defaults": []}
-    assert diff(NETWORK, old, new) == Diff(("tenantId",), ("tenantId",), delete_before_replace=True)
+    assert diff(NETWORK, old, new) == InputDiff(("tenantId",), ("tenantId",), delete_before_replace=True)
 
 
 def test_made_name_lets_a_replacement_create_first() -> None:
@@ -212,7 +212,7 @@ def test_removed_metadata_key_is_a_change() -> None:
 def test_broken_object_is_replaced() -> None:
     """What an interrupted create left in ERROR can't be repaired."""
     inputs = {"name": "s", "__defaults": []}
-    assert diff(INSTANCE, inputs, inputs, {"name": "s", BROKEN: "No valid host"}) == Diff(
+    assert diff(INSTANCE, inputs, inputs, {"name": "s", UNUSABLE_KEY: "No valid host"}) == InputDiff(
         ("name",), ("name",), delete_before_replace=True
     )
-    assert diff(INSTANCE, inputs, inputs, {"name": "s"}) == Diff()
+    assert diff(INSTANCE, inputs, inputs, {"name": "s"}) == InputDiff()

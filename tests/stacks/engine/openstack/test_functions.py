@@ -9,8 +9,8 @@ import pytest
 
 from stacks.engine.openstack.functions import FUNCTIONS
 from stacks.engine.openstack.provider import OpenStackProvider
-from stacks.engine.openstack.rows import snake
-from stacks.engine.provider import RefusedByApi, Unsupported
+from stacks.engine.openstack.specs import to_snake_case
+from stacks.engine.provider import ApiRejected, Unsupported
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 
 GET_FLAVOR = "openstack:compute/getFlavor:getFlavor"
@@ -38,9 +38,9 @@ def image(name: str, created: str, **properties: str) -> dict[str, Any]:
 def test_results_are_those_of_the_sdk_class(token: str) -> None:
     """The SDK makes its result object of exactly these keys."""
     module, name = token.split(":")[1].split("/")
-    result = getattr(importlib.import_module(f"pulumi_openstack.{module}.{snake(name)}"), f"G{name[1:]}Result")
+    result = getattr(importlib.import_module(f"pulumi_openstack.{module}.{to_snake_case(name)}"), f"G{name[1:]}Result")
     wanted = set(result.__init__.__code__.co_varnames[1 : result.__init__.__code__.co_argcount])
-    assert {snake(key) for key in ("id", "region", *FUNCTIONS[token].results)} == wanted
+    assert {to_snake_case(key) for key in ("id", "region", *FUNCTIONS[token].results)} == wanted
 
 
 def test_one_match_is_returned(site: FakeSite, provider: OpenStackProvider) -> None:
@@ -62,7 +62,7 @@ def test_none_or_several_matches_are_refused(
 ) -> None:
     """The message says how many, and what was asked for."""
     site.on("GET", "/compute/flavors/detail", answer(200, {"flavors": [flavor("s", 1024), flavor("m", 2048)]}))
-    with pytest.raises(RefusedByApi, match=f"found {count} objects for {next(iter(args))}=") as caught:
+    with pytest.raises(ApiRejected, match=f"found {count} objects for {next(iter(args))}=") as caught:
         provider.invoke(GET_FLAVOR, args, 10)
     assert caught.value.status == 404
 
@@ -74,7 +74,7 @@ def test_newest_of_several_images_is_chosen_on_demand(site: FakeSite, provider: 
     assert provider.invoke(GET_IMAGE, {"name": "deb", "mostRecent": True}, 10)["id"] == "id-2026-03"
     wanted = {"nameRegex": "^de", "properties": {"arch": "x"}, "mostRecent": True}
     assert provider.invoke(GET_IMAGE, wanted, 10)["id"] == "id-2026-02"
-    with pytest.raises(RefusedByApi, match="found 3"):
+    with pytest.raises(ApiRejected, match="found 3"):
         provider.invoke(GET_IMAGE, {"name": "deb"}, 10)
 
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from stacks.engine.openstack.answers import NotReached
-from stacks.engine.openstack.login import login_of
+from stacks.engine.openstack.login import load_login_settings
 from stacks.engine.openstack.provider import connect
+from stacks.engine.openstack.responses import RequestNotSent
 from tests.stacks.engine.openstack.fake_site import PROJECT, FakeSite, answer
 
 ROLES = "/identity/v3/roles"
@@ -18,7 +18,7 @@ ROLE = {"id": "r1", "name": "member", "domain_id": None}
 
 def test_explicit_account_is_a_password_login() -> None:
     """The domains of user and project are the default one unless given."""
-    login = login_of({"authUrl": "http://k/v3", "userName": "u", "password": "p", "tenantName": "t"})
+    login = load_login_settings({"authUrl": "http://k/v3", "userName": "u", "password": "p", "tenantName": "t"})
     assert login.method == "v3password"
     assert login.auth["user_domain_id"] == login.auth["project_domain_id"] == "default"
 
@@ -26,13 +26,15 @@ def test_explicit_account_is_a_password_login() -> None:
 def test_application_credential_and_token_choose_their_plugins() -> None:
     """What is given decides."""
     secret = {"applicationCredentialId": "i", "applicationCredentialSecret": "s"}
-    assert login_of({"authUrl": "http://k/v3", **secret}).method == "v3applicationcredential"
-    assert login_of({"authUrl": "http://k/v3", "token": "t", "tenantId": "p"}).method == "v3token"
+    assert load_login_settings({"authUrl": "http://k/v3", **secret}).method == "v3applicationcredential"
+    assert load_login_settings({"authUrl": "http://k/v3", "token": "t", "tenantId": "p"}).method == "v3token"
 
 
 def test_secrets_are_not_in_the_representation() -> None:
     """A login may end in a traceback."""
-    assert "hunter2" not in repr(login_of({"authUrl": "http://k/v3", "userName": "u", "password": "hunter2"}))
+    assert "hunter2" not in repr(
+        load_login_settings({"authUrl": "http://k/v3", "userName": "u", "password": "hunter2"})
+    )
 
 
 @pytest.mark.parametrize(
@@ -41,13 +43,15 @@ def test_secrets_are_not_in_the_representation() -> None:
 )
 def test_certificates_are_checked_unless_told_otherwise(inputs: dict[str, Any], *, verify: bool | str) -> None:
     """The bridge sends flags as text."""
-    assert login_of({"authUrl": "https://k/v3", **inputs}).verify == verify
+    assert load_login_settings({"authUrl": "https://k/v3", **inputs}).verify == verify
 
 
 def test_files_below_the_home_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """A department's account is given what clouds.yaml says, as it says it."""
     monkeypatch.setenv("HOME", "/home/li.na")
-    login = login_of({"authUrl": "https://k/v3", "cacertFile": "~/ca.pem", "cert": "~/me.pem", "key": "/etc/me.key"})
+    login = load_login_settings(
+        {"authUrl": "https://k/v3", "cacertFile": "~/ca.pem", "cert": "~/me.pem", "key": "/etc/me.key"}
+    )
     assert login.verify == "/home/li.na/ca.pem"
     assert login.cert == ("/home/li.na/me.pem", "/etc/me.key")
 
@@ -84,6 +88,6 @@ def test_providers_of_the_same_inputs_share_one_token(site: FakeSite, clouds_yam
 
 def test_missing_entry_is_not_reached_and_named(clouds_yaml: str) -> None:
     """Nothing was sent anywhere."""
-    with pytest.raises(NotReached, match=r"site west: clouds\.yaml has no usable entry"):
+    with pytest.raises(RequestNotSent, match=r"site west: clouds\.yaml has no usable entry"):
         connect("openstack", {"cloud": "west"}).invoke(GET_ROLE, {"name": "x"}, 5)
     assert clouds_yaml == "east"

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from stacks.engine.openstack.provider import OpenStackProvider
-from stacks.engine.openstack.quotas import Quota, quotas_in
-from stacks.engine.provider import AnswerLost, RefusedByApi
+from stacks.engine.openstack.quotas import ExceededQuota, parse_quota_error
+from stacks.engine.provider import ApiRejected, ResponseLost
 from tests.stacks.engine.openstack.fake_site import PROJECT, FakeSite, answer
 
 NETWORK, SERVER_GROUP = "openstack:networking/network:Network", "openstack:compute/serverGroup:ServerGroup"
@@ -21,33 +21,33 @@ FULL = {"NeutronError": {"type": "OverQuota", "message": "Quota exceeded for res
     [
         (
             "Quota exceeded for cores, ram: Requested 1, 512, but already used 10, 20480 of 10, 20480 cores, ram",
-            (Quota("cores", 10, 10), Quota("ram", 20480, 20480)),
+            (ExceededQuota("cores", 10, 10), ExceededQuota("ram", 20480, 20480)),
         ),
         (
             "Quota exceeded for instances: Requested 1, but already used 10 of 10 instances",
-            (Quota("instances", 10, 10),),
+            (ExceededQuota("instances", 10, 10),),
         ),
-        ("Quota exceeded, too many server groups.", (Quota("server_groups"),)),
-        ("Quota exceeded, too many servers in group", (Quota("server_group_members"),)),
-        ("Quota exceeded for resources: ['network', 'subnet'].", (Quota("network"), Quota("subnet"))),
+        ("Quota exceeded, too many server groups.", (ExceededQuota("server_groups"),)),
+        ("Quota exceeded, too many servers in group", (ExceededQuota("server_group_members"),)),
+        ("Quota exceeded for resources: ['network', 'subnet'].", (ExceededQuota("network"), ExceededQuota("subnet"))),
         (
             "Requested volume exceeds allowed gigabytes quota. Requested 5G, quota is 10G and 8G has been consumed.",
-            (Quota("gigabytes", 8, 10),),
+            (ExceededQuota("gigabytes", 8, 10),),
         ),
         (
             "VolumeLimitExceeded: Maximum number of volumes allowed (10) exceeded for quota 'volumes'.",
-            (Quota("volumes", None, 10),),
+            (ExceededQuota("volumes", None, 10),),
         ),
         (
             "Project p is over a limit for [Resource image_count_total is over limit of 5 due to current usage 5 and delta 1]",
-            (Quota("image_count_total", 5, 5),),
+            (ExceededQuota("image_count_total", 5, 5),),
         ),
         ("Unable to complete operation on network n1. There are one or more ports still in use", ()),
     ],
 )
-def test_services_own_words_are_read(message: str, quotas: tuple[Quota, ...]) -> None:
+def test_services_own_words_are_read(message: str, quotas: tuple[ExceededQuota, ...]) -> None:
     """And what is no quota's is left alone."""
-    assert quotas_in(message) == quotas
+    assert parse_quota_error(message) == quotas
 
 
 @pytest.mark.parametrize(
@@ -66,7 +66,7 @@ def test_network_quota_is_asked_for_where_neutron_only_names_it(
     site.on("POST", NETS, answer(409, FULL))
     site.on("GET", f"/network/v2.0/quotas/{project}/details", details)
 
-    with pytest.raises(RefusedByApi) as caught:
+    with pytest.raises(ApiRejected) as caught:
         provider.create(NETWORK, {"name": "n", **tenant}, 10)
 
     meaning = caught.value.meaning
@@ -88,7 +88,7 @@ def test_group_quota_is_no_lack_of_rights(site: FakeSite, provider: OpenStackPro
     )
     told = []
     for _ in range(2):
-        with pytest.raises(RefusedByApi) as caught:
+        with pytest.raises(ApiRejected) as caught:
             provider.create(SERVER_GROUP, {"name": "g", "policies": "anti-affinity"}, 10)
         assert caught.value.meaning is not None
         told.append(caught.value.meaning)
@@ -101,7 +101,7 @@ def test_neutron_without_a_network_to_give_is_asked_once(site: FakeSite, provide
     """Its 503 is a refusal that no repetition mends."""
     message = "Unable to create the network. No tenant network is available for allocation."
     site.on("POST", NETS, answer(503, {"NeutronError": {"type": "NoNetworkAvailable", "message": message}}))
-    with pytest.raises(RefusedByApi) as caught:
+    with pytest.raises(ApiRejected) as caught:
         provider.create(NETWORK, {"name": "n"}, 10)
     assert len(site.seen) == 1
     assert caught.value.meaning is not None
@@ -112,7 +112,7 @@ def test_neutron_without_a_network_to_give_is_asked_once(site: FakeSite, provide
 def test_other_503_of_neutron_may_have_made_it(site: FakeSite, provider: OpenStackProvider) -> None:
     """It is not sent again by whoever cannot look for it; one of a proxy is: `test_client`."""
     site.on("POST", NETS, answer(503, {"NeutronError": {"type": "OvsdbConnectionUnavailable", "message": "no OVN"}}))
-    with pytest.raises(AnswerLost, match="no OVN") as caught:
+    with pytest.raises(ResponseLost, match="no OVN") as caught:
         provider.create(NETWORK, {"name": "n"}, 10)
     assert caught.value.busy
     assert len(site.seen) == 1

@@ -11,7 +11,7 @@ import pytest
 
 from stacks.engine.openstack import resource
 from stacks.engine.openstack.provider import OpenStackProvider
-from stacks.engine.provider import BROKEN, AnswerLost, RefusedByApi, Window
+from stacks.engine.provider import UNUSABLE_KEY, ApiRejected, CreationWindow, ResponseLost
 from tests.stacks.engine.openstack.fake_site import PROJECT, FakeSite, Handler, answer, reset, slow
 
 NETWORK = "openstack:networking/network:Network"
@@ -76,7 +76,7 @@ def test_create_refused_later_removes_what_was_made(site: FakeSite, provider: Op
     site.on("POST", NETS, answer(201, {"network": network()}))
     site.on("PUT", f"{NETS}/n1/tags", answer(400, {"NeutronError": {"message": "tag too long"}}))
     site.on("DELETE", f"{NETS}/n1", answer(204))
-    with pytest.raises(RefusedByApi, match=r"tag too long.*has been removed"):
+    with pytest.raises(ApiRejected, match=r"tag too long.*has been removed"):
         provider.create(NETWORK, ASKED, 10)
     assert site.requests()[-1] == f"DELETE {NETS}/n1"
 
@@ -86,7 +86,7 @@ def test_create_refused_later_and_not_removable_is_lost(site: FakeSite, provider
     site.on("POST", NETS, answer(201, {"network": network()}))
     site.on("PUT", f"{NETS}/n1/tags", answer(400, {"message": "tag too long"}))
     site.on("DELETE", f"{NETS}/n1", answer(403, {"message": "not yours"}))
-    with pytest.raises(AnswerLost, match="n1 was made and could not be removed"):
+    with pytest.raises(ResponseLost, match="n1 was made and could not be removed"):
         provider.create(NETWORK, ASKED, 10)
 
 
@@ -94,7 +94,7 @@ def test_create_interrupted_later_is_lost_and_not_removed(site: FakeSite, provid
     """Recovery will find it."""
     site.on("POST", NETS, answer(201, {"network": network()}))
     site.on("PUT", f"{NETS}/n1/tags", reset)
-    with pytest.raises(AnswerLost):
+    with pytest.raises(ResponseLost):
         provider.create(NETWORK, ASKED, 10)
     assert not any(request.startswith("DELETE") for request in site.requests())
 
@@ -112,7 +112,7 @@ def test_read_of_a_gone_object_is_none(site: FakeSite, provider: OpenStackProvid
     """And only 404 says gone."""
     site.on("GET", f"{NETS}/n2", answer(403, {"message": "no"}))
     assert provider.read(NETWORK, "n1", ASKED, 10) is None
-    with pytest.raises(RefusedByApi):
+    with pytest.raises(ApiRejected):
         provider.read(NETWORK, "n2", ASKED, 10)
 
 
@@ -147,7 +147,7 @@ def test_delete_in_use_for_ever_is_refused(
     monkeypatch.setattr(resource, "CONFLICT_SECONDS", 1.0)
     site.on("DELETE", f"{NETS}/n1", answer(409, {"NeutronError": {"message": "one or more ports in use"}}))
     site.on("GET", "/network/v2.0/ports", answer(200, {"ports": [{"id": "p1", "name": "left", "device_owner": ""}]}))
-    with pytest.raises(RefusedByApi, match="ports in use") as caught:
+    with pytest.raises(ApiRejected, match="ports in use") as caught:
         provider.delete(NETWORK, "n1", ASKED, {}, 30)
     assert caught.value.status == 409
     assert len(site.seen) >= 3
@@ -173,17 +173,17 @@ def test_find_in_a_window_marks_what_was_made_at_another_time(
     site.clock_ahead = clock_ahead
     made = datetime.fromtimestamp(time.time() + seconds + clock_ahead, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     site.on("GET", NETS, answer(200, {"networks": [network("n1", created_at=made)]}))
-    window = Window(time.time(), time.time() + 5)
+    window = CreationWindow(time.time(), time.time() + 5)
     (found,) = provider.find(NETWORK, {"name": "n"}, frozenset(), 10, window)
-    assert (found.id, found.stranger) == ("n1", made if stranger else "")
+    assert (found.id, found.foreign_created_at) == ("n1", made if stranger else "")
 
 
 def test_find_in_a_window_does_not_wait_for_a_strangers_server(site: FakeSite, provider: OpenStackProvider) -> None:
     """What becomes of it is no concern of ours."""
     listed = [server("BUILD", created="2001-01-01T00:00:00Z")]
     site.on("GET", f"{SERVERS}/detail", answer(200, {"servers": listed}))
-    (found,) = provider.find(INSTANCE, SERVER, frozenset(), 10, Window(time.time(), time.time()))
-    assert found.stranger == "2001-01-01T00:00:00Z"
+    (found,) = provider.find(INSTANCE, SERVER, frozenset(), 10, CreationWindow(time.time(), time.time()))
+    assert found.foreign_created_at == "2001-01-01T00:00:00Z"
     assert len(site.seen) == 1
 
 
@@ -229,7 +229,7 @@ def test_server_that_no_host_takes_is_told_with_the_likely_reason(
     group = {"id": "g1", "policy": policy, "members": ["a", "b", "s1"]}
     site.on("GET", "/compute/os-server-groups/g1", answer(200, {"server_group": group}))
     wanted = {**SERVER, "schedulerHints": [{"group": "g1"}]}
-    with pytest.raises(RefusedByApi) as caught:
+    with pytest.raises(ApiRejected) as caught:
         provider.create(INSTANCE, wanted, 20)
     assert caught.value.meaning is not None
     assert expected in caught.value.meaning.what.en
@@ -244,7 +244,7 @@ def test_server_in_error_fails_with_its_fault_and_is_removed(site: FakeSite, pro
     failed = shown("ERROR", fault={"message": "No valid host was found."})
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"), failed, answer(404))
     site.on("DELETE", f"{SERVERS}/s1", answer(204))
-    with pytest.raises(RefusedByApi, match="went to ERROR: No valid host was found"):
+    with pytest.raises(ApiRejected, match="went to ERROR: No valid host was found"):
         provider.create(INSTANCE, SERVER, 20)
     assert f"DELETE {SERVERS}/s1" in site.requests()
 
@@ -273,7 +273,7 @@ def test_server_that_is_built_too_long_is_lost(site: FakeSite, provider: OpenSta
     """It may become active yet: it is not removed."""
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}))
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"))
-    with pytest.raises(AnswerLost, match="did not end in time"):
+    with pytest.raises(ResponseLost, match="did not end in time"):
         provider.create(INSTANCE, SERVER, 1.5)
     assert not any(request.startswith("DELETE") for request in site.requests())
 
@@ -283,7 +283,7 @@ def test_server_polling_is_polite(site: FakeSite, provider: OpenStackProvider) -
     """The pauses grow: a slow server costs few requests."""
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}))
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"))
-    with pytest.raises(AnswerLost):
+    with pytest.raises(ResponseLost):
         provider.create(INSTANCE, SERVER, 3)
     assert len([request for request in site.requests() if request.startswith("GET")]) <= 5
 
@@ -295,7 +295,7 @@ def test_find_counts_a_server_in_error_and_marks_it(site: FakeSite, provider: Op
     )
     site.on("GET", f"{SERVERS}/s1", shown("ERROR", fault={"message": "No valid host"}))
     (found,) = provider.find(INSTANCE, SERVER, frozenset(), 10)
-    assert (found.id, found.outputs[BROKEN]) == ("s1", "No valid host")
+    assert (found.id, found.outputs[UNUSABLE_KEY]) == ("s1", "No valid host")
 
 
 @pytest.mark.slow
@@ -305,7 +305,7 @@ def test_find_waits_for_a_server_that_is_being_built(site: FakeSite, provider: O
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"), shown("ACTIVE"))
     (found,) = provider.find(INSTANCE, SERVER, frozenset(), 10)
     assert found.outputs["powerState"] == "active"
-    assert BROKEN not in found.outputs
+    assert UNUSABLE_KEY not in found.outputs
 
 
 def test_private_key_is_told_at_creation_only(site: FakeSite, provider: OpenStackProvider) -> None:
@@ -317,9 +317,9 @@ def test_private_key_is_told_at_creation_only(site: FakeSite, provider: OpenStac
     read = provider.read(KEYPAIR, "k", {"name": "k"}, 10)
     assert read is not None
     assert "privateKey" not in read
-    assert "private key" in provider.find(KEYPAIR, {"name": "k"}, frozenset(), 10)[0].outputs[BROKEN]
+    assert "private key" in provider.find(KEYPAIR, {"name": "k"}, frozenset(), 10)[0].outputs[UNUSABLE_KEY]
     given = {"name": "k", "publicKey": "ssh-ed25519 A"}
-    assert BROKEN not in provider.find(KEYPAIR, given, frozenset(), 10)[0].outputs
+    assert UNUSABLE_KEY not in provider.find(KEYPAIR, given, frozenset(), 10)[0].outputs
 
 
 @pytest.mark.slow
@@ -357,7 +357,7 @@ def test_quota_of_block_storage_needs_no_block_storage(site: FakeSite, provider:
 
     assert (made.id, made.outputs["volumes"], seen) == ("p1/east", 5, made.outputs)
     assert site.requests() == []
-    with pytest.raises(RefusedByApi, match="compute"):
+    with pytest.raises(ApiRejected, match="compute"):
         provider.create(QUOTA, {"projectId": "p1", "cores": 1}, 10)
 
 
@@ -376,5 +376,5 @@ def test_quota_that_is_refused_for_another_reason_is_no_loss(
     """The project is there, so the refusal stands."""
     site.on(METHODS[call], f"{QUOTAS}/p1", answer(400, {"badRequest": {"message": "something else"}}))
     site.on("GET", "/identity/v3/projects/p1", answer(200, {"project": {"id": "p1"}}))
-    with pytest.raises(RefusedByApi, match="something else"):
+    with pytest.raises(ApiRejected, match="something else"):
         ask_of_quota(provider, call)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stacks.engine.openstack.provider import OpenStackProvider
-from stacks.engine.provider import RefusedByApi
+from stacks.engine.provider import ApiRejected
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 from tests.stacks.engine.openstack.test_resource import INSTANCE, SERVER, SERVERS, shown
 
@@ -18,7 +18,7 @@ def test_resize_that_nova_takes_back_is_refused(site: FakeSite, provider: OpenSt
     site.on("GET", f"{SERVERS}/s1", shown("ACTIVE"), shown("ACTIVE", fault={"message": "Unable to resize disk down."}))
     site.on("POST", f"{SERVERS}/s1/action", answer(202))
 
-    with pytest.raises(RefusedByApi, match="kept its size: Unable to resize disk down"):
+    with pytest.raises(ApiRejected, match="kept its size: Unable to resize disk down"):
         provider.update(INSTANCE, "s1", SERVER, SMALLER, ["flavorId"], 10)
     assert [seen.body for seen in site.seen if seen.method == "POST"] == [{"resize": {"flavorRef": "g"}}]
 
@@ -43,7 +43,7 @@ def test_volume_never_shrinks(site: FakeSite, provider: OpenStackProvider, wante
         return provider.update(VOLUME, "v1", {"size": 300}, {"name": "v", "size": wanted}, ["size"], 10)["size"]
 
     if wanted < 500:
-        with pytest.raises(RefusedByApi, match="has 500 GB and cannot shrink to 400"):
+        with pytest.raises(ApiRejected, match="has 500 GB and cannot shrink to 400"):
             update()
     else:
         assert update() == 500

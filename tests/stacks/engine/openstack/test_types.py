@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 from pulumi_openstack import blockstorage, compute, identity, images, networking
 
-from stacks.engine.openstack.diff import diff
-from stacks.engine.openstack.rows import Change, Kind, Property, snake
+from stacks.engine.openstack.diff import diff_inputs
+from stacks.engine.openstack.specs import ObjectUpdate, PropertySpec, ResourceTypeSpec, to_snake_case
 from stacks.engine.openstack.types import KINDS
 from tests.stacks.engine.openstack.reference import COMPUTED, FORCES_NEW, IN_PLACE
 
@@ -49,7 +49,7 @@ SAMPLES: dict[type, tuple[Any, Any]] = {
 MADE = {"__defaults": ["name"]}
 
 
-def compared(kind: Kind) -> list[Property]:
+def compared(kind: ResourceTypeSpec) -> list[PropertySpec]:
     """Return the rows of which a change matters: where a cache would be is no property of an image."""
     return [row for row in kind.properties if row.name != "imageCachePath"]
 
@@ -70,23 +70,23 @@ def test_sdk_is_the_one_the_tables_were_made_for() -> None:
 
 
 @KIND
-def test_type_token_is_that_of_an_sdk_class(kind: Kind) -> None:
+def test_type_token_is_that_of_an_sdk_class(kind: ResourceTypeSpec) -> None:
     """The class sends exactly this token."""
     assert sdk_class(kind.type).pulumi_type == kind.type
 
 
 @KIND
-def test_inputs_are_those_of_the_sdk_class(kind: Kind) -> None:
+def test_inputs_are_those_of_the_sdk_class(kind: ResourceTypeSpec) -> None:
     """Every input is either a row of the table or refused by name."""
     parameters = inspect.signature(sdk_class(kind.type)._internal_init).parameters
     given = set(parameters) - {"resource_name", "opts", "__props__", "self"} - {"__self__"}
-    left_out = {snake(name) for name in LEFT_OUT.get(kind.type, "").split()}
-    assert {snake(row.name) for row in kind.properties} == given - left_out
+    left_out = {to_snake_case(name) for name in LEFT_OUT.get(kind.type, "").split()}
+    assert {to_snake_case(row.name) for row in kind.properties} == given - left_out
     assert left_out <= given
 
 
 @KIND
-def test_flags_are_those_of_the_wrapped_provider(kind: Kind) -> None:
+def test_flags_are_those_of_the_wrapped_provider(kind: ResourceTypeSpec) -> None:
     """Force-new and computed, row by row."""
     forces_new, computed = FORCES_NEW[kind.type].split(), COMPUTED[kind.type].split()
     flags = {row.name: (row.force_new, row.computed) for row in kind.properties}
@@ -94,40 +94,40 @@ def test_flags_are_those_of_the_wrapped_provider(kind: Kind) -> None:
 
 
 @KIND
-def test_reference_knows_every_row(kind: Kind) -> None:
+def test_reference_knows_every_row(kind: ResourceTypeSpec) -> None:
     """A row that the wrapped provider does not have would be a typing error."""
     known = " ".join((FORCES_NEW[kind.type], COMPUTED[kind.type], IN_PLACE[kind.type])).split()
     assert {row.name for row in kind.properties} <= set(known)
 
 
 @KIND
-def test_changed_input_replaces_exactly_where_it_forces_new(kind: Kind) -> None:
+def test_changed_input_replaces_exactly_where_it_forces_new(kind: ResourceTypeSpec) -> None:
     """The flag of each row decides what diff says."""
     for row in compared(kind):
         before, after = SAMPLES[row.type]
-        found = diff(kind, {**MADE, row.name: before}, {**MADE, row.name: after}, {})
+        found = diff_inputs(kind, {**MADE, row.name: before}, {**MADE, row.name: after}, {})
         replace = (row.name,) if row.name in FORCES_NEW[kind.type].split() else ()
         assert (found.changed, found.replace) == ((row.name,), replace), row.name
 
 
 @KIND
-def test_removed_input_changes_exactly_where_it_is_not_computed(kind: Kind) -> None:
+def test_removed_input_changes_exactly_where_it_is_not_computed(kind: ResourceTypeSpec) -> None:
     """What the API fills in is left as it is."""
     for row in compared(kind):
-        found = diff(kind, {row.name: SAMPLES[row.type][0]}, {}, {})
+        found = diff_inputs(kind, {row.name: SAMPLES[row.type][0]}, {}, {})
         assert bool(found.changed) != row.computed, row.name
 
 
 @KIND
-def test_same_input_changes_nothing(kind: Kind) -> None:
+def test_same_input_changes_nothing(kind: ResourceTypeSpec) -> None:
     """The negative control."""
     for row in kind.properties:
         inputs = {row.name: SAMPLES[row.type][0]}
-        assert diff(kind, inputs, dict(inputs), {}).changed == (), row.name
+        assert diff_inputs(kind, inputs, dict(inputs), {}).changed == (), row.name
 
 
 @KIND
-def test_natural_key_is_made_of_inputs(kind: Kind) -> None:
+def test_natural_key_is_made_of_inputs(kind: ResourceTypeSpec) -> None:
     """An object of an interrupted create is found by what the program said."""
     assert kind.natural_key
     assert set(kind.natural_key) <= set(kind.by_name)
@@ -168,7 +168,7 @@ def test_account_is_used_after_the_second_of_its_new_password(
     slept: list[float] = []
     monkeypatch.setattr("stacks.engine.openstack.types.identity.time.sleep", slept.append)
     api = SimpleNamespace(send=lambda *_: {"user": {"id": "u"}})
-    update = KINDS["openstack:identity/user:User"].special.update
+    update = KINDS["openstack:identity/user:User"].hooks.update
     assert update
-    assert update(api, Change("u", {}, {changed: "new"}, frozenset({changed}), {changed: "new"})) == {"id": "u"}
+    assert update(api, ObjectUpdate("u", {}, {changed: "new"}, frozenset({changed}), {changed: "new"})) == {"id": "u"}
     assert len([seconds for seconds in slept if seconds > 1]) == waits

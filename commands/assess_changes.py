@@ -1,0 +1,97 @@
+"""Output of `assess --base`: the effects of a topology change relative to an earlier revision."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any
+
+from commands.assess_tables import GRADES, make_columns
+from commands.durations import add_write_outage
+from govcloud.console import Cell, Table
+from govcloud.text import Text
+from topology.assess.components import ComponentKind, FailureComponent
+from topology.assess.labels import abbreviate_names, label_component
+
+if TYPE_CHECKING:
+    from topology.assess.comparison import TopologyComparison
+
+JSON = dict[str, Any]
+_RESOURCE_COLUMNS = {
+    "servers": Text("servers", "服务器"),
+    "floating": Text("floating addresses", "浮动地址"),
+    "subnets": Text("subnets", "子网"),
+    "vcpus": Text("vCPUs", "vCPU"),
+    "ram_gb": Text("memory GiB", "内存 GiB"),
+    "disk_gb": Text("volumes GiB", "数据卷 GiB"),
+}
+
+
+def summarize_change(document: JSON) -> Text:
+    """Return one sentence with the number of single failures survived now and at the base revision."""
+    now, then = (document["singles"][side] for side in ("after", "before"))
+    cloud, revision = document["cloud"], document["revision"]
+    return Text(
+        f"{cloud} survives {now['kept']} of {now['total']} single failures automatically; "
+        f"at {revision} it was {then['kept']} of {then['total']}",
+        f"{cloud} 可自动承受 {now['total']} 种单一故障中的 {now['kept']} 种；"
+        f"在 {revision} 时为 {then['total']} 种中的 {then['kept']} 种",
+    )
+
+
+def change_tables(since: TopologyComparison) -> Iterator[Table]:
+    """Yield the tables of changed verdicts, affected servers and changes in resource usage."""
+    document, gains = since.document(), tuple(_RESOURCE_COLUMNS.values())
+    columns = make_columns(("failure", "tier", "before", "after", "services"), ("故障", "等级", "原为", "现为", "对象"))
+    yield Table(columns, tuple(_verdict_rows(document["verdicts"])))
+    columns = make_columns(("servers", "site", "count", "impact"), ("服务器", "中心", "台数", "影响"))
+    yield Table(columns, tuple(_server_rows(document["servers"])))
+    rows = ((site, *(f"{row[name]:+,}" for name in _RESOURCE_COLUMNS)) for site, row in document["gains"].items())
+    yield Table((Text("resource change at", "资源增减"), *gains), tuple(rows))
+
+
+def _verdict_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
+    """Yield one row per verdict change, merging failures that change in the same way."""
+    alike: dict[tuple[Any, ...], list[Text]] = {}
+    for row in rows:
+        key = row["tier"], row["before"], row["after"], tuple(row["names"])
+        alike.setdefault(key, []).append(
+            label_component(FailureComponent(ComponentKind(row["part"]["kind"]), row["part"]["name"]))
+        )
+    for (tier, before, after, names), parts in alike.items():
+        label = abbreviate_names([part.en for part in parts]).en, abbreviate_names([part.zh for part in parts]).zh
+        yield (
+            Text(*label),
+            tier,
+            GRADES[before] if before else Text("new", "新增"),
+            GRADES[after],
+            abbreviate_names(names),
+        )
+
+
+def _server_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
+    """Yield one row per action, site and write outage, with the names of the servers."""
+    alike: dict[tuple[str, str, bool, float | None], list[JSON]] = {}
+    for row in rows:
+        alike.setdefault((row["act"], row["site"], row["writes_stop"], row["writes_stop_s"]), []).append(row)
+    for (_, site, stop, seconds), same in alike.items():
+        names = [name for row in same for name in row["names"]]
+        yield (
+            abbreviate_names(names),
+            site,
+            str(len(names)),
+            add_write_outage(Text(**same[0]["meaning"]), seconds, stop=stop),
+        )
+
+
+def list_change_notes(document: JSON) -> Iterator[Text]:
+    """Yield the notes that follow the tables."""
+    if unhealthy := document["unwell"]:
+        names = abbreviate_names(unhealthy)
+        yield Text(f"not working even without any failure: {names.en}", f"没有任何故障时也无法工作：{names.zh}")
+    if moved := document["moved"]:
+        names = abbreviate_names([f"{row['department']} ({row['site']})" for row in moved])
+        yield Text(
+            f"addresses change in {len(moved)} subnets: {names.en}", f"{len(moved)} 个子网的地址将改变：{names.zh}"
+        )
+    if owed := document["drills_owed"]:
+        yield Text(f"drills to repeat: {', '.join(owed)}", f"需重新演练：{'、'.join(owed)}")

@@ -1,0 +1,145 @@
+"""Tables of drill scenarios, drill plans and past runs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from govcloud.console import Table
+from govcloud.text import NOTHING, Text
+from topology.language.values import duration
+
+if TYPE_CHECKING:
+    from dr_drills.drills.forecast import PredictedStep
+    from dr_drills.drills.resolution import ResolvedScenario
+    from dr_drills.drills.runs import RecordedRun
+    from dr_drills.drills.scenarios.scenario import Scenario
+    from topology.model import Drill
+
+
+def scenario_table(scenarios: Iterable[Scenario]) -> Table:
+    """Return a table with one row per scenario."""
+    columns = (
+        Text("scenario", "场景"),
+        Text("description", "内容"),
+        Text("required options", "所需选项"),
+        Text("recovery", "恢复方式"),
+        Text("client outage", "客户端中断"),
+    )
+    rows = tuple(
+        (
+            one.scenario,
+            Text(one.title.en, one.title.zh),
+            " ".join(f"--{need}" for need in one.needs),
+            one.recovery.by,
+            Text("none", "无") if one.expect.outage == "none" else Text("within the tier's RTO", "在等级 RTO 内"),
+        )
+        for one in scenarios
+    )
+    return Table(columns, rows)
+
+
+def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Table:
+    """Return a table of the drills that a topology declares."""
+    columns = (
+        Text("drill", "演练"),
+        Text("scenario", "场景"),
+        Text("target", "对象"),
+        Text("level", "级别"),
+        Text("schedule", "时间"),
+        Text("window", "时间窗口"),
+    )
+    rows = tuple(
+        (
+            name,
+            one.scenario,
+            " ".join(part for part in (one.site, one.carrier, one.service) if part),
+            one.level,
+            calendars.get(name) or Text("manual", "手动"),
+            duration(one.window),
+        )
+        for name, one in drills.items()
+    )
+    return Table(columns, rows, title=Text("\nDrills declared in this topology", "\n本拓扑的演练"))
+
+
+def timeline_table(steps: Sequence[PredictedStep], script: ResolvedScenario) -> Table:
+    """Return the predicted start and duration of each phase, in seconds from the first fault."""
+    from dr_drills.drills.forecast import predict_timeline
+    from dr_drills.evidence.phases import PHASE_TITLES
+
+    columns = (Text("start", "开始"), Text("duration", "历时"), Text("phase", "阶段"), Text("description", "内容"))
+    rows = tuple(
+        (f"{at:.1f} s", f"{s:.1f} s", PHASE_TITLES[phase], what)
+        for phase, at, s, what in predict_timeline(steps, script)
+    )
+    return Table(columns, rows)
+
+
+def planned_steps_table(steps: Sequence[PredictedStep]) -> Table:
+    """Return the table of planned steps: predicted time, timeout, unmet precondition and purpose."""
+    columns = (
+        Text("step", "步骤"),
+        Text("predicted", "预计"),
+        Text("timeout", "限时"),
+        Text("second person", "第二人"),
+        Text("unmet precondition", "未满足的前提"),
+        Text("purpose", "目的"),
+    )
+    rows = tuple(
+        (
+            f"{one.service}/{one.step.id}",
+            f"{one.predicted_s:.1f} s",
+            f"{one.step.rule.timeout_s:.0f} s",
+            Text("yes", "是") if one.needs_second_person else NOTHING,
+            one.refused.unmet if one.refused else "",
+            one.step.rule.reason,
+        )
+        for one in steps
+    )
+    return Table(columns, rows)
+
+
+def run_rows(runs: Iterable[RecordedRun]) -> list[dict[str, Any]]:
+    """Return the runs as JSON rows."""
+    return [
+        {
+            "run": run.name,
+            "began": run.events[0].at if run.events else None,
+            "open": run.is_open,
+            "verdict": _find_verdict(run),
+            "folder": str(run.folder),
+        }
+        for run in runs
+    ]
+
+
+def run_table(runs: Iterable[RecordedRun]) -> Table:
+    """Return the runs as a table."""
+    columns = (Text("run", "演练"), Text("started", "开始"), Text("verdict", "结论"), Text("unfinished", "未结束"))
+    rows = tuple(
+        (row["run"], row["began"] or "?", row["verdict"] or "-", Text("yes", "是") if row["open"] else NOTHING)
+        for row in run_rows(runs)
+    )
+    return Table(columns, rows)
+
+
+def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
+    """Return the automatic failovers as a table."""
+    columns = (
+        Text("time", "时间"),
+        Text("service", "服务"),
+        Text("from", "原主库"),
+        Text("to", "新主库"),
+        Text("confirmed by", "确认者"),
+    )
+    rows = tuple(
+        (*(str(event[name] or "?") for name in ("at", "service", "from", "to")), ", ".join(event["observers"] or "?"))
+        for event in failovers
+    )
+    return Table(columns, rows, title=Text("\nAutomatic failovers", "\n自动切换记录"))
+
+
+def _find_verdict(run: RecordedRun) -> str | None:
+    found = [event for event in run.events if event.kind == "run-ended"]
+    return str(found[-1].data.get("verdict")) if found else None

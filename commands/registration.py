@@ -1,0 +1,204 @@
+"""Command registration that gives every command the same global options, error output and exit codes."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import sys
+from collections.abc import Callable
+from enum import StrEnum
+from functools import wraps
+from typing import Annotated, Any
+
+import typer
+from typer.exceptions import TyperException
+
+from commands.help_texts import COMMAND_HELP, GROUP_HELP, CommandHelp
+from govcloud.console import Console, choose_language
+from govcloud.errors import GovcloudError, Interrupted, WrongUsage, convert_os_error
+from govcloud.interrupts import install_signal_handlers
+from govcloud.text import Text
+
+LANG = choose_language(os.environ, terminal=sys.stdout)
+
+
+class Lang(StrEnum):
+    EN = "en"
+    ZH = "zh"
+
+
+class Defect(GovcloudError):
+    """An unexpected exception: a bug in govcloud, not a user error."""
+
+    code = "internal-error"
+
+
+AsJson = Annotated[
+    bool,
+    typer.Option("--json", help=Text("print one JSON document on stdout", "在标准输出打印一个 JSON 文档").say(LANG)),
+]
+LanguageOption = Annotated[
+    Lang | None,
+    typer.Option(
+        "--lang", help=Text("language of messages (default: from the locale)", "消息语言（默认取自区域设置）").say(LANG)
+    ),
+]
+Debug = Annotated[bool, typer.Option("--debug", help=Text("show tracebacks", "显示程序回溯").say(LANG))]
+_GLOBAL_OPTIONS = {"as_json": AsJson, "lang": LanguageOption, "debug": Debug}
+_DEFAULTS = {"as_json": False, "lang": None, "debug": False}
+
+
+def _print_version(wanted: bool) -> None:  # noqa: FBT001 - typer calls it with the value alone
+    if wanted:
+        from importlib.metadata import version
+
+        typer.echo(f"govcloud {version('govcloud')}")
+        raise typer.Exit
+
+
+Version = Annotated[
+    bool,
+    typer.Option(
+        "--version", callback=_print_version, is_eager=True, help=Text("print the version", "显示版本").say(LANG)
+    ),
+]
+
+
+def command(app: typer.Typer, name: str, group: str = "") -> Callable[[Callable[..., int | None]], Callable[..., None]]:
+    """Register a function `(console, ...) -> exit code or None` as a command, with its help from COMMAND_HELP."""
+    command_help = COMMAND_HELP[f"{group} {name}".strip()]
+
+    def register(function: Callable[..., int | None]) -> Callable[..., None]:
+        framed = _wrap_command(function)
+        app.command(name, help=command_help.text.say(LANG), epilog=_format_examples(command_help.examples))(framed)
+        return framed
+
+    return register
+
+
+def create_app(about: CommandHelp) -> typer.Typer:
+    """Return the root Typer application."""
+    return typer.Typer(
+        name="govcloud",
+        rich_markup_mode=None,
+        pretty_exceptions_enable=False,
+        help=about.text.say(LANG),
+        epilog=_format_examples(about.examples),
+    )
+
+
+def _format_examples(examples: tuple[str, ...]) -> str:
+    head = Text("Example:", "示例：").say(LANG)
+    return "\n".join(["\b", head, *(f"  {line}" for line in examples)])
+
+
+def create_group(name: str) -> typer.Typer:
+    """Return a new command group. The caller adds it to the root application."""
+    command_help = GROUP_HELP[name]
+    return typer.Typer(
+        name=name,
+        help=command_help.text.say(LANG),
+        rich_markup_mode=None,
+        epilog=_format_examples(command_help.examples),
+    )
+
+
+def _wrap_command(function: Callable[..., int | None]) -> Callable[..., None]:
+    @wraps(function)
+    def framed(*, as_json: bool, lang: Lang | None, debug: bool, context: typer.Context, **given: Any) -> None:
+        before = context.find_root().params
+        console = Console(
+            choose_language(os.environ, lang or before.get("lang"), sys.stdout),
+            as_json=as_json or bool(before.get("as_json")),
+            debug=debug or bool(before.get("debug")),
+        )
+        _silence_library_logs(debug=console.debug)
+        raise typer.Exit(run_command(console, lambda: function(console, **given)))
+
+    shared = [inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)]
+    shared += [
+        inspect.Parameter(n, inspect.Parameter.KEYWORD_ONLY, annotation=t, default=_DEFAULTS[n])
+        for n, t in _GLOBAL_OPTIONS.items()
+    ]
+    own = [
+        p.replace(kind=inspect.Parameter.KEYWORD_ONLY)
+        for p in inspect.signature(function, eval_str=True).parameters.values()
+    ]
+    parameters = [*own[1:], *shared]
+    framed.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # the signature Typer reads
+    framed.__annotations__ = {p.name: p.annotation for p in parameters}
+    return framed
+
+
+def _silence_library_logs(*, debug: bool) -> None:
+    """Suppress library logging unless debugging, so that it does not mix with govcloud's own messages."""
+    import logging
+
+    logging.basicConfig(level=logging.INFO if debug else logging.CRITICAL + 1)
+
+
+def run_command(console: Console, work: Callable[[], int | None]) -> int:
+    """Run a command and return its exit code. Every exception is printed as an error message."""
+    try:
+        return work() or 0
+    except typer.Exit as end:
+        return end.exit_code
+    except GovcloudError as error:
+        return console.print_error(error)
+    except KeyboardInterrupt as error:
+        return console.print_error(_with_cause(Interrupted(Text("interrupted", "已中断"), code="interrupted"), error))
+    except OSError as error:
+        return console.print_error(convert_os_error(error))
+    except Exception as error:  # noqa: BLE001 - tracebacks are shown only with --debug
+        return console.print_error(_with_cause(_to_internal_error(error), error))
+
+
+def _to_internal_error(error: Exception) -> Defect:
+    detail = f"{type(error).__name__}: {error}"
+    what = Text(f"internal error (a bug in govcloud): {detail}", f"内部错误，这是程序缺陷：{detail}")
+    return Defect(
+        what,
+        fix=Text("run the command again with --debug and report the output", "请加 --debug 重新执行并反馈输出内容"),
+    )
+
+
+def _with_cause(failure: GovcloudError, cause: BaseException) -> GovcloudError:
+    failure.__cause__ = cause
+    return failure
+
+
+def run_cli(app: typer.Typer, arguments: list[str]) -> int:
+    """Run the command line with `arguments` and return the exit code (2 for a usage error)."""
+    console = Console(_detect_language(arguments), as_json="--json" in arguments, debug="--debug" in arguments)
+
+    def work() -> int:
+        try:
+            code = app(args=arguments or ["--help"], prog_name="govcloud", standalone_mode=False)
+        except TyperException as wrong:
+            raise _to_usage_error(wrong) from wrong
+        if not arguments:
+            return WrongUsage.exit_code
+        return code if isinstance(code, int) else 0
+
+    return run_command(console, work)
+
+
+def _detect_language(arguments: list[str]) -> str:
+    """Return the language to use for usage errors, which occur before Typer has parsed --lang."""
+    named = [*arguments, *[a.partition("=")[2] for a in arguments if a.startswith("--lang=")]]
+    after = named[named.index("--lang") + 1 :][:1] if "--lang" in named else named[len(arguments) :][:1]
+    return choose_language(os.environ, after[0] if after and after[0] in set(Lang) else None, sys.stdout)
+
+
+def _to_usage_error(error: TyperException) -> WrongUsage:
+    context = getattr(error, "ctx", None)
+    command_path = context.command_path if context else "govcloud"
+    fix = Text(f"{command_path} --help", f"{command_path} --help")
+    message = error.format_message()
+    return WrongUsage(Text(message, f"命令用法错误：{message}"), code="command-line-invalid", fix=fix)
+
+
+def run_and_exit(app: typer.Typer) -> None:
+    """Run `app` over the process's arguments and exit."""
+    install_signal_handlers()
+    sys.exit(run_cli(app, sys.argv[1:]))

@@ -1,0 +1,210 @@
+"""Connects run journals to the cloud's etcd clusters, so that a run can be resumed and verified from any site."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from dr_drills.drills.cloud import CloudConnection, build_fleet
+from dr_drills.evidence.journal.break_glass import list_unfinished_runs_without_quorum
+from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
+from dr_drills.evidence.journal.etcd_store import read_etcd_head
+from dr_drills.evidence.journal.event import parse_event
+from dr_drills.evidence.journal.failover_agents import read_failovers
+from dr_drills.evidence.journal.head_archive import HeadArchive, list_head_archives
+from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.evidence.journal.replication import ReplicationTargets, fetch_runs
+from dr_drills.evidence.journal.verify import JournalHead
+from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed, WrongUsage
+from govcloud.home import get_state_directory, get_state_root, list_local_clouds
+from govcloud.text import Text
+from health.probes.credentials import ProbeCredentials
+from inventories.hosts import HostRegistry, build_host_registry
+from inventories.loading import use_topology_routes
+from inventories.operator_credentials import issue_operator_credentials
+from topology.addressing.ledger import load_address_plan
+from topology.derived.timings import has_fast_failover
+from topology.model import Cloud
+
+NoteCallback = Callable[[Text], None]
+
+
+def get_journal_replicas(opened: CloudConnection) -> ReplicationTargets:
+    """Return the remote locations to which a cloud's run journals are replicated."""
+    return ReplicationTargets.from_clusters(
+        build_etcd_clients(opened.fleet, opened.keys), list_head_archives(opened.cloud, opened.home)
+    )
+
+
+def load_journal_replicas(path: Path, hosts: HostRegistry, note: NoteCallback) -> ReplicationTargets:
+    """Return the remote journal locations, leaving out etcd if the cloud's credentials are unavailable."""
+    home = get_state_directory(hosts.cloud.name, os.environ)
+    places = list_head_archives(hosts.cloud, home)
+    try:
+        found = issue_operator_credentials(home, os.environ, note)
+        if found is None:
+            return ReplicationTargets.from_clusters((), places)
+        use_topology_routes(hosts, path, os.environ, note)
+        return ReplicationTargets.from_clusters(
+            build_etcd_clients(build_fleet(hosts), ProbeCredentials.from_operator_keys(found)), places
+        )
+    except GovcloudError as error:
+        note(Text(error.say("en"), error.say("zh")))
+        return ReplicationTargets.from_clusters((), places)
+
+
+def fetch_failovers(cloud: Cloud, path: Path, note: NoteCallback) -> list[dict[str, Any]] | None:
+    """Return the automatic failovers that etcd has recorded, or None with a note if they cannot be read."""
+    if not any(has_fast_failover(cloud, name) for name in cloud.of_kind("postgresql")):
+        return []
+    try:
+        keys = issue_operator_credentials(get_state_directory(cloud.name, os.environ), os.environ, note)
+        if keys is None:
+            return None  # The cloud was never configured from this state directory.
+        hosts = build_host_registry(cloud, load_address_plan(cloud, path))
+        use_topology_routes(hosts, path, os.environ, note)
+        return read_failovers(build_fleet(hosts), ProbeCredentials.from_operator_keys(keys))
+    except GovcloudError as error:
+        note(Text(f"automatic failovers cannot be read: {error.say('en')}", f"无法读取自动切换记录：{error.say('zh')}"))
+        return None
+
+
+@dataclass(frozen=True)
+class EtcdUnavailable:
+    """Reports that the cross-site etcd cluster has no quorum. `remembered` lists the open runs one member knows."""
+
+    store: str
+    remembered: tuple[str, ...]
+
+    @property
+    def fix(self) -> Text:
+        if not self.remembered:
+            return Text("restore the links and sites first, then retry", "请先恢复线路和数据中心，然后重试")
+        run = self.remembered[-1]
+        return Text(
+            f"an etcd member has a record of run {run}; once the lost sites are fenced, run: "
+            f"govcloud drill resume TOPOLOGY {run} --break-glass",
+            f"有 etcd 成员记录了 {run}；确认失联中心已隔离后执行：govcloud drill resume 拓扑文件 {run} --break-glass",
+        )
+
+    def build_error(self) -> OutsideFailed:
+        """Return the error that says why unfinished runs on other controllers cannot be ruled out."""
+        what = Text(
+            "this machine has no unfinished run, and other controllers cannot be checked because etcd has no quorum",
+            "本机没有未结束的演练，而 etcd 没有多数派，无法确认其他运维终端是否留有未结束的演练",
+        )
+        return OutsideFailed(what, code="open-runs-unknown", where=self.store, fix=self.fix)
+
+
+def fetch_open_runs(
+    elsewhere: ReplicationTargets, folder: Path, name: str, note: NoteCallback
+) -> EtcdUnavailable | None:
+    """Download from etcd the runs that another controller left unfinished.
+
+    Returns an EtcdUnavailable if etcd could not be read, otherwise None.
+    """
+    if elsewhere.quorum is None:
+        return None
+    try:
+        found = fetch_runs(elsewhere.quorum, folder, name)
+    except GovcloudError as error:
+        note(Text(f"cannot fetch runs from etcd: {error.say('en')}", f"无法从 etcd 取回演练：{error.say('zh')}"))
+        return EtcdUnavailable(elsewhere.name, list_unfinished_runs_without_quorum(elsewhere.quorum))
+    for run in found:
+        note(Text(f"fetched from {elsewhere.name}: {run}", f"已从 {elsewhere.name} 取回：{run}"))
+    return None
+
+
+def fetch_journal_heads(path: Path, location: str, note: NoteCallback) -> tuple[JournalHead, ...]:
+    """Return the journal heads (hash chain tips) of a run that are stored at `location`: `etcd`, or backend URLs.
+
+    Raises the same errors as `fetch_etcd_head`, and WrongUsage for an invalid location.
+    """
+    if location == "etcd":
+        return (fetch_etcd_head(path, note),)
+    if "://" not in location:
+        raise WrongUsage(
+            Text("not a valid location for journal heads", "不是有效的日志链头保存位置"),
+            code="head-location-invalid",
+            where=location,
+            fix=Text(
+                "use `etcd`, or a URL in the format of GOVCLOUD_STORE",
+                "请使用 `etcd`，或与 GOVCLOUD_STORE 格式相同的地址",
+            ),
+        )
+    first = _read_first_event(path, sites=False)
+    found = tuple(
+        head for one in location.split() for head in HeadArchive(one, first["cloud"]).list_heads(first["run"])
+    )
+    if not found:
+        raise AnswerNo(
+            Text("that location has no journal head for this run", "该位置没有此演练的日志链头"),
+            code="journal-head-missing",
+            where=first["run"],
+        )
+    return found
+
+
+def fetch_etcd_head(path: Path, note: NoteCallback) -> JournalHead:
+    """Return the head of a run's journal from the first etcd cluster that has it.
+
+    Raises InputInvalid if the journal names no cluster or this machine lacks the cloud's credentials, AnswerNo if no
+    cluster knows the run, and OutsideFailed if none responds.
+    """
+    first = _read_first_event(path, sites=True)
+    stores = _connect_to_etcd(first, note)
+    answered = False
+    for store in stores:
+        try:
+            found = read_etcd_head(store, str(first["run"]))
+        except OutsideFailed as error:
+            note(Text(error.say("en"), error.say("zh")))
+            continue
+        answered = True
+        if found:
+            return found
+    if answered:
+        raise AnswerNo(
+            Text("no etcd cluster has a record of this run", "没有 etcd 集群保存过该演练"),
+            code="journal-head-missing",
+            where=str(first["run"]),
+        )
+    raise OutsideFailed(
+        Text("cannot read the journal head: no etcd cluster responds", "无法读取日志链头：所有 etcd 集群均无应答"),
+        code="journal-head-unreachable",
+        where=str(path),
+    )
+
+
+def _read_first_event(path: Path, *, sites: bool) -> Mapping[str, Any]:
+    """Return the cloud and run name from a journal's first event and, with `sites`, its etcd clusters."""
+    file = path / JOURNAL if path.is_dir() else path
+    try:
+        with file.open("rb") as lines:
+            data = parse_event(lines.readline().rstrip(b"\n")).data
+        return {"cloud": str(data["cloud"]), "run": str(data["run"]), "stores": list(data["stores"]) if sites else []}
+    except (ValueError, KeyError, TypeError) as error:
+        raise InputInvalid(
+            Text("the journal does not say where its head is stored", "日志未说明链头保存在何处"),
+            code="head-location-missing",
+            where=f"{file}:1",
+            fix=Text("compare it with a saved head instead: --head FILE", "请改为与已保存的链头比对：--head FILE"),
+        ) from error
+
+
+def _connect_to_etcd(first: Mapping[str, Any], note: NoteCallback) -> list[Any]:
+    here = first["cloud"] in list_local_clouds(get_state_root(os.environ))
+    found = (
+        issue_operator_credentials(get_state_directory(first["cloud"], os.environ), os.environ, note) if here else None
+    )
+    if found is None:
+        raise InputInvalid(
+            Text("this machine has no credentials for the cloud", "本机没有该云的凭据"),
+            code="cloud-not-configured",
+            where=first["cloud"],
+        )
+    keys = ProbeCredentials.from_operator_keys(found)
+    return [EtcdClient(str(row["name"]), tuple(map(str, row["addresses"])), keys) for row in first["stores"]]

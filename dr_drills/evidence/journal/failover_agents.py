@@ -1,0 +1,43 @@
+"""The failover agents' keys in etcd: reads their failover records, and permits them to act during a drill."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+from dr_drills.evidence.journal.etcd_client import EtcdClient, build_put_op, compare_create_revision
+from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, DRILLS_PREFIX
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Fleet
+
+AGENT_PERMIT_KEY = DRILLS_PREFIX + "unattended"
+
+
+def permit_agents(etcd: EtcdClient) -> None:
+    """Let the agents act although this controller holds the lock; the permit ends with the lock. Raises NoAnswer."""
+    if lock := etcd.get_key(DRILL_LOCK_KEY):
+        etcd.transact(
+            [compare_create_revision(DRILL_LOCK_KEY, lock.created)],
+            [build_put_op(AGENT_PERMIT_KEY, str(lock.created), lock.lease)],
+        )
+
+
+def read_failovers(fleet: Fleet, keys: ProbeCredentials) -> list[dict[str, Any]]:
+    """Return the automatic failovers of all clusters with `failover: fast`, oldest first. Raises NoAnswer."""
+    clusters = {
+        cluster["scope"]: tuple(member["address"] for member in cluster["etcd"])
+        for place in fleet.hosts_with("failover_clusters")
+        for cluster in place.variables["failover_clusters"]
+    }
+    events = (event for scope, members in clusters.items() for event in _read_events(EtcdClient(scope, members, keys)))
+    return sorted(events, key=lambda event: str(event["at"]))
+
+
+def _read_events(etcd: EtcdClient) -> Iterator[dict[str, Any]]:
+    for row in etcd.get_prefix(f"/govcloud/failover/{etcd.name}/events/"):
+        try:
+            event = dict(json.loads(row.text))
+        except (ValueError, TypeError):
+            event = {}  # A damaged record still shows that a failover happened.
+        yield {"service": etcd.name, **{name: event.get(name) for name in ("at", "from", "to", "by", "observers")}}

@@ -1,0 +1,156 @@
+"""Off-site copies of a run: the full journal in the etcd cluster that the sites share, and copies of its head."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from dr_drills.evidence.journal.etcd_client import EtcdClient, EtcdKeyValue
+from dr_drills.evidence.journal.etcd_store import (
+    DRILLS_PREFIX,
+    LOCK_GRACE_S,
+    LOCK_TTL_S,
+    EtcdHeadDestination,
+    EtcdJournalStore,
+    build_events_prefix,
+    is_head_in_chain,
+    parse_intact_events,
+)
+from dr_drills.evidence.journal.event import Event, EventKind, encode_events
+from dr_drills.evidence.journal.event_replicator import JournalSyncStatus
+from dr_drills.evidence.journal.heads import HeadDestination, write_text_atomically
+from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.evidence.journal.merge import MergedEvents, merge_events
+from govcloud.errors import InputInvalid
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+
+HEADS_PREFIX = f"{DRILLS_PREFIX}heads/"
+NO_REASON = Text("", "")
+
+
+@dataclass(frozen=True)
+class ReplicationTargets:
+    """Where a journal is replicated to.
+
+    `quorum` is the shared etcd cluster that receives all events, or None. `copies` are destinations that receive only
+    the head. A controller loses its lock if it does not renew the lease within `ttl_s`.
+    """
+
+    quorum: EtcdClient | None = None
+    copies: tuple[HeadDestination, ...] = ()
+    ttl_s: int = LOCK_TTL_S
+    stores: tuple[EtcdClient, ...] = ()
+
+    @property
+    def name(self) -> str:
+        return self.quorum.name if self.quorum else ""
+
+    @classmethod
+    def from_clusters(cls, stores: Sequence[EtcdClient], places: Sequence[HeadDestination] = ()) -> ReplicationTargets:
+        """Use the first etcd cluster for the full journal, and the other clusters and `places` for heads only."""
+        copies = (*(EtcdHeadDestination(store) for store in stores[1:]), *places)
+        return cls(stores[0] if stores else None, copies, stores=tuple(stores))
+
+    def heads_only(self) -> ReplicationTargets:
+        """Return the same targets, all receiving heads only, for a run that no other controller will resume."""
+        shared = (EtcdHeadDestination(self.quorum),) if self.quorum else ()
+        return replace(self, quorum=None, copies=(*shared, *self.copies))
+
+    def document(self) -> list[dict[str, Any]]:
+        """Return the etcd clusters that hold a head, as JSON, so that the run can be verified later."""
+        return [store.document() for store in self.stores]
+
+
+NO_REPLICATION = ReplicationTargets()
+
+
+@dataclass(frozen=True)
+class JournalSyncResult:
+    """The result of synchronising a journal with the shared etcd. `shared` is None if there is no usable one."""
+
+    shared: EtcdJournalStore | None
+    joined: MergedEvents
+    kept: int
+    reach: JournalSyncStatus
+    reason: Text = NO_REASON
+    copies: tuple[HeadDestination, ...] = ()
+
+    def document(self, targets: ReplicationTargets) -> dict[str, Any] | None:
+        """Return the shared etcd's status as the journal records it, or None if there is no shared etcd."""
+        if targets.quorum is None:
+            return None
+        return {**targets.quorum.document(), "reach": str(self.reach), "why": self.reason.en}
+
+    def close(self) -> None:
+        if self.shared:
+            self.shared.close()
+
+
+def sync_with_etcd(targets: ReplicationTargets, run: str, local_events: Sequence[Event]) -> JournalSyncResult:
+    """Take the drill lock in the shared etcd and merge its events for the run with the local ones.
+
+    If etcd is unreachable, the run continues locally and etcd catches up later. Raises Held.
+    """
+    local_only = MergedEvents(tuple(local_events), (), len(local_events))
+    if targets.quorum is None:
+        return JournalSyncResult(None, local_only, 0, JournalSyncStatus.IN_SYNC, copies=targets.copies)
+    shared = EtcdJournalStore(targets.quorum, run, f"drill {run}", targets.ttl_s)
+    try:
+        shared.acquire_lock(targets.ttl_s + LOCK_GRACE_S if local_events else 0.0)
+        joined = merge_events(
+            local_events, parse_intact_events(shared.lines(), f"{shared.name}:{build_events_prefix(run)}")
+        )
+        kept = _reconcile_etcd(shared, joined)
+    except NoAnswer as error:
+        return JournalSyncResult(shared, local_only, 0, JournalSyncStatus.UNREACHABLE, error.what, targets.copies)
+    except InputInvalid as error:
+        # A tampered journal in etcd must not prevent anyone from healing the faults.
+        shared.close()
+        return JournalSyncResult(None, local_only, 0, JournalSyncStatus.UNREACHABLE, error.what, targets.copies)
+    except BaseException:
+        shared.close()
+        raise
+    return JournalSyncResult(shared, joined, kept, JournalSyncStatus.IN_SYNC, copies=targets.copies)
+
+
+def _reconcile_etcd(shared: EtcdJournalStore, joined: MergedEvents) -> int:
+    """Make the events in etcd a prefix of the merged events, and return how many events etcd now has."""
+    head = shared.read_head()
+    if joined.events and not is_head_in_chain(head, joined.events):
+        shared.truncate(joined.same)
+        shared.write(joined.events[joined.same :])
+        return len(joined.events)
+    return head.seq + 1 if head else 0
+
+
+def parse_run_id(head: EtcdKeyValue) -> str:
+    """Return the run id from the etcd key of a head."""
+    return head.key.rpartition("/")[2]
+
+
+def select_unfinished_runs(heads: Iterable[EtcdKeyValue]) -> tuple[str, ...]:
+    """Return the runs whose head is not a run-ended event. Head-only copies have no `kind` and are skipped."""
+    ended = f'"kind": "{EventKind.RUN_ENDED}"'
+    return tuple(parse_run_id(row) for row in heads if '"kind": ' in row.text and ended not in row.text)
+
+
+def fetch_runs(etcd: EtcdClient, folder: Path, name: str = "") -> tuple[str, ...]:
+    """Download runs from the shared etcd so that they can be resumed on this machine; return their names.
+
+    Fetches the named run, or all unfinished runs. Never overwrites a local journal. Raises NoAnswer.
+    """
+    found = []
+    heads = etcd.get_prefix(HEADS_PREFIX)
+    wanted = [run for run in map(parse_run_id, heads) if run == name] if name else select_unfinished_runs(heads)
+    for run in wanted:
+        if not (folder / run / JOURNAL).exists():
+            raw = b"".join(kept.text.encode() + b"\n" for kept in etcd.get_prefix(build_events_prefix(run)))
+            events = parse_intact_events(raw, f"{etcd.name}:{build_events_prefix(run)}")
+            if events:
+                (folder / run).mkdir(mode=0o700, parents=True, exist_ok=True)
+                write_text_atomically(folder / run / JOURNAL, encode_events(events).decode())
+                found.append(run)
+    return tuple(found)

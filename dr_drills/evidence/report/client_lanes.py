@@ -1,0 +1,63 @@
+"""Condenses each test client's attempts into timeline segments with one outcome, and finds gaps between attempts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import pairwise
+
+from dr_drills.evidence.journal.event import JSON
+from dr_drills.workloads.attempts import Attempt
+
+MAX_ATTEMPT_GAP_S = 1.0
+"""A client that makes no attempt for longer than this may have missed an outage."""
+
+
+def group_by_client(attempts: Iterable[Attempt]) -> dict[str, tuple[Attempt, ...]]:
+    """Group attempts by client, each group sorted by start time."""
+    found: dict[str, list[Attempt]] = {}
+    for attempt in attempts:
+        found.setdefault(attempt.client, []).append(attempt)
+    return {
+        name: tuple(sorted(client_attempts, key=lambda one: one.began_s))
+        for name, client_attempts in sorted(found.items())
+    }
+
+
+def build_segments(client_attempts: Sequence[Attempt], zero_s: float) -> list[list[JSON]]:
+    """Merge consecutive attempts with the same outcome into [from_t, to_t, outcome, count] segments.
+
+    A gap longer than MAX_ATTEMPT_GAP_S starts a new segment. Times are seconds since `zero_s`.
+    """
+    rows: list[list[JSON]] = []
+    before = 0.0
+    for one in client_attempts:
+        began, ended, outcome = one.began_s - zero_s, one.ended_s - zero_s, str(one.outcome)
+        if rows and rows[-1][2] == outcome and began - before <= MAX_ATTEMPT_GAP_S:
+            rows[-1][1], rows[-1][3] = round(max(rows[-1][1], ended), 3), rows[-1][3] + 1
+        else:
+            rows.append([round(began, 3), round(ended, 3), outcome, 1])
+        before = began
+    return rows
+
+
+def find_longest_attempt_gap(client_attempts: Sequence[Attempt], low_s: float, high_s: float) -> float:
+    """Return the longest time between `low_s` and `high_s` in which no attempt was started."""
+    marks = [low_s, *(one.began_s for one in client_attempts if low_s <= one.began_s <= high_s), high_s]
+    return max((later - earlier for earlier, later in pairwise(marks)), default=0.0)
+
+
+def build_client_lanes(
+    attempts: Iterable[Attempt], outages: Iterable[Mapping[str, JSON]], zero_s: float
+) -> list[dict[str, JSON]]:
+    """Return one timeline lane, {client, service, kind, attempts, stretches}, for each client that made attempts."""
+    outage_by_client = {str(row.get("client")): row for row in outages}
+    return [
+        {
+            "client": name,
+            "service": outage_by_client.get(name, {}).get("service", ""),
+            "kind": outage_by_client.get(name, {}).get("kind", ""),
+            "attempts": len(client_attempts),
+            "stretches": build_segments(client_attempts, zero_s),
+        }
+        for name, client_attempts in group_by_client(attempts).items()
+    ]

@@ -1,0 +1,60 @@
+"""Reads past drill and restore reports from the state directory, for time estimates and compliance assessments."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from dr_drills.evidence.journal.event import JSON
+from dr_drills.evidence.report.predict import predict_step_durations
+from govcloud.home import StateDirectory
+from topology.assess.evidence import DrillEvidence
+from topology.assess.outage_phases import MeasuredDuration
+
+DRILLS_FOLDER, RESTORES_FOLDER = "drills", "restores"
+REPORT_FILE = "report.json"
+
+
+def read_drill_reports(home: StateDirectory) -> tuple[Mapping[str, JSON], ...]:
+    """Return the saved drill reports sorted by run name, skipping unreadable ones."""
+    return tuple(_read_reports(sorted((home.folder / DRILLS_FOLDER).glob(f"*/{REPORT_FILE}"))))
+
+
+def read_rehearsal_reports(home: StateDirectory) -> tuple[Mapping[str, JSON], ...]:
+    """Return the saved restore rehearsal reports sorted by run name, skipping unreadable ones."""
+    found = _read_reports(sorted((home.folder / RESTORES_FOLDER).glob(f"*-rehearsal-*/{REPORT_FILE}")))
+    return tuple(one for one in found if one.get("restore") == "rehearsal")
+
+
+def _read_reports(paths: Iterable[Path]) -> Iterator[Mapping[str, Any]]:
+    for path in paths:
+        try:
+            document = json.loads(path.read_text(encoding="utf-8"))
+        except (OSError, ValueError):
+            continue
+        if isinstance(document, dict):
+            yield document
+
+
+def collect_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str, MeasuredDuration]:
+    """Return the median duration of past steps, by rule id."""
+    return {rule: MeasuredDuration(found.seconds, found.n) for rule, found in predict_step_durations(documents).items()}
+
+
+def summarize_finished_drills(documents: Iterable[Mapping[str, JSON]]) -> tuple[DrillEvidence, ...]:
+    """Return a summary of each drill that finished."""
+    return tuple(
+        DrillEvidence(
+            str(one["run"]),
+            str(one["scenario"]),
+            str(one.get("verdict")),
+            str(one["ended"])[:10],
+            (one.get("whole") or {}).get("seconds"),
+            (one.get("ledger") or {}).get("lost"),
+            str(one.get("topology_sha256") or ""),
+        )
+        for one in documents
+        if one.get("run") and one.get("scenario") and one.get("ended")
+    )

@@ -1,0 +1,130 @@
+"""Restores etcd after a loss of quorum: forces a single-member cluster, then wipes and re-adds the other members."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from dr_drills.failover.actions.errors import Refused
+from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools, CommandRunner
+from dr_drills.failover.observe.keys import read_from_first_member
+from govcloud.errors import OutsideFailed
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+from health.probes.etcd import call_etcd
+from health.probes.fleet import Host
+from topology.planning.cluster_state import ClusterState
+from topology.planning.steps import PlanContext, PlanStep
+
+PEER_PORT = 2380
+FORCE_SECONDS = 25.0
+WIPE_SECONDS = 50.0
+JOIN_SECONDS = 20.0
+VERIFY_COMMAND = ("/usr/bin/python3", "/usr/local/lib/govcloud/etcd_member.py", "prove", "--wait=20")
+"""Waits until the member serves requests, then deletes its first-start file."""
+VERIFY_SECONDS = 25.0
+SCRIPT_PREFIX = (
+    "set -eu; data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/etcd); token=/var/lib/govcloud/etcd-first-start; "
+    'case "$data" in /var/lib/etcd/?*) ;; *) echo "no data directory: $data" >&2; exit 3 ;; esac; '
+)
+# The unit reads the first-start file at every start. Once it is deleted, the next start is normal without a reload.
+FORCE_SCRIPT = SCRIPT_PREFIX + (
+    "trap 'rm -f \"$token\"; sync \"${token%/*}\"' EXIT; trap 'exit 1' HUP INT TERM; systemctl stop etcd; "
+    'cp -a --reflink=auto "$data" "$data.before-force-$(date -u +%Y%m%dT%H%M%SZ)"; '
+    'mkdir -p "${token%/*}"; echo ETCD_FORCE_NEW_CLUSTER=true > "$token"; systemctl start etcd'
+)
+HAS_DATA_SCRIPT = SCRIPT_PREFIX + 'ls "$data/member/wal"'
+# With neither data nor a first-start file, the unit does not start, even after a reboot.
+WIPE_SCRIPT = SCRIPT_PREFIX + 'systemctl stop etcd; rm -rf -- "$data"; rm -f "$token"; sync "${data%/*}"'
+# Until the member is added, etcd exits and systemd restarts it every second, so it needs no start after being added.
+JOIN_SCRIPT = SCRIPT_PREFIX + (
+    'if [ -e "$data/member/wal" ]; then echo "it has the data of another store" >&2; exit 4; fi; '
+    'mkdir -p "${token%/*}"; '
+    'printf \'ETCD_INITIAL_CLUSTER_STATE=existing\\nETCD_INITIAL_CLUSTER=%s\\n\' "$1" > "$token.new"; '
+    'mv "$token.new" "$token"; systemctl start --no-block etcd'
+)
+START_COMMAND = ("systemctl", "start", "--no-block", "etcd")
+
+
+def force_new_etcd_cluster(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Back up the target site's first etcd member and restart it as a new cluster; wipe the site's other members.
+
+    Raises Refused if a member is at another site that is not declared lost, OutsideFailed if etcd does not start, and
+    NoAnswer if the outcome is unknown.
+    """
+    del state
+    members = tools.database.city.members
+    site_members = [place for place in members if place.site == step.target]
+    alive = sorted({place.site for place in members} - {step.target, *context.lost})
+    if not site_members or alive:
+        names = ", ".join(alive) or str(len(site_members))
+        raise Refused(
+            Text(
+                f"forcing a new etcd cluster needs a member here and none at other surviving sites; found: {names}",
+                f"强制重建 etcd 集群要求本中心有成员，且其他存活中心没有成员；实际为：{names}",
+            ),
+            code="etcd-force-unsafe",
+            where=step.target,
+        )
+    for other in site_members[1:]:
+        _require_ssh(tools).run(site_members[0].host, ("sh", "-c", HAS_DATA_SCRIPT), FORCE_SECONDS)
+        _require_ssh(tools).run(other.host, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS)
+    tools.record_evidence(tools.service_evidence.with_forced(step.target))
+    _require_ssh(tools).run(site_members[0].host, ("sh", "-c", FORCE_SCRIPT), FORCE_SECONDS)
+
+
+def wipe_etcd_members(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Stop the etcd members at a site and delete their data. Raises OutsideFailed, NoAnswer."""
+    del state, context
+    for place in _list_site_members(tools, step.target):
+        _require_ssh(tools).run(place.host, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS)
+    tools.record_evidence(tools.service_evidence.with_wiped(step.target))
+
+
+def add_etcd_members(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Add the wiped etcd members of the surviving site and of the step's site, and wait until they serve requests.
+
+    Raises NoAnswer while etcd rejects new members, which it does for some seconds after each join. Raises OutsideFailed
+    for a member that has another cluster's data or does not serve requests.
+    """
+    del state
+    for place in (*_list_site_members(tools, context.to)[1:], *_list_site_members(tools, step.target)):
+        _add_member(tools, context, place)
+        _require_ssh(tools).run(place.host, VERIFY_COMMAND, VERIFY_SECONDS)
+    tools.record_evidence(tools.service_evidence.with_joined(step.target))
+
+
+def _add_member(tools: ActionTools, context: PlanContext, place: Host) -> None:
+    web, peer_url = tools.create_client(API_TIMEOUT_S), build_peer_url(place)
+    address, _ = read_from_first_member(web, tools.database.city, context.to)
+    rows: list[dict[str, Any]] = call_etcd(web, address, "cluster/member/list", {}).get("members") or []
+    if any(peer_url in row.get("peerURLs", ()) for row in rows):
+        _require_ssh(tools).run(place.host, START_COMMAND, JOIN_SECONDS)
+        return
+    if not all(row.get("name") for row in rows):
+        raise NoAnswer(
+            Text("another etcd member is still joining", "另一个 etcd 成员仍在加入"), code="etcd-member-joining"
+        )
+    _require_ssh(tools).run(
+        place.host, ("sh", "-c", JOIN_SCRIPT, "join", build_initial_cluster(rows, place)), JOIN_SECONDS
+    )
+    call_etcd(web, address, "cluster/member/add", {"peerURLs": [peer_url]})
+
+
+def build_initial_cluster(rows: list[dict[str, Any]], place: Host) -> str:
+    """Return ETCD_INITIAL_CLUSTER for a new member: exactly the current members and itself."""
+    known = [f"{row['name']}={url}" for row in rows for url in row.get("peerURLs", ())]
+    return ",".join([*known, f"{place.variables['etcd_name']}={build_peer_url(place)}"])
+
+
+def build_peer_url(place: Host) -> str:
+    return f"https://{place.variables['etcd_address']}:{PEER_PORT}"
+
+
+def _list_site_members(tools: ActionTools, site: str) -> list[Host]:
+    return [place for place in tools.database.city.members if place.site == site]
+
+
+def _require_ssh(tools: ActionTools) -> CommandRunner:
+    if tools.hosts is None:
+        raise OutsideFailed(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")
+    return tools.hosts

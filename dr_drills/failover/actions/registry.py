@@ -1,0 +1,144 @@
+"""Maps every plan action to the function that implements it and to its requirements."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from enum import StrEnum
+
+from dr_drills.failover.actions import (
+    attach,
+    diverged,
+    etcd,
+    fence,
+    lease,
+    patroni,
+    prepare,
+    route,
+    servers,
+    timelines,
+    waits,
+    write,
+)
+from dr_drills.failover.actions.tools import ActionTools
+from govcloud.errors import GateRefused
+from govcloud.text import Text
+from topology.planning.cluster_state import ClusterState
+from topology.planning.steps import PlanContext, PlanStep, StepAction
+
+ActionFunction = Callable[[ActionTools, ClusterState, PlanContext, PlanStep], None]
+
+
+class ActionRequirement(StrEnum):
+    """A kind of access or a component that an action requires."""
+
+    BORDERS = "borders"
+    HOSTS = "hosts"
+    REST = "rest"
+    CLIENT = "client"
+    DR = "dr"
+
+
+class WatchedServers(StrEnum):
+    """The database servers whose progress extends the wait of a step."""
+
+    NONE = "none"
+    TARGET = "target"
+    CITY = "city"
+    ALL = "all"
+
+
+@dataclass(frozen=True)
+class ActionSpec:
+    """How to run one idempotent action. With `repeats` it is retried until its step completes, else it runs once."""
+
+    act: ActionFunction
+    needs: frozenset[ActionRequirement] = frozenset()
+    repeats: bool = False
+    watched: WatchedServers = WatchedServers.NONE
+
+
+REST_DR = frozenset({ActionRequirement.REST, ActionRequirement.DR})
+HOSTS_DR = frozenset({ActionRequirement.HOSTS, ActionRequirement.DR})
+ACTION_SPECS: dict[StepAction, ActionSpec] = {
+    StepAction.AWAIT_LEASE: ActionSpec(waits.wait_for_patroni, watched=WatchedServers.TARGET),
+    StepAction.AWAIT_COPY: ActionSpec(waits.wait_for_patroni, watched=WatchedServers.CITY),
+    StepAction.SWITCH: ActionSpec(
+        patroni.switch_over, frozenset({ActionRequirement.REST}), watched=WatchedServers.CITY
+    ),
+    StepAction.VERIFY_WRITE: ActionSpec(
+        write.verify_write, frozenset({ActionRequirement.CLIENT}), repeats=True, watched=WatchedServers.CITY
+    ),
+    StepAction.FENCE: ActionSpec(fence.fence_site, frozenset({ActionRequirement.BORDERS}), repeats=True),
+    StepAction.UNFENCE: ActionSpec(fence.unfence_site, frozenset({ActionRequirement.BORDERS}), repeats=True),
+    StepAction.RELEASE_LEASE: ActionSpec(lease.release_lease, repeats=True, watched=WatchedServers.TARGET),
+    StepAction.PROVE_OFF: ActionSpec(servers.ensure_databases_off, repeats=True, watched=WatchedServers.TARGET),
+    StepAction.FORCE_STORE: ActionSpec(etcd.force_new_etcd_cluster, frozenset({ActionRequirement.HOSTS})),
+    StepAction.WIPE_MEMBER: ActionSpec(etcd.wipe_etcd_members, frozenset({ActionRequirement.HOSTS}), repeats=True),
+    StepAction.ADD_MEMBER: ActionSpec(etcd.add_etcd_members, frozenset({ActionRequirement.HOSTS}), repeats=True),
+    StepAction.START: ActionSpec(
+        servers.start_site_databases, frozenset({ActionRequirement.HOSTS}), repeats=True, watched=WatchedServers.TARGET
+    ),
+    StepAction.COMPARE_FORKS: ActionSpec(timelines.compare_timelines, HOSTS_DR, repeats=True),
+    StepAction.REBUILD_CITY: ActionSpec(servers.rebuild_city, HOSTS_DR, repeats=True),
+    StepAction.ATTACH_CITY: ActionSpec(
+        attach.attach_city, REST_DR | HOSTS_DR, repeats=True, watched=WatchedServers.ALL
+    ),
+    StepAction.SAVE_DIVERGED: ActionSpec(
+        diverged.save_diverged_writes, HOSTS_DR, repeats=True, watched=WatchedServers.CITY
+    ),
+    StepAction.PREPARE_MOVE: ActionSpec(prepare.prepare_switchover, repeats=True, watched=WatchedServers.ALL),
+    StepAction.ROUTE: ActionSpec(route.route_proxies, frozenset({ActionRequirement.HOSTS}), repeats=True),
+    StepAction.PROMOTE_DR: ActionSpec(patroni.promote_dr, REST_DR, repeats=True, watched=WatchedServers.ALL),
+    StepAction.DEMOTE_DR: ActionSpec(patroni.demote_dr, REST_DR, repeats=True, watched=WatchedServers.ALL),
+    StepAction.PROMOTE_CITY: ActionSpec(patroni.promote_city, REST_DR, repeats=True, watched=WatchedServers.ALL),
+}
+
+NO_SSH_TEXT = Text("no SSH access to the hosts", "无法登录主机")
+REQUIREMENT_CHECKS: dict[ActionRequirement, tuple[Callable[[ActionTools], bool], Text]] = {
+    ActionRequirement.BORDERS: (
+        lambda tools: tools.borders is not None,
+        Text("no access to the host firewalls that fence a site", "无法访问用于隔离数据中心的主机防火墙"),
+    ),
+    ActionRequirement.HOSTS: (lambda tools: tools.hosts is not None, NO_SSH_TEXT),
+    ActionRequirement.REST: (
+        lambda tools: bool(tools.keys.certificate and tools.keys.passwords.get(patroni.REST_PASSWORD_KEY)),
+        Text("the operator's client certificate or the Patroni password is missing", "缺少操作员证书或 Patroni 口令"),
+    ),
+    ActionRequirement.CLIENT: (
+        lambda tools: bool(tools.app_hosts) or tools.hosts is not None,
+        Text(
+            "a test write needs SSH access or an application that uses the database",
+            "验证写入需要能登录主机，或有应用使用该数据库",
+        ),
+    ),
+    ActionRequirement.DR: (
+        lambda tools: tools.database.dr is not None,
+        Text("the database has no cluster at a DR site", "该数据库在灾备中心没有集群"),
+    ),
+}
+
+
+def check_action_requirements(steps: Iterable[PlanStep], tools: ActionTools) -> None:
+    """Raise GateRefused, before anything runs, naming each action of the plan whose requirements are not met."""
+    reasons = {
+        step.rule.action: reason for step in steps if (reason := _find_missing_requirement(step.rule.action, tools))
+    }
+    if reasons:
+        raise GateRefused(
+            Text(
+                "; ".join(f"cannot run {action}: {reason.en}" for action, reason in reasons.items()),
+                "；".join(f"无法执行 {action}：{reason.zh}" for action, reason in reasons.items()),
+            ),
+            code="action-requirement-missing",
+            where=tools.database.name,
+        )
+
+
+def _find_missing_requirement(action: StepAction, tools: ActionTools) -> Text | None:
+    missing = [
+        REQUIREMENT_CHECKS[need][1]
+        for need in sorted(ACTION_SPECS[action].needs)
+        if not REQUIREMENT_CHECKS[need][0](tools)
+    ]
+    return missing[0] if missing else None

@@ -1,0 +1,120 @@
+"""Builds the observers that probe whether a site is reachable: from this machine, from a host, or through a proxy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache, partial
+from pathlib import Path
+
+from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.detection.reach import probe_tcp_targets
+from dr_drills.failover.detection.site_loss import INSIDE_OBSERVER, OUTSIDE_OBSERVER, PROXY_OBSERVER
+from dr_drills.failover.detection.watch import SiteObserver, SiteProbe
+from health.probes import etcd, patroni
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import ProbeClient
+from health.probes.proxy import read_proxy
+from inventories.connections import is_forwarded, resolve_endpoint
+
+CONNECT_TIMEOUT_S = 0.3
+SSH_TIMEOUT_S = 2.0
+PEER_PORT = 2380
+OPERATOR_LOCATION = "operator"
+
+
+def build_site_observers(
+    fleet: Fleet, lost: Sequence[str], web: ProbeClient, hosts: CommandRunner | None
+) -> tuple[SiteObserver, ...]:
+    """Return the observers of the suspected sites: one on the operator's machine and one at each other site.
+
+    Without SSH access, a site's observer uses the health checks of that site's database proxy.
+    """
+    sites = list_probe_targets(fleet)
+    found = [SiteObserver(OUTSIDE_OBSERVER.id, OPERATOR_LOCATION, partial(_probe_locally, sites, lost))]
+    for site in fleet.sites:
+        if site in lost:
+            continue
+        inside = _choose_probe_host(fleet, site)
+        others = {name: endpoints for name, endpoints in sites.items() if name != site}
+        if hosts is not None and inside is not None:
+            found.append(
+                SiteObserver(INSIDE_OBSERVER.id, site, partial(_probe_from_host, hosts, inside.host, others, lost))
+            )
+        elif proxy := next((p for p in fleet.hosts_with("haproxy_clusters") if p.site == site), None):
+            found.append(SiteObserver(PROXY_OBSERVER.id, site, _build_proxy_probe(fleet, web, proxy, lost)))
+    return tuple(found)
+
+
+def list_probe_targets(fleet: Fleet) -> dict[str, tuple[str, ...]]:
+    """Return the `address:port` of each Patroni and etcd listener, by site."""
+    found: dict[str, list[str]] = {}
+    for place in fleet.hosts_with("etcd_cluster"):
+        address = str(place.variables["etcd_address"])
+        found.setdefault(place.site, []).extend((f"{address}:{PEER_PORT}", f"{address}:{etcd.PORT}"))
+    for place in fleet.hosts_with("patroni_scope"):
+        found.setdefault(place.site, []).append(f"{place.address}:{patroni.PORT}")
+    return {site: tuple(endpoints) for site, endpoints in found.items()}
+
+
+def judge_reachability(
+    sites: Mapping[str, Sequence[str]], lost: Sequence[str], answered: set[str]
+) -> dict[str, bool | None]:
+    """Return whether each suspected site is reachable; None if no other site responds to this observer either."""
+    reaches_others = any(answered & set(endpoints) for site, endpoints in sites.items() if site not in lost)
+    return {
+        site: True if answered & set(sites[site]) else False if reaches_others else None
+        for site in lost
+        if sites.get(site)
+    }
+
+
+def _probe_locally(sites: Mapping[str, Sequence[str]], lost: Sequence[str]) -> dict[str, bool | None]:
+    """Probe from this machine. SSH-forwarded addresses are skipped, because ssh itself accepts every connection."""
+    ends: dict[str, str] = {}
+    for target in _iter_endpoints(sites):
+        address, _, port = target.rpartition(":")
+        if not is_forwarded(address):
+            end = resolve_endpoint(address, int(port))
+            ends[f"{end.host}:{end.port}"] = target
+    direct = {site: [row for row in endpoints if row in ends.values()] for site, endpoints in sites.items()}
+    return judge_reachability(direct, lost, {ends[end] for end in probe_tcp_targets(list(ends), CONNECT_TIMEOUT_S)})
+
+
+def _probe_from_host(
+    hosts: CommandRunner, host: str, sites: Mapping[str, Sequence[str]], lost: Sequence[str]
+) -> dict[str, bool | None]:
+    argv = ["python3", "-I", "-S", "-c", read_probe_script(), str(CONNECT_TIMEOUT_S), *_list_endpoints(sites)]
+    return judge_reachability(sites, lost, set(hosts.run(host, argv, SSH_TIMEOUT_S).split()))
+
+
+def _build_proxy_probe(fleet: Fleet, web: ProbeClient, proxy: Host, lost: Sequence[str]) -> SiteProbe:
+    sites: dict[str, list[str]] = {}
+    for place in fleet.hosts_with("patroni_scope"):
+        sites.setdefault(place.site, []).append(str(place.variables["patroni_name"]))
+
+    def look() -> dict[str, bool | None]:
+        up = {server for backends in read_proxy(web, proxy.address).backends.values() for server in backends}
+        return judge_reachability(sites, lost, up)
+
+    return look
+
+
+def _choose_probe_host(fleet: Fleet, site: str) -> Host | None:
+    """Return the host from which a site probes: an etcd or database host, which may already reach the other sites."""
+    candidates = (*fleet.hosts_with("etcd_cluster"), *fleet.hosts_with("patroni_scope"))
+    return next((place for place in candidates if place.site == site), None)
+
+
+def _list_endpoints(sites: Mapping[str, Sequence[str]]) -> list[str]:
+    return list(_iter_endpoints(sites))
+
+
+def _iter_endpoints(sites: Mapping[str, Sequence[str]]) -> Iterator[str]:
+    for endpoints in sites.values():
+        yield from endpoints
+
+
+@cache
+def read_probe_script() -> str:
+    """Return the source of the probe script that is sent to hosts."""
+    return (Path(__file__).parent / "reach.py").read_text(encoding="utf-8")

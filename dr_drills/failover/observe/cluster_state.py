@@ -1,0 +1,277 @@
+"""Builds each database service's ClusterState from one poll. Whatever cannot be determined is UNKNOWN."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from itertools import chain
+
+from dr_drills.failover.hosts.fencer import FenceStatusBySite
+from dr_drills.failover.observe.evidence import OffProofKind, StepEvidence
+from dr_drills.failover.observe.keys import PatroniKeys
+from dr_drills.failover.observe.nodes import WalPositions, build_node_view, find_leader_status
+from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster, find_databases
+from govcloud.parallel import Unknown
+from health.probes.etcd import EtcdReading, read_etcd
+from health.probes.exporter import HostReading, read_host
+from health.probes.fleet import Fleet
+from health.probes.patroni import PatroniReading, read_patroni
+from health.probes.proxy import ProxyReading, read_proxy
+from health.status.readings import Readings
+from topology.planning.cluster_state import (
+    NO_SITE,
+    UNKNOWN_SITE,
+    ClusterSide,
+    ClusterState,
+    EtcdMemberState,
+    NodeRole,
+    ObservedNode,
+    ObservedSite,
+    Tristate,
+    to_tristate,
+)
+
+
+def build_unfenced_status(fleet: Fleet) -> FenceStatusBySite:
+    """Return the fence status of a cloud whose firewalls govcloud cannot control: no site is fenced."""
+    return {site: {"": False} for site in fleet.sites}
+
+
+@dataclass(frozen=True)
+class PollSnapshot:
+    """The raw results of one poll.
+
+    `keys` and `records` are by scope; `records` are read from etcd members that have no quorum. `fences` is None if the
+    firewalls could not be read. `evidence` and `before` (the previous WAL positions) are by service.
+    """
+
+    readings: Readings
+    keys: Mapping[str, PatroniKeys | Unknown] = field(default_factory=dict)
+    fences: FenceStatusBySite | None = None
+    evidence: Mapping[str, StepEvidence] = field(default_factory=dict)
+    before: Mapping[str, WalPositions] = field(default_factory=dict)
+    records: Mapping[str, PatroniKeys | Unknown] = field(default_factory=dict)
+
+
+def build_cluster_states(fleet: Fleet, snapshot: PollSnapshot) -> dict[str, ClusterState]:
+    """Return the state of each database service."""
+    return {name: build_cluster_state(fleet, database, snapshot) for name, database in find_databases(fleet).items()}
+
+
+def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: PollSnapshot) -> ClusterState:
+    """Return the state of one database service."""
+    evidence = snapshot.evidence.get(database.name, StepEvidence())
+    sites = {site: _build_site_view(fleet, database, site, snapshot, evidence) for site in fleet.sites}
+    nodes = {site: _build_node(database, site, sites[site], snapshot) for site in fleet.sites}
+    city = _keys_or_none(snapshot.keys.get(database.city.scope))
+    holder = _find_lease_holder(database, city)
+    record = city or _keys_or_none(snapshot.records.get(database.city.scope))
+    follows = {
+        side: _is_standby_cluster(cluster, snapshot) for side, cluster in _get_clusters_by_side(database).items()
+    }
+    return ClusterState(
+        sites=sites,
+        nodes=nodes,
+        city=database.city_sites,
+        dr=database.dr_site,
+        holder=holder,
+        copies=_find_sync_sites(database, record, has_leader=holder not in {NO_SITE, UNKNOWN_SITE}),
+        quorum=_has_quorum(database.city, city, snapshot.readings),
+        members={
+            site: _classify_etcd_members(database.city, site, city, snapshot.readings, evidence) for site in fleet.sites
+        },
+        forced=_find_forced_site(database, city),
+        one_store=_is_single_etcd_cluster(database.city, snapshot.readings),
+        follows=follows,
+        forked=_has_forked(follows, evidence),
+        saved=to_tristate(True if Tristate.YES in follows.values() or evidence.saved is not None else None),
+        prepared=evidence.prepared,
+        route=_find_routed_side(fleet, database, sites, snapshot.readings),
+        writes=_is_write_verified(database, nodes, snapshot, evidence),
+    )
+
+
+def _get_clusters_by_side(database: DatabaseTopology) -> dict[ClusterSide, PatroniCluster | None]:
+    return {ClusterSide.CITY: database.city, ClusterSide.DR: database.dr}
+
+
+def _keys_or_none(results: PatroniKeys | Unknown | None) -> PatroniKeys | None:
+    return results if isinstance(results, PatroniKeys) else None
+
+
+def _build_site_view(
+    fleet: Fleet, database: DatabaseTopology, site: str, snapshot: PollSnapshot, evidence: StepEvidence
+) -> ObservedSite:
+    return ObservedSite(
+        _is_reachable(fleet, site, snapshot.readings),
+        _is_fenced(site, snapshot.fences),
+        _is_proven_off(database, site, snapshot, evidence),
+    )
+
+
+def _is_reachable(fleet: Fleet, site: str, readings: Readings) -> Tristate:
+    """Return whether any host of a site responds. A refused connection is inconclusive: a firewall may send it."""
+    hosts = [place.host for place in fleet.hosts if place.site == site]
+    results = [part[host] for part in readings.responses.values() for host in hosts if host in part]
+    if any(not isinstance(status, Unknown) for status in results):
+        return Tristate.YES
+    return to_tristate(
+        None if not results or any(isinstance(status, Unknown) and status.is_refused for status in results) else False
+    )
+
+
+def _is_fenced(site: str, fences: FenceStatusBySite | None) -> Tristate:
+    blocking = {} if fences is None else fences.get(site, {})
+    answers = set(blocking.values())
+    return to_tristate(answers.pop() if len(answers) == 1 else None)
+
+
+def _is_proven_off(database: DatabaseTopology, site: str, snapshot: PollSnapshot, evidence: StepEvidence) -> Tristate:
+    """Return whether a site's databases are proven off. A power-off proof is void once a server is running again."""
+    hosts = [place.host for place in database.list_hosts_at(site)]
+    if any(isinstance(snapshot.readings.of(read_patroni).get(host), PatroniReading) for host in hosts):
+        return Tristate.NO
+    proof = evidence.off.get(site)
+    if proof is None:
+        return Tristate.UNKNOWN
+    runs = any(isinstance(snapshot.readings.of(read_host).get(host), HostReading) for host in hosts)
+    return to_tristate(None if runs and proof.kind is not OffProofKind.HOST else True)
+
+
+def _build_node(database: DatabaseTopology, site: str, view: ObservedSite, snapshot: PollSnapshot) -> ObservedNode:
+    if view.off is Tristate.YES:
+        return ObservedNode(NodeRole.STOPPED, Tristate.NO, Tristate.UNKNOWN)
+    return build_node_view(database, site, snapshot.readings.of(read_patroni), snapshot.before.get(database.name, {}))
+
+
+def _find_lease_holder(database: DatabaseTopology, city: PatroniKeys | None) -> str:
+    if city is None:
+        return UNKNOWN_SITE
+    if city.leader == NO_SITE:
+        return NO_SITE
+    place = database.find_member(city.leader)
+    return place.site if place else UNKNOWN_SITE
+
+
+def _find_sync_sites(
+    database: DatabaseTopology, city: PatroniKeys | None, *, has_leader: bool
+) -> frozenset[str] | None:
+    """Return the sites that have every acknowledged write. A `sync` key written by an earlier leader gives none.
+
+    While there is no known leader, the result includes the former primary that wrote the key, as it has every write.
+    """
+    if city is None:
+        return None
+    leader, names = city.sync_state
+    if city.leader not in {NO_SITE, leader}:
+        return frozenset()
+    having = names if has_leader else names | {leader}
+    return frozenset(place.site for name in having if (place := database.find_member(name)))
+
+
+def _has_quorum(cluster: PatroniCluster, keys: PatroniKeys | None, readings: Readings) -> Tristate:
+    """Return whether etcd has quorum: YES if a read succeeded, NO if a majority of members report no leader."""
+    if keys is not None:
+        return Tristate.YES
+    lost = sum(not status.leader for status in _list_etcd_statuses(cluster, readings))
+    return to_tristate(False if lost * 2 > len(cluster.members) else None)
+
+
+def _list_etcd_statuses(cluster: PatroniCluster, readings: Readings) -> list[EtcdReading]:
+    """Return the status of each of the cluster's etcd members that responded."""
+    results = (readings.of(read_etcd).get(place.host) for place in cluster.members)
+    return [status for status in results if isinstance(status, EtcdReading)]
+
+
+def _classify_etcd_members(
+    cluster: PatroniCluster, site: str, keys: PatroniKeys | None, readings: Readings, evidence: StepEvidence
+) -> EtcdMemberState:
+    """Return the state of a site's etcd members. One that responds but is not in the current cluster is OLD."""
+    places = [place for place in cluster.members if place.site == site]
+    answer = [isinstance(readings.of(read_etcd).get(place.host), EtcdReading) for place in places]
+    if keys is None:
+        return EtcdMemberState.UNKNOWN if places else EtcdMemberState.IN
+    belong = [place.variables["etcd_name"] in keys.members for place in places]
+    if any(responds and not is_member for responds, is_member in zip(answer, belong, strict=True)):
+        return EtcdMemberState.OLD
+    if all(responds and is_member for responds, is_member in zip(answer, belong, strict=True)):
+        return EtcdMemberState.IN
+    return EtcdMemberState.WIPED if site in evidence.wiped and not any(belong) else EtcdMemberState.UNKNOWN
+
+
+def _find_forced_site(database: DatabaseTopology, keys: PatroniKeys | None) -> str:
+    """Return the site where a new etcd cluster was forced, or NOBODY.
+
+    This is inferred from declared members missing from the cluster, so any controller sees it until all have rejoined.
+    """
+    if keys is None or all(place.variables["etcd_name"] in keys.members for place in database.city.members):
+        return NO_SITE
+    inside = {place.site for place in database.city.members if place.variables["etcd_name"] in keys.members}
+    return inside.pop() if len(inside) == 1 else _find_lease_holder(database, keys)
+
+
+def _is_single_etcd_cluster(cluster: PatroniCluster, readings: Readings) -> Tristate:
+    """Return whether there is only one etcd cluster.
+
+    A leader that only a minority follows means a forced second cluster. An unresponsive member could be one.
+    """
+    statuses, members = _list_etcd_statuses(cluster, readings), len(cluster.members)
+    followers = Counter(status.leader for status in statuses if status.leader)
+    if any(count * 2 <= members for count in followers.values()):
+        return Tristate.NO
+    return to_tristate(True if len(statuses) == members > 0 else None)
+
+
+def _is_standby_cluster(cluster: PatroniCluster | None, snapshot: PollSnapshot) -> Tristate:
+    keys = _keys_or_none(snapshot.keys.get(cluster.scope)) if cluster else None
+    return to_tristate(keys.is_standby_cluster if keys else None)
+
+
+def _has_forked(follows: Mapping[ClusterSide, Tristate], evidence: StepEvidence) -> Tristate:
+    """Return whether the timelines have diverged: NO if either cluster is a standby, else the comparison's result."""
+    if Tristate.YES in follows.values():
+        return Tristate.NO
+    return to_tristate(evidence.forked)
+
+
+def _find_routed_side(
+    fleet: Fleet, database: DatabaseTopology, sites: Mapping[str, ObservedSite], readings: Readings
+) -> ClusterSide | None:
+    """Return the cluster to which the proxies route writes; None if they disagree or one has no backend.
+
+    Proxies at fenced sites are ignored: they cannot reach the other sites, whatever their route is.
+    """
+    out = {place.host for place in fleet.hosts if sites[place.site].fenced is Tristate.YES}
+    results = [
+        status
+        for host, status in readings.of(read_proxy).items()
+        if isinstance(status, ProxyReading) and host not in out
+    ]
+    backends = [
+        reading.backends[backend_name]
+        for reading in results
+        if (backend_name := f"{database.name}-write") in reading.backends
+    ]
+    sides = {_find_side(database, server) for server in chain.from_iterable(backends)}
+    return sides.pop() if len(sides) == 1 and all(backends) else None
+
+
+def _find_side(database: DatabaseTopology, server: str) -> ClusterSide | None:
+    place = database.find_member(server)
+    return None if place is None else ClusterSide.CITY if place in database.city.places else ClusterSide.DR
+
+
+def _is_write_verified(
+    database: DatabaseTopology, nodes: Mapping[str, ObservedNode], snapshot: PollSnapshot, evidence: StepEvidence
+) -> Tristate:
+    """Return whether a test write was acknowledged by the current primary on its current timeline."""
+    if evidence.wrote is None or nodes[evidence.wrote.site].role is not NodeRole.PRIMARY:
+        return Tristate.UNKNOWN
+    timelines = _list_primary_timelines(database.clusters, snapshot)
+    return to_tristate(True if evidence.wrote.timeline in timelines else None)
+
+
+def _list_primary_timelines(clusters: Iterable[PatroniCluster], snapshot: PollSnapshot) -> frozenset[int | None]:
+    leaders = (find_leader_status(cluster, snapshot.readings.of(read_patroni)) for cluster in clusters)
+    return frozenset(leader.timeline for leader in leaders if leader and leader.role == "primary")

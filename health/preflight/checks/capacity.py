@@ -1,0 +1,192 @@
+"""Preflight checks of a site's capacity: quotas, free resources, compute hosts and block storage."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from govcloud.text import Text
+from health.preflight.check import PreflightCheck, PreflightFinding, failed, passed
+from health.preflight.checks.login import NO_VOLUMES_FIX, VOLUME_SERVICE
+from health.preflight.facts import FreeCapacity, SiteFacts, require_fact
+from health.preflight.requirements import RequiredServers, SiteRequirements
+from stacks.inputs import DepartmentInputs, QuotaInput
+
+UNLIMITED = -1
+ADMIN_PROJECT = Text("the admin project", "管理员项目")
+
+
+def _check_quotas_and_capacity(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    for typed in needs.departments:
+        server_sets = [servers for servers in needs.servers if servers.department == typed.department]
+        yield from _check_department_quota(typed, server_sets)
+    yield from _check_admin_quota(needs, facts)
+    yield from _check_tenant_networks(needs, require_fact(facts.segments))
+    if needs.unstarted_servers:
+        yield from _check_compute_capacity(needs, require_fact(facts.rooms))
+
+
+def _check_department_quota(typed: DepartmentInputs, server_sets: list[RequiredServers]) -> Iterator[PreflightFinding]:
+    """Compare what a department's servers need with the quota that the topology gives the department."""
+    quota: QuotaInput = typed.quota
+    floating = sum(len(one.servers) for one in typed.sets if one.floating)
+    rows = (
+        ("vcpus", sum(one.count * one.flavor.vcpus for one in server_sets), quota.cores),
+        ("ram_gb", sum(one.count * one.flavor.ram_gb for one in server_sets), quota.ram_mb // 1024),
+        ("disk_gb", sum(one.count * one.volume_gb for one in server_sets), quota.disk_gb),
+        ("servers", sum(one.count for one in server_sets), quota.servers),
+        ("volumes", sum(one.count for one in server_sets if one.volume_gb), quota.volumes),
+        ("networks", len(typed.nets), quota.networks),
+        ("floating_addresses", floating, quota.floating_addresses),
+    )
+    for name, needed, given in rows:
+        if needed > given:
+            key = f"departments.{typed.department}.quota"
+            yield failed(
+                Text(f"{key}.{name} is {given}", f"{key}.{name} 为 {given}"),
+                Text(f"{needed} for the department's servers", f"其服务器需要 {needed}"),
+                fix=Text(f"{key}: {{{name}: {needed}}}", f"{key}: {{{name}: {needed}}}"),
+            )
+
+
+def _check_admin_quota(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    """Check that the admin project's Neutron quota covers the resources that the foundation creates."""
+    wanted = needs.shared_objects
+    if not wanted:
+        return
+    free = require_fact(facts.allowance)
+    for kind, count in wanted.items():
+        left = free.get(kind, UNLIMITED)
+        if UNLIMITED < left < count:
+            yield failed(
+                Text(
+                    f"{ADMIN_PROJECT.en} has {left} left of its {kind} quota",
+                    f"{ADMIN_PROJECT.zh}还可创建 {left} 个 {kind}",
+                ),
+                Text(f"{count} for the resources that all departments share", f"各部门共用资源需要 {count} 个"),
+                Text(f"raise that project's {kind} quota", f"请提高该项目的 {kind} 配额"),
+            )
+
+
+def _check_tenant_networks(needs: SiteRequirements, left: int | None) -> Iterator[PreflightFinding]:
+    wanted = len(needs.ranges)
+    if left is not None and left < wanted:
+        yield failed(
+            Text(f"Neutron can allocate only {left} more tenant networks", f"Neutron 还可分配 {left} 个租户网络"),
+            Text(f"{wanted} for departments and zones", f"各部门与网络区需要 {wanted} 个"),
+            Text(
+                "widen the ML2 range (`network_vlan_ranges` or `vni_ranges`), or delete unused networks",
+                "请扩大其范围（ML2 的 `network_vlan_ranges` 或 `vni_ranges`），或删除不再需要的网络",
+            ),
+        )
+
+
+def _check_compute_capacity(
+    needs: SiteRequirements, capacities: tuple[FreeCapacity, ...]
+) -> Iterator[PreflightFinding]:
+    wanted = {
+        "vcpus": sum(one.count * one.flavor.vcpus for one in needs.unstarted_servers),
+        "ram_gb": sum(one.count * one.flavor.ram_gb for one in needs.unstarted_servers),
+        "disk_gb": sum(one.count * one.flavor.disk_gb for one in needs.unstarted_servers),
+    }
+    free = {
+        "vcpus": sum(capacity.vcpus for capacity in capacities),
+        "ram_gb": sum(capacity.ram_mb for capacity in capacities) // 1024,
+        "disk_gb": sum(capacity.disk_gb for capacity in capacities),
+    }
+    if all(free[kind] >= wanted[kind] for kind in wanted):
+        yield passed(Text(f"free: {_format_amounts(free)}", f"可用：{_format_amounts(free)}"))
+        return
+    yield failed(
+        Text(f"the compute hosts have {_format_amounts(free)} free", f"计算节点可用：{_format_amounts(free)}"),
+        Text(
+            f"{_format_amounts(wanted)} for the servers still to be created",
+            f"待建服务器需要 {_format_amounts(wanted)}",
+        ),
+        Text("add compute hosts, or raise the allocation ratio", "请增加计算节点，或调整超分比例"),
+        Text("place fewer servers at this site, or use smaller flavors", "减少该中心的服务器，或使用更小的规格"),
+    )
+
+
+def _format_amounts(of: Mapping[str, int]) -> str:
+    return f"{of['vcpus']} vCPU, {of['ram_gb']} GiB RAM, {of['disk_gb']} GB disk"
+
+
+def _check_compute_hosts(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    hosts, zone = require_fact(facts.hosts), needs.declared.availability_zone
+    zones = sorted({host.zone for host in hosts if host.up})
+    if zone and zone not in zones:
+        observed = ", ".join(zones) or "-"
+        yield failed(
+            Text(
+                f"there is no availability zone {zone} with a usable compute host; zones that have one: {observed}",
+                f"可用区 {zone} 不存在或其中没有可用的计算节点；有可用计算节点的可用区：{observed}",
+            ),
+            Text("an availability zone in which servers can be created", "可创建服务器的可用区"),
+            fix=Text(f"{needs.key}.availability_zone: {zones[0]}", f"{needs.key}.availability_zone: {zones[0]}")
+            if zones
+            else Text("", ""),
+        )
+        return
+    host_count = sum(1 for host in hosts if host.up and zone in {None, host.zone})
+    if needs.servers:
+        yield _check_anti_affinity(max(needs.servers, key=lambda one: one.count), host_count)
+    if needs.volumes_gb and VOLUME_SERVICE in require_fact(facts.services):  # check P02 reports a missing Cinder
+        yield from _check_block_storage(needs, facts)
+
+
+def _check_anti_affinity(largest: RequiredServers, hosts: int) -> PreflightFinding:
+    if hosts >= largest.count:
+        return passed(Text(f"{hosts} compute hosts", f"{hosts} 个计算节点"))
+    return failed(
+        Text(f"{hosts} compute host(s) accept new servers", f"有 {hosts} 个计算节点可创建服务器"),
+        Text(
+            f"{largest.count} compute hosts: the servers of {largest.name} must not share one",
+            f"{largest.count} 个：{largest.name} 的服务器不得位于同一节点",
+        ),
+        Text("add compute hosts, or start those that are down", "请增加计算节点，或恢复停用的节点"),
+        Text(f"place fewer servers of {largest.name} at this site", f"减少 {largest.name} 在该中心的服务器"),
+    )
+
+
+def _check_block_storage(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    pools, wanted = require_fact(facts.pools), sum(one.count * one.volume_gb for one in needs.unstarted_servers)
+    if not pools:
+        observed = Text("Cinder has no storage backend", "Cinder 没有存储后端")
+        needed = Text("a storage backend for data volumes", "用于数据卷的存储后端")
+        yield failed(observed, needed, Text("start cinder-volume", "请启用 cinder-volume"), NO_VOLUMES_FIX)
+        return
+    free_gb = [pool.free_gb for pool in pools if pool.free_gb is not None]
+    if len(free_gb) == len(pools) and sum(free_gb) < wanted:
+        observed = Text(f"{sum(free_gb):.0f} GiB are free in Cinder", f"Cinder 剩余 {sum(free_gb):.0f} GiB")
+        needed = Text(f"{wanted} GiB for data volumes", f"数据卷共需 {wanted} GiB")
+        yield failed(observed, needed, Text("add block storage", "请扩充块存储"), NO_VOLUMES_FIX)
+
+
+CAPACITY_CHECKS = (
+    PreflightCheck(
+        "P06",
+        Text("quotas and capacity", "配额与容量"),
+        Text(
+            "Free virtual CPUs, memory and disk on the compute hosts for all servers; enough Neutron quota in the"
+            " admin project; a tenant network for each department and zone.",
+            "计算节点有足够的虚拟 CPU、内存与磁盘；管理员项目的 Neutron 配额有余量；"
+            "每个部门与网络区各有一个租户网络可用。",
+        ),
+        _check_quotas_and_capacity,
+        reads=("allowance", "segments", "rooms"),
+        applies=lambda needs: bool(needs.pending),
+        quick=True,
+    ),
+    PreflightCheck(
+        "P07",
+        Text("compute hosts, volumes", "计算节点与存储"),
+        Text(
+            "A compute host for each server of the largest server set; a storage backend if servers have volumes.",
+            "计算节点数不少于最大一组同类服务器的台数；有数据卷时需要存储后端。",
+        ),
+        _check_compute_hosts,
+        reads=("hosts", "services", "pools"),
+        applies=lambda needs: bool(needs.servers) or bool(needs.declared.availability_zone),
+        quick=True,
+    ),
+)

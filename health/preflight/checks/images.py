@@ -1,0 +1,134 @@
+"""The preflight check of images: a bootable file in the declared format, or a Glance image that all may use."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from govcloud.text import Text
+from health.preflight.check import PreflightCheck, PreflightFinding, failed
+from health.preflight.facts import GlanceImage, ImageFile, SiteFacts, require_fact
+from health.preflight.requirements import SiteRequirements
+from stacks.names import is_uuid
+from topology.model import Image
+
+FAKE_HYPERVISOR = "fake"
+"""The type of Nova's fake hypervisor, which the lab uses. It boots no disks, so a recipe is enough as an image."""
+SHARED_VISIBILITIES = frozenset({"public", "community"})
+BOOTABLE_DISK = Text(
+    "a bootable disk, such as Debian's genericcloud image", "可启动的磁盘，例如 Debian 的 genericcloud 镜像"
+)
+
+
+def _check_images(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    for name, image in needs.images.items():
+        if stored := needs.declared.images.get(name):
+            yield from _check_glance_image(needs, name, stored, require_fact(facts.images))
+        elif name in facts.files:
+            yield from _check_image_file(needs, name, image, facts)
+
+
+def _check_glance_image(
+    needs: SiteRequirements, name: str, wanted: str, images: tuple[GlanceImage, ...]
+) -> Iterator[PreflightFinding]:
+    """Check a Glance image, looked up as the deployment does: by id, or as the newest public image with the name."""
+    key = f"{needs.key}.images.{name}"
+    found = [image for image in images if wanted in {image.id, image.name}]
+    if not found:
+        observed = Text(f"Glance has no image {wanted}", f"Glance 中没有镜像 {wanted}")
+        needed = Text("an image to create servers from", "可用于创建服务器的镜像")
+        yield failed(
+            observed,
+            needed,
+            Text(f"upload the image as {wanted}", f"请上传并命名为 {wanted}"),
+            Text(f"set {key} to the name or id of an existing image", f"将 {key} 设为已有镜像的名称或 ID"),
+        )
+        return
+    allowed = SHARED_VISIBILITIES if is_uuid(wanted) else frozenset({"public"})
+    image = next((image for image in found if image.visibility in allowed), found[0])
+    if image.visibility not in allowed:
+        command = f"openstack image set --public {image.id}"
+        yield failed(
+            Text(f"the image {wanted} is {image.visibility}", f"镜像 {wanted} 的可见性为 {image.visibility}"),
+            Text(
+                "a public image, because each department has its own project", "public：各部门在自己的项目中创建服务器"
+            ),
+            Text(command, command),
+        )
+    if image.status != "active":
+        observed = Text(f"the image {wanted} is {image.status}", f"镜像 {wanted} 的状态为 {image.status}")
+        yield failed(
+            observed,
+            Text("an active image", "状态为 active 的镜像"),
+            Text("activate it, or upload it again", "请激活或重新上传"),
+        )
+    yield from _check_flavor_sizes(needs, name, image.min_disk_gb, image.min_ram_mb)
+
+
+def _check_image_file(needs: SiteRequirements, name: str, image: Image, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    """Check a local image file that the deployment would upload."""
+    file, key = facts.files[name], f"images.{name}"
+    if file.kind == "recipe" and require_fact(facts.hypervisors) == frozenset({FAKE_HYPERVISOR}):
+        return
+    observed = _describe_file(image, file)
+    if file.kind == "qcow2" and image.disk_format == "raw":
+        needed = Text("a disk_format that matches the file", "与文件一致的格式")
+        yield failed(observed, needed, fix=Text(f"{key}.disk_format: qcow2", f"{key}.disk_format: qcow2"))
+    elif file.kind == "disk" and image.disk_format == "qcow2":
+        needed = Text("a disk_format that matches the file", "与文件一致的格式")
+        yield failed(observed, needed, fix=Text(f"{key}.disk_format: raw", f"{key}.disk_format: raw"))
+    elif file.kind not in {"qcow2", "disk"}:
+        own, given = f"{key}: {{file: images/NAME.qcow2, disk_format: qcow2}}", f"{needs.key}.images"
+        fix = Text(f"{own}; or {given}: {{{name}: GLANCE_IMAGE}}", f"{own}；或 {given}: {{{name}: Glance 已有的镜像}}")
+        yield failed(observed, BOOTABLE_DISK, fix=fix)
+    else:
+        yield from _check_flavor_sizes(needs, name, file.disk_gb, 0)
+
+
+def _describe_file(image: Image, file: ImageFile) -> Text:
+    """Describe an image file's declared and actual format."""
+    descriptions = {
+        "qcow2": Text("a qcow2 disk", "qcow2 磁盘"),
+        "disk": Text("a raw disk", "raw 磁盘"),
+        "recipe": Text(
+            "a recipe for the lab's base system, which only the lab can boot",
+            "实验环境基础系统的配方，其他环境无法启动",
+        ),
+        "missing": Text("missing", "缺失"),
+        "other": Text("not a bootable disk", "不是可启动的磁盘"),
+    }
+    what = descriptions[file.kind]
+    return Text(
+        f"{image.file} (declared as {image.disk_format}) is {what.en}",
+        f"{image.file}（声明为 {image.disk_format}）：{what.zh}",
+    )
+
+
+def _check_flavor_sizes(needs: SiteRequirements, image: str, disk_gb: int, ram_mb: int) -> Iterator[PreflightFinding]:
+    """Yield a finding for each server set whose flavor is below the image's minimum disk or memory."""
+    for one in needs.servers:
+        if one.image == image and (one.flavor.disk_gb < disk_gb or one.flavor.ram_gb * 1024 < ram_mb):
+            size = f"{one.flavor.disk_gb} GB disk, {one.flavor.ram_gb} GiB RAM"
+            yield failed(
+                Text(f"the flavor of {one.name} has {size}", f"{one.name} 的规格为 {size}"),
+                Text(
+                    f"{disk_gb} GB of disk and {ram_mb} MiB of memory for {image}",
+                    f"{image} 需要磁盘 {disk_gb} GB、内存 {ram_mb} MiB",
+                ),
+                fix=Text(f"use a larger flavor for {one.name}", f"为 {one.name} 使用更大的规格"),
+            )
+
+
+IMAGE_CHECKS = (
+    PreflightCheck(
+        "P08",
+        Text("images", "镜像"),
+        Text(
+            "An image with cloud-init and SSH: public and active in Glance, or a file to upload.",
+            "带 cloud-init 与 SSH 的镜像：在 Glance 中为 public 且 active，或提供可上传的文件。",
+        ),
+        _check_images,
+        reads=("images", "hypervisors"),
+        applies=lambda needs: bool(needs.images),
+        quick=True,
+    ),
+)

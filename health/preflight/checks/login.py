@@ -1,0 +1,178 @@
+"""Preflight checks of access to a site's OpenStack: login, API versions and Keystone roles."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from govcloud.errors import GovcloudError, SiteUnreachable
+from govcloud.text import NOTHING, Text
+from health.preflight.check import PreflightCheck, PreflightFinding, failed, passed
+from health.preflight.facts import ApiVersion, KeystoneLogin, SiteFacts, require_fact
+from health.preflight.requirements import SiteRequirements
+from health.verdicts import Verdict
+
+ADMIN = "admin"
+VOLUME_SERVICE = "block-storage"
+MIN_API_VERSIONS: dict[str, tuple[int, ...]] = {
+    "identity": (3,),
+    "network": (2,),
+    "image": (2,),
+    "compute": (2, 64),
+    VOLUME_SERVICE: (3,),
+}
+"""The minimum version of each API. Nova's is the microversion with which server groups are created."""
+ROLE_PURPOSES = {
+    "manager": Text("a role for operators, who manage the departments' servers", "运：管理各部门的服务器"),
+    "member": Text("a role for users, who create resources in a department's project", "用：在部门项目内创建资源"),
+    "reader": Text("a read-only role for supervisors", "管：只能查看"),
+}
+
+SUBSTITUTE_ROLES = {"manager": ("member",)}
+"""Roles to suggest as substitutes when Keystone lacks a role."""
+NO_VOLUMES_FIX = Text("set volume_gb: 0 where no volume is needed", "不需要数据卷之处写 volume_gb: 0")
+
+
+def _check_login(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    needed = Text("an administrator's token", "管理员令牌")
+    if isinstance(facts.login, GovcloudError):
+        verdict = Verdict.UNKNOWN if isinstance(facts.login, SiteUnreachable) else Verdict.FAIL
+        yield PreflightFinding(verdict, facts.login.what, needed, fix=facts.login.fix)
+        return
+    login, entry = facts.login, needs.declared.openstack
+    yield passed(Text(f"{login.seconds:.1f} s", f"{login.seconds:.1f} 秒"))
+    if ADMIN not in login.roles:
+        actual = ", ".join(sorted(login.roles)) or "-"
+        yield failed(
+            Text(
+                f"the account in the clouds.yaml entry {entry} has only these roles: {actual}",
+                f"clouds.yaml 条目 {entry} 的账户角色为 {actual}",
+            ),
+            Text(
+                "the admin role, to create projects, quotas, flavors and routers",
+                "admin 角色，用于创建项目、配额、规格和路由器",
+            ),
+            Text("grant the admin role to the account", "请授予该账户 admin 角色"),
+        )
+    yield from _check_region(entry, login)
+    if facts.twins:
+        names = ", ".join(site for site in needs.cloud.sites if site in {needs.site, *facts.twins})
+        yield failed(
+            Text(f"{names} are regions of one Keystone", f"{names} 是同一 Keystone 的多个区域"),
+            Text(
+                "a separate Keystone for each site, because all sites use the same group, project and user names",
+                "每个中心各有独立的 Keystone：各中心的组、项目和用户同名",
+            ),
+            Text(
+                "provide an OpenStack whose login does not depend on the other site",
+                "请提供不依赖其他中心即可登录的 OpenStack",
+            ),
+            Text("keep only one of these sites in the topology", "在拓扑中只保留其中一个中心"),
+        )
+
+
+def _check_region(entry: str, login: KeystoneLogin) -> Iterator[PreflightFinding]:
+    if len(login.regions) > 1 and login.region not in login.regions:
+        observed = ", ".join(login.regions)
+        yield failed(
+            Text(f"the site's Keystone serves several regions: {observed}", f"其 Keystone 服务于多个区域：{observed}"),
+            Text("the region of this site", "本中心所在的区域"),
+            fix=Text(
+                f"clouds.yaml, {entry}: region_name: {login.regions[0]}",
+                f"clouds.yaml 的 {entry}：region_name: {login.regions[0]}",
+            ),
+        )
+
+
+def _check_api_versions(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    found = require_fact(facts.services)
+    for kind, minimum in MIN_API_VERSIONS.items():
+        service = found.get(kind)
+        if service is None and kind == VOLUME_SERVICE and not needs.volumes_gb:
+            continue  # Cinder is not needed without volumes
+        wanted = Text(f"{kind} {_format_version(minimum)} or newer", f"{kind} {_format_version(minimum)} 或更新版本")
+        if service is None:
+            yield _missing_service_finding(needs, kind, wanted)
+        elif isinstance(service, GovcloudError):
+            verdict = Verdict.UNKNOWN if isinstance(service, SiteUnreachable) else Verdict.FAIL
+            yield PreflightFinding(verdict, service.what, fix=service.fix)
+        elif (actual := _comparable_version(service, minimum)) < minimum:
+            observed = Text(
+                f"the {kind} API version is {_format_version(actual)}", f"{kind} 版本为 {_format_version(actual)}"
+            )
+            yield failed(observed, wanted, Text("upgrade OpenStack", "请升级 OpenStack"))
+
+
+def _missing_service_finding(needs: SiteRequirements, kind: str, wanted: Text) -> PreflightFinding:
+    observed = Text(f"the service catalog has no {kind} endpoint", f"服务目录中没有 {kind}")
+    if kind == VOLUME_SERVICE:
+        size = needs.volumes_gb
+        wanted = Text(f"{wanted.en}, for {size} GiB of volumes", f"{wanted.zh}，用于 {size} GiB 数据卷")
+    return failed(
+        observed,
+        wanted,
+        Text(f"install the {kind} service, or add it to the catalog", f"请安装该服务，或将其加入服务目录：{kind}"),
+        NO_VOLUMES_FIX if kind == VOLUME_SERVICE else NOTHING,
+    )
+
+
+def _comparable_version(service: ApiVersion, minimum: tuple[int, ...]) -> tuple[int, ...]:
+    """Return the version to compare with `minimum`: the microversion if `minimum` is one, else the major version."""
+    return service.micro or service.version if len(minimum) > 1 else service.version
+
+
+def _format_version(version: tuple[int, ...]) -> str:
+    return ".".join(str(part) for part in version)
+
+
+def _check_roles(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    observed = require_fact(facts.roles)
+    for role, name in needs.roles.items():
+        if name in observed:
+            continue
+        actual = ", ".join(sorted(observed))
+        substitute = next((one for one in (role, *SUBSTITUTE_ROLES.get(role, ())) if one in observed), "")
+        fix = Text(f"{needs.key}.roles: {{{role}: {substitute}}}", f"{needs.key}.roles: {{{role}: {substitute}}}")
+        yield failed(
+            Text(f"Keystone has no role {name}; existing roles: {actual}", f"没有角色 {name}；现有 {actual}"),
+            ROLE_PURPOSES[role],
+            Text(f"openstack role create {name}", f"openstack role create {name}"),
+            fix if substitute else NOTHING,
+        )
+
+
+LOGIN_CHECKS = (
+    PreflightCheck(
+        "P01",
+        Text("login", "登录"),
+        Text(
+            "A clouds.yaml entry for an account with the admin role, and a Keystone that no other site shares.",
+            "clouds.yaml 中的一个具有 admin 角色的账户；中心有自己的 Keystone。",
+        ),
+        _check_login,
+        reads=("login",),
+        quick=True,
+    ),
+    PreflightCheck(
+        "P02",
+        Text("services", "服务"),
+        Text(
+            "Keystone v3, Nova (2.64 or newer), Neutron, Glance v2; Cinder v3 where servers have volumes.",
+            "Keystone v3、Nova（2.64 或更新）、Neutron、Glance v2；有数据卷时需要 Cinder v3。",
+        ),
+        _check_api_versions,
+        reads=("services",),
+        quick=True,
+    ),
+    PreflightCheck(
+        "P03",
+        Text("roles", "角色"),
+        Text(
+            "A role for each duty: reader, member and manager, or others that `sites.*.roles` names.",
+            "每项职责一个角色：reader、member、manager，或 `sites.*.roles` 指定的其他角色。",
+        ),
+        _check_roles,
+        reads=("roles",),
+        applies=lambda needs: bool(needs.pending),
+        quick=True,
+    ),
+)

@@ -1,0 +1,278 @@
+"""The OpenStack queries of preflight; each one fills the SiteFacts field of the same name."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import partial
+from ipaddress import IPv4Address, IPv4Network
+from typing import Any
+
+from govcloud.errors import GovcloudError, OutsideFailed
+from health.preflight.apis import OpenStackReader
+from health.preflight.facts import (
+    ApiVersion,
+    CinderPool,
+    ComputeHost,
+    FreeCapacity,
+    GlanceImage,
+    PhysicalNetworks,
+    SiteNetwork,
+    SiteSubnet,
+    TakenName,
+)
+from health.preflight.requirements import SiteRequirements
+from stacks.names import is_uuid
+from stacks.rollout.sites import call_catching_errors
+
+SERVICE_TYPES = ("identity", "network", "image", "compute", "block-storage")
+ROUTER_PORT_OWNERS = (
+    "network:router_interface",
+    "network:router_interface_distributed",
+    "network:ha_router_replicated_interface",
+)
+NET_FIELDS = ("id", "name", "description", "router:external", "shared")
+PROVIDER_FIELDS = ("provider:network_type", "provider:physical_network", "provider:segmentation_id")
+_PLACEMENT_VERSION = "1.17"
+_FLAVOR_VERSION = "2.61"
+"""The first Nova microversion that includes a flavor's description."""
+_BUILDER = "-builder"
+
+
+@dataclass(frozen=True)
+class QueryContext:
+    """The inputs of every preflight query; `project` and `domain` are the scope of the admin token."""
+
+    apis: OpenStackReader
+    needs: SiteRequirements
+    project: str
+    domain: str
+
+
+def _read_api_versions(context: QueryContext) -> Mapping[str, ApiVersion | GovcloudError]:
+    site = context.needs.site
+    answers = {kind: call_catching_errors(site, partial(context.apis.discover_version, kind)) for kind in SERVICE_TYPES}
+    return {kind: answer for kind, answer in answers.items() if answer is not None}
+
+
+def _read_roles(context: QueryContext) -> frozenset[str]:
+    return frozenset(role["name"] for role in context.apis.list_all("identity", "/roles", "roles"))
+
+
+def _read_networks(context: QueryContext) -> tuple[SiteNetwork, ...]:
+    """Return the external and shared networks, and those that the topology names or whose physical network it uses."""
+    queries: list[dict[str, str]] = [{"router:external": "true"}, {"shared": "true"}]
+    for edge in context.needs.edges:
+        given = edge.given
+        queries.append(
+            {"name": given.network} if given.network else {"provider:physical_network": given.physical_network}
+        )
+    fields = {"fields": [*NET_FIELDS, *PROVIDER_FIELDS]}
+    found = (
+        raw
+        for query in queries
+        for raw in context.apis.list_all("network", "/networks", "networks", {**query, **fields})
+    )
+    return tuple({raw["id"]: _parse_network(raw) for raw in found}.values())
+
+
+def _parse_network(raw: Mapping[str, Any]) -> SiteNetwork:
+    return SiteNetwork(
+        id=raw["id"],
+        name=raw["name"],
+        external=bool(raw.get("router:external")),
+        kind=raw.get("provider:network_type") or "",
+        physical=raw.get("provider:physical_network") or "",
+        segment=raw.get("provider:segmentation_id"),
+        mark=raw.get("description") or "",
+    )
+
+
+def _read_subnets(context: QueryContext) -> tuple[SiteSubnet, ...]:
+    wanted = ["id", "network_id", "name", "cidr", "gateway_ip", "allocation_pools", "description"]
+    query = {"ip_version": "4", "fields": wanted}
+    listed = list(context.apis.list_all("network", "/subnets", "subnets", query))
+    shared = {
+        raw["id"]
+        for flag in ("router:external", "shared")
+        for raw in context.apis.list_all("network", "/networks", "networks", {flag: "true", "fields": "id"})
+    }
+    routed = _find_subnets_without_nat(context.apis)
+    return tuple(_parse_subnet(raw, without_nat=raw["network_id"] in shared or raw["id"] in routed) for raw in listed)
+
+
+def _parse_subnet(raw: Mapping[str, Any], *, without_nat: bool) -> SiteSubnet:
+    pools = tuple((IPv4Address(pool["start"]), IPv4Address(pool["end"])) for pool in raw.get("allocation_pools") or ())
+    gateway = IPv4Address(raw["gateway_ip"]) if raw.get("gateway_ip") else None
+    cidr, mark = IPv4Network(raw["cidr"]), raw.get("description") or ""
+    return SiteSubnet(raw["id"], raw["network_id"], raw["name"], cidr, gateway, pools, mark, without_nat)
+
+
+def _find_subnets_without_nat(apis: OpenStackReader) -> frozenset[str]:
+    """Return the ids of the subnets behind gateway routers with SNAT disabled, whose addresses are visible outside."""
+    fields = {"fields": ["id", "external_gateway_info"]}
+    routers = {
+        raw["id"]
+        for raw in apis.list_all("network", "/routers", "routers", fields)
+        if (raw.get("external_gateway_info") or {}).get("enable_snat") is False
+    }
+    if not routers:
+        return frozenset()
+    query = {"device_owner": list(ROUTER_PORT_OWNERS), "fields": ["device_id", "fixed_ips"]}
+    ports = apis.list_all("network", "/ports", "ports", query)
+    return frozenset(ip["subnet_id"] for port in ports if port["device_id"] in routers for ip in port["fixed_ips"])
+
+
+def _count_used_addresses(context: QueryContext) -> Mapping[str, int]:
+    """Return the number of IP addresses in use in each existing external network that the topology names."""
+    named = [edge.given.network for edge in context.needs.edges if edge.given.network]
+    found: dict[str, int] = {}
+    for name in named:
+        for network in context.apis.list_all(
+            "network", "/networks", "networks", {"router:external": "true", "fields": ["id", "name"]}
+        ):
+            if name in {network["id"], network["name"]}:
+                query = {"network_id": network["id"], "fields": "fixed_ips"}
+                ports = context.apis.list_all("network", "/ports", "ports", query)
+                found[network["id"]] = sum(len(port["fixed_ips"]) for port in ports)
+    return found
+
+
+def _read_physical_networks(context: QueryContext) -> PhysicalNetworks:
+    """Return the physical networks from Neutron's agents and, if that extension is enabled, its segment ranges."""
+    if all(edge.given.network for edge in context.needs.edges):
+        return PhysicalNetworks()
+    agents = context.apis.list_all("network", "/agents", "agents", {"fields": "configurations"})
+    names = {name for agent in agents for name in _list_mapped_networks(agent.get("configurations") or {})}
+    vlans: dict[str, list[tuple[int, int]]] = {}
+    for raw in _read_segment_ranges(context.apis):
+        if raw["network_type"] == "vlan":
+            vlans.setdefault(raw["physical_network"], []).append((raw["minimum"], raw["maximum"]))
+    return PhysicalNetworks(frozenset(names | vlans.keys()), {name: tuple(ranges) for name, ranges in vlans.items()})
+
+
+def _list_mapped_networks(configuration: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the physical networks that an Open vSwitch, Linux bridge or OVN agent maps."""
+    yield from configuration.get("bridge_mappings") or ()
+    yield from configuration.get("interface_mappings") or ()
+    for pair in str(configuration.get("bridge-mappings") or "").split(","):
+        if ":" in pair:
+            yield pair.partition(":")[0]
+
+
+def _count_free_segments(context: QueryContext) -> int | None:
+    """Return how many more tenant networks can be created; overlapping ranges are counted twice."""
+    ranges = _read_segment_ranges(context.apis)
+    return sum(raw["maximum"] - raw["minimum"] + 1 - len(raw["used"]) for raw in ranges) if ranges else None
+
+
+def _read_segment_ranges(apis: OpenStackReader) -> list[Mapping[str, Any]]:
+    fields = {"fields": ["network_type", "physical_network", "minimum", "maximum", "used"]}  # skip the long free list
+    try:
+        return list(apis.list_all("network", "/network-segment-ranges", "network_segment_ranges", fields))
+    except OutsideFailed:
+        return []  # most sites do not have the extension
+
+
+def _read_existing_objects(context: QueryContext) -> tuple[TakenName, ...]:
+    """Return the projects, groups, users and flavors that could clash by name; of users, only `*-builder` ones."""
+    domain = context.domain
+    rows = (
+        ("project", "/projects", "projects", {"domain_id": domain}),
+        ("group", "/groups", "groups", {"domain_id": domain}),
+        ("user", "/users", "users", {"domain_id": domain, "name__endswith": _BUILDER}),
+    )
+    found = [
+        TakenName(kind, raw["name"], raw.get("description") or "")
+        for kind, path, key, query in rows
+        for raw in context.apis.list_all("identity", path, key, query)
+    ]
+    flavors = context.apis.list_all("compute", "/flavors", "flavors", {"is_public": "None"}, _FLAVOR_VERSION)
+    return (*found, *(TakenName("flavor", raw["name"], raw.get("description") or "") for raw in flavors))
+
+
+def _read_remaining_quota(context: QueryContext) -> Mapping[str, int]:
+    if not context.needs.shared_objects:
+        return {}
+    quota = context.apis.get("network", f"/quotas/{context.project}/details.json")["quota"]
+    return {kind: _remaining_quota(quota[kind]) for kind in context.needs.shared_objects if kind in quota}
+
+
+def _remaining_quota(quota: Mapping[str, int]) -> int:
+    return -1 if quota["limit"] < 0 else max(0, quota["limit"] - quota["used"] - quota.get("reserved", 0))
+
+
+def _read_free_capacity(context: QueryContext) -> tuple[FreeCapacity, ...]:
+    """Return the free capacity of each compute host according to Placement; full hosts are omitted."""
+    query = {"resources": "VCPU:1,MEMORY_MB:1,DISK_GB:1"}
+    answer = context.apis.get("placement", "/allocation_candidates", query, _PLACEMENT_VERSION)
+    return tuple(
+        FreeCapacity(*(_free_amount(summary["resources"].get(kind)) for kind in ("VCPU", "MEMORY_MB", "DISK_GB")))
+        for summary in answer["provider_summaries"].values()
+    )
+
+
+def _free_amount(resource: Mapping[str, int] | None) -> int:
+    return max(0, resource["capacity"] - resource["used"]) if resource else 0
+
+
+def _read_compute_hosts(context: QueryContext) -> tuple[ComputeHost, ...]:
+    services = context.apis.get("compute", "/os-services", {"binary": "nova-compute"})["services"]
+    return tuple(ComputeHost(s["host"], s["zone"], s["state"] == "up" and s["status"] == "enabled") for s in services)
+
+
+def _read_cinder_pools(context: QueryContext) -> tuple[CinderPool, ...]:
+    if not context.needs.volumes_gb:
+        return ()
+    pools = context.apis.get("block-storage", "/scheduler-stats/get_pools", {"detail": "true"})["pools"]
+    free = [(pool["name"], (pool.get("capabilities") or {}).get("free_capacity_gb")) for pool in pools]
+    return tuple(CinderPool(name, float(gb) if isinstance(gb, int | float) else None) for name, gb in free)
+
+
+def _read_hypervisor_types(context: QueryContext) -> frozenset[str]:
+    """Return the hypervisor types, which matter only when an image file is a lab recipe."""
+    listed = context.apis.get("compute", "/os-hypervisors/detail")["hypervisors"]
+    return frozenset(str(one["hypervisor_type"]) for one in listed)
+
+
+def _read_images(context: QueryContext) -> tuple[GlanceImage, ...]:
+    found: dict[str, GlanceImage] = {}
+    for name in context.needs.images:
+        if wanted := context.needs.declared.images.get(name):
+            listed = context.apis.list_all("image", "/images", "images", {"name": wanted})
+            found |= {raw["id"]: _parse_image(raw) for raw in (*listed, *_find_image_by_id(context.apis, wanted))}
+    return tuple(found.values())
+
+
+def _find_image_by_id(apis: OpenStackReader, wanted: str) -> Iterable[Mapping[str, Any]]:
+    if not is_uuid(wanted):
+        return ()
+    try:
+        return [apis.get("image", f"/images/{wanted}")]
+    except OutsideFailed:
+        return ()  # no image has the id
+
+
+def _parse_image(raw: Mapping[str, Any]) -> GlanceImage:
+    limits = raw.get("min_disk") or 0, raw.get("min_ram") or 0
+    return GlanceImage(
+        raw["id"], raw["name"] or "", raw["status"], raw["visibility"], raw.get("disk_format") or "", *limits
+    )
+
+
+FACT_QUERIES: Mapping[str, Callable[[QueryContext], Any]] = {
+    "services": _read_api_versions,
+    "roles": _read_roles,
+    "networks": _read_networks,
+    "subnets": _read_subnets,
+    "addresses": _count_used_addresses,
+    "physical": _read_physical_networks,
+    "taken": _read_existing_objects,
+    "allowance": _read_remaining_quota,
+    "segments": _count_free_segments,
+    "rooms": _read_free_capacity,
+    "hosts": _read_compute_hosts,
+    "pools": _read_cinder_pools,
+    "hypervisors": _read_hypervisor_types,
+    "images": _read_images,
+}

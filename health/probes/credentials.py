@@ -1,0 +1,59 @@
+"""The CA that probes trust, and the credentials they authenticate with."""
+
+from __future__ import annotations
+
+import os
+import ssl
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Self
+
+if TYPE_CHECKING:
+    from inventories.operator_credentials import OperatorCredentials
+
+
+@dataclass(frozen=True)
+class ProbeCredentials:
+    """The credentials for probes: CA certificate, operator certificate and key (PEM, may be empty), and passwords."""
+
+    ca_certificate: str = field(repr=False)
+    certificate: str = field(default="", repr=False)
+    key: str = field(default="", repr=False)
+    passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
+    other_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
+
+    @classmethod
+    def from_operator_keys(cls, found: OperatorCredentials) -> Self:
+        """Build the probe credentials from the operator's secrets."""
+        return cls(
+            found.authority, found.operator.certificate, found.operator.key, found.passwords, found.other_passwords
+        )
+
+    def passwords_of(self, account: str) -> tuple[str, ...]:
+        """Return the passwords to try for an account; after an interrupted rotation, a host may have either of two."""
+        current, other = self.passwords.get(account, ""), self.other_passwords.get(account)
+        return (current, other) if other else (current,)
+
+
+def create_tls_context(keys: ProbeCredentials) -> ssl.SSLContext:
+    """Return a TLS context that trusts only the cloud's CA and presents the operator's certificate."""
+    tls = ssl.create_default_context(cadata=keys.ca_certificate)
+    if keys.certificate:
+        with memory_file(keys.certificate + "\n" + keys.key) as path:
+            tls.load_cert_chain(path)
+    return tls
+
+
+class memory_file:  # noqa: N801 - named like a function because it is used as a context manager
+    """A context manager that exposes a text as an in-memory file and yields its path; nothing is written to disk."""
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+
+    def __enter__(self) -> str:
+        self._file = os.memfd_create("govcloud", os.MFD_CLOEXEC)
+        os.write(self._file, self._text.encode())
+        return f"/proc/self/fd/{self._file}"
+
+    def __exit__(self, *_: object) -> None:
+        os.close(self._file)

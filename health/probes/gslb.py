@@ -1,0 +1,76 @@
+"""Queries a DNS (GSLB) server for a name, as a client's resolver would."""
+
+from __future__ import annotations
+
+import socket
+from dataclasses import dataclass
+
+import dns.exception
+import dns.message
+import dns.query
+import dns.rcode
+import dns.rdatatype
+import dns.rrset
+
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+from health.probes.endpoints import resolve_probe_endpoint
+
+PORT = 53
+UDP_ATTEMPTS = 2
+"""UDP attempts per query; one lost datagram does not indicate a fault."""
+
+
+@dataclass(frozen=True)
+class DnsReading:
+    """One DNS server's answer: the sorted addresses, and the TTL in seconds (None if there are no records)."""
+
+    addresses: tuple[str, ...]
+    ttl: int | None
+
+
+def resolve_name(server: str, name: str, seconds: float, tcp_timeout: float = 0.0) -> DnsReading:
+    """Query the DNS server at an address for a name's A records within `seconds`. Raises NoAnswer.
+
+    With `tcp_timeout`, a server that does not respond but accepts a TCP connection is treated as slow rather than
+    unreachable, and gets that many more seconds.
+    """
+    query = dns.message.make_query(name, dns.rdatatype.A)
+    try:
+        answer = _send_query(query, server, seconds)
+    except NoAnswer:
+        if not tcp_timeout:
+            raise
+        answer = _retry_over_tcp(query, server, seconds, tcp_timeout)
+    if answer.rcode() != dns.rcode.NOERROR:
+        code = dns.rcode.to_text(answer.rcode())
+        raise NoAnswer(
+            Text(f"the DNS query for {name} failed: {code}", f"{name} 的 DNS 查询失败：{code}"),
+            code="dns-query-rejected",
+        )
+    sets: list[dns.rrset.RRset] = [rows for rows in answer.answer if rows.rdtype == dns.rdatatype.A]
+    addresses = sorted(row.to_text() for rows in sets for row in rows)
+    return DnsReading(tuple(addresses), min((rows.ttl for rows in sets), default=None))
+
+
+def _send_query(query: dns.message.Message, server: str, seconds: float) -> dns.message.Message:
+    endpoint = resolve_probe_endpoint(server, PORT)
+    # An SSH forward carries only TCP, which needs no retries.
+    send, tries = (dns.query.tcp, 1) if endpoint.forwarded else (dns.query.udp, UDP_ATTEMPTS)
+    for _ in range(tries):
+        try:
+            return send(query, endpoint.host, timeout=seconds / tries, port=endpoint.port)
+        except dns.exception.Timeout:
+            continue
+        except (dns.exception.DNSException, OSError, EOFError) as error:
+            raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}"), code="dns-no-response") from error
+    raise NoAnswer(Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答"), code="dns-no-response")
+
+
+def _retry_over_tcp(query: dns.message.Message, server: str, seconds: float, tcp_timeout: float) -> dns.message.Message:
+    endpoint = resolve_probe_endpoint(server, PORT)
+    try:
+        with socket.create_connection((endpoint.host, endpoint.port), seconds) as connection:
+            return dns.query.tcp(query, endpoint.host, timeout=tcp_timeout, sock=connection)
+    except (dns.exception.DNSException, OSError, EOFError) as error:
+        raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}"), code="dns-no-response") from error

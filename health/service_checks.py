@@ -1,0 +1,68 @@
+"""The interface by which each service kind declares its probes, health rules and smoke tests."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cache
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from govcloud.text import Text
+from topology.derived.service_kind import import_kind_module
+from topology.kinds import SERVICE_KIND_NAMES
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from health.probes.fleet import Fleet
+    from health.probes.http_client import ProbeClient
+    from health.status.readings import Readings
+    from health.status.view import StatusView
+
+
+class ProbeCall(NamedTuple):
+    """One call of a probe function: `reader(*args)`. `key` is the host name, or a tuple that starts with it."""
+
+    reader: Callable[..., Any]
+    key: Any
+    args: tuple[Any, ...]
+
+
+class HealthRule(NamedTuple):
+    """A health rule or smoke test, with its id and a statement of what it requires.
+
+    For a health rule, `evaluate` takes a status view and yields findings. For a smoke test, it takes a
+    SmokeTestContext and yields the tests to run.
+    """
+
+    id: str
+    reason: Text
+    evaluate: Callable[[Any], Iterator[Any]]
+
+
+class RuleGroup(NamedTuple):
+    """A function that builds status views of one type, and the health rules to evaluate on each view."""
+
+    views: Callable[[Fleet, Readings], Iterator[StatusView]]
+    rules: tuple[HealthRule, ...]
+
+
+@dataclass(frozen=True)
+class ServiceChecks:
+    """The health rules, smoke tests and probes of one service kind; each `health.kinds` module exports one."""
+
+    rule_groups: tuple[RuleGroup, ...]
+    smoke_tests: tuple[HealthRule, ...]
+    probes: Callable[[Fleet, ProbeClient], Iterator[ProbeCall]] = lambda _fleet, _web: iter(())
+
+
+def probe_hosts_with(
+    reader: Callable[[ProbeClient, str], Any], variable: str
+) -> Callable[[Fleet, ProbeClient], Iterator[ProbeCall]]:
+    """Return a function that yields a call of `reader(client, address)` for each host that defines `variable`."""
+    return lambda fleet, web: (ProbeCall(reader, p.host, (web, p.address)) for p in fleet.hosts_with(variable))
+
+
+@cache
+def load_service_checks() -> tuple[ServiceChecks, ...]:
+    """Return the health checks of every service kind."""
+    return tuple(import_kind_module("health.kinds", name).KIND for name in SERVICE_KIND_NAMES)

@@ -1,0 +1,134 @@
+"""The context that smoke tests share: hosts, clients, and a record of the test data to delete afterwards."""
+
+from __future__ import annotations
+
+import secrets
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any
+
+from govcloud.parallel import NoAnswer, NotReached, Unknown, call_parallel
+from govcloud.text import Text
+from health.probes.application import NotReceived, ReceiptReading, submit_form
+from health.probes.credentials import ProbeCredentials
+from health.probes.database import DatabaseLogin, query_row
+from health.probes.fleet import Fleet, Host
+from health.probes.http_client import ProbeClient
+from health.probes.patroni import PatroniReading, read_patroni
+from health.smoke_tests.runner import Disproved
+from health.verdicts import CheckResult, Verdict
+
+APPLICANT = "govcloud verify"
+RECEIPT_EXISTS_SQL = "SELECT EXISTS (SELECT FROM applications WHERE number = %s)"
+DELETE_TEST_DATA_SQL = (
+    "WITH gone AS (DELETE FROM applications WHERE client_key = ANY(%s) RETURNING 1) SELECT count(*) FROM gone"
+)
+
+
+@dataclass
+class SmokeTestContext:
+    """The hosts, credentials and helper queries that smoke tests use.
+
+    `seconds` is the timeout of each call. `written` has the idempotency keys of the test submissions, by database.
+    """
+
+    fleet: Fleet
+    keys: ProbeCredentials
+    web: ProbeClient
+    seconds: float
+    written: dict[str, set[str]] = field(default_factory=dict)
+
+    @property
+    def active_instances(self) -> tuple[Host, ...]:
+        """Return the application instances at the active sites."""
+        return tuple(place for place in self.fleet.hosts_with("app_database") if place.active)
+
+    def one_instance_per_app(self) -> tuple[Host, ...]:
+        """Return one active instance of each application."""
+        return tuple({app.service: app for app in reversed(self.active_instances)}.values())
+
+    def new_key(self, app: Host) -> str:
+        """Return a new idempotency key for a test submission."""
+        return f"verify-{app.host[:20]}-{secrets.token_hex(8)}"
+
+    def submit_test_form(self, app: Host, key: str, scan: bytes = b"") -> ReceiptReading:
+        """Submit a test form through one instance and return the receipt. Raises NoAnswer.
+
+        The key is recorded for cleanup unless the submission certainly was not stored.
+        """
+        keys = self.written.setdefault(str(app.variables["app_database"]), set())
+        new = key not in keys
+        keys.add(key)
+        try:
+            return submit_form(self.web, app.address, key, APPLICANT, int(app.variables["app_port"]), scan=scan)
+        except (NotReached, NotReceived):
+            if new:
+                keys.discard(key)
+            raise
+
+    def database_servers(self, app: Host) -> tuple[Host, ...]:
+        """Return all servers of an application's database, including those at the DR site."""
+        wanted = app.variables["app_database"]
+        return tuple(
+            place
+            for place in self.fleet.hosts_with("patroni_databases")
+            if any(row["name"] == wanted for row in place.variables["patroni_databases"])
+        )
+
+    def find_primary(self, app: Host) -> tuple[Host, PatroniReading]:
+        """Return the current primary of an application's database at the active sites. Raises Disproved."""
+        city = [place for place in self.database_servers(app) if not place.variables["patroni_standby_of"]]
+        responses = call_parallel(
+            {place: partial(read_patroni, self.web, place.address) for place in city}, self.seconds
+        )
+        found = [
+            (place, reading)
+            for place, reading in responses.items()
+            if not isinstance(reading, Unknown) and reading.role == "primary" and reading.state == "running"
+        ]
+        if len(found) != 1:
+            names = ", ".join(place.host for place, _ in found) or "none"
+            raise Disproved(f"expected exactly one primary, found: {names}", f"应有且仅有一个主库，现为：{names}")
+        return found[0]
+
+    def has_receipt(self, server: Host, app: Host, number: str) -> bool:
+        """Return whether a database server has a receipt. Raises NoAnswer."""
+        return bool(
+            query_row(self._build_login(server.address, app), self.keys, RECEIPT_EXISTS_SQL, [number], self.seconds)[0]
+        )
+
+    def routes_to_primary(self, proxy: Host, app: Host, port: int, *, pooled: bool = False) -> bool:
+        """Return whether a proxy port routes to a server that accepts writes. Raises NoAnswer."""
+        statement = "SELECT NOT pg_is_in_recovery()"
+        login = replace(self._build_login(proxy.address, app, port), pooled=pooled)
+        return bool(query_row(login, self.keys, statement, [], self.seconds)[0])
+
+    def delete_test_data(self) -> tuple[CheckResult, ...]:
+        """Delete the test data; return a result for each database where that failed."""
+        left = {database: sorted(keys) for database, keys in self.written.items() if keys}
+        return tuple(row for database, keys in left.items() if (row := self._delete_from_database(database, keys)))
+
+    def _delete_from_database(self, database: str, keys: list[str]) -> CheckResult | None:
+        reason: Text = Text("the database is unreachable", "无法访问数据库")
+        app = next(
+            place for place in self.fleet.hosts_with("app_database") if place.variables["app_database"] == database
+        )
+        for proxy in app.variables["app_entrances"]:
+            login = self._build_login(str(proxy["address"]), app, int(proxy["port"]))
+            try:
+                query_row(login, self.keys, DELETE_TEST_DATA_SQL, [keys], self.seconds, writes=True)
+            except NoAnswer as error:
+                reason = error.what
+            else:
+                return None
+        message = Text(
+            f"test submissions may remain in the database ({', '.join(keys)}): {reason.en}",
+            f"本次检查写入的申请可能仍在（{', '.join(keys)}）：{reason.zh}",
+        )
+        return CheckResult("V09", Verdict.UNKNOWN, app.service, database, message)
+
+    def _build_login(self, address: str, app: Host, port: int | None = None) -> DatabaseLogin:
+        overrides: dict[str, Any] = {} if port is None else {"port": port, "proxied": True}
+        return DatabaseLogin(
+            address, str(app.variables["app_database"]), str(app.variables["app_database_user"]), **overrides
+        )

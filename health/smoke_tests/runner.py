@@ -1,0 +1,76 @@
+"""Runs smoke tests in parallel, retrying each until it passes or the timeout expires."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from govcloud.errors import GovcloudError
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
+from govcloud.text import Text
+from health.verdicts import CheckResult, Verdict
+
+RETRY_INTERVAL_S = 1.0
+GRACE_S = 5.0
+"""Extra seconds for an attempt that is still running when the timeout expires."""
+
+
+class Disproved(Exception):
+    """A smoke test got a wrong response. The test is retried, because the service may still converge."""
+
+    def __init__(self, en: str, zh: str) -> None:
+        super().__init__(en)
+        self.message = Text(en, zh)
+
+
+@dataclass(frozen=True)
+class SmokeTest:
+    """One smoke test. `run` returns a success message, or raises Disproved.
+
+    A refused connection also fails the test; any other error makes its result unknown.
+    """
+
+    rule: str
+    subject: str
+    where: str
+    run: Callable[[], Text]
+
+
+def run_smoke_tests(tests: tuple[SmokeTest, ...], seconds: float) -> tuple[CheckResult, ...]:
+    """Run all smoke tests in parallel, retrying each until it passes; return their results within about `seconds`."""
+    deadline = time.monotonic() + seconds
+    results = call_parallel(
+        {number: partial(_retry_until_pass, test, deadline) for number, test in enumerate(tests)}, seconds + GRACE_S
+    )
+    return tuple(
+        _build_result(test, Verdict.UNKNOWN, row.reason, seconds)
+        if isinstance(row := results[number], Unknown)
+        else row
+        for number, test in enumerate(tests)
+    )
+
+
+def _retry_until_pass(test: SmokeTest, deadline: float) -> CheckResult:
+    started = time.monotonic()
+    while True:
+        verdict, message = _run_once(test)
+        if verdict is Verdict.PASS or time.monotonic() + RETRY_INTERVAL_S > deadline:
+            return _build_result(test, verdict, message, time.monotonic() - started)
+        time.sleep(RETRY_INTERVAL_S)
+
+
+def _run_once(test: SmokeTest) -> tuple[Verdict, Text]:
+    try:
+        return Verdict.PASS, test.run()
+    except Disproved as error:
+        return Verdict.FAIL, error.message
+    except NoAnswer as error:
+        return Verdict.FAIL if error.is_refused else Verdict.UNKNOWN, error.what
+    except GovcloudError as error:
+        return Verdict.UNKNOWN, error.what
+
+
+def _build_result(test: SmokeTest, verdict: Verdict, message: Text, seconds: float) -> CheckResult:
+    return CheckResult(test.rule, verdict, test.subject, test.where, message, seconds)

@@ -1,0 +1,77 @@
+"""Smoke-tests every service of a cloud after it has been configured."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from typing import Any
+
+from govcloud.errors import AnswerNo, GovcloudError, OutsideFailed
+from govcloud.text import Text
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Fleet, HostVariables
+from health.probes.http_client import ProbeClient
+from health.service_checks import load_service_checks
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import run_smoke_tests
+from health.verdicts import CheckResult, Verdict, exit_code_for
+
+REQUEST_TIMEOUT_S = 5.0
+"""Timeout for a single request of a smoke test."""
+SMOKE_TEST_TIMEOUT_S = 60.0
+"""Timeout for all smoke tests together; after a change, health checks and replicas need time to converge."""
+SMOKE_TESTS = tuple(
+    sorted((rule for kind in load_service_checks() for rule in kind.smoke_tests), key=lambda rule: rule.id)
+)
+
+
+@dataclass(frozen=True)
+class VerifyReport:
+    """The results of the smoke tests, ordered by rule id."""
+
+    rows: tuple[CheckResult, ...]
+
+    @property
+    def exit_code(self) -> int:
+        """0 if every smoke test passed, 1 if one failed, 5 if none failed but a result is unknown."""
+        return exit_code_for(row.verdict for row in self.rows)
+
+    @property
+    def messages(self) -> tuple[GovcloudError, ...]:
+        """Return one error for each smoke test that did not pass."""
+        return tuple(_to_error(row) for row in self.rows if row.verdict is not Verdict.PASS)
+
+    def document(self) -> dict[str, Any]:
+        return {
+            "ok": self.exit_code == 0,
+            "exit_code": self.exit_code,
+            "rows": [row.document() for row in self.rows],
+        }
+
+
+def verify_services(
+    hosts: HostVariables, keys: ProbeCredentials, seconds: float = SMOKE_TEST_TIMEOUT_S, only: Collection[str] = ()
+) -> VerifyReport:
+    """Smoke-test all services, or those in `only`; `hosts` has the inventory variables by host.
+
+    The tests run in parallel and are retried for about `seconds`. Their test data is deleted afterwards.
+    """
+    fleet = Fleet.from_variables(hosts)
+    tools = SmokeTestContext(fleet, keys, ProbeClient(keys, REQUEST_TIMEOUT_S), REQUEST_TIMEOUT_S)
+    tests = [test for row in SMOKE_TESTS for test in row.evaluate(tools) if not only or test.subject in only]
+    rows = run_smoke_tests(tuple(tests), seconds)
+    return VerifyReport((*rows, *tools.delete_test_data()))
+
+
+def _to_error(row: CheckResult) -> GovcloudError:
+    where = f"{row.subject} ({row.where})" if row.where else row.subject
+    fix = Text(
+        "run govcloud status to find the cause, then deploy again", "请用 govcloud status 查明原因，然后重新执行 deploy"
+    )
+    kind = AnswerNo if row.verdict is Verdict.FAIL else OutsideFailed
+    return kind(
+        Text(f"{row.rule} {row.message.en}", f"{row.rule} {row.message.zh}"),
+        code="smoke-test-not-passed",
+        where=where,
+        fix=fix,
+    )

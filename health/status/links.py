@@ -1,0 +1,209 @@
+"""Health rules for the WAN links between sites, as measured by the hosts, and for the hosts' clocks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from itertools import combinations
+from typing import Any
+
+from govcloud.parallel import Unknown
+from govcloud.text import Text
+from health.probes.exporter import HostReading, RoundTrip, read_host
+from health.probes.fleet import Fleet
+from health.service_checks import HealthRule
+from health.status.readings import Readings
+from health.status.view import HealthFinding, failed, probe_failure, unknown
+from topology.model import Link
+
+MAX_MEASUREMENT_AGE_S = 100.0
+"""Maximum age of a usable measurement. Hosts measure every 30 seconds, so this allows three missed measurements."""
+WINDOW_SECONDS = 10.0
+"""The lowest round-trip time within this many seconds of the latest measurement is reported."""
+SLOW_FACTOR, SLOW_MS = 1.5, 1.0
+MAX_CLOCK_SKEW_S = 5.0
+
+
+@dataclass(frozen=True)
+class LinkView:
+    """The status of the links between two sites.
+
+    `measured_ms` is the lowest recent round-trip time, or None if the latest ping was lost. `age` is the number of
+    seconds since the latest ping, or None if no host reported one.
+    """
+
+    one: str
+    other: str
+    links: Mapping[str, float]
+    measured_ms: float | None
+    age: float | None
+    kind: str = "line"
+    may_lose: int | None = None
+    versions: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        return f"{self.one} - {self.other}"
+
+    @property
+    def inferred_link(self) -> str:
+        """Return the link that probably carries the traffic: the one whose declared latency is nearest the measured."""
+        if self.measured_ms is None or not self.links or self.is_slow:
+            return ""
+        return min(self.links, key=lambda name: abs(self.links[name] - (self.measured_ms or 0)))
+
+    @property
+    def is_slow(self) -> bool:
+        slowest = max(self.links.values(), default=0.0)
+        return bool(self.links) and (self.measured_ms or 0) > slowest * SLOW_FACTOR + SLOW_MS
+
+    def summary(self) -> Text:
+        if self.measured_ms is None:
+            return Text("not measured", "没有测量") if self.age is None else Text("no reply to pings", "ping 没有回应")
+        trip = f"{self.measured_ms:.1f} ms"
+        by = self.inferred_link or "?"
+        return Text(
+            f"up, round trip {trip}, over {by} (inferred from latency)", f"连通，往返 {trip}，按时延推断经 {by}"
+        )
+
+    def document(self) -> dict[str, Any]:
+        return {
+            "up": None if self.age is None else self.measured_ms is not None,
+            "tried_seconds_ago": None if self.age is None else round(self.age, 1),
+            "round_trip_ms": None if self.measured_ms is None else round(self.measured_ms, 3),
+            "declared_ms": dict(self.links),
+            "carries": self.inferred_link or None,
+            "carries_is_inferred_from": "latency",
+        }
+
+
+@dataclass(frozen=True)
+class HostsView:
+    """The status of all hosts: each host's clock skew in seconds, or Unknown if its exporter did not respond.
+
+    `slow` has the response times of slow hosts in seconds. `on_root` lists the hosts whose data is still on the root
+    disk instead of their volume.
+    """
+
+    clocks: Mapping[str, float | Unknown]
+    slow: Mapping[str, float] = field(default_factory=dict)
+    on_root: tuple[str, ...] = ()
+    name: str = "hosts"
+    kind: str = "hosts"
+    may_lose: int | None = None
+    versions: tuple[str, ...] = ()
+
+    def summary(self) -> Text:
+        known = [skew for skew in self.clocks.values() if not isinstance(skew, Unknown)]
+        worst = max((abs(skew) for skew in known), default=0.0)
+        text = Text(
+            f"{len(known)} of {len(self.clocks)} respond, clocks within {worst:.1f} s",
+            f"{len(self.clocks)} 台中 {len(known)} 台应答，时钟偏差不超过 {worst:.1f} 秒",
+        )
+        if self.slow:
+            slowest = max(self.slow, key=self.slow.__getitem__)
+            count, spent = len(self.slow), self.slow[slowest]
+            text = Text(
+                f"{text.en}; {count} slow, {slowest} took {spent:.1f} s",
+                f"{text.zh}；{count} 台缓慢，{slowest} 用时 {spent:.1f} 秒",
+            )
+        if self.on_root:
+            count = len(self.on_root)
+            text = Text(
+                f"{text.en}; {count} with data on the root disk: run deploy --move-data",
+                f"{text.zh}；{count} 台的数据仍在系统盘：deploy --move-data",
+            )
+        return text
+
+    def document(self) -> dict[str, Any]:
+        return {
+            host: {
+                "clock_seconds": None if isinstance(skew, Unknown) else round(skew, 1),
+                "unknown": skew.reason.en if isinstance(skew, Unknown) else None,
+                "slow_seconds": round(self.slow[host], 1) if host in self.slow else None,
+                "data_on_root_disk": host in self.on_root,
+            }
+            for host, skew in self.clocks.items()
+        }
+
+
+def list_link_views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Iterator[LinkView]:
+    """Yield one view per pair of sites; `links` are the topology's links by name."""
+    for one, other in combinations(fleet.sites, 2):
+        trips = [
+            trip
+            for source, target in ((one, other), (other, one))
+            for trip in _list_round_trips(fleet, readings, source, target)
+        ]
+        last = min(trips, key=lambda trip: trip.age, default=None)
+        declared = {name: 2 * link.latency_ms for name, link in links.items() if set(link.between) == {one, other}}
+        yield LinkView(one, other, declared, _best_round_trip_ms(trips, last), last.age if last else None)
+
+
+def _best_round_trip_ms(trips: list[RoundTrip], last: RoundTrip | None) -> float | None:
+    """Return the lowest round-trip time (ms) measured around the latest ping, or None if that ping was lost."""
+    if last is None or last.seconds is None:
+        return None
+    near = [trip.seconds for trip in trips if trip.seconds is not None and trip.age <= last.age + WINDOW_SECONDS]
+    return 1000 * min(near)
+
+
+def list_hosts_views(readings: Readings) -> Iterator[HostsView]:
+    """Yield the single view that covers all hosts."""
+    hosts = readings.of(read_host)
+    clocks = {host: reading if isinstance(reading, Unknown) else reading.skew for host, reading in hosts.items()}
+    on_root = tuple(host for host, reading in hosts.items() if isinstance(reading, HostReading) and reading.on_root)
+    yield HostsView(clocks, readings.slow, on_root)
+
+
+def _list_round_trips(fleet: Fleet, readings: Readings, source: str, target: str) -> Iterator[RoundTrip]:
+    """Yield the recent round-trip measurements from the hosts of one site to another site."""
+    for place in fleet.hosts:
+        reading = readings.of(read_host)[place.host]
+        if place.site == source and isinstance(reading, HostReading) and target in reading.round_trips:
+            trip = reading.round_trips[target]
+            if trip.age <= MAX_MEASUREMENT_AGE_S:
+                yield trip
+
+
+def _check_link_up(view: LinkView) -> Iterator[HealthFinding]:
+    if view.measured_ms is None and view.age is not None:
+        yield failed(
+            "",
+            "pings between the sites get no reply: the links or one of the sites are down",
+            "两中心之间没有回应：线路或其中一个中心中断",
+        )
+    elif view.age is None:
+        yield unknown("", Text("no host reported a recent measurement", "没有主机报告近期测量"))
+
+
+def _check_latency(view: LinkView) -> Iterator[HealthFinding]:
+    if view.is_slow:
+        declared = ", ".join(f"{name} {trip:g} ms" for name, trip in view.links.items())
+        yield failed(
+            "",
+            f"the round trip of {view.measured_ms:.1f} ms is slower than declared: {declared}",
+            f"往返 {view.measured_ms:.1f} 毫秒，声明为：{declared}",
+        )
+
+
+def _check_exporters(view: HostsView) -> Iterator[HealthFinding]:
+    for host, skew in view.clocks.items():
+        if isinstance(skew, Unknown):
+            yield probe_failure(host, skew)
+
+
+def _check_clocks(view: HostsView) -> Iterator[HealthFinding]:
+    for host, skew in view.clocks.items():
+        if not isinstance(skew, Unknown) and abs(skew) > MAX_CLOCK_SKEW_S:
+            yield failed(host, f"the clock is off by {skew:+.0f} s", f"时钟偏差 {skew:+.0f} 秒")
+
+
+LINK_RULES = (
+    HealthRule("S61", Text("Sites reach each other.", "各中心之间连通。"), _check_link_up),
+    HealthRule("S62", Text("Link latency is as declared.", "线路时延与声明相符。"), _check_latency),
+)
+HOSTS_RULES = (
+    HealthRule("S71", Text("Every host reports its metrics.", "每台主机都报告指标。"), _check_exporters),
+    HealthRule("S72", Text("Host clocks are in sync.", "时钟一致。"), _check_clocks),
+)

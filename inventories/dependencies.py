@@ -1,0 +1,47 @@
+"""Resolves service dependencies: the service named under `uses`, otherwise the only one of the required kind."""
+
+from __future__ import annotations
+
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
+from topology.derived.dependencies import find_candidates
+from topology.model import Cloud
+
+
+def require_dependency(cloud: Cloud, service: str, kind: str) -> str:
+    """Return the service of `kind` that `service` depends on. Raises InputInvalid if there is none or several."""
+    found = find_dependency(cloud, service, kind)
+    if found is None:
+        raise InputInvalid(
+            Text(
+                f"the service needs a service of kind {kind}, but the topology has none",
+                f"该服务依赖 {kind} 类服务，但拓扑中没有",
+            ),
+            code="service-dependency-missing",
+            where=f"services.{service}",
+            fix=Text(f"add a service with kind: {kind}", f"请添加 kind: {kind} 的服务"),
+        )
+    return found
+
+
+def find_dependency(cloud: Cloud, service: str, kind: str) -> str | None:
+    """Like `require_dependency`, but return None if the cloud has no service of that kind."""
+    found = find_candidates(cloud, service, kind)
+    if len(found) > 1:
+        listed = ", ".join(found)
+        raise InputInvalid(
+            Text(
+                f"the dependency is ambiguous: several services have kind {kind}: {listed}",
+                f"可用的 {kind} 类服务不止一个：{listed}",
+            ),
+            code="service-dependency-ambiguous",
+            where=f"services.{service}.uses",
+            fix=Text("name one of them under uses", "请在 uses 中指明一个"),
+        )
+    return found[0] if found else None
+
+
+def list_dependents(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
+    """Return the services of `kind` that depend on `service`, in topology order."""
+    service_kind = cloud.services[service].kind
+    return tuple(name for name in cloud.of_kind(kind) if require_dependency(cloud, name, service_kind) == service)

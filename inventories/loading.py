@@ -1,0 +1,222 @@
+"""Loads a cloud's inventory from its topology and stack outputs, including the SSH settings of each host."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+from govcloud.errors import InputInvalid
+from govcloud.home import StateDirectory, get_state_directory
+from govcloud.text import Text
+from inventories.ansible import SshTarget
+from inventories.connections import HostRoute, set_routes
+from inventories.derive import Inventory, derive_inventory
+from inventories.hosts import HostRegistry, build_host_registry
+from inventories.jumps import JumpChain, write_jump_config
+from inventories.outputs import DeployedResources, ReadStackOutputs, read_deployed_resources
+from inventories.process_dirs import own_process_dir, process_dir_of
+from inventories.runtime import create_runtime_dir, write_private
+from inventories.vault import SECRETS_FILE, Vault
+from stacks.rollout.encryption import open_secrets
+from stacks.rollout.engines import PULUMI
+from stacks.rollout.stack_index import known_stacks
+from stacks.store.sharing import try_pull_state
+from topology.addressing.ledger import load_address_plan
+from topology.load import load_cloud
+from topology.model import Cloud
+
+KNOWN_HOSTS = "known_hosts"
+PLAIN_PATH = re.compile(r"^[A-Za-z0-9_./+-]+$")
+
+FindBundle = Callable[[Cloud, Path], Path | None]
+"""Returns the package bundle directory for a cloud and the directory of its topology, or None if there is none."""
+
+
+def no_bundle(_: Cloud, __: Path) -> Path | None:
+    return None
+
+
+@dataclass(frozen=True)
+class LoadedInventory:
+    """A cloud's inventory with its deployed resources and SSH targets; `folder` is the runtime directory."""
+
+    register: HostRegistry
+    inventory: Inventory
+    deployed: DeployedResources
+    ssh_targets: Mapping[str, SshTarget]
+    home: StateDirectory
+    folder: Path
+
+    @property
+    def cloud(self) -> Cloud:
+        return self.register.cloud
+
+
+def open_inventory(
+    source: Path,
+    environ: Mapping[str, str],
+    note: Callable[[Text], None],
+    find_bundle: FindBundle = no_bundle,
+    *,
+    owner: int | None = None,
+) -> LoadedInventory:
+    """Load the topology and stack outputs, and write the departments' private keys to a tmpfs directory.
+
+    The keys are removed when this process exits, or are left for the process `owner` if one is given.
+
+    Raises:
+        TopologyInvalid: the topology has errors.
+        InputInvalid: a service dependency is ambiguous, or the passphrase does not decrypt the state.
+        GateRefused: the passphrase is missing, or no tmpfs directory is available.
+    """
+    cloud = load_cloud(source)
+    return open_inventory_for_hosts(
+        build_host_registry(cloud, load_address_plan(cloud, source)), source, environ, note, find_bundle, owner=owner
+    )
+
+
+def open_inventory_for_hosts(
+    hosts: HostRegistry,
+    source: Path,
+    environ: Mapping[str, str],
+    note: Callable[[Text], None],
+    find_bundle: FindBundle = no_bundle,
+    *,
+    owner: int | None = None,
+) -> LoadedInventory:
+    """Like `open_inventory`, for a topology that is already loaded."""
+    topology_dir = source if source.is_dir() else source.parent
+    home = get_state_directory(hosts.cloud.name, environ)
+    found = read_deployed_resources(hosts, stack_output_reader(home, topology_dir, environ, note))
+    inventory = derive_inventory(hosts, find_bundle(hosts.cloud, topology_dir), found.volumes)
+    folder = create_runtime_dir(runtime_name(home), environ)
+    keys = own_process_dir(folder) if owner is None else process_dir_of(folder, owner)
+    targets = _build_ssh_targets(hosts, found, home, keys, _write_renewed_key(home, keys, environ, note))
+    return LoadedInventory(hosts, inventory, found, targets, home, folder)
+
+
+def _write_renewed_key(
+    home: StateDirectory, folder: Path, environ: Mapping[str, str], note: Callable[[Text], None]
+) -> Path | None:
+    """Write the cloud's rotated SSH key to a tmpfs directory and return its path; None if there is no such key."""
+    path = home.folder / SECRETS_FILE
+    # Decrypt only if there is a rotated key, so that hosts otherwise stay accessible when this file is damaged.
+    if not path.exists() or b'"ssh_key"' not in path.read_bytes():
+        return None
+    stored = Vault(path, open_secrets(home, environ, note)).read(())
+    if not stored or not stored.ssh_key:
+        return None
+    write_private(folder / "renewed.key", stored.ssh_key)
+    return folder / "renewed.key"
+
+
+def use_inventory_routes(opened: LoadedInventory) -> None:
+    """Route this process's connections to host services the same way as SSH connections to those hosts."""
+    routes = {
+        host.address: target.route for host in opened.register.hosts if (target := opened.ssh_targets[host.name]).route
+    }
+    set_routes(routes, own_process_dir(opened.folder))
+
+
+def use_topology_routes(
+    hosts: HostRegistry, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]
+) -> None:
+    """Route this process's connections as `sites.*.access` specifies; reads no state unless floating IPs are used."""
+    access = [site.access for site in hosts.cloud.sites.values()]
+    home, floating_ips = get_state_directory(hosts.cloud.name, environ), {}
+    if any(one.floating for one in access):
+        topology_dir = source if source.is_dir() else source.parent
+        floating_ips = dict(
+            read_deployed_resources(hosts, stack_output_reader(home, topology_dir, environ, note)).floating_ips
+        )
+    if not floating_ips and not any(one.jump for one in access):
+        set_routes({}, Path())
+        return
+    folder = create_runtime_dir(runtime_name(home), environ)
+    routes = _host_routes(hosts, floating_ips, folder.parent)
+    set_routes({hosts.by_name[host].address: route for host, route in routes.items()}, own_process_dir(folder))
+
+
+def _host_routes(hosts: HostRegistry, floating_ips: Mapping[str, str], config_dir: Path) -> dict[str, HostRoute]:
+    """Return the routes, by host name, of the hosts that are reached by floating IP or through jump hosts."""
+    sites = hosts.cloud.sites
+    config = write_jump_config(config_dir) if any(site.access.jump for site in sites.values()) else config_dir
+    jumps = {name: JumpChain(site.access.jump, config) for name, site in sites.items() if site.access.jump}
+    return {
+        host.name: HostRoute(floating_ips.get(host.name, host.address), jumps.get(host.site))
+        for host in hosts.hosts
+        if host.site in jumps or host.name in floating_ips
+    }
+
+
+def runtime_name(home: StateDirectory) -> str:
+    """Return the name of a cloud's runtime directory; like the lock, it is unique per state directory."""
+    return f"{home.cloud}-{sha256(str(home.folder).encode()).hexdigest()[:8]}"
+
+
+def stack_output_reader(
+    home: StateDirectory, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]
+) -> ReadStackOutputs:
+    """Return a function that reads a stack's outputs; it opens and writes nothing for a stack that is not deployed."""
+    try_pull_state(home, note)
+    records = known_stacks(home)
+
+    def outputs(stack: str) -> Mapping[str, Any]:
+        if stack not in records:
+            return {}
+        if records[stack].engine == PULUMI:
+            from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - load the Pulumi SDK only if used
+
+            return create_pulumi_engine(home, source).outputs(stack)
+        from stacks.engine.state import StackState  # noqa: PLC0415 - needed only for a deployed stack
+
+        return StackState.open(home.states, stack, open_secrets(home, environ, note)).outputs()
+
+    return outputs
+
+
+def _build_ssh_targets(
+    hosts: HostRegistry, found: DeployedResources, home: StateDirectory, folder: Path, renewed_key: Path | None
+) -> dict[str, SshTarget]:
+    """Write each department's private key to a tmpfs directory and return the SSH target of each host."""
+    _require_plain_path(folder)
+    _require_plain_path(home.folder)
+    for (site, department), key in found.keys.items():
+        write_private(_key_file(folder, site, department), key if key.endswith("\n") else key + "\n")
+    routes = _host_routes(hosts, found.floating_ips, folder.parent.parent)
+    return {
+        host.name: SshTarget(
+            key=_key_file(folder, host.site, host.department),
+            known_hosts=home.folder / KNOWN_HOSTS,
+            server=found.servers.get(host.name),
+            user=hosts.cloud.images[hosts.service(host).image].user,
+            route=routes.get(host.name),
+            renewed_key=renewed_key,
+        )
+        for host in hosts.hosts
+    }
+
+
+def _key_file(folder: Path, site: str, department: str) -> Path:
+    return folder / f"{site}.{department}.key"
+
+
+def _require_plain_path(folder: Path) -> None:
+    """Raise InputInvalid for a path that ssh or Ansible would split or expand."""
+    if not PLAIN_PATH.match(str(folder)):
+        raise InputInvalid(
+            Text(
+                "ssh cannot use this path: only letters, digits and . _ + - are allowed",
+                "ssh 无法使用该路径：仅限字母、数字及 . _ + -",
+            ),
+            code="ssh-path-unsupported",
+            where=str(folder),
+            fix=Text(
+                "set GOVCLOUD_HOME or XDG_RUNTIME_DIR to a path without special characters",
+                "请把 GOVCLOUD_HOME 或 XDG_RUNTIME_DIR 设为普通路径",
+            ),
+        )

@@ -1,0 +1,74 @@
+"""Per-process tmpfs directories that are removed when their process exits, even if it is killed."""
+
+from __future__ import annotations
+
+import os
+from functools import cache
+from pathlib import Path
+
+from inventories.runtime import remove_directory
+
+PREFIX = "of-"
+EXIT_SCRIPT = "end"
+"""The name of a shell script in the directory that is run when the process exits."""
+CLEANUP_COMMAND = f'read -r _; [ ! -f "$1/{EXIT_SCRIPT}" ] || sh "$1/{EXIT_SCRIPT}"; rm -rf -- "$1"'
+"""The cleanup command. It waits on a pipe that only the owner holds, which closes even after `kill -9`."""
+
+
+def own_process_dir(parent: Path) -> Path:
+    """Return this process's directory under `parent`; it is removed when the process exits for any reason."""
+    folder = process_dir_of(parent, os.getpid())
+    _spawn_cleanup_process(folder)
+    return folder
+
+
+def process_dir_of(parent: Path, owner: int) -> Path:
+    """Return another process's directory under `parent`; the first run after that process exits removes it."""
+    clear_orphans(parent)
+    folder = parent / f"{PREFIX}{owner}-{_process_start_time(owner)}"
+    folder.mkdir(mode=0o700, exist_ok=True)
+    return folder
+
+
+def clear_orphans(parent: Path) -> None:
+    """Remove the directories of processes that have exited; start times detect reused process ids."""
+    for key in parent.glob("*.key"):  # earlier versions left keys here permanently
+        key.unlink(missing_ok=True)
+    for folder in parent.glob(f"{PREFIX}*"):
+        owner, _, started = folder.name.removeprefix(PREFIX).partition("-")
+        if not owner.isdigit() or _process_start_time(int(owner)) != started:
+            remove_directory(folder)
+
+
+def find_calling_process() -> int:
+    """Return the process that a short-lived command works for: its process group leader, otherwise its parent."""
+    leader = os.getpgrp()
+    return leader if leader != os.getpid() and _process_start_time(leader) else os.getppid()
+
+
+def _process_start_time(process: int) -> str:
+    """Return a process's start time in clock ticks since boot; empty if it has exited."""
+    try:
+        stat_line = Path(f"/proc/{process}/stat").read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return ""
+    state, *rest = stat_line.rpartition(")")[2].split()
+    return "" if state in {"Z", "X"} else rest[18]
+
+
+@cache
+def _spawn_cleanup_process(folder: Path) -> None:
+    """Spawn a detached process that removes the directory when this one exits; it inherits only the pipe."""
+    read_end, _held = os.pipe()
+    null = os.open(os.devnull, os.O_RDWR)
+    try:
+        os.posix_spawn(
+            "/bin/sh",
+            ["sh", "-c", CLEANUP_COMMAND, "sh", str(folder)],
+            {"PATH": os.defpath},
+            file_actions=[(os.POSIX_SPAWN_DUP2, read_end, 0), *((os.POSIX_SPAWN_DUP2, null, out) for out in (1, 2))],
+            setsid=True,
+        )
+    finally:
+        os.close(read_end)
+        os.close(null)

@@ -1,0 +1,72 @@
+"""Manages a lab host's NICs: veth pairs with one end in the host and the other on a bridge of the edge router."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+
+from govcloud.errors import OutsideFailed
+from lab.commands import run_command
+from lab.hosts.spec import NicSpec
+from lab.namespaces import NETNS
+
+
+def run_ip_batch(namespace: str, lines: Iterable[str]) -> None:
+    """Run several `ip` commands in a namespace with a single `ip -batch` process."""
+    text = "\n".join(lines)
+    if text:
+        run_command("ip", "-n", namespace, "-batch", "-", stdin=f"{text}\n")
+
+
+def delete_namespace(name: str) -> None:
+    """Delete the namespace, and with it the NICs, if it exists."""
+    if (NETNS / name).exists():
+        run_command("ip", "netns", "delete", name)
+
+
+def list_devices(namespace: str) -> set[str]:
+    """Return the names of the network devices in the namespace."""
+    return {link["ifname"] for link in json.loads(run_command("ip", "-n", namespace, "-j", "link", "show") or "[]")}
+
+
+def plug_nics(host: str, edge: str, nics: Iterable[NicSpec]) -> None:
+    """Create the NICs that the host lacks, and bring all of them up with their addresses and routes."""
+    have, bridges = list_devices(host), list_devices(edge)
+    for nic in nics:
+        if nic.bridge not in bridges:
+            _create_bridge(edge, nic.bridge)
+            bridges.add(nic.bridge)
+        if nic.device not in have:
+            _create_veth_pair(host, edge, nic)
+        addresses = [f"address replace {address} dev {nic.device}" for address in nic.addresses]
+        routes = [f"route replace {route} dev {nic.device}" for route in nic.routes]
+        run_ip_batch(host, [*addresses, f"link set {nic.device} up", *routes])
+
+
+def set_nics_down(host: str) -> None:
+    """Set the host's NICs down. Its namespace outlives its processes and would otherwise keep answering pings."""
+    if (NETNS / host).exists():
+        run_ip_batch(host, [f"link set {device} down" for device in list_devices(host) - {"lo"}])
+
+
+def _create_bridge(edge: str, name: str) -> None:
+    try:
+        run_ip_batch(edge, [f"link add {name} type bridge forward_delay 0"])
+    except OutsideFailed:
+        if name not in list_devices(edge):  # otherwise another host on this network created it concurrently
+            raise
+    run_ip_batch(edge, [f"link set {name} up"])
+
+
+def _create_veth_pair(host: str, edge: str, nic: NicSpec) -> None:
+    run_command(
+        *("ip", "link", "add", nic.device, "address", nic.mac, "mtu", str(nic.mtu), "netns", host),
+        *("type", "veth", "peer", "name", nic.tap, "mtu", str(nic.mtu), "netns", edge),
+    )
+    run_ip_batch(edge, [f"link set {nic.tap} master {nic.bridge} up"])
+
+
+def unplug_nic(host: str, nic: NicSpec) -> None:
+    """Delete the NIC from the host, which also deletes its veth peer."""
+    if nic.device in list_devices(host):
+        run_ip_batch(host, [f"link delete {nic.device}"])

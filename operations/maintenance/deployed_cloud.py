@@ -1,0 +1,70 @@
+"""Access to a deployed cloud for maintenance: its inventory, credentials and health."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+from govcloud.text import Text
+from health.probes.credentials import ProbeCredentials
+from health.probes.fleet import Fleet
+from health.probes.http_client import ProbeClient
+from health.status.readings import Readings, probe_fleet
+from health.status.report import HealthReport, check_health
+from inventories.loading import LoadedInventory, open_inventory, use_inventory_routes
+from inventories.operator_credentials import issue_operator_credentials
+from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts
+from playbooks.controller.find_bundle import find_bundle
+from stacks.budget import SITE_CONNECT_TIMEOUT_S, uniform_budget
+
+HEALTH_TIMEOUT_S, READ_TIMEOUT_S = 3.0, 10.0
+
+
+@dataclass
+class DeployedCloud:
+    """A deployed cloud, with each part loaded on first use. `keys` is None until hosts have been configured."""
+
+    source: Path
+    note: Callable[[Text], None]
+
+    @cached_property
+    def opened(self) -> LoadedInventory:
+        opened = open_inventory(self.source, os.environ, self.note, find_bundle)
+        use_inventory_routes(opened)
+        return opened
+
+    @cached_property
+    def keys(self) -> ProbeCredentials | None:
+        found = issue_operator_credentials(self.opened.home, os.environ, self.note)
+        return ProbeCredentials.from_operator_keys(found) if found else None
+
+    @property
+    def configured(self) -> ConfiguredHosts:
+        return ConfiguredHosts(self.opened.home.folder / CONFIGURED_HOSTS_FILE)
+
+    @cached_property
+    def variables(self) -> dict[str, Any]:
+        """The Ansible variables of the hosts that have been configured. A new server runs no service to wait for."""
+        known = self.configured.read()
+        return {host: own for host, own in self.opened.inventory.variables.items() if host in known}
+
+    @cached_property
+    def fleet(self) -> Fleet:
+        return Fleet.from_variables(self.variables)
+
+    def read(self, reader: Callable[..., Any]) -> Readings:
+        return probe_fleet(
+            self.fleet,
+            ProbeClient(self.keys, READ_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S),
+            READ_TIMEOUT_S,
+            readers=(reader,),
+        )
+
+    def check_health(self) -> HealthReport:
+        return check_health(
+            self.opened.cloud, self.variables, self.keys, uniform_budget(self.opened.cloud.sites, HEALTH_TIMEOUT_S)
+        )

@@ -1,0 +1,276 @@
+"""Builds the package bundle that the cloud's repositories serve. An existing bundle is only verified."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import shutil
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
+from govcloud.text import Text
+from playbooks.controller.bundle import locks, sums
+from playbooks.controller.bundle.apt import APT_CONFIG_DIR, Apt
+from playbooks.controller.bundle.recipe import BundleRecipe
+from playbooks.controller.bundle.stanzas import Stanza, index_files
+from playbooks.controller.bundle.updates import PackageUpdate, find_updates
+from playbooks.controller.bundle.versions import is_newer, newest_by_name, read_bundle_index
+from playbooks.controller.bundle.wheels import Pip, wheel_pins
+
+BATCH_BYTES = 12_000_000
+TOOLS = "tools"  # holds the apt and pip state during the build; never part of the bundle
+InstalledPackage = tuple[str, str, str]
+"""The release of a host, and the name and version of a package on it."""
+ProgressCallback = Callable[[Text], None]
+
+
+@dataclass(frozen=True)
+class Bundle:
+    """A complete package bundle. `fetched` is the number of files that this run downloaded; `size` is in bytes."""
+
+    folder: Path
+    fetched: int
+    packages: int
+    wheels: int
+    size: int
+    updates: tuple[PackageUpdate, ...] = ()
+
+    def document(self) -> dict[str, Any]:
+        """Return the bundle as JSON values."""
+        numbers = {"packages": self.packages, "wheels": self.wheels, "bytes": self.size, "fetched": self.fetched}
+        return {
+            "ok": True,
+            "exit_code": 0,
+            "folder": str(self.folder),
+            "changed": bool(self.fetched or self.updates),
+            **numbers,
+            "updates": [asdict(update) for update in self.updates],
+        }
+
+
+def build_bundle(
+    recipe: BundleRecipe,
+    cache: Path,
+    listen: ProgressCallback,
+    *,
+    refresh: bool = False,
+    etc: Path = APT_CONFIG_DIR,
+    installed: Collection[InstalledPackage] = (),
+) -> Bundle:
+    """Return the bundle for `recipe` under `cache`, building it if it is missing or `refresh` is set.
+
+    It also covers the packages `installed` on hosts. Superseded versions are kept so that a patch can be rolled back.
+
+    Raises:
+        InputInvalid: the existing bundle is corrupt.
+        OutsideFailed: a download failed; completed downloads are kept for the next run.
+        GateRefused: another process is building the bundle.
+    """
+    folder = recipe.folder(cache)
+    cache.mkdir(parents=True, exist_ok=True)
+    lock = cache / f"{folder.name}.lock"
+    with _bundle_lock(lock, fcntl.LOCK_SH):
+        if folder.exists() and not refresh:
+            return _report(folder, verify_bundle(folder), 0)
+    with _bundle_lock(lock, fcntl.LOCK_EX):
+        stage = cache / f"{folder.name}.part"
+        fetched, newer = 0, list[PackageUpdate]()
+        for one in (recipe, *recipe.newer):
+            place, before = stage if one is recipe else stage / one.suite, read_bundle_index(folder, one.suite)
+            on_hosts = {(name, version) for suite, name, version in installed if suite == one.suite}
+            fetched += _BundleBuilder(one, place, listen, etc, cache, before, on_hosts).build()
+            shutil.rmtree(place / TOOLS)
+            newer += find_updates(one.suite, before, read_bundle_index(stage, one.suite), place / "debs")
+        sums.write_checksums(stage)
+        _replace_folder(stage, folder)
+        return replace(_report(folder, verify_bundle(folder), fetched), updates=tuple(newer))
+
+
+def verify_bundle(folder: Path) -> dict[str, str]:
+    """Verify every file of a bundle and return {file: SHA-256}.
+
+    Raises:
+        InputInvalid: a file is missing, modified, or not in the checksum list.
+    """
+    listed = sums.read_checksums(folder)
+    damaged = sums.find_mismatches(listed, sums.compute_checksums(folder)) if listed else [sums.CHECKSUM_FILE]
+    if damaged:
+        names = ", ".join(damaged[:5]) + (" ..." if len(damaged) > 5 else "")
+        what = Text(
+            f"the bundle is corrupt; {len(damaged)} file(s) do not match its checksum list: {names}",
+            f"软件包目录已损坏，{len(damaged)} 个文件：{names}",
+        )
+        fix = Text(
+            "run govcloud bundle --refresh, or copy the bundle to this machine again",
+            "请执行 govcloud bundle --refresh，或重新拷贝",
+        )
+        raise InputInvalid(what, code="bundle-corrupt", where=str(folder), fix=fix)
+    return listed
+
+
+@dataclass(frozen=True)
+class _BundleBuilder:
+    """Builds the bundle of one Debian release in the staging folder `stage`."""
+
+    recipe: BundleRecipe
+    stage: Path
+    listen: ProgressCallback
+    etc: Path
+    cache: Path
+    before: list[Stanza]
+    installed: set[tuple[str, str]]
+
+    def build(self) -> int:
+        """Populate the staging folder and return the number of files downloaded."""
+        for name in ("debs", "wheels", "requirements", TOOLS):
+            (self.stage / name).mkdir(parents=True, exist_ok=True)
+        by_role, stanzas = self._resolve_packages()
+        fetched = self._download_debs(stanzas) + self._download_wheels()
+        stanzas += self._superseded(stanzas)
+        for name, data in index_files(stanzas, self.recipe.suite, self.recipe.architecture).items():
+            (self.stage / name).write_bytes(data)
+        note = {"made_from": self.recipe.fingerprint, "suite": self.recipe.suite, "debian": by_role}
+        (self.stage / "bundle.json").write_text(json.dumps(note, indent=1) + "\n", encoding="utf-8")
+        return fetched
+
+    def _resolve_packages(self) -> tuple[dict[str, list[str]], list[Stanza]]:
+        """Return the packages of each role as `name=version`, and the index entries of all packages."""
+        self.listen(Text("reading the machine's package sources", "正在读取本机软件源"))
+        apt = self._apt
+        warnings = apt.prepare()
+        if warnings:
+            self.listen(Text(f"apt: {warnings}", f"apt：{warnings}"))
+        base_packages = apt.stanzas(apt.simulate_install("base", [*apt.required_packages(), *sorted(self.recipe.base)]))
+        apt.pretend_installed(base_packages)
+        plans = {role: apt.simulate_install(role, names) for role, names in self.recipe.debian.items()}
+        new = apt.stanzas(item for plan in plans.values() for item in plan)
+        stanzas = {(s.name, s.version): s for s in [*new, *base_packages]}
+        others = {name for name, _ in self.installed} & apt.available_packages() - {name for name, _ in stanzas}
+        stanzas |= {(s.name, s.version): s for s in apt.stanzas(self._resolve_other_packages(sorted(others)))}
+        return {role: [f"{n}={v}" for n, v in plan] for role, plan in plans.items()}, list(stanzas.values())
+
+    def _resolve_other_packages(self, names: list[str]) -> list[tuple[str, str]]:
+        """Resolve the other packages installed on hosts. Split the list on a conflict, since hosts differ."""
+        try:
+            return self._apt.simulate_install("base", names) if names else []
+        except OutsideFailed as error:
+            if len(names) == 1:
+                self.listen(error.what)
+                return []
+            return self._resolve_other_packages(names[::2]) + self._resolve_other_packages(names[1::2])
+
+    def _superseded(self, stanzas: list[Stanza]) -> list[Stanza]:
+        """Return the older versions to keep: those installed on hosts, and the predecessor of each new version."""
+        now = newest_by_name(stanzas)
+        older = [old for old in self.before if old.name in now and is_newer(now[old.name].version, old.version)]
+        last = newest_by_name(older)
+        wanted = (old for old in older if old is last[old.name] or (old.name, old.version) in self.installed)
+        return [old for old in wanted if self._ensure_staged(f"debs/{old.file}", {old.field("SHA256")})]
+
+    @property
+    def _apt(self) -> Apt:
+        return Apt(self.stage / TOOLS / "apt", self.recipe.suite, self.recipe.architecture, self.etc)
+
+    def _download_debs(self, stanzas: list[Stanza]) -> int:
+        folder = self.stage / "debs"
+        wanted = {s.file: s for s in stanzas}
+        for path in folder.iterdir():
+            if path.name not in wanted:
+                path.unlink()
+        missing = [s for s in stanzas if not self._ensure_staged(f"debs/{s.file}", {s.field("SHA256")})]
+        total, done = sum(s.size for s in missing), 0
+        for batch in download_batches(missing):
+            self._apt.download(batch, folder)
+            for stanza in batch:
+                if not self._ensure_staged(f"debs/{stanza.file}", {stanza.field("SHA256")}):
+                    (folder / stanza.file).unlink(missing_ok=True)
+                    raise _checksum_error(stanza.name)
+            done += sum(s.size for s in batch)
+            self.listen(Text(f"packages: {done >> 20} of {total >> 20} MiB", f"软件包：{done >> 20}/{total >> 20} MiB"))
+        return len(missing)
+
+    def _download_wheels(self) -> int:
+        """Fetch the wheels of all roles, write each role's requirements; return how many were fetched."""
+        folder, pip = self.stage / "wheels", Pip(self.stage / TOOLS / "pip", self.recipe.python_version)
+        locked = dict(self.recipe.locks)
+        build = locked.pop("build")
+        wanted = {pin.name: pin for pins in locked.values() for pin in pins}
+        if not wanted:
+            return 0
+        self.listen(Text(f"{len(wanted)} Python packages", f"{len(wanted)} 个 Python 软件包"))
+        ready = [pin for pin in wanted.values() if pin.name not in self.recipe.build]
+        sources = [pin for pin in wanted.values() if pin.name in self.recipe.build]
+        pip.prepare(build)
+        before = {path.name for path in folder.iterdir()}
+        pip.download(ready, folder)
+        pip.build(sources, folder)
+        whole = wheel_pins(folder)
+        for role, pins in locked.items():
+            text = locks.format_requirements(whole[pin.name] for pin in pins)
+            (self.stage / "requirements" / f"{role}.txt").write_text(text, encoding="utf-8")
+        return len({path.name for path in folder.iterdir()} - before)
+
+    def _ensure_staged(self, name: str, hashes: set[str]) -> bool:
+        """Return whether the file is staged with a valid hash, hard-linking it from another local bundle if needed."""
+        path = self.stage / name
+        for found in (path, *self.cache.glob(f"bundle-*/{name}"), *self.cache.glob(f"bundle-*/*/{name}")):
+            if found.is_file() and sums.file_sha256(found) in hashes:
+                if found != path:
+                    path.unlink(missing_ok=True)
+                    os.link(found, path)
+                return True
+        return False
+
+
+def download_batches(stanzas: list[Stanza]) -> Iterator[list[Stanza]]:
+    """Yield packages in batches of about 12 MB, so that progress is visible and a failed run keeps its downloads."""
+    batch: list[Stanza] = []
+    for stanza in stanzas:
+        batch.append(stanza)
+        if sum(s.size for s in batch) >= BATCH_BYTES:
+            yield batch
+            batch = []
+    if batch:
+        yield batch
+
+
+def _report(folder: Path, listed: dict[str, str], fetched: int) -> Bundle:
+    size = sum((folder / name).stat().st_size for name in listed)
+    kinds = [Path(name).suffix for name in listed]
+    return Bundle(folder, fetched, kinds.count(".deb"), kinds.count(".whl"), size)
+
+
+def _replace_folder(stage: Path, folder: Path) -> None:
+    old = folder.with_name(f"{folder.name}.old")
+    shutil.rmtree(old, ignore_errors=True)
+    if folder.exists():
+        folder.rename(old)
+    stage.rename(folder)
+    shutil.rmtree(old, ignore_errors=True)
+
+
+@contextmanager
+def _bundle_lock(path: Path, how: int) -> Iterator[None]:
+    """Hold the bundle's file lock: shared for reading, exclusive for building."""
+    with path.open("a") as file:
+        try:
+            fcntl.flock(file, how | fcntl.LOCK_NB)
+        except BlockingIOError:
+            what = Text("another process is using or building this bundle", "另一个进程正在使用或构建该软件包目录")
+            fix = Text("wait for it to finish, then try again", "请等它结束后重试")
+            raise GateRefused(what, code="bundle-locked", where=str(path), fix=fix) from None
+        yield
+
+
+def _checksum_error(name: str) -> OutsideFailed:
+    what = Text(f"the downloaded package {name} does not match its checksum", f"下载的软件包 {name} 校验和不符")
+    return OutsideFailed(
+        what,
+        code="package-checksum-mismatch",
+        fix=Text("run this again; completed downloads are kept", "请重试；已下载的会保留"),
+    )

@@ -1,0 +1,112 @@
+"""Reads the plays of site.yml in order, with the groups that each targets and a hash of its sources."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cache
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
+SHARED_FILES_DIR = "files"
+"""The folder next to the playbooks that holds files used by several roles."""
+_IMPORT = ("ansible.builtin.import_playbook", "import_playbook")
+_PLAIN = re.compile(r"^[a-z0-9_]+$")
+
+
+@dataclass(frozen=True)
+class Play:
+    """One Ansible play. `groups` are its target groups; `digest` is the hash of its text and its roles' files.
+
+    `inline` holds the play as JSON if it is defined directly in site.yml.
+    """
+
+    name: str
+    file: Path
+    groups: tuple[str, ...]
+    digest: str
+    inline: str = ""
+
+    @property
+    def source(self) -> Path | str:
+        """The value passed to the runner for this play: its playbook's path, or the inline play."""
+        return self.inline or self.file
+
+    def targets(self, host_groups: Sequence[str]) -> bool:
+        return "all" in self.groups or bool(set(self.groups) & set(host_groups))
+
+
+def read_plays(site: Path = PLAYBOOKS_DIR / "site.yml") -> tuple[Play, ...]:
+    """Return every play that `site.yml` contains or imports, in order. Missing imported files are skipped."""
+    return tuple(play for entry in _load(site) for play in _read_site_entry(site, entry))
+
+
+def groups_by_host(groups: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]:
+    """Return the groups of each host, given the hosts of each group."""
+    found: dict[str, list[str]] = {}
+    for group, hosts in groups.items():
+        for host in hosts:
+            found.setdefault(host, []).append(group)
+    return {host: tuple(names) for host, names in found.items()}
+
+
+def _read_site_entry(site: Path, entry: Mapping[str, Any]) -> Iterator[Play]:
+    if "hosts" in entry:
+        yield _parse_play(site, entry, json.dumps(entry))
+    for file in (site.parent / str(entry[key]) for key in _IMPORT if key in entry):
+        if file.exists():
+            yield from (_parse_play(file, play) for play in _load(file) if "hosts" in play)
+
+
+def _parse_play(file: Path, entry: Mapping[str, Any], inline: str = "") -> Play:
+    roles = [_role_name(role) for role in entry.get("roles") or ()]
+    folders = [file.parent / "roles" / role for role in _with_dependencies(file.parent / "roles", roles)]
+    parts = (_folder_digest(folder) for folder in (file.parent / SHARED_FILES_DIR, *folders))
+    content = sha256((inline.encode() or file.read_bytes()) + b"".join(parts)).hexdigest()
+    return Play(str(entry.get("name") or file.stem), file, _pattern_groups(entry["hosts"]), content, inline)
+
+
+def _pattern_groups(hosts: Any) -> tuple[str, ...]:
+    """Return the groups in a host pattern. A pattern that is not a plain list of groups counts as `all`."""
+    names = re.split(r"[:,]", hosts) if isinstance(hosts, str) else [str(host) for host in hosts]
+    plain = tuple(name.strip() for name in names)
+    return plain if all(_PLAIN.match(name) for name in plain) else ("all",)
+
+
+def _role_name(entry: Any) -> str:
+    return str(entry.get("role") or entry.get("name")) if isinstance(entry, dict) else str(entry)
+
+
+def _with_dependencies(folder: Path, roles: Sequence[str]) -> tuple[str, ...]:
+    """Return the roles and their transitive dependencies from meta/main.yml, without duplicates."""
+    found: dict[str, None] = {}
+    waiting = list(roles)
+    while waiting:
+        role = waiting.pop(0)
+        if role not in found:
+            found[role] = None
+            meta = folder / role / "meta" / "main.yml"
+            needed = _load(meta).get("dependencies") or () if meta.exists() else ()
+            waiting += [_role_name(entry) for entry in needed]
+    return tuple(found)
+
+
+@cache
+def _folder_digest(folder: Path) -> bytes:
+    """Return a hash over the names and contents of all files of a role."""
+    whole = sha256()
+    for path in sorted(folder.rglob("*")):
+        if path.is_file() and "__pycache__" not in path.parts:
+            whole.update(str(path.relative_to(folder)).encode() + b"\0" + path.read_bytes())
+    return whole.digest()
+
+
+def _load(path: Path) -> Any:
+    text = path.read_text(encoding="utf-8")
+    return yaml.load(text, Loader=yaml.CSafeLoader) or []

@@ -1,0 +1,51 @@
+"""Locking and preparation shared by all commands that plan or change a cloud."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from threading import Event
+
+from govcloud.home import StateDirectory
+from govcloud.locks import hold_cloud_lock
+from govcloud.text import Text
+from stacks.access import unverified_tls_warning
+from stacks.rollout.obsolete_state import archive_obsolete_state
+from stacks.rollout.stop import graceful_stop
+from stacks.rollout.workspace import Workspace
+from stacks.store.sharing import PushState, hold_shared_state
+
+
+@contextmanager
+def lock_workspace(
+    workspace: Workspace, command: str, note: Callable[[Text], None], *, needed: bool = True
+) -> Iterator[Event]:
+    """Lock the cloud for `command` and archive obsolete state. Yields the event that Ctrl-C sets."""
+    warn_unverified_tls(workspace, note)
+    with lock_cloud(workspace.home, command, note, needed=needed) as (stop, _):
+        archive_obsolete_state(workspace, note)
+        yield stop
+
+
+@contextmanager
+def lock_cloud(
+    home: StateDirectory, command: str, note: Callable[[Text], None], *, needed: bool = True
+) -> Iterator[tuple[Event, PushState]]:
+    """Take the cloud's exclusive lock, both on this machine and in the shared state backend.
+
+    Yields the event that Ctrl-C sets and a function that uploads the local state immediately. Read-only commands pass
+    `needed=False` to run without the backend. Raises GateRefused if another command holds the lock.
+    """
+    home.make()
+    with (
+        hold_cloud_lock(home.lock, command),
+        graceful_stop(note) as stop,
+        hold_shared_state(home, command, note, stop, needed=needed) as share,
+    ):
+        yield stop, share
+
+
+def warn_unverified_tls(workspace: Workspace, note: Callable[[Text], None]) -> None:
+    """Warn, once per command, about sites whose TLS certificates are not verified."""
+    if warning := unverified_tls_warning(workspace.entries(workspace.sites)):
+        note(warning)

@@ -1,0 +1,64 @@
+"""Archives the state of stacks whose OpenStack installation was re-created, so that their resources are gone."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Collection, Iterable, Mapping
+from pathlib import Path
+
+from govcloud.files import sync_folder
+from govcloud.home import StateDirectory
+from govcloud.text import Text
+from stacks.engine.journal import state_files
+from stacks.rollout.engines import EMBEDDED
+from stacks.rollout.records import BuildRecord, BuildRecordStore
+from stacks.rollout.workspace import Workspace
+
+ARCHIVE_FOLDER = "former"
+
+
+def records_with_generation(records: Iterable[BuildRecord]) -> list[BuildRecord]:
+    """Return the records that name the generation of the OpenStack installation they were built on.
+
+    Stacks of the Pulumi CLI are excluded: it keeps its own state and detects lost resources by refreshing.
+    """
+    return [record for record in records if record.engine == EMBEDDED and record.generation]
+
+
+def obsolete_records(known: Iterable[BuildRecord], now: Mapping[str, str]) -> list[BuildRecord]:
+    """Return the records whose generation differs from their site's current generation in `now`."""
+    return [record for record in known if now.get(record.site, "") not in {"", record.generation}]
+
+
+def archive_obsolete_state(workspace: Workspace, note: Callable[[Text], None]) -> None:
+    """Move obsolete states, then their records, to one folder per generation. Older archives are deleted."""
+    home, known = workspace.home, records_with_generation(workspace.records.read().values())
+    if not known or not (lost := obsolete_records(known, workspace.generations)):
+        return
+    _delete_other_archives(home.folder / ARCHIVE_FOLDER, {record.generation for record in lost})
+    for record in lost:
+        _archive_stack(record.stack, home, home.folder / ARCHIVE_FOLDER / record.generation)
+    sync_folder(home.states)
+    sync_folder(home.records)
+    sites = ", ".join(dict.fromkeys(record.site for record in lost))
+    note(
+        Text(
+            f"OpenStack at {sites} was re-created since the last deploy, so everything there will be built again;"
+            f" the previous state is archived in {home.folder / ARCHIVE_FOLDER}",
+            f"{sites} 的 OpenStack 在上次部署后已被重建：将在其上全部重新构建；原有状态已归档到 {home.folder / ARCHIVE_FOLDER}",
+        )
+    )
+
+
+def _archive_stack(stack: str, home: StateDirectory, to: Path) -> None:
+    for path in (*state_files(home.states, stack), BuildRecordStore(home.records).path(stack)):
+        if path.exists():
+            kept = to / path.parent.name
+            kept.mkdir(mode=0o700, parents=True, exist_ok=True)
+            path.replace(kept / path.name)
+
+
+def _delete_other_archives(folder: Path, generations: Collection[str]) -> None:
+    for old in folder.iterdir() if folder.is_dir() else ():
+        if old.name not in generations:
+            shutil.rmtree(old)

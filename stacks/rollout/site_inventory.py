@@ -1,0 +1,240 @@
+"""Lists the resources at a site through openstacksdk, for the parity check and to find undeclared resources."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import cache, partial
+from typing import Any
+
+from govcloud.errors import GovcloudError
+from stacks.names import PROJECT as MARK
+from stacks.rollout.owners import parse_owner
+from stacks.rollout.parity import DepartmentSummary, SiteSummary
+from stacks.rollout.sites import Connection, query_sites
+
+MIB_PER_GIB = 1024
+INVENTORY_TIMEOUT_S = 120.0
+_NETWORK_QUOTA = {
+    "networks": "networks",
+    "ports": "ports",
+    "floating_ips": "floating_addresses",
+    "security_groups": "security_groups",
+    "security_group_rules": "security_group_rules",
+}
+
+
+@dataclass(frozen=True)
+class SiteResource:
+    """An OpenStack resource in a department's project, or one with the cloud's mark elsewhere (empty `project`).
+
+    `parent_id` is the id of the resource that contains it. `remove` deletes it, and is None if it may hold data or be
+    in use. `made` says when and by whom it was created, as far as OpenStack records that.
+    """
+
+    kind: str
+    id: str
+    name: str
+    project: str
+    parent_id: str = ""
+    made: str = ""
+    remove: Callable[[], object] | None = field(default=None, compare=False)
+    role: str = ""
+
+
+@dataclass(frozen=True)
+class SiteInventory:
+    """A cloud's resources at one site: `summary` for the parity check, and `resources` to find undeclared ones."""
+
+    summary: SiteSummary
+    resources: tuple[SiteResource, ...]
+
+
+def read_site_inventory(connection: Connection, cloud: str, workers: int) -> SiteInventory:
+    """Return this cloud's resources at a site. Exceptions of openstacksdk are passed on."""
+    with ThreadPoolExecutor(workers, "world") as pool:
+        groups = pool.submit(lambda: frozenset(g.name for g in connection.identity.groups()))
+        flavors = pool.submit(lambda: dict(_flavors(connection)))
+        images = pool.submit(lambda: frozenset(image.name for image in connection.image.images()))
+        access = pool.submit(_access, connection)
+        projects = {p.id: p.name for p in connection.identity.projects(tags=f"govcloud,{cloud}")}
+        quotas = pool.submit(_network_quotas, connection)
+        others = list(pool.map(lambda id_: _other_quotas(connection, id_), projects))
+        things = [pool.submit(list, read(connection, cloud, projects)) for read in _READERS]
+        departments = {
+            name: DepartmentSummary({**quotas.result().get(id_, {}), **other}, frozenset(access.result()[id_]))
+            for (id_, name), other in zip(projects.items(), others, strict=True)
+        }
+        summary = SiteSummary(departments, groups.result(), flavors.result(), images.result())
+        return SiteInventory(summary, tuple(thing for found in things for thing in found.result()))
+
+
+def _flavors(connection: Connection) -> Iterator[tuple[str, tuple[int, int, int]]]:
+    for flavor in connection.compute.flavors():
+        yield flavor.name, (flavor.vcpus, flavor.ram // MIB_PER_GIB, flavor.disk)
+
+
+def _access(connection: Connection) -> Mapping[str, set[tuple[str, str]]]:
+    """Return (group, role) pairs by project id."""
+    found: dict[str, set[tuple[str, str]]] = defaultdict(set)
+    for row in connection.identity.role_assignments(include_names=True):
+        project = (row.scope or {}).get("project")
+        if project and row.group:
+            found[project["id"]].add((row.group["name"], row.role["name"]))
+    return found
+
+
+def _network_quotas(connection: Connection) -> dict[str, dict[str, int]]:
+    """Return the quotas that differ from the site's default, by project id: one call for all."""
+    return {
+        quota.project_id: {ours: getattr(quota, theirs) for theirs, ours in _NETWORK_QUOTA.items()}
+        for quota in connection.network.quotas()
+    }
+
+
+def _other_quotas(connection: Connection, project: str) -> dict[str, int]:
+    compute = connection.compute.get_quota_set(project)
+    found = {"cores": compute.cores, "ram_mb": compute.ram, "servers": compute.instances}
+    if _has_volumes(connection):
+        storage = connection.block_storage.get_quota_set(project)
+        found |= {"volumes": storage.volumes, "disk_gb": storage.gigabytes}
+    return found
+
+
+def _has_volumes(connection: Connection) -> bool:
+    """Return whether the site has block storage, which is optional."""
+    return bool(connection.endpoint_for("block-storage"))
+
+
+def _volumes(connection: Connection) -> Iterable[Any]:
+    return connection.block_storage.volumes(details=True, all_projects=True) if _has_volumes(connection) else ()
+
+
+Reader = Callable[[Connection, str, Mapping[str, str]], Iterator[SiteResource]]
+
+
+def _make_reader(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Reader:
+    def things(connection: Connection, cloud: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+        user = cache(partial(_user_name, connection))
+        for item in read(connection):
+            if item.project_id in projects or parse_owner(str(item.description or "")).partition(".")[0] == cloud:
+                by = user(item.user_id) if getattr(item, "user_id", None) else ""
+                made = f"{item.created_at or ''} {by}".strip()
+                yield SiteResource(kind, item.id, item.name or "", projects.get(item.project_id, ""), made=made)
+
+    return things
+
+
+def _user_name(connection: Connection, id_: str) -> str:
+    answer = connection.identity.get(f"/users/{id_}", raise_exc=False)
+    return str(answer.json()["user"]["name"]) if answer.ok else id_
+
+
+def _images(connection: Connection, cloud: str, _: Mapping[str, str]) -> Iterator[SiteResource]:
+    """Yield the images with the cloud's mark; departments may have images of their own."""
+    for image in connection.image.images():
+        if parse_owner(str((image.properties or {}).get(MARK) or "")).partition(".")[0] == cloud:
+            yield SiteResource("image", image.id, image.name or "", "")
+
+
+def _rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+    """Yield the security group rules, except Neutron's default allow-all egress rules."""
+    for rule in connection.network.security_group_rules():
+        ports = dict.fromkeys(str(port) for port in (rule.port_range_min, rule.port_range_max) if port is not None)
+        parts = [rule.protocol, "-".join(ports), rule.remote_ip_prefix or rule.remote_group_id]
+        if rule.direction == "ingress" or any(parts):
+            name = " ".join([rule.direction, *(word for word in parts if word)])
+            remove = partial(connection.network.delete_security_group_rule, rule.id)
+            project = projects.get(rule.project_id, "")
+            yield SiteResource("rule", rule.id, name, project, rule.security_group_id, rule.created_at or "", remove)
+
+
+def _ports(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+    """Yield the departments' ports (not Neutron's own), their allowed address pairs, and disabled port security."""
+    network = connection.network
+    for port in network.ports():
+        if (project := projects.get(port.project_id)) is None or port.device_owner.startswith("network:"):
+            continue
+        name = port.name or " ".join(fixed["ip_address"] for fixed in port.fixed_ips)
+        remove = None if port.device_owner or port.device_id else partial(network.delete_port, port.id)
+        yield SiteResource("port", port.id, name, project, port.network_id, port.created_at or "", remove)
+        for pair in port.allowed_address_pairs or ():
+            drop = partial(
+                _remove_list_entry, network.get_port, network.update_port, port.id, "allowed_address_pairs", pair
+            )
+            address = pair["ip_address"]
+            yield SiteResource("address", f"{port.id}/{address}", f"{address} of {name}", project, port.id, remove=drop)
+        if port.is_port_security_enabled is False:
+            secure = partial(network.update_port, port.id, is_port_security_enabled=True)
+            yield SiteResource("disabled port security", f"{port.id}/security", name, project, port.id, remove=secure)
+
+
+def _routes(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+    """Yield the subnets, and the static routes of subnets and routers."""
+    network = connection.network
+    subnets = list(network.subnets())
+    for one in subnets:
+        yield SiteResource(
+            "subnet", one.id, one.cidr, projects.get(one.project_id, ""), one.network_id, one.created_at or ""
+        )
+    for holders, key, get, update in (
+        (network.routers(), "routes", network.get_router, network.update_router),
+        (subnets, "host_routes", network.get_subnet, network.update_subnet),
+    ):
+        for one in holders:
+            for route in one[key] or ():
+                to, via, drop = (
+                    route["destination"],
+                    route["nexthop"],
+                    partial(_remove_list_entry, get, update, one.id, key, route),
+                )
+                name, project = f"{to} via {via} of {one.name}", projects.get(one.project_id, "")
+                yield SiteResource("route", f"{one.id}/{to}/{via}", name, project, one.id, remove=drop)
+
+
+def _remove_list_entry(
+    get: Callable[[str], Any], update: Callable[..., Any], id_: str, key: str, entry: object
+) -> None:
+    update(id_, **{key: [one for one in get(id_)[key] if one != entry]})
+
+
+def _role_assignments(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+    """Yield the role assignments in the departments' projects, with ids in the format that stack states use."""
+    for row in connection.identity.role_assignments(include_names=True):
+        project = (row.scope or {}).get("project", {}).get("id")
+        if project in projects:
+            who, role = row.group or row.user, row.role
+            id_ = f"/{project}/{who['id']}//{role['id']}" if row.group else f"/{project}//{who['id']}/{role['id']}"
+            path = f"/projects/{project}/{'groups' if row.group else 'users'}/{who['id']}/roles/{role['id']}"
+            inherited = "OS-INHERIT:inherited_to" in row.scope
+            remove = None if inherited else partial(connection.identity.delete, path, raise_exc=True)
+            name = f"{projects[project]}.{who['name']}"
+            yield SiteResource("access", id_, name, projects[project], project, remove=remove, role=role["name"])
+
+
+_READERS = (
+    _make_reader("server", lambda c: c.compute.servers(details=True, all_projects=True)),
+    _make_reader("network", lambda c: c.network.networks()),
+    _make_reader("router", lambda c: c.network.routers()),
+    _make_reader("floating address", lambda c: c.network.ips()),
+    _make_reader("volume", _volumes),
+    _make_reader("security group", lambda c: (g for g in c.network.security_groups() if g.name != "default")),
+    _images,
+    _rules,
+    _ports,
+    _routes,
+    _role_assignments,
+)
+
+
+def read_site_inventories(
+    sites: Mapping[str, str], cloud: str, workers: int
+) -> Mapping[str, SiteInventory | GovcloudError]:
+    """Return each site's inventory, or the error that prevented reading it."""
+
+    def look(_: str, connection: Connection) -> SiteInventory:
+        return read_site_inventory(connection, cloud, workers)
+
+    return query_sites(sites, look, dict.fromkeys(sites, INVENTORY_TIMEOUT_S))

@@ -1,0 +1,259 @@
+"""Derives the inputs of each shard's program from a cloud and its address plan."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from ipaddress import IPv4Network
+
+from govcloud.errors import InputInvalid
+from govcloud.text import Text
+from stacks import duties, ingress_rules, names
+from stacks.edges import edge_network, external_networks
+from stacks.fixed_ips import fixed_addresses
+from stacks.ingress_rules import ServerLocation
+from stacks.inputs import (
+    DepartmentInputs,
+    FlavorInput,
+    FoundationInputs,
+    ImageInput,
+    NetworkInput,
+    ProvidedImage,
+    QuotaInput,
+    RoleAssignmentInput,
+    SecurityGroup,
+    ServerInput,
+    ServerSet,
+)
+from topology.addressing.addresses import AddressPlan, allocation_pool, gateway_address
+from topology.derived.hostnames import server_name
+from topology.model import Application, Cloud, Department, DutyName, FlavorSize, Service, Site
+
+PORTS_PER_SERVER = 2
+SPARE_PORTS = 50
+RULES_PER_GROUP = 5
+
+
+def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents: Mapping[str, str]) -> FoundationInputs:
+    """Return the inputs of a site's foundation stack. They do not depend on the departments.
+
+    `contents` maps each image name to the SHA-256 of its file.
+    """
+    at = cloud.sites[site]
+    edges, provided = external_networks(cloud, addresses, site)
+    tenants = [name for name, zone in cloud.zones.items() if zone.kind == "tenant"]
+    return FoundationInputs(
+        cloud=cloud.name,
+        site=site,
+        openstack=at.openstack,
+        roles=duties.site_role_names(at),
+        groups=duties.party_groups(cloud, "supervise") + duties.party_groups(cloud, "operate"),
+        flavors=_flavors(cloud),
+        images=tuple(
+            ImageInput(name, image.file, contents[name], image.disk_format, image.min_disk_gb, image.min_ram_mb)
+            for name, image in sorted(cloud.images.items())
+            if image.file and name not in at.images
+        ),
+        edges=edges,
+        zones=tuple(
+            _net(zone, names.zone_network(cloud.name, zone), addresses.zone_subnet(zone, site)) for zone in tenants
+        ),
+        base_group=SecurityGroup(base_group_name(cloud.name), ingress_rules.shared_ingress_rules(cloud, site)),
+        provided_edges=provided,
+        provided_images=tuple(ProvidedImage(name, image) for name, image in sorted(at.images.items())),
+    )
+
+
+def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> DepartmentInputs:
+    """Return the inputs of one department's stack at one site. They do not depend on other departments.
+
+    Raises InputInvalid if two servers would have the same name, a service has no free address, or a server needs a
+    floating IP and there is no edge zone.
+    """
+    owner, at = cloud.departments[department], cloud.sites[site]
+    edge = next((name for name, zone in cloud.zones.items() if zone.kind == "edge"), None)
+    zones = department_zones(cloud, department)
+    services = _services(cloud, department)
+    sets = (*_application_sets(cloud, owner, department, site), *_service_sets(cloud, addresses, services, site))
+    _require_unique_names(sets, f"{site}.{department}")
+    _require_edge_zone(sets, edge, f"{site}.{department}")
+    return DepartmentInputs(
+        cloud=cloud.name,
+        site=site,
+        openstack=at.openstack,
+        foundation=names.stack_name(cloud.name, site, names.FOUNDATION),
+        department=department,
+        quota=_quota(owner, sum(len(servers.servers) for servers in sets if servers.entered)),
+        access=_access(cloud, at),
+        own_access=RoleAssignmentInput(f"{department}-use", duties.role_for_duty("use", at)),
+        builder_role=duties.site_role_name(at, duties.BUILDER_ROLE),
+        edge_zone=edge,
+        edge_network=edge and edge_network(cloud, site, edge),
+        availability_zone=at.availability_zone,
+        nets=tuple(_net(zone, f"{department}-{zone}", addresses.subnet(zone, site, department)) for zone in zones),
+        security_groups=tuple(_security_groups(cloud, addresses, site, department)),
+        sets=sets,
+    )
+
+
+def department_zones(cloud: Cloud, department: str) -> tuple[str, ...]:
+    """Return the tenant zones of a department's applications and services. They are the same at every site."""
+    used = {cloud.templates[a.template].zone for a in cloud.departments[department].applications.values()}
+    used |= {service_zone(cloud, service) for service in _services(cloud, department).values()}
+    return tuple(zone for zone in cloud.zones if zone in used)
+
+
+def service_zone(cloud: Cloud, service: Service) -> str:
+    """Return the zone of a service: its own, else the first tenant zone of the file."""
+    return service.zone or next(name for name, zone in cloud.zones.items() if zone.kind == "tenant")
+
+
+def _services(cloud: Cloud, department: str) -> dict[str, Service]:
+    return {name: service for name, service in cloud.services.items() if service.department == department}
+
+
+def _flavors(cloud: Cloud) -> tuple[FlavorInput, ...]:
+    sizes: list[FlavorSize] = [t.flavor for t in cloud.templates.values()]
+    sizes += [s.flavor for s in cloud.services.values()]
+    named = {names.flavor_name(cloud.name, size): size for size in sizes}
+    return tuple(FlavorInput(name, size.vcpus, size.ram_gb, size.disk_gb) for name, size in sorted(named.items()))
+
+
+def _net(zone: str, name: str, subnet: IPv4Network) -> NetworkInput:
+    usable = allocation_pool(subnet)
+    return NetworkInput(zone, name, str(subnet), str(gateway_address(subnet)), str(usable.first), str(usable.last))
+
+
+def _quota(department: Department, operator_ips: int) -> QuotaInput:
+    """Return a department's quota, increased by the floating IPs that operators need for SSH access."""
+    quota = department.quota
+    return QuotaInput(
+        cores=quota.vcpus,
+        ram_mb=quota.ram_gb * 1024,
+        servers=quota.servers,
+        volumes=quota.volumes,
+        disk_gb=quota.disk_gb,
+        networks=quota.networks,
+        ports=quota.servers * PORTS_PER_SERVER + SPARE_PORTS,
+        floating_addresses=quota.floating_addresses + operator_ips,
+        security_groups=max(10, quota.security_group_rules // RULES_PER_GROUP),
+        security_group_rules=quota.security_group_rules,
+    )
+
+
+def _access(cloud: Cloud, site: Site) -> tuple[RoleAssignmentInput, ...]:
+    held: tuple[DutyName, ...] = ("supervise", "operate")
+    return tuple(
+        RoleAssignmentInput(group, duties.role_for_duty(duty, site))
+        for duty in held
+        for group in duties.party_groups(cloud, duty)
+    )
+
+
+def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> Iterator[SecurityGroup]:
+    for name, application in sorted(cloud.departments[department].applications.items()):
+        template = cloud.templates[application.template]
+        needs = ingress_rules.declared_ingress(template.openings)
+        rules = ingress_rules.resolve_ingress_rules(
+            needs, cloud, addresses, ServerLocation(site, department, template.zone)
+        )
+        if rules:
+            yield SecurityGroup(_application_group(department, name), rules)
+    for name, service in sorted(_services(cloud, department).items()):
+        rules = ingress_rules.resolve_ingress_rules(
+            ingress_rules.service_ingress(cloud, name),
+            cloud,
+            addresses,
+            ServerLocation(site, department, service_zone(cloud, service)),
+        )
+        if rules:
+            yield SecurityGroup(_service_group(name), rules)
+
+
+def base_group_name(cloud: str) -> str:
+    """Return the name of the security group for all servers of a cloud, which each site's foundation shares."""
+    return f"{cloud}.base"
+
+
+def _application_group(department: str, application: str) -> str:
+    return f"{department}-{application}"
+
+
+def _service_group(service: str) -> str:
+    return f"service.{service}"
+
+
+def _application_sets(cloud: Cloud, owner: Department, department: str, site: str) -> Iterator[ServerSet]:
+    for name, application in sorted(owner.applications.items()):
+        yield _application_set(cloud, department, name, application, site)
+
+
+def _application_set(cloud: Cloud, department: str, name: str, application: Application, site: str) -> ServerSet:
+    template = cloud.templates[application.template]
+    base = f"{department}-{name}"
+    count = cloud.servers_of(application, site)
+    opened = (_application_group(department, name),) if template.openings else ()
+    return ServerSet(
+        name=base,
+        application=name,
+        service=None,
+        service_kind=None,
+        tier=application.tier,
+        zone=template.zone,
+        flavor=names.flavor_name(cloud.name, template.flavor),
+        image=template.image,
+        groups=(base_group_name(cloud.name), *opened),
+        volume_gb=template.volume_gb,
+        floating=template.floating,
+        servers=tuple(ServerInput(server_name(base, n), None) for n in range(1, count + 1)),
+    )
+
+
+def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Service], site: str) -> Iterator[ServerSet]:
+    for name, service in sorted(services.items()):
+        count = service.placement.get(site, 0)
+        zone = service_zone(cloud, service)
+        opened = (_service_group(name),) if ingress_rules.service_ingress(cloud, name) else ()
+        planned = fixed_addresses(cloud, addresses, service.department, zone, site)
+        hosts = [server_name(f"{name}-{site}", n) for n in range(1, count + 1)]
+        yield ServerSet(
+            name=name,
+            application=None,
+            service=name,
+            service_kind=service.kind,
+            tier=service.tier,
+            zone=zone,
+            flavor=names.flavor_name(cloud.name, service.flavor),
+            image=service.image,
+            groups=(base_group_name(cloud.name), *opened),
+            volume_gb=service.volume_gb,
+            floating=False,
+            servers=tuple(ServerInput(host, planned[name, n]) for n, host in enumerate(hosts, 1)),
+            entered=cloud.sites[site].access.floating,
+        )
+
+
+def _require_edge_zone(sets: tuple[ServerSet, ...], edge: str | None, where: str) -> None:
+    floating = [servers.name for servers in sets if (servers.floating or servers.entered) and servers.servers]
+    if floating and edge is None:
+        raise InputInvalid(
+            Text(
+                f"{floating[0]} needs floating IPs, but the topology has no edge zone",
+                f"{floating[0]} 需要浮动地址，但没有出口区",
+            ),
+            code="edge-zone-missing",
+            where=where,
+            fix=Text("add a zone with kind: edge", "请添加 kind: edge 的网络区"),
+        )
+
+
+def _require_unique_names(sets: tuple[ServerSet, ...], where: str) -> None:
+    counts = Counter(server.name for server_set in sets for server in server_set.servers)
+    doubled = [name for name, count in counts.items() if count > 1]
+    if doubled:
+        raise InputInvalid(
+            Text(f"two servers would be named {doubled[0]}", f"两台服务器将同名：{doubled[0]}"),
+            code="server-name-duplicate",
+            where=where,
+            fix=Text("rename the application or the service", "请重命名应用或服务"),
+        )

@@ -1,0 +1,275 @@
+"""The lease that gives one machine exclusive use of a shared cloud, and the upload of its changes while it is held."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from pathlib import Path
+from threading import Event, RLock, Thread
+
+from govcloud.errors import GateRefused, GovcloudError, convert_os_error
+from govcloud.text import Text
+from stacks.store.backend import backend_unavailable
+from stacks.store.folder import SharedFolder, merge_files
+from stacks.store.history import StateHistory, StateVersion
+from stacks.store.sync_record import SyncRecord
+
+LEASE_TTL_S = 30.0
+"""Seconds without renewal after which another machine may take over the lease."""
+PUSH_INTERVAL_S = 2.0
+"""Seconds between checks of the state directory for changes."""
+RETAINED_VERSIONS = 20
+"""The number of versions that the backend retains, one per lease."""
+_PRUNE_BATCH = 10
+
+Note = Callable[[Text], None]
+
+
+@dataclass(frozen=True)
+class RemoteChanges:
+    """Downloaded remote changes by path, with None for a deletion. `conflicts` also changed locally."""
+
+    changes: Mapping[str, bytes | None]
+    conflicts: tuple[str, ...]
+
+
+class WorkingCopy:
+    """A cloud's local state directory, together with its remote history and its sync record."""
+
+    def __init__(self, history: StateHistory, folder: Path, sync_record: SyncRecord, note: Note) -> None:
+        self.history, self.sync_record, self.note = history, sync_record, note
+        self._folder = SharedFolder(folder)
+        self._stored: set[str] = set()
+
+    def fetch_changes(self, last: StateVersion) -> RemoteChanges:
+        """Fetch what others changed up to the `last` version."""
+        self._stored = set(self.history.stored_content_ids())
+        base = self._base(last)
+        if last.number < base.number:
+            self.note(_remote_older_warning(base, last))
+        if last.number < base.number or not last.files:
+            return RemoteChanges({}, ())
+        found = merge_files(base.files, self._folder.files(self.history.content_id), last.files)
+        self._folder.invalidate_missing(self._stored)
+        contents = self.history.download(name for name in found.remote_changes.values() if name)
+        if missing := [path for path, name in found.remote_changes.items() if name and name not in contents]:
+            raise backend_unavailable(missing[0], "this version is being replaced by a newer one")
+        return RemoteChanges(
+            {path: contents[name] if name else None for path, name in found.remote_changes.items()}, found.conflicts
+        )
+
+    def apply_changes(self, changes: RemoteChanges) -> None:
+        """Apply remote changes. In a conflict, the remote file wins and the local file is backed up."""
+        if changes.conflicts:
+            backup_folder = self._folder.root / "replaced" / f"{datetime.now(UTC):%Y%m%dT%H%M%S}"
+            self._folder.back_up(changes.conflicts, backup_folder)
+            self.note(_conflict_warning(changes.conflicts, backup_folder))
+        self._folder.apply_changes(changes.changes)
+
+    def _base(self, last: StateVersion) -> StateVersion:
+        """Return the last synced version. An upload that was interrupted counts if it reached the backend."""
+        given = self.sync_record.next
+        if given.number > self.sync_record.shared.number and given.number <= last.number:
+            remote = last if last.number == given.number else self.history.read(given.number)
+            if remote and remote.turn == given.turn:
+                return given
+        return self.sync_record.shared
+
+    def save_sync_record(self, sync_record: SyncRecord) -> None:
+        self.sync_record = sync_record
+        sync_record.save(self._folder.root)
+
+    def files(self) -> Mapping[str, str]:
+        """Upload any new contents and return the content id of each local file."""
+        return self._folder.files(self._upload)
+
+    def _upload(self, data: bytes) -> str:
+        name = self.history.content_id(data)
+        if name not in self._stored:
+            self.history.upload(name, data)
+            self._stored.add(name)
+        return name
+
+
+class StateLease:
+    """A lease on a cloud's shared state, held from `acquire` to `release`. `stop` is set if it may have been lost."""
+
+    def __init__(self, copy: WorkingCopy, holder: str, stop: Event) -> None:
+        self._copy, self._stop = copy, stop
+        self._me = StateVersion(holder=holder, turn=secrets.token_hex(8), seat=copy.sync_record.machine_id)
+        self._last, self._renewed_at = StateVersion(), 0.0
+        self._own_versions: list[int] = []
+        self._lock, self._released, self._warned = RLock(), Event(), False
+        self._thread = Thread(target=self._push_periodically, daemon=True)
+
+    def acquire(self) -> None:
+        """Acquire the lease and apply remote changes. Raises GateRefused if another machine holds it."""
+        self._copy.save_sync_record(
+            self._copy.sync_record
+        )  # save the machine id first, to recognize our own lease after a crash
+        last = self._copy.history.latest()
+        if last.holder and last.seat != self._me.seat:
+            age = self._copy.history.age(last)
+            if age < LEASE_TTL_S:
+                raise _lease_held_error(last, LEASE_TTL_S - age)
+            self._copy.note(_takeover_warning(last, age))
+        self._last = replace(last, number=max(last.number, self._copy.sync_record.next.number))
+        if not self._add(last.files, self._me.holder):
+            raise _lease_held_error(self._copy.history.latest(), LEASE_TTL_S)
+        try:
+            changes = self._copy.fetch_changes(last)
+            self._verify_acquired()
+            self._copy.apply_changes(changes)
+            self._copy.save_sync_record(self._copy.sync_record.synced_to(self._last))
+        except BaseException:
+            with suppress(GovcloudError):
+                if self._own_versions:
+                    self._add(last.files, "")
+            raise
+        self._thread.start()
+
+    def _verify_acquired(self) -> None:
+        """Raise GateRefused if a backend without atomic writes also granted the lease to another machine."""
+        remote = self._copy.history.read(self._last.number)
+        if remote and remote.turn != self._me.turn:
+            self._own_versions.clear()
+            raise _lease_held_error(remote, LEASE_TTL_S)
+
+    def push(self) -> None:
+        """Upload local changes and renew the lease. A failure is reported as a warning."""
+        with self._lock:
+            try:
+                files = self._copy.files()
+                if files != self._last.files or time.monotonic() - self._renewed_at > LEASE_TTL_S / 4:
+                    self._publish(files, self._me.holder)
+            except (GovcloudError, OSError) as error:
+                self._handle_push_error(error)
+
+    def release(self) -> None:
+        """Upload the final changes and release the lease."""
+        self._released.set()
+        self._thread.join()
+        with self._lock:
+            if not self._own_versions:
+                return
+            try:
+                self._publish(self._copy.files(), "")
+            except (GovcloudError, OSError) as error:
+                self._copy.note(_unpushed_changes_warning(error))
+                return
+            with suppress(GovcloudError):  # the next lease holder prunes instead
+                older = self._copy.history.numbers()[: -RETAINED_VERSIONS - len(self._own_versions)]
+                self._copy.history.prune([*older, *self._own_versions[:-1]])
+
+    def _push_periodically(self) -> None:
+        while not self._released.wait(PUSH_INTERVAL_S) and self._own_versions:
+            self.push()
+
+    def _publish(self, files: Mapping[str, str], holder: str) -> None:
+        """Add a version. It is recorded locally first, so that the next command recognizes it after a crash."""
+        sync_record = self._copy.sync_record
+        self._copy.save_sync_record(
+            replace(sync_record, next=replace(self._me, number=self._last.number + 1, files=files))
+        )
+        if not self._add(files, holder):
+            self._own_versions.clear()
+            self._stop.set()
+            self._copy.note(_lease_lost_warning(self._copy.history.latest()))
+            return
+        self._copy.save_sync_record(sync_record.synced_to(self._last))
+        self._warned = False
+        if len(self._own_versions) > 2 * _PRUNE_BATCH:
+            self._copy.history.prune(self._own_versions[:_PRUNE_BATCH])
+            del self._own_versions[:_PRUNE_BATCH]
+
+    def _add(self, files: Mapping[str, str], holder: str) -> bool:
+        """Add the next version, skipping our own writes whose response was lost. Return False on a conflict."""
+        began = time.monotonic()
+        new = replace(self._me, number=self._last.number + 1, files=files, holder=holder)
+        while not self._copy.history.add(new):
+            last = self._copy.history.latest()
+            if last.turn != self._me.turn:
+                return False
+            new = replace(new, number=last.number + 1)
+        self._last, self._renewed_at = new, began
+        self._own_versions.append(new.number)
+        return True
+
+    def _handle_push_error(self, error: GovcloudError | OSError) -> None:
+        if not self._warned:
+            self._warned = True
+            self._copy.note(_push_failed_warning(error))
+        if time.monotonic() - self._renewed_at > LEASE_TTL_S and not self._stop.is_set():
+            self._stop.set()
+            self._copy.note(_LEASE_EXPIRED_WARNING)
+
+
+def _reason(error: GovcloudError | OSError) -> Text:
+    known = convert_os_error(error) if isinstance(error, OSError) else error
+    return Text(known.say("en").partition("\n")[0], known.say("zh").partition("\n")[0])
+
+
+def _lease_held_error(last: StateVersion, left: float) -> GateRefused:
+    who = last.holder or "?"
+    return GateRefused(
+        Text(f"another command is running on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
+        code="backend-lease-held",
+        where=last.seat.partition("@")[2],
+        fix=Text(
+            f"wait for it to finish and try again; if it crashed, its lease expires in {left:.0f} s",
+            f"请等待其结束后重试；若其已中断，{left:.0f} 秒后即可接手",
+        ),
+    )
+
+
+def _takeover_warning(last: StateVersion, age: float) -> Text:
+    return Text(
+        f"taking over the expired lease of {last.holder}, last renewed {age:.0f} s ago. Its final changes may be"
+        " missing from the state; run `govcloud drift` to find them",
+        f"接手 {age:.0f} 秒前失联的命令：{last.holder}。其最后几秒的操作可能未保存：可用 govcloud drift 查找",
+    )
+
+
+def _conflict_warning(paths: tuple[str, ...], backup_folder: Path) -> Text:
+    some = ", ".join(paths[:3]) + (", …" if len(paths) > 3 else "")
+    return Text(
+        f"{some}: changed both locally and remotely; using the remote version, the local one is saved in {backup_folder}",
+        f"{some}：本机与他人均有改动；以他人的为准，本机原内容保存在 {backup_folder}",
+    )
+
+
+def _remote_older_warning(base: StateVersion, last: StateVersion) -> Text:
+    return Text(
+        f"remote state (v{last.number}) is older than local state (v{base.number}); uploading local state",
+        f"远端状态（版本 {last.number}）比本机状态（版本 {base.number}）旧；正在上传本机状态",
+    )
+
+
+def _lease_lost_warning(last: StateVersion) -> Text:
+    return Text(
+        f"another machine took over the lease, so no new operations will start here: {last.holder or last.seat}",
+        f"另一台机器已接手该云，本机不再开始新操作：{last.holder or last.seat}",
+    )
+
+
+def _push_failed_warning(error: GovcloudError | OSError) -> Text:
+    why = _reason(error)
+    return Text(f"{why.en}; continuing, changes are saved locally", f"{why.zh}；继续执行，改动保存在本机")
+
+
+def _unpushed_changes_warning(error: GovcloudError | OSError) -> Text:
+    why = _reason(error)
+    return Text(
+        f"{why.en}; the latest changes are only on this machine, and its next command will upload them",
+        f"{why.zh}；最新的改动仅在本机，下一条命令会将其上传",
+    )
+
+
+_LEASE_EXPIRED_WARNING = Text(
+    f"the state backend has not responded for {LEASE_TTL_S:.0f} s, so the lease has expired; no new operations will start",
+    f"状态后端已 {LEASE_TTL_S:.0f} 秒没有响应，租约已过期；不再开始新操作",
+)

@@ -1,0 +1,65 @@
+"""This machine's record of a cloud's state backend: its URL and the last synced version."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import socket
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+
+from govcloud.errors import InputInvalid
+from govcloud.files import write_atomically
+from govcloud.text import Text
+from stacks.store.history import NO_VERSION, StateVersion
+
+FILE = "shared.json"
+
+
+def _new_directory_id() -> str:
+    return secrets.token_hex(8)
+
+
+@dataclass(frozen=True)
+class SyncRecord:
+    """The local sync record of a cloud. `shared` is the last synced version; `next` is the one being uploaded.
+
+    `seat` is a random id of this state directory. `machine_id` adds the host name, so a copy on another host differs.
+    """
+
+    store: str = ""
+    seat: str = field(default_factory=_new_directory_id)
+    shared: StateVersion = NO_VERSION
+    next: StateVersion = NO_VERSION
+
+    @property
+    def machine_id(self) -> str:
+        return f"{self.seat}@{socket.gethostname()}"
+
+    def save(self, folder: Path) -> None:
+        write_atomically(folder / FILE, json.dumps(asdict(self)).encode())
+
+    def synced_to(self, shared: StateVersion) -> SyncRecord:
+        return replace(self, shared=shared, next=shared)
+
+
+def read_sync_record(folder: Path) -> SyncRecord:
+    """Return the sync record in a cloud's state directory. Raises InputInvalid if it is corrupt."""
+    path = folder / FILE
+    if not path.exists():
+        return SyncRecord()
+    try:
+        kept: Mapping[str, object] = json.loads(path.read_text(encoding="utf-8"))
+        versions = {name: StateVersion(**kept[name]) for name in ("shared", "next")}  # type: ignore[arg-type]  # checked by use
+        return SyncRecord(**{**kept, **versions})  # type: ignore[arg-type]  # as above
+    except (ValueError, KeyError, TypeError) as error:
+        raise InputInvalid(
+            Text("the local sync record of the state backend is corrupt", "状态后端的本机同步记录已损坏"),
+            code="sync-record-corrupt",
+            where=str(path),
+            fix=Text(
+                "move the file away; local files that differ from the backend are then backed up and replaced",
+                "请移走该文件：与状态后端不同的本机文件将先备份再替换",
+            ),
+        ) from error

@@ -1,0 +1,113 @@
+"""`govcloud assess`: a short answer, tables, one document, exit codes."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import cli
+from commands.registration import run_cli
+from tests.topology.town import town
+
+QUANZHOU = Path(__file__).parents[2] / "topology" / "quanzhou.yaml"
+DRILL = {
+    "run": "site-network-loss-20261122T020000Z",
+    "scenario": "site-network-loss",
+    "verdict": "pass",
+    "ended": "2026-11-22T02:03:00+00:00",
+    "whole": {"seconds": 22.5},
+    "ledger": {"lost": 0},
+    "topology_sha256": "1" * 64,
+    "steps": [{"rule": "await-lease", "answer": "yes", "measured_s": 21.5}],
+}
+
+
+@pytest.fixture(autouse=True)
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("LC_ALL", "C.UTF-8")
+    return tmp_path / "home"
+
+
+def answered(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, dict[str, Any]]:
+    code = run_cli(cli.app, ["assess", *words, "--json"])
+    document: dict[str, Any] = json.loads(capsys.readouterr().out)
+    return code, document
+
+
+def test_assess_of_the_flagship_begins_with_the_answer(capsys: pytest.CaptureFixture[str]) -> None:
+    """How many are survived, which not, why; the exit code says that a promise is broken."""
+    assert run_cli(cli.app, ["assess", str(QUANZHOU)]) == 1
+    told = capsys.readouterr()
+
+    assert told.out.splitlines()[0] == "quanzhou survives 157 of 158 single failures by itself"
+    assert "GB/T 20988-2007" in told.out
+    assert "not assessed: " in told.out
+    assert "a single failure breaks what a tier promises" in told.err
+
+
+def test_assess_in_chinese_has_no_english_sentence(capsys: pytest.CaptureFixture[str]) -> None:
+    """Names apart, every line is Chinese."""
+    run_cli(cli.app, ["assess", str(QUANZHOU), "--lang", "zh"])
+    lines = capsys.readouterr().out.splitlines()
+
+    assert lines
+    assert [line for line in lines if line.isascii()] == []
+
+
+def test_assess_as_json_holds_what_other_outputs_print(capsys: pytest.CaptureFixture[str]) -> None:
+    """Counts add up, every failure has its parts, every outcome a subject that is described."""
+    code, document = answered(capsys, str(QUANZHOU))
+    grades = ("kept", "person", "unknown", "broken", "down")
+
+    assert (code, document["ok"], document["exit_code"]) == (1, False, 1)
+    assert all(
+        sum(document[kind][grade] for grade in grades) == document[kind]["total"] for kind in ("singles", "doubles")
+    )
+    subjects = {one["name"] for one in document["subjects"]}
+    outcomes = [one for row in document["failures"] for one in row["outcomes"]] + document["pairs"]
+    assert {one["subject"] for one in outcomes} <= subjects
+    assert {term["id"] for one in outcomes for term in one["terms"]} <= set(document["terms"])
+
+
+def test_assess_with_reports_at_home_says_when_a_loss_was_drilled(
+    home: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """A drill of this cloud is evidence, and its seconds go before the planner's; a damaged report is none."""
+    for name, text in (("good", json.dumps(DRILL)), ("torn", '{"run": ')):
+        folder = home / "stacks" / "quanzhou" / "drills" / name
+        folder.mkdir(parents=True)
+        (folder / "report.json").write_text(text, encoding="utf-8")
+
+    _, document = answered(capsys, str(QUANZHOU))
+    tiers = document["standards"]["GB/T 20988"]["tiers"]
+
+    assert [one["run"] for one in document["drills"]] == [DRILL["run"]]
+    assert {row["lost"]: (row["drilled"] or {}).get("day") for row in tiers} == {"site": "2026-11-22", "city": None}
+    assert 21.5 in {one["seconds"] for row in document["failures"] for one in row["outcomes"]}
+
+
+def test_assess_of_a_cloud_that_keeps_its_promises_ends_with_0(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """One server more at the DR site, and the loss of the only active one leaves time for people to decide."""
+    portal = (
+        "portal: {template: small, tier: standard, count: 2}",
+        "portal: {template: small, tier: standard, count: 2, dr_count: 1}",
+    )
+    kept = town(tmp_path, portal)
+
+    code, document = answered(capsys, str(kept))
+
+    assert (code, document["singles"]["person"], document["singles"]["down"]) == (0, 3, 0)
+
+
+def test_assess_of_a_topology_with_errors_names_them(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """What cannot be read cannot be assessed."""
+    broken = town(tmp_path, ("role: active", "role: actif"))
+
+    assert run_cli(cli.app, ["assess", str(broken)]) == 3
+    assert "sites.east.role" in capsys.readouterr().err

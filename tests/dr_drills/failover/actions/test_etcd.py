@@ -1,0 +1,234 @@
+"""A real store of three members, of which two are lost for good and taken in again."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pytest
+
+from dr_drills.failover.actions import etcd
+from dr_drills.failover.actions.errors import Refused
+from dr_drills.failover.actions.etcd import (
+    add_etcd_members,
+    build_initial_cluster,
+    force_new_etcd_cluster,
+    wipe_etcd_members,
+)
+from dr_drills.failover.actions.tools import ActionTools
+from govcloud.errors import OutsideFailed
+from govcloud.parallel import NoAnswer
+from health.probes import etcd
+from health.probes.etcd import call_etcd, get, put
+from health.probes.fleet import Host
+from tests.dr_drills.failover.actions.hostlike import Said
+from tests.dr_drills.failover.actions.scripted import LOST, step, tools
+from tests.dr_drills.failover.actions.units import Units, install
+from tests.dr_drills.pretence import AUTHORITY, certified
+from tests.ports import free_port
+from topology.planning.city_rules import ADD_MEMBER, FORCE_ETCD, WIPE_MEMBER
+from topology.planning.steps import PlanContext
+
+pytestmark = pytest.mark.slow
+
+CASE = PlanContext(("donghai", "changle"), "anxi")
+
+
+@dataclass
+class Store:
+    """The store's hosts by site, their units, and tools that enter them."""
+
+    places: dict[str, Host]
+    units: Units
+    tools: ActionTools
+
+    def address(self, site: str) -> str:
+        return str(self.places[site].variables["etcd_address"])
+
+    def systemctl(self, site: str, *words: str) -> None:
+        self.units.run(self.places[site].host, ("systemctl", *words, "etcd"), 30)
+
+    def folder(self, site: str) -> Path:
+        return self.units.folders[self.places[site].host]
+
+    def members(self, site: str) -> set[str]:
+        said = call_etcd(self.tools.create_client(3), self.address(site), "cluster/member/list", {})
+        return {row.get("name", "") for row in said["members"]}
+
+
+@pytest.fixture
+def store(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
+    """Run three members, each at a loopback address of its own."""
+    client, peers = _ports()
+    monkeypatch.setattr(etcd, "PORT", client)
+    monkeypatch.setattr(etcd, "PEER_PORT", peers)
+    made = tools()
+    members = tuple(
+        replace(p, variables={**p.variables, "etcd_address": f"127.0.43.{n}"})
+        for n, p in enumerate(made.database.city.members, 1)
+    )
+    addresses = tuple(str(p.variables["etcd_address"]) for p in members)
+    made.database = replace(made.database, city=replace(made.database.city, members=members, etcd_addresses=addresses))
+    found = Store({p.site: p for p in members}, Units({p.host: tmp_path / p.host for p in members}), made)
+    made.hosts = found.units
+    for place in members:
+        _lay(found.folder(place.site), place, members, etcd_program, client, peers)
+    try:
+        for site in found.places:
+            found.systemctl(site, "start", "--no-block")
+        _await_majority(found)
+        yield found
+    finally:
+        for site in found.places:
+            with suppress(OutsideFailed):
+                found.systemctl(site, "stop")
+
+
+def test_store_of_a_survivor_is_forced_then_takes_both_others_in_again(store: Store) -> None:
+    """It keeps what it had; the next start is an ordinary one; the second to join is refused for some seconds."""
+    put(store.tools.create_client(3), store.address("anxi"), "key", "kept")
+    for site in CASE.lost:
+        store.systemctl(site, "stop")
+    with pytest.raises(NoAnswer):
+        get(store.tools.create_client(2), store.address("anxi"), "key")
+
+    force_new_etcd_cluster(store.tools, LOST, CASE, step(FORCE_ETCD, "anxi"))
+    assert store.members("anxi") == {"quorum-anxi-1"}
+    assert get(store.tools.create_client(3), store.address("anxi"), "key") == "kept"
+    assert not (store.folder("anxi") / "token").exists()
+    assert len(list(store.folder("anxi").glob("data.before-force-*/member/wal"))) == 1
+
+    for site in CASE.lost:
+        wipe_etcd_members(store.tools, LOST, CASE, step(WIPE_MEMBER, site))
+        with pytest.raises(OutsideFailed, match="assertion failed"):
+            store.systemctl(site, "start")
+    assert store.tools.service_evidence.wiped == set(CASE.lost)
+
+    for site in CASE.lost:
+        _add(store, site)
+        assert not (store.folder(site) / "token").exists()
+        assert get(store.tools.create_client(3), store.address(site), "key") == "kept"
+    assert store.members("changle") == {"quorum-anxi-1", "quorum-donghai-1", "quorum-changle-1"}
+    assert not store.tools.service_evidence.wiped
+
+    store.systemctl("anxi", "stop")
+    store.systemctl("anxi", "start")
+    assert len(store.members("anxi")) == 3
+
+
+def test_survivor_with_two_members_forces_one_and_takes_the_other_in_later(store: Store) -> None:
+    """A store of five has two members at a site of the city."""
+    city = store.tools.database.city
+    moved = tuple(replace(p, site="anxi") if p.site == "changle" else p for p in city.members)
+    store.tools.database = replace(store.tools.database, city=replace(city, members=moved))
+    store.systemctl("donghai", "stop")
+
+    force_new_etcd_cluster(store.tools, LOST, CASE, step(FORCE_ETCD, "anxi"))
+    assert store.members("anxi") == {"quorum-anxi-1"}
+    wipe_etcd_members(store.tools, LOST, CASE, step(WIPE_MEMBER, "donghai"))
+    _add(store, "donghai")
+    assert len(store.members("changle")) == 3
+
+
+def test_member_with_data_of_another_store_is_not_added(store: Store) -> None:
+    """What was not wiped stays out, and the running store does not wait for it."""
+    for site in CASE.lost:
+        store.systemctl(site, "stop")
+    force_new_etcd_cluster(store.tools, LOST, CASE, step(FORCE_ETCD, "anxi"))
+
+    with pytest.raises(OutsideFailed, match="data of another store"):
+        add_etcd_members(store.tools, LOST, CASE, step(ADD_MEMBER, "donghai"))
+    assert store.members("anxi") == {"quorum-anxi-1"}
+
+
+def test_store_is_not_forced_while_a_member_elsewhere_is_not_given_up() -> None:
+    """The third member and the lost one may be the majority."""
+    made = tools()
+    made.hosts = hosts = Said()
+
+    with pytest.raises(Refused, match="changle"):
+        force_new_etcd_cluster(made, LOST, PlanContext(("donghai",), "anxi"), step(FORCE_ETCD, "anxi"))
+    assert not hosts.ran
+
+
+def test_member_joins_those_that_are_there_and_no_others() -> None:
+    """One that was declared and is not in the store would make the new one refuse to start."""
+    place = next(p for p in tools().database.city.members if p.site == "changle")
+    rows = [{"name": "quorum-anxi-1", "peerURLs": ["https://a:2380"]}]
+
+    assert (
+        build_initial_cluster(rows, place)
+        == f"quorum-anxi-1=https://a:2380,quorum-changle-1={etcd.build_peer_url(place)}"
+    )
+
+
+def _add(store: Store, site: str) -> None:
+    """Try as the executor does, within the step's budget."""
+    until = time.monotonic() + ADD_MEMBER.timeout_s
+    while True:
+        try:
+            add_etcd_members(store.tools, LOST, CASE, step(ADD_MEMBER, site))
+        except NoAnswer:
+            if time.monotonic() > until:
+                raise
+            time.sleep(0.2)
+        else:
+            return
+
+
+def _await_majority(store: Store) -> None:
+    until = time.monotonic() + 30
+    while True:
+        try:
+            for site in store.places:
+                get(store.tools.create_client(2), store.address(site), "key")
+        except NoAnswer:
+            if time.monotonic() > until:
+                raise
+            time.sleep(0.1)
+        else:
+            break
+    for site in store.places:
+        (store.folder(site) / "token").unlink()
+
+
+def _lay(folder: Path, place: Host, members: tuple[Host, ...], program: str, client: int, peers: int) -> None:
+    """Lay a host out as the role does: its settings, its key, and the token of its first start."""
+    install(folder)
+    (folder / "tls").mkdir()
+    address = str(place.variables["etcd_address"])
+    pair = certified("localhost", address)
+    for name, text in (("ca.crt", AUTHORITY.certificate), ("host.crt", pair.certificate), ("host.key", pair.key)):
+        (folder / "tls" / name).write_text(text, encoding="ascii")
+    near, far = f"https://{address}:{client}", f"https://{address}:{peers}"
+    every = ",".join(f"{p.variables['etcd_name']}=https://{p.variables['etcd_address']}:{peers}" for p in members)
+    said = {
+        "PROGRAM": program,
+        "ETCD_NAME": place.variables["etcd_name"],
+        "ETCD_DATA_DIR": folder / "data",
+        "ETCD_LISTEN_CLIENT_URLS": near,
+        "ETCD_ADVERTISE_CLIENT_URLS": near,
+        "ETCD_LISTEN_PEER_URLS": far,
+        "ETCD_INITIAL_ADVERTISE_PEER_URLS": far,
+        "ETCD_INITIAL_CLUSTER": every,
+        "ETCD_INITIAL_CLUSTER_STATE": "existing",
+    }
+    for use in ("", "PEER_"):
+        said |= {f"ETCD_{use}{name}": folder / "tls" / file for name, file in _TLS.items()}
+        said[f"ETCD_{use}CLIENT_CERT_AUTH"] = "true"
+    (folder / "default").write_text("".join(f"{name}={value}\n" for name, value in said.items()), encoding="utf-8")
+    (folder / "token").write_text("ETCD_INITIAL_CLUSTER_STATE=new\n", encoding="utf-8")
+    rows = [{"name": p.variables["etcd_name"], "address": p.variables["etcd_address"]} for p in members]
+    told = {"name": place.variables["etcd_name"], "cluster": "city", "members": rows, "data_dir": str(folder / "data")}
+    (folder / "etcd.json").write_text(json.dumps({**told, "client_port": client, "peer_port": peers}), encoding="utf-8")
+
+
+_TLS = {"TRUSTED_CA_FILE": "ca.crt", "CERT_FILE": "host.crt", "KEY_FILE": "host.key"}
+
+
+def _ports() -> tuple[int, int]:
+    return free_port("127.0.43.1"), free_port("127.0.43.1")

@@ -1,0 +1,100 @@
+"""Where histories part, from the files of both sides."""
+
+from __future__ import annotations
+
+import pytest
+
+from dr_drills.failover.actions.attach import build_attach_transaction
+from dr_drills.failover.actions.lease import run_transaction
+from dr_drills.failover.actions.timelines import (
+    TimelineHistory,
+    compare_timelines,
+    has_diverged,
+    parse_timeline_history,
+)
+from govcloud.parallel import NoAnswer
+from health.probes.http_client import ProbeClient
+from tests.dr_drills import city
+from tests.dr_drills.failover.actions.conftest import HOME
+from tests.dr_drills.failover.actions.hostlike import Cloud, Said
+from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
+from tests.dr_drills.failover.actions.test_lease import at_home, held, hold
+from topology.planning.cluster_state import Tristate
+from topology.planning.dr_rules import COMPARE_FORKS
+
+FIRST = (1, "0/3000060")
+TEXT = """## 00000002.history
+1\t0/3000060\tno recovery target specified
+
+## 00000003.history
+1\t0/3000060\tno recovery target specified
+
+2\t0/5000148\tno recovery target specified
+
+pg_control version number:            1300
+Latest checkpoint's TimeLineID:       {now}
+Latest checkpoint's PrevTimeLineID:   2
+"""
+DR = TimelineHistory(3, {2: (FIRST,), 3: (FIRST, (2, "0/5000148"))})
+
+
+def test_parsed_files_tell_where_each_timeline_was_left() -> None:
+    """The files count before the first checkpoint of a new timeline does."""
+    assert parse_timeline_history(TEXT.format(now=2)) == DR
+
+
+def test_parsed_of_a_server_without_data_is_no_history() -> None:
+    """A wiped server has nothing that could differ."""
+    assert parse_timeline_history("") == TimelineHistory(0, {})
+    assert not has_diverged(TimelineHistory(0, {}), DR)
+
+
+@pytest.mark.parametrize(
+    ("server", "wanted"),
+    [
+        (TimelineHistory(2, {2: (FIRST,)}), False),
+        (TimelineHistory(2, {2: ((1, "0/3000110"),)}), True),
+        (TimelineHistory(3, {2: (FIRST,), 3: (FIRST, (2, "0/5000200"))}), True),
+        (TimelineHistory(3, {2: (FIRST,), 3: (FIRST, (2, "0/5000148"))}), True),
+        (TimelineHistory(4, {2: (FIRST,), 4: (FIRST, (2, "0/5000148"))}), True),
+    ],
+)
+def test_parted_histories_are_told_by_positions_and_numbers(server: TimelineHistory, *, wanted: bool) -> None:
+    """One that stayed behind can be rewound; one that has a timeline of the DR site's number made its own."""
+    assert has_diverged(server, DR) is wanted
+
+
+@pytest.mark.parametrize(("now", "wanted"), [(2, Tristate.NO), (3, Tristate.YES)])
+def test_compared_forks_are_kept_as_evidence(now: int, wanted: Tristate) -> None:
+    """What was compared is what the next look tells."""
+    made = tools()
+    behind = "".join(TEXT.partition("## 00000003")[0]) + f"Latest checkpoint's TimeLineID:       {now}\n"
+    made.hosts = Said({city.PRIMARY: behind, city.STANDBY: behind, city.REMOTE: TEXT.format(now=3)})
+    compare_timelines(made, LOST, CASE, step(COMPARE_FORKS, "changle"))
+
+    assert made.service_evidence.forked is (wanted is Tristate.YES)
+
+
+@pytest.mark.parametrize("hosts", [Said(dark=frozenset({city.PRIMARY})), Said()])
+def test_compare_without_a_server_s_files_is_no_answer(hosts: Said) -> None:
+    """A city server that cannot be entered, or a DR server that tells nothing, leaves it open."""
+    made = tools()
+    made.hosts = hosts
+
+    with pytest.raises(NoAnswer):
+        compare_timelines(made, LOST, CASE, step(COMPARE_FORKS, "changle"))
+    assert made.service_evidence.forked is None
+
+
+def test_server_that_is_shut_off_is_started_for_it_with_its_cluster_paused(store: ProbeClient) -> None:
+    """Patroni starts no database while it is: nobody in the city leads beside the DR site."""
+    made, cloud = at_home(), Cloud(is_off=True)
+    made.hosts, made.power = Said(dark=frozenset({city.PRIMARY, city.STANDBY})), cloud
+    hold(store, config={"ttl": 20})
+    with pytest.raises(NoAnswer):
+        compare_timelines(made, LOST, CASE, step(COMPARE_FORKS))
+
+    assert held(store).get_json("config") == {"ttl": 20, "pause": True}
+    assert not cloud.is_off
+    assert run_transaction(store, HOME, build_attach_transaction(held(store), {"host": "10.0.0.3"}))
+    assert held(store).get_json("config") == {"ttl": 20, "standby_cluster": {"host": "10.0.0.3"}}

@@ -1,0 +1,96 @@
+"""The outcome of failures for a database: the new primary, whether an operator must act, outage and data loss."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import IntEnum, StrEnum
+from typing import NamedTuple
+
+from topology.assess import outage_phases as terms
+from topology.assess.databases import DatabaseModel, DatabaseModelState
+from topology.assess.failure_state import FailureState
+from topology.assess.outage_phases import OutagePhase
+from topology.assess.recovery_options import RecoveryOption, list_recovery_options
+
+
+class Survival(IntEnum):
+    """How a service survives, best first: unaffected, automatically, by an operator's decision, unknown, not at all."""
+
+    UNTOUCHED = 0
+    ITSELF = 1
+    PERSON = 2
+    UNKNOWN = 3
+    NOT = 4
+
+
+class DataLoss(StrEnum):
+    """The loss of acknowledged writes: none, those not yet replicated, or unknown."""
+
+    NONE = "none"
+    UNSENT = "unsent"
+    UNKNOWN = "unknown"
+
+
+class DatabaseOutcome(NamedTuple):
+    """One possible outcome of a failure for a database.
+
+    `leader` is the site of the primary afterwards, and `knows` lists the sites whose proxies can discover it.
+    `given_up` lists the sites that an operator fences. `quorum` is whether etcd keeps its quorum without intervention.
+    `terms` are the phases of the outage, excluding the time an operator takes to decide.
+    """
+
+    survival: Survival
+    leader: str = ""
+    knows: frozenset[str] = frozenset()
+    given_up: frozenset[str] = frozenset()
+    loss: DataLoss = DataLoss.NONE
+    terms: tuple[OutagePhase, ...] = ()
+    quorum: bool = True
+
+
+def predict_database_outcomes(
+    database: DatabaseModel, states: Iterable[DatabaseModelState], damage: FailureState
+) -> frozenset[DatabaseOutcome]:
+    """Return the outcome of each state, assuming the best recovery plan wherever an operator must act."""
+    return frozenset(_predict_outcome(database, state, damage)._replace(quorum=bool(state.console)) for state in states)
+
+
+def _predict_outcome(database: DatabaseModel, state: DatabaseModelState, damage: FailureState) -> DatabaseOutcome:
+    if state.doubtful:
+        return DatabaseOutcome(Survival.UNKNOWN, loss=DataLoss.UNKNOWN)
+    if not state.leads:
+        found = min(list_recovery_options(database, state, damage), key=_rank_option, default=None)
+        return (
+            DatabaseOutcome(Survival.NOT)
+            if found is None
+            else _build_manual_outcome(found, damage, lost=_has_lost_writes(database, state))
+        )
+    if state.stuck:
+        return DatabaseOutcome(Survival.NOT, state.leader[0])
+    everywhere = frozenset(damage.ground.near)
+    if state.took_over:
+        loss = DataLoss.UNSENT if _has_lost_writes(database, state) else DataLoss.NONE
+        heard = database.store.list_connected_sites(damage, state.console)
+        return DatabaseOutcome(
+            Survival.ITSELF, state.leader[0], heard, loss=loss, terms=terms.list_lease_failover_phases(database.lease_s)
+        )
+    if state.waited:
+        waited = (OutagePhase(terms.STANDBY_LOSS, terms.STANDBY_LOSS_S),)
+        return DatabaseOutcome(Survival.ITSELF, state.leader[0], everywhere, terms=waited)
+    return DatabaseOutcome(Survival.UNTOUCHED, state.leader[0], everywhere)
+
+
+def _has_lost_writes(database: DatabaseModel, state: DatabaseModelState) -> bool:
+    """Return whether an asynchronous standby was promoted, which loses unreplicated writes."""
+    return state.took_over and not database.sync
+
+
+def _rank_option(option: RecoveryOption) -> tuple[bool, float]:
+    return not option.whole, option.plan.predicted_s
+
+
+def _build_manual_outcome(option: RecoveryOption, damage: FailureState, *, lost: bool) -> DatabaseOutcome:
+    given_up = frozenset(option.plan.case.lost)
+    loss = DataLoss.UNSENT if lost or not option.whole else DataLoss.NONE
+    knows = frozenset(damage.ground.near) - given_up
+    return DatabaseOutcome(Survival.PERSON, option.to, knows, given_up, loss, terms.list_plan_phases(option.plan))

@@ -1,0 +1,59 @@
+"""Models which hosts survive a set of failures, and which sites still reach an etcd quorum."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from topology.assess.connectivity import Connectivity
+
+Placement = tuple[tuple[str, int], ...]
+"""The number of servers per site."""
+
+
+class ServerSlot(NamedTuple):
+    """The role and site of interchangeable servers. `votes` is false for a DR server without an etcd member."""
+
+    role: str
+    site: str
+    votes: bool = True
+
+
+class FailureState(NamedTuple):
+    """A failure state: the remaining site connectivity, and in `hits` one entry per additional failed host."""
+
+    ground: Connectivity
+    hits: tuple[ServerSlot, ...] = ()
+
+    def count_up(self, slot: ServerSlot, count: int) -> int:
+        """Return how many of the `count` servers with this role and site are up."""
+        return count - self.hits.count(slot) if slot.site in self.ground.near else 0
+
+    def list_sites_up(self, role: str, placed: Placement) -> tuple[str, ...]:
+        """Return the sites at which a server with this role is up."""
+        return tuple(site for site, count in placed if self.count_up(ServerSlot(role, site), count) > 0)
+
+
+class EtcdModel(NamedTuple):
+    """The model of an etcd cluster: its number of members per site."""
+
+    members: Placement
+
+    def list_leader_sites(self, damage: FailureState, before: str = "") -> tuple[str, ...]:
+        """Return the sites that can host the etcd leader; only the previous leader's site if it still has a quorum."""
+        up = {site: damage.count_up(ServerSlot("store", site), count) for site, count in self.members}
+        most = sum(count for _, count in self.members)
+        able = tuple(
+            site
+            for site, count in up.items()
+            if count > 0 and 2 * sum(up.get(other, 0) for other in damage.ground.near[site]) > most
+        )
+        return (before,) if before in able else able
+
+    def list_connected_sites(self, damage: FailureState, leader: str) -> frozenset[str]:
+        """Return the sites that reach an etcd member connected to this leader; none if there is no leader."""
+        return frozenset(self._iter_connected_sites(damage, leader)) if leader else frozenset()
+
+    def _iter_connected_sites(self, damage: FailureState, leader: str) -> Iterator[str]:
+        followers = damage.ground.near[leader].intersection(damage.list_sites_up("store", self.members))
+        return (site for site, near in damage.ground.near.items() if near & followers)

@@ -1,0 +1,94 @@
+"""Grades a failure outcome against the RTO and RPO of the subject's tier."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from enum import IntEnum
+from typing import NamedTuple
+
+from topology.assess.database_outcomes import DataLoss, Survival
+from topology.assess.outage_phases import MeasuredDurations, apply_measured_durations
+from topology.assess.outcomes import FailureOutcome
+from topology.derived.timings import MAX_LAG_SECONDS, SAFE_RTO
+from topology.model import Tier
+from topology.planning.city_rules import AWAIT_LEASE
+from topology.planning.cluster_state import Tristate, to_tristate
+
+
+class Grade(IntEnum):
+    """The effect of a failure on a tier's objectives, best first.
+
+    `KEPT`: met automatically. `PERSON`: met if an operator decides in time. `BROKEN`: the service recovers but misses
+    its RTO or RPO. `DOWN`: nothing can, or is allowed to, serve clients until the failure is repaired.
+    """
+
+    KEPT = 0
+    PERSON = 1
+    UNKNOWN = 2
+    BROKEN = 3
+    DOWN = 4
+
+
+class GradedOutcome(NamedTuple):
+    """A failure outcome with its grade.
+
+    `seconds` is the predicted outage without operator decision time, or None if the topology does not determine it.
+    It includes time for manual checks; `usual` is the outage seen in drills.
+    `leaders` lists the sites that may host the primary afterwards; if there are several, the previous primary stays.
+    """
+
+    grade: Grade
+    fate: FailureOutcome
+    seconds: float | None = None
+    late: Tristate = Tristate.NO
+    lossy: bool = False
+    leaders: tuple[str, ...] = ()
+    usual: float | None = None
+
+
+_BY_SURVIVAL = {
+    Survival.UNTOUCHED: Grade.KEPT,
+    Survival.ITSELF: Grade.KEPT,
+    Survival.PERSON: Grade.PERSON,
+    Survival.UNKNOWN: Grade.UNKNOWN,
+    Survival.NOT: Grade.DOWN,
+}
+
+
+_BY_DELAY = {Tristate.NO: Grade.KEPT, Tristate.UNKNOWN: Grade.UNKNOWN, Tristate.YES: Grade.BROKEN}
+OUTAGE_MARGIN = SAFE_RTO / AWAIT_LEASE.predicted_s
+"""The factor by which an outage may exceed its prediction; `validate` uses the same margin for the shortest lease."""
+
+
+def grade_worst_outcome(
+    fates: Collection[FailureOutcome], tier: Tier | None, learned: MeasuredDurations
+) -> GradedOutcome:
+    """Grade the possible outcomes and return the worst."""
+    judged = max(
+        (grade_outcome(fate, tier, learned) for fate in fates), key=lambda one: (one.grade, one.seconds or 0.0)
+    )
+    return judged._replace(leaders=tuple(sorted({fate.leader for fate in fates} - {""})))
+
+
+def grade_outcome(fate: FailureOutcome, tier: Tier | None, learned: MeasuredDurations) -> GradedOutcome:
+    """Grade one outcome. Without a tier there is no RTO or RPO, and only survival counts."""
+    terms = apply_measured_durations(fate.terms, learned)
+    seconds, usual = sum(term.seconds for term in terms), sum(term.usual for term in terms)
+    grade = _BY_SURVIVAL[fate.survival]
+    if tier is None or fate.survival >= Survival.UNKNOWN:
+        recovers = fate.survival < Survival.UNKNOWN
+        return GradedOutcome(grade, fate, seconds if recovers else None, usual=usual if recovers else None)
+    late, loss = _exceeds_rto(seconds, usual, tier), _grade_data_loss(fate.loss, tier)
+    return GradedOutcome(max(grade, _BY_DELAY[late], loss), fate, seconds, late, loss is Grade.BROKEN, usual=usual)
+
+
+def _exceeds_rto(seconds: float, usual: float, tier: Tier) -> Tristate:
+    """Return whether an outage exceeds the RTO; unknown if the RTO is within the prediction's margin."""
+    return Tristate.YES if usual > tier.rto else to_tristate(None if seconds * OUTAGE_MARGIN > tier.rto else False)
+
+
+def _grade_data_loss(loss: DataLoss, tier: Tier) -> Grade:
+    """Grade data loss against the RPO, assuming no more replication lag than `govcloud status` accepts as healthy."""
+    if loss is DataLoss.NONE or (loss is DataLoss.UNSENT and tier.rpo >= MAX_LAG_SECONDS):
+        return Grade.KEPT
+    return Grade.BROKEN if loss is DataLoss.UNSENT and tier.rpo == 0 else Grade.UNKNOWN

@@ -1,0 +1,100 @@
+"""The phases that make up a predicted outage, each with its duration and the source of that figure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from govcloud.text import Text
+from topology.derived.timings import MIN_TTL
+from topology.planning.city_rules import AWAIT_LEASE
+from topology.planning.plan import RULES_BY_PLAN_KIND
+from topology.planning.steps import Plan, StepAction
+
+
+class MeasuredDuration(NamedTuple):
+    """A measured duration: the median of `n` runs, in seconds."""
+
+    seconds: float
+    n: int
+
+
+MeasuredDurations = Mapping[str, MeasuredDuration]
+"""Step durations measured in this cloud's drills, by step rule ID."""
+
+
+class OutagePhase(NamedTuple):
+    """One phase of an outage. `id` is a key of OUTAGE_PHASES or the ID of a step rule.
+
+    `usual_s` is the duration seen in drills if `seconds` includes a margin; 0 means the same as `seconds`.
+    """
+
+    id: str
+    seconds: float
+    usual_s: float = 0.0
+
+    @property
+    def usual(self) -> float:
+        return self.usual_s or self.seconds
+
+
+class PhaseDescription(NamedTuple):
+    """The description of an outage phase and the source of its duration."""
+
+    what: Text
+    source: Text
+
+
+LEASE, TAKE_OVER, STANDBY_LOSS, DNS_UPDATE = "lease", "take-over", "copy-gone", "names"
+TAKE_OVER_S = AWAIT_LEASE.predicted_s - MIN_TTL
+STANDBY_LOSS_S = 6.8
+OUTAGE_PHASES: dict[str, PhaseDescription] = {
+    LEASE: PhaseDescription(
+        Text("the lease of the failed primary expires", "失效主库的租约到期"),
+        Text("a third of the tier's RTO, limited to 20 to 30 s", "等级的 RTO：取其三分之一，20 至 30 秒"),
+    ),
+    TAKE_OVER: PhaseDescription(
+        Text("the standby acquires the lease and is promoted", "备库取得租约并提升为主库"),
+        Text("measured (docs/drills.md, n=20)", "实测（docs/drills.md，20 次）"),
+    ),
+    STANDBY_LOSS: PhaseDescription(
+        Text("commits wait until the failed synchronous standby is dropped", "提交等待，直至剔除失效的同步备库"),
+        Text("measured (docs/drills.md, city-partition, n=3)", "实测（docs/drills.md，city-partition，3 次）"),
+    ),
+    DNS_UPDATE: PhaseDescription(
+        Text(
+            "DNS detects the failed server and cached records expire",
+            "全局负载均衡发现服务器失效，客户端的 DNS 缓存过期",
+        ),
+        Text("the DNS TTL plus the 1 s health check interval", "DNS 的 TTL，加上 1 秒的健康检查间隔"),
+    ),
+}
+_STEP_SOURCE = Text("the planner's step durations (docs/drills.md)", "规划器的步骤时长（docs/drills.md）")
+_RULES = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
+
+
+def list_lease_failover_phases(lease_s: int) -> tuple[OutagePhase, ...]:
+    """Return the phases of an automatic failover after the primary's lease expires."""
+    return OutagePhase(LEASE, lease_s), OutagePhase(TAKE_OVER, TAKE_OVER_S)
+
+
+def list_plan_phases(plan: Plan) -> tuple[OutagePhase, ...]:
+    """Return the phases of a plan until clients are served. The final test write delays no client and is excluded."""
+    steps = (step.rule for step in plan.steps if step.rule.action is not StepAction.VERIFY_WRITE)
+    return tuple(OutagePhase(rule.id, rule.predicted_s, rule.usual_s) for rule in steps)
+
+
+def apply_measured_durations(terms: tuple[OutagePhase, ...], learned: MeasuredDurations) -> tuple[OutagePhase, ...]:
+    """Return the phases with the durations measured in this cloud's drills, where available."""
+    if [term.id for term in terms] == [LEASE, TAKE_OVER] and AWAIT_LEASE.id in learned:
+        return (OutagePhase(AWAIT_LEASE.id, learned[AWAIT_LEASE.id].seconds),)
+    return tuple(OutagePhase(term.id, learned[term.id].seconds) if term.id in learned else term for term in terms)
+
+
+def describe_phase(term: OutagePhase, learned: MeasuredDurations) -> PhaseDescription:
+    """Return the description of a phase and the source of its duration."""
+    row = OUTAGE_PHASES.get(term.id) or PhaseDescription(_RULES[term.id].reason, _STEP_SOURCE)
+    if term.id not in learned:
+        return row
+    n = learned[term.id].n
+    return PhaseDescription(row.what, Text(f"drills of this cloud (n={n})", f"本云演练（{n} 次）"))

@@ -1,0 +1,67 @@
+"""Finds manual recovery plans for a database without a primary by running the planner on the simulated state."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from topology.assess.databases import DatabaseModel, DatabaseModelState, is_node_up
+from topology.assess.failure_state import FailureState
+from topology.planning.cluster_state import NO_SITE, ClusterState, NodeRole, ObservedNode, ObservedSite, to_tristate
+from topology.planning.plan import build_plan
+from topology.planning.steps import Plan, PlanContext, PlanKind
+
+
+class RecoveryOption(NamedTuple):
+    """A plan that promotes a site. `whole` is true if that site has every acknowledged write."""
+
+    plan: Plan
+    whole: bool
+
+    @property
+    def to(self) -> str:
+        return self.plan.case.to
+
+
+def list_recovery_options(
+    database: DatabaseModel, state: DatabaseModelState, damage: FailureState
+) -> Iterator[RecoveryOption]:
+    """Yield every recovery plan that the planner accepts."""
+    members = damage.list_sites_up("store", database.store.members)
+    for site in damage.list_sites_up("database", database.city):
+        if site in members:  # A takeover restarts etcd from the surviving site's own member.
+            world = _simulate_cluster_state(database, state, damage)
+            yield from _try_plan(
+                PlanKind.TAKEOVER, world, PlanContext(tuple(s for s in world.sites if s != site), site), whole=True
+            )
+    for site in database.list_promotable_dr_sites(damage):
+        world = _simulate_cluster_state(database, state, damage, site)
+        yield from _try_plan(
+            PlanKind.CITY_FAILOVER, world, PlanContext(world.city, site), whole=(site, 0) in state.complete
+        )
+
+
+def _try_plan(kind: PlanKind, world: ClusterState, case: PlanContext, *, whole: bool) -> Iterator[RecoveryOption]:
+    made = build_plan(kind, world, case)
+    if isinstance(made, Plan):
+        yield RecoveryOption(made, whole)
+
+
+def _simulate_cluster_state(
+    database: DatabaseModel, state: DatabaseModelState, damage: FailureState, dr: str = NO_SITE
+) -> ClusterState:
+    """Return the cluster state as seen by an observer who reaches every site that is up."""
+    up = damage.ground.near
+    complete = frozenset(site for site, number in state.complete if is_node_up((site, number), damage))
+    placed = (*database.city, *((dr, 1),) * bool(dr), *database.store.members)
+    sites = tuple(dict.fromkeys(site for site, count in placed if count))
+    leader = state.leader[0]
+    return ClusterState(
+        sites={site: ObservedSite(reached=to_tristate(site in up)) for site in sites},
+        nodes={site: ObservedNode(NodeRole.STANDBY if site in up else NodeRole.UNKNOWN) for site in sites},
+        city=tuple(site for site, count in database.city if count),
+        dr=dr,
+        holder=leader if leader in complete or leader not in up else NO_SITE,
+        copies=complete,
+        quorum=to_tristate(bool(state.console)),
+    )

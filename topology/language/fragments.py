@@ -1,0 +1,92 @@
+"""Detects input that is not exactly one topology: several clouds in a folder, or a fragment of a cloud."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from itertools import chain, islice
+from pathlib import Path
+
+from govcloud.text import Text
+from topology.checks.references import REFERENCES
+from topology.diagnostics.findings import Finding, Place
+from topology.language.source import printable_path
+from topology.language.text_rules import FRAGMENT, MULTIPLE_CLOUDS
+from topology.language.yaml_parser import YamlDocument
+from topology.model import Cloud
+
+REQUIRED_SECTIONS = frozenset(name for name, info in Cloud.model_fields.items() if info.is_required())
+MAX_PARENT_FOLDERS, MAX_SCANNED_FILES, HEAD_BYTES = 3, 100, 65_536
+_CLOUD_KEY = re.compile(rb"^cloud\s*:", re.MULTILINE)
+
+
+def find_extra_clouds(documents: Sequence[YamlDocument]) -> Iterator[Finding]:
+    """Yield a finding for each file after the first that describes a cloud of its own."""
+    clouds = [document for document in documents if {"cloud", "sites"} <= document.data.keys()]
+    for other in clouds[1:]:
+        message = Text(
+            f"this file describes a cloud of its own, as does {clouds[0].file}",
+            f"该文件与 {clouds[0].file} 各自描述一个云",
+        )
+        fix = Text(
+            "pass one of the files, or give each cloud its own folder", "请指定其中一个文件，或为每个云单独建立文件夹"
+        )
+        yield MULTIPLE_CLOUDS.make_finding(other.marks[id(other.data)]["cloud"].key, ("cloud",), message, fix)
+
+
+def is_fragment(data: Collection[str]) -> bool:
+    """Return whether the top-level keys are all valid sections but include none of the required ones."""
+    return bool(data) and not REQUIRED_SECTIONS & set(data) and set(data) <= set(Cloud.model_fields)
+
+
+def fragment_finding(path: Path, data: Collection[str]) -> Finding:
+    """Return the finding for a topology fragment, naming the enclosing topology folder if one is found."""
+    held = ", ".join(data)
+    message = Text(
+        f"this is only part of a topology: it has {held} but lacks {', '.join(sorted(REQUIRED_SECTIONS))}",
+        f"这是拓扑的一部分：只含 {held}，缺少 {'、'.join(sorted(REQUIRED_SECTIONS))}",
+    )
+    home = next((folder for folder in islice(path.absolute().parents, MAX_PARENT_FOLDERS) if _has_cloud(folder)), None)
+    where = f": {printable_path(home)}" if home else ""
+    fix = Text(f"pass the folder that it belongs to{where}", f"请指定其所属的文件夹{where}")
+    return FRAGMENT.make_finding(Place(printable_path(path), 1, 1), (), message, fix)
+
+
+def suggest_folder(path: Path, data: Collection[str], findings: Sequence[Finding]) -> list[Finding]:
+    """Replace errors about a missing section with a hint to pass the folder, if a nearby file has that section."""
+    away = {row.rule.id: row.to for row in REFERENCES if row.to not in data}
+    missing = [finding for finding in findings if finding.id in away]
+    if not missing or not path.is_file():
+        return list(findings)
+    folder, section = path.absolute().parent, away[missing[0].id]
+    holds = re.compile(rb"^%b\s*:" % section.encode(), re.MULTILINE)
+    near = islice(chain(folder.glob("*.yaml"), folder.glob("*/*.yaml")), MAX_SCANNED_FILES)
+    rest = next(
+        (file for file in near if (head := _read_head(file)) and holds.search(head) and not _CLOUD_KEY.search(head)),
+        None,
+    )
+    if rest is None:
+        return list(findings)
+    message = Text(
+        f"this is only part of a topology: its {section} are in {printable_path(rest)}",
+        f"这是拓扑的一部分：{section} 位于 {printable_path(rest)}",
+    )
+    fix = Text(f"pass the folder: {printable_path(folder)}", f"请指定其所在的文件夹：{printable_path(folder)}")
+    hint = FRAGMENT.make_finding(Place(printable_path(path), 1, 1), (), message, fix)
+    return [hint, *(finding for finding in findings if finding.id not in away)]
+
+
+def _has_cloud(folder: Path) -> bool:
+    """Return whether a file directly in `folder` has a top-level `cloud` key."""
+    return any(_CLOUD_KEY.search(_read_head(file)) for file in islice(folder.glob("*.yaml"), MAX_SCANNED_FILES))
+
+
+def _read_head(file: Path) -> bytes:
+    """Return the first bytes of a file, or nothing if it cannot be read."""
+    try:
+        if not file.is_file():  # reading a named pipe would block
+            return b""
+        with file.open("rb") as stream:
+            return stream.read(HEAD_BYTES)
+    except OSError:
+        return b""

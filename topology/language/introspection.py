@@ -1,0 +1,79 @@
+"""Introspects the topology model to find which object type belongs at which path."""
+
+from __future__ import annotations
+
+import types
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Union, get_args, get_origin
+
+from topology.diagnostics.rules import Path
+from topology.language.values import Strict
+from topology.model import Cloud
+
+
+def object_at(path: Path) -> type[Strict] | None:
+    """Return the model class at `path`, or None if the path does not lead to an object."""
+    here: Any = Cloud
+    for part in path:
+        here = _child_type(unwrap_type(here), part)
+        if here is None:
+            return None
+    here = unwrap_type(here)
+    return here if _is_object(here) else None
+
+
+def empty_value_at(path: Path) -> dict[str, Any] | list[Any] | None:
+    """Return the value of a key with nothing under it: an empty section if the key is optional, else None."""
+    owner = object_at(path[:-1])
+    info = owner.model_fields.get(str(path[-1])) if owner else None
+    if info is None or info.is_required():
+        return None
+    kind, held = split_container_type(info.annotation)
+    if kind == "list":
+        return []
+    return {} if kind or _is_object(held) else None
+
+
+def unwrap_type(annotation: Any) -> Any:
+    """Return a type without `Annotated` and without the `None` of an optional."""
+    while True:
+        if hasattr(annotation, "__metadata__"):
+            annotation = annotation.__origin__
+            continue
+        rest = [a for a in get_args(annotation) if a is not types.NoneType]
+        if get_origin(annotation) in {Union, types.UnionType} and len(rest) == 1:
+            annotation = rest[0]
+            continue
+        return annotation
+
+
+def split_container_type(annotation: Any) -> tuple[str, Any]:
+    """Return a type's container kind ("mapping", "list" or "") and its item type."""
+    annotation = unwrap_type(annotation)
+    origin, arguments = get_origin(annotation), get_args(annotation)
+    if origin is Mapping:
+        return "mapping", arguments[1]
+    if origin in {tuple, Sequence}:
+        return "list", arguments[0]
+    return "", annotation
+
+
+def walk_object_types(start: type[Strict] = Cloud, path: tuple[str, ...] = ()) -> Iterator[tuple[str, type[Strict]]]:
+    """Yield each path pattern where an object may occur, such as `departments.*.applications.*`, with its class."""
+    yield ".".join(path), start
+    for name, info in start.model_fields.items():
+        kind, held = split_container_type(info.annotation)
+        if _is_object(unwrap_type(held)):
+            yield from walk_object_types(unwrap_type(held), (*path, name, "*") if kind else (*path, name))
+
+
+def _child_type(here: Any, part: str | int) -> Any:
+    if _is_object(here):
+        info = here.model_fields.get(part)
+        return info.annotation if info else None
+    kind, held = split_container_type(here)
+    return held if kind else None
+
+
+def _is_object(annotation: Any) -> bool:
+    return isinstance(annotation, type) and issubclass(annotation, Strict)

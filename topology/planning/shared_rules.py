@@ -1,0 +1,180 @@
+"""Step rules that several plans share."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from govcloud.text import Text
+from topology.planning import predicates
+from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
+from topology.planning.steps import Condition, PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
+
+
+def target_lost_sites(_world: ClusterState, case: PlanContext) -> tuple[str, ...]:
+    return case.lost
+
+
+def target_new_primary(_world: ClusterState, case: PlanContext) -> tuple[str, ...]:
+    return (case.to,)
+
+
+def target_dr_site(world: ClusterState, _case: PlanContext) -> tuple[str, ...]:
+    return (world.dr,)
+
+
+def target_other_city_sites(world: ClusterState, case: PlanContext) -> tuple[str, ...]:
+    return tuple(site for site in world.city if site != case.to)
+
+
+def target_city_sites(world: ClusterState, _case: PlanContext) -> tuple[str, ...]:
+    return world.city
+
+
+def expect_new_primary(world: ClusterState, case: PlanContext, _target: str) -> ClusterState:
+    """Return the state after the new primary is promoted. No standby counts as synchronous until observed again."""
+    led = replace(world, holder=case.to, copies=frozenset(), writes=Tristate.UNKNOWN)
+    return led.with_nodes({case.to: NodeRole.PRIMARY})
+
+
+def expect_fenced(world: ClusterState, _case: PlanContext, target: str) -> ClusterState:
+    return world.with_site(target, fenced=Tristate.YES)
+
+
+def expect_unfenced(world: ClusterState, _case: PlanContext, target: str) -> ClusterState:
+    return replace(world.with_site(target, fenced=Tristate.NO, reached=Tristate.YES), quorum=Tristate.YES)
+
+
+def build_route_rule(side: ClusterSide) -> StepRule:
+    """Return the rule that routes DNS and the database proxies to the given cluster."""
+    return StepRule(
+        id=f"route-{side}",
+        action=StepAction.ROUTE,
+        targets=lambda _world, case: (case.to,),
+        guard=predicates.dr_has_primary if side is ClusterSide.DR else predicates.city_has_primary,
+        done=predicates.routed_to(side),
+        expect=lambda world, _case, _target: replace(world, route=side),
+        undo=UndoPolicy.PERSON,
+        consent=RequiredApproval.START,
+        predicted_s=1.0,
+        timeout_s=20.0,
+        reason=Text(
+            "DNS and the database proxies switch clusters only on an explicit decision, never on a health check alone",
+            "全局负载均衡与数据库代理只按明确的决定切换集群，不单凭健康检查",
+        ),
+    )
+
+
+def expect_prepared(world: ClusterState, case: PlanContext, _target: str) -> ClusterState:
+    """Return the state in which the running standbys of the target cluster have caught up."""
+    successors = world.city if case.to in world.city else (case.to,)
+    roles = {site: world.nodes[site].role for site in successors}
+    standbys = {site: role for site, role in roles.items() if role in {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}}
+    return replace(world.with_nodes(standbys), prepared=case.to)
+
+
+def build_preparation(has_moved: Condition) -> StepRule:
+    """Return the rule that prepares a primary's clean shutdown. It is skipped once `has_moved` holds."""
+    return StepRule(
+        id="prepare-move",
+        action=StepAction.PREPARE_MOVE,
+        targets=target_new_primary,
+        guard=predicates.always,
+        done=predicates.any_of(predicates.switchover_is_prepared, has_moved),
+        expect=expect_prepared,
+        undo=UndoPolicy.NONE,
+        consent=RequiredApproval.START,
+        predicted_s=0.5,
+        timeout_s=30.0,
+        serves=True,
+        reason=Text(
+            "the standby catches up and the primary writes a checkpoint while clients are still served",
+            "在业务不中断时，先让备库追平，并在主库执行检查点",
+        ),
+    )
+
+
+FENCE = StepRule(
+    id="fence",
+    action=StepAction.FENCE,
+    targets=target_lost_sites,
+    guard=predicates.new_primary_is_reachable,
+    done=predicates.is_fenced,
+    expect=expect_fenced,
+    undo=UndoPolicy.PERSON,
+    consent=RequiredApproval.START,
+    predicted_s=0.3,
+    timeout_s=5.0,
+    reason=Text(
+        "before any promotion, the hosts of all other sites must block the lost site's traffic and confirm it",
+        "提升新主库之前，其余各中心的主机须先阻断来自失效中心的流量，并回读确认",
+    ),
+)
+PROVE_OFF = StepRule(
+    id="prove-off",
+    action=StepAction.PROVE_OFF,
+    targets=target_lost_sites,
+    guard=predicates.always,
+    done=predicates.is_off,
+    expect=lambda world, _case, target: world.with_site(target, off=Tristate.YES).with_nodes(
+        {target: NodeRole.STOPPED}, Tristate.NO
+    ),
+    undo=UndoPolicy.PERSON,
+    consent=RequiredApproval.SECOND_PERSON,
+    predicted_s=30.0,
+    usual_s=2.0,
+    timeout_s=900.0,
+    reason=Text(
+        "two lost sites may still form a quorum and accept writes; fencing cannot stop that, so they must be off",
+        "两个失效中心之间仍可能构成多数派：仅在本侧隔离并不能阻止它们写入，必须证明其已停止",
+    ),
+)
+VERIFY_WRITE = StepRule(
+    id="verify-write",
+    action=StepAction.VERIFY_WRITE,
+    targets=target_new_primary,
+    guard=predicates.always,
+    done=predicates.writes_succeed,
+    expect=lambda world, _case, _target: replace(world, writes=Tristate.YES),
+    undo=UndoPolicy.NONE,
+    consent=RequiredApproval.START,
+    predicted_s=1.0,
+    timeout_s=30.0,
+    reason=Text(
+        "only an acknowledged client write shows that the service has recovered",
+        "只有客户端得到确认的写入才能证明服务已恢复",
+    ),
+)
+UNFENCE = StepRule(
+    id="unfence",
+    action=StepAction.UNFENCE,
+    targets=target_lost_sites,
+    guard=predicates.new_primary_is_promoted,
+    done=predicates.is_not_fenced,
+    expect=expect_unfenced,
+    undo=UndoPolicy.PERSON,
+    consent=RequiredApproval.START,
+    predicted_s=0.3,
+    timeout_s=5.0,
+    reason=Text(
+        "the new primary holds the lease, so the returning site rewinds and rejoins as a standby",
+        "新主库已持有租约，恢复的中心将回退并以备库身份重新加入",
+    ),
+)
+AWAIT_SYNC_STANDBY = StepRule(
+    id="await-copy",
+    action=StepAction.AWAIT_COPY,
+    targets=target_other_city_sites,
+    guard=predicates.all_of(predicates.new_primary_is_promoted, predicates.is_not_fenced),
+    done=predicates.is_sync_standby,
+    expect=lambda world, _case, target: replace(
+        world.with_nodes({target: NodeRole.STANDBY}), copies=(world.copies or frozenset()) | {target}
+    ),
+    undo=UndoPolicy.NONE,
+    consent=RequiredApproval.START,
+    predicted_s=12.0,
+    timeout_s=120.0,
+    reason=Text(
+        "a synchronous standby is needed again so that the next failure loses no data",
+        "只有重新具备同步备库，下一次故障才不会丢失数据",
+    ),
+)

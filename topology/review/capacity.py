@@ -1,0 +1,335 @@
+"""Review rules for capacity: quotas, site resources (also after a site is lost) and IP addresses."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from ipaddress import IPv4Network
+
+from govcloud.text import Text
+from topology.addressing.addresses import allocation_pool, edge_pool, fixed_range
+from topology.addressing.slots import SITE_BITS
+from topology.derived.service_kind import list_ingress_rules
+from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Path
+from topology.model import Cloud, External
+from topology.review.context import ReviewContext, ServerSet, error_rule, sum_resources, warning_rule
+
+GIB_PER_TIB = 1024
+DEFAULT_RULES = 2
+"""Neutron adds two egress rules, for IPv4 and IPv6, to each new security group."""
+RESERVED_ADDRESSES = 3
+"""Unusable addresses per subnet: the network address, the gateway and the broadcast address."""
+FULL_STANDBY_LEVEL = 4
+"""The lowest GB/T 20988 level that requires standby capacity for all servers at another site."""
+_CAPACITY_UNITS = {"vcpus": 1, "ram_gb": 1, "disk_tb": GIB_PER_TIB}
+_QUOTA_KEY_BY_CAPACITY = {"vcpus": "vcpus", "ram_gb": "ram_gb", "disk_tb": "disk_gb"}
+
+
+def _find_exceeded_quotas(context: ReviewContext) -> Iterator[Problem]:
+    """Yield each quota that is too small, once. If one server exceeds every quota, report its size instead."""
+    by_place: defaultdict[tuple[str, str], list[ServerSet]] = defaultdict(list)
+    for one in context.server_sets:
+        by_place[one.department, one.site].append(one)
+    quotas = {name: department.quota for name, department in context.cloud.departments.items()}
+    largest = {key: max(getattr(quota, key) for quota in quotas.values()) for key in _SIZES} if quotas else {}
+    reported: set[Path] = set()
+    for (department, site), sets in by_place.items():
+        taken = sum_resources(sets)
+        taken["networks"] = len({one.zone for one in sets})
+        taken["security_group_rules"] = _count_security_group_rules(context.cloud, sets)
+        for key, needed in taken.items():
+            allowed = getattr(quotas[department], key)
+            if needed <= allowed:
+                continue
+            huge = [one for one in sets if key in _SIZES and _get_server_size(one, key) > largest[key]]
+            problem = (
+                _report_oversized_server(context.cloud, huge[0], key)
+                if huge
+                else _report_exceeded_quota(department, site, key, needed, allowed)
+            )
+            if problem.path not in reported:
+                reported.add(problem.path)
+                yield problem
+
+
+_SIZES = ("vcpus", "ram_gb", "disk_gb")
+
+
+def _get_server_size(one: ServerSet, key: str) -> int:
+    size: int = one.volume_gb if key == "disk_gb" else getattr(one.flavor, key)
+    return size
+
+
+def _report_oversized_server(cloud: Cloud, one: ServerSet, key: str) -> Problem:
+    section, name, *rest = map(str, one.path)
+    owner: Path = (section, name)
+    if rest:
+        owner = ("templates", cloud.departments[name].applications[rest[1]].template)
+    path = (*owner, "volume_gb") if key == "disk_gb" else (*owner, "flavor", key)
+    size = _get_server_size(one, key)
+    message = Text(
+        f"{size:,} for a single server exceeds every department's quota", f"单台服务器 {size:,} 超过任何部门的配额"
+    )
+    return Problem(
+        path, message, Text("correct the value or its unit, or raise the quota", "请更正数值或单位，或提高配额")
+    )
+
+
+def _report_exceeded_quota(department: str, site: str, key: str, needed: int, allowed: int) -> Problem:
+    message = Text(
+        f"its servers at {site} need {needed:,}, but the quota is {allowed:,}",
+        f"其服务器在 {site} 需要 {needed:,}，而配额为 {allowed:,}",
+    )
+    fix = Text(f"raise it to at least {needed}, or declare fewer resources", f"请提高到 {needed} 或以上，或减少需求")
+    return Problem(("departments", department, "quota", key), message, fix)
+
+
+def _count_security_group_rules(cloud: Cloud, sets: Iterable[ServerSet]) -> int:
+    """Return the minimum number of security group rules that these servers need."""
+    total = 0
+    for one in sets:
+        section, name, *rest = one.path
+        if section == "services":
+            rules = len(list_ingress_rules(cloud, str(name))) + len(set(cloud.services[str(name)].openings))
+        else:
+            application = cloud.departments[str(name)].applications[str(rest[1])]
+            rules = len(set(cloud.templates[application.template].openings))
+        total += rules + DEFAULT_RULES * bool(rules)
+    return total
+
+
+def _list_shortfalls(cloud: Cloud, sites: Iterable[str], taken: Mapping[str, int]) -> Iterator[tuple[str, int, int]]:
+    """Yield (key, needed, available) for each `capacity` key of which the sites together have too little."""
+    held = [cloud.sites[site].capacity for site in sites]
+    for key, unit in _CAPACITY_UNITS.items():
+        needed, there = -(-taken[_QUOTA_KEY_BY_CAPACITY[key]] // unit), sum(getattr(one, key) for one in held)
+        if needed > there:
+            yield key, needed, there
+
+
+def _find_overcommitted_sites(context: ReviewContext) -> Iterator[Problem]:
+    for site, taken in context.demand.items():
+        for key, needed, there in _list_shortfalls(context.cloud, (site,), taken):
+            message = Text(
+                f"the servers declared at this site need {needed:,}, but its capacity is {there:,}",
+                f"此处声明的内容需要 {needed:,}，而可提供 {there:,}",
+            )
+            yield Problem(("sites", site, "capacity", key), message, _ADD_CAPACITY_FIX)
+
+
+def _list_overcommitted(context: ReviewContext) -> set[tuple[str, str]]:
+    """Return the (site, capacity key) pairs that are insufficient even without a failure."""
+    return {
+        (site, key)
+        for site, taken in context.demand.items()
+        for key, _, _ in _list_shortfalls(context.cloud, (site,), taken)
+    }
+
+
+def _find_shortfall_after_site_loss(context: ReviewContext) -> Iterator[Problem]:
+    """Yield the capacity that the remaining active sites lack to take over the servers of a lost one."""
+    taken, full = context.demand, _list_overcommitted(context)
+    needed_by_all = sum((taken[site] for site in context.active_sites), Counter[str]())
+    for lost in context.active_sites if len(context.active_sites) > 1 else ():
+        rest = [site for site in context.active_sites if site != lost]
+        for key, needed, there in _list_shortfalls(context.cloud, rest, needed_by_all):
+            if (rest[0], key) in full:
+                continue
+            full.add((rest[0], key))
+            names = ", ".join(rest)
+            message = Text(
+                f"if {lost} is lost, the servers need {needed:,} at {names}, but the capacity is {there:,}",
+                f"失去 {lost} 后，{names} 共需承担 {needed:,}，而可提供 {there:,}",
+            )
+            yield Problem(("sites", rest[0], "capacity", key), message, _ADD_CAPACITY_FIX)
+
+
+def _find_shortfall_after_city_loss(context: ReviewContext) -> Iterator[Problem]:
+    """Yield the capacity that the DR sites lack to run the load of the largest active site if all are lost."""
+    full = _list_overcommitted(context)
+    taken = {
+        site: sum_resources(one for one in context.server_sets if one.site == site and _needs_dr_capacity(context, one))
+        for site in context.active_sites
+    }
+    waiting = [site for site in context.cloud.sites if site not in context.active_sites]
+    largest: Counter[str] = Counter()
+    for site in context.active_sites:
+        largest |= taken[site]
+    for key, needed, there in _list_shortfalls(context.cloud, waiting, largest) if waiting else ():
+        if (waiting[0], key) in full:
+            continue
+        message = Text(
+            f"if the active sites are lost, the servers need {needed:,} here, but the capacity is {there:,}",
+            f"生产中心全部失效后，此处须启动 {needed:,}，而可提供 {there:,}",
+        )
+        yield Problem(("sites", waiting[0], "capacity", key), message, _ADD_CAPACITY_FIX)
+
+
+def _needs_dr_capacity(context: ReviewContext, one: ServerSet) -> bool:
+    tier = context.tier(one.tier)
+    return tier is None or tier.gbt20988 >= FULL_STANDBY_LEVEL
+
+
+_ADD_CAPACITY_FIX = Text(
+    "correct the value, add capacity, or declare fewer resources", "请更正数值、扩容，或减少声明的内容"
+)
+
+
+def _find_oversized_quotas(context: ReviewContext) -> Iterator[Problem]:
+    for name, department in context.cloud.departments.items():
+        for key, unit in _CAPACITY_UNITS.items():
+            mine = getattr(department.quota, _QUOTA_KEY_BY_CAPACITY[key])
+            most = max(getattr(context.cloud.sites[site].capacity, key) for site in context.cloud.sites_of(name))
+            if mine > most * unit:
+                message = Text(
+                    f"the quota of {mine:,} exceeds the capacity of the department's largest site ({most * unit:,})",
+                    f"{mine:,} 超过其任一中心的总量（{most * unit:,}）",
+                )
+                path = ("departments", name, "quota", _QUOTA_KEY_BY_CAPACITY[key])
+                yield Problem(path, message, Text("correct the value or its unit", "请更正数值或单位"))
+
+
+def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
+    """Yield subnets with too few addresses. Service servers use the fixed range, and other servers the pool."""
+    held: Counter[tuple[str, str, str, bool]] = Counter()
+    for one in context.server_sets:
+        held[one.department, one.site, one.zone, one.path[0] == "services"] += one.servers
+    reported = set()
+    for (department, site, zone, planned), count in held.items():
+        prefix = context.cloud.zones[zone].subnet_prefix
+        subnet = IPv4Network((0, prefix))
+        room = len(fixed_range(subnet) if planned else allocation_pool(subnet))
+        if count > room and (department, zone, planned) not in reported:
+            reported.add((department, zone, planned))
+            kind, zh = ("service servers", "服务的服务器") if planned else ("servers", "服务器")
+            message = Text(
+                f"{department} has {count} {kind} at {site}, but a /{prefix} has only {room} addresses for them",
+                f"{department} 在 {site} 有 {count} 台{zh}，而 /{prefix} 只能容纳 {room} 台",
+            )
+            yield Problem(("zones", zone, "subnet_prefix"), message, _SPREAD if planned else _WIDER)
+
+
+_WIDER = Text(
+    "use larger subnets (a smaller subnet_prefix), or fewer servers", "请扩大子网（减小 subnet_prefix），或减少服务器"
+)
+_SPREAD = Text("place fewer servers, or give a service to another department", "请减少服务器，或把某个服务划归其他部门")
+
+
+def _find_undersized_edge_pools(context: ReviewContext) -> Iterator[Problem]:
+    """Yield sites whose first edge zone has too few addresses for the routers and floating IPs."""
+    zone = next((name for name, one in context.cloud.zones.items() if one.kind == "edge"), None)
+    for site in context.cloud.sites if zone else ():
+        room = _count_edge_addresses(context.cloud, str(zone), site)
+        here = [one for one in context.server_sets if one.site == site]
+        routers = len({(one.department, one.zone) for one in here})
+        entered = context.cloud.sites[site].access.floating
+        needed = routers + sum(one.servers for one in here if one.floating or (entered and one.path[0] == "services"))
+        if room is not None and needed > room:
+            message = Text(
+                f"{site} needs {needed} external addresses ({routers} for routers), but only {room} are available",
+                f"{site} 需要 {needed} 个地址（其中路由器 {routers} 个），而可分配 {room} 个",
+            )
+            fix = Text("request a larger range, or use fewer floating IPs", "请申请更大的网段，或减少浮动地址")
+            yield Problem(("sites", site, "external", str(zone)), message, fix)
+
+
+def _count_edge_addresses(cloud: Cloud, zone: str, site: str) -> int | None:
+    """Return how many addresses an edge zone can allocate at a site, or None if only the provider knows."""
+    given, own = cloud.sites[site].external.get(zone, External()), cloud.zones[zone].cidr
+    if given.network and not given.pool:
+        return given.cidr.num_addresses - RESERVED_ADDRESSES if given.cidr else None
+    subnet = given.cidr or (IPv4Network((0, own.prefixlen + SITE_BITS)) if own else None)
+    return len(edge_pool(subnet, given)) if subnet else None
+
+
+def _find_servers_in_edge_zones(context: ReviewContext) -> Iterator[Problem]:
+    zones = context.cloud.zones
+    named = [(("templates", name, "zone"), template.zone) for name, template in context.cloud.templates.items()]
+    named += [(("services", name, "zone"), service.zone or "") for name, service in context.cloud.services.items()]
+    for path, zone in named:
+        if zone in zones and zones[zone].kind == "edge":
+            message = Text(
+                f"zone {zone} provides floating IPs and cannot host servers",
+                f"网络区 {zone} 提供浮动地址，不承载服务器",
+            )
+            yield Problem(path, message, Text("name a zone of kind tenant", "请填写 kind 为 tenant 的网络区"))
+
+
+def _find_nearly_private_ranges(context: ReviewContext) -> Iterator[Problem]:
+    """Yield public ranges that resemble private ones. Other public ranges may really be assigned to the cloud."""
+    for name, zone in context.cloud.zones.items():
+        if (
+            zone.cidr
+            and zone.kind == "tenant"
+            and zone.cidr.is_global
+            and zone.cidr.network_address.packed[0] in _PARTLY_PRIVATE_OCTETS
+        ):
+            message = Text(
+                f"{zone.cidr} is a public range: servers here could not reach its real owners",
+                f"{zone.cidr} 属于互联网地址：此处的服务器将无法访问其真正的持有者",
+            )
+            fix = Text(f"use a private range: {_PRIVATE}", f"私有地址为 {_PRIVATE}")
+            yield Problem(("zones", name, "cidr"), message, fix)
+
+
+_PARTLY_PRIVATE_OCTETS = frozenset({100, 172, 192})
+_PRIVATE = "10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10"
+
+
+CAPACITY_REVIEWS = (
+    error_rule(
+        "T541",
+        "Declared resources fit the project's quota; Nova, Cinder and Neutron reject anything above it.",
+        "Nova、Cinder 和 Neutron 会拒绝超出项目配额的请求。",
+        _find_exceeded_quotas,
+    ),
+    warning_rule(
+        "T542",
+        "A site has enough capacity for the servers declared there.",
+        "中心须能容纳在此声明的内容。",
+        _find_overcommitted_sites,
+    ),
+    warning_rule(
+        "T543",
+        "If an active site is lost, the other active sites have enough capacity for its servers too.",
+        "失去一个生产中心时，其余中心须能同时容纳它的服务器。",
+        _find_shortfall_after_site_loss,
+    ),
+    warning_rule(
+        "T544",
+        "The DR sites have enough capacity for one active site's workloads of GB/T 20988 level 4 and above.",
+        "灾备中心须能容纳一个生产中心所运行、且声明为 GB/T 20988 4 级及以上的内容。",
+        _find_shortfall_after_city_loss,
+    ),
+    warning_rule(
+        "T549",
+        "Only a part of 172.*, 192.* and 100.* is private.",
+        "172.*、192.* 和 100.* 中只有一部分是私有地址。",
+        _find_nearly_private_ranges,
+    ),
+    warning_rule(
+        "T545",
+        "A quota does not exceed the capacity of a whole site.",
+        "配额不应超过整个中心。",
+        _find_oversized_quotas,
+    ),
+    error_rule(
+        "T548",
+        "Servers are placed in a tenant zone; an edge zone has no subnets for them.",
+        "服务器位于 tenant 网络区；edge 区没有供其使用的子网。",
+        _find_servers_in_edge_zones,
+    ),
+    error_rule(
+        "T546",
+        "Each server needs an address in its department's subnet; 8 addresses per subnet are reserved for services.",
+        "每台服务器在部门子网中各有一个地址；每个子网为服务保留 8 个。",
+        _find_undersized_subnets,
+    ),
+    error_rule(
+        "T547",
+        "Each router and each floating IP needs one address in the edge zone.",
+        "每个路由器和每个浮动地址各占用 edge 区的一个地址。",
+        _find_undersized_edge_pools,
+    ),
+)

@@ -1,0 +1,233 @@
+"""Review rules for ingress rules (`openings`): nothing is exposed too widely, and required traffic is allowed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from govcloud.text import Text
+from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Path
+from topology.model import Opening
+from topology.review.context import ReviewContext, warning_rule
+
+EVERYONE, DEPARTMENT = "any", "department"
+DATA_PORTS = {
+    1433: "SQL Server",
+    1521: "Oracle",
+    2379: "etcd",
+    2380: "etcd",
+    3306: "MySQL",
+    5236: "Dameng",
+    5432: "PostgreSQL",
+    6379: "Redis",
+    8008: "Patroni",
+    9000: "ClickHouse",
+    9200: "Elasticsearch",
+    11211: "memcached",
+    27017: "MongoDB",
+    54321: "Kingbase",
+}
+ADMIN_PORTS = {
+    22: "SSH",
+    23: "Telnet",
+    135: "RPC",
+    139: "SMB",
+    445: "SMB",
+    2375: "Docker",
+    3389: "RDP",
+    5900: "VNC",
+    5985: "WinRM",
+    10250: "kubelet",
+}
+
+PLAIN_PORTS, ENCRYPTED_PORTS = frozenset({80, 8080}), frozenset({443, 8443})
+WEB_PORTS = PLAIN_PORTS | ENCRYPTED_PORTS
+_SENSITIVE_PORTS = DATA_PORTS | ADMIN_PORTS
+
+
+def _list_ingress_rules(context: ReviewContext) -> Iterator[tuple[Path, tuple[Opening, ...], str]]:
+    """Yield the path, the declared ingress rules and the zone of each template and service."""
+    for name, template in context.cloud.templates.items():
+        yield ("templates", name, "openings"), template.openings, template.zone
+    for name, service in context.cloud.services.items():
+        yield ("services", name, "openings"), service.openings, context.zone(service)
+
+
+def _find_public_sensitive_ports(context: ReviewContext) -> Iterator[Problem]:
+    for path, openings, zone in _list_ingress_rules(context):
+        for index, opening in enumerate(openings):
+            if opening.source == EVERYONE and opening.protocol == "tcp" and opening.port in _SENSITIVE_PORTS:
+                what = _SENSITIVE_PORTS[opening.port]
+                message = Text(f"{what} ({opening.port}) is open to everyone", f"{what}（{opening.port}）对所有人开放")
+                fix = Text(
+                    f"restrict the source to department or to the zone {zone}",
+                    f"请限定来源：department 或网络区 {zone}",
+                )
+                yield Problem((*path, index, "source"), message, fix)
+
+
+def _find_zone_wide_sensitive_ports(context: ReviewContext) -> Iterator[Problem]:
+    for name, template in context.cloud.templates.items():
+        for index, opening in enumerate(template.openings):
+            if opening.port in _SENSITIVE_PORTS and opening.source in context.cloud.zones:
+                what = _SENSITIVE_PORTS[opening.port]
+                message = Text(
+                    f"each department's {what} port is open to all departments in {opening.source}",
+                    f"某一部门的 {what} 对 {opening.source} 内所有部门开放",
+                )
+                fix = Text("write source: department", "请写 source: department")
+                yield Problem(("templates", name, "openings", index, "source"), message, fix)
+
+
+def _find_cross_zone_rules(context: ReviewContext) -> Iterator[Problem]:
+    for path, openings, zone in _list_ingress_rules(context):
+        for index, opening in enumerate(openings):
+            other = context.cloud.zones.get(opening.source)
+            if other and other.kind == "tenant" and opening.source not in {zone, EVERYONE, DEPARTMENT}:
+                message = Text(
+                    f"servers in {zone} accept connections from {opening.source}",
+                    f"{zone} 中的服务器接受来自 {opening.source} 的连接",
+                )
+                fix = Text(
+                    f"write source: {zone}, or accept it with a reason", f"请写 source: {zone}，或注明理由予以接受"
+                )
+                yield Problem((*path, index, "source"), message, fix)
+
+
+def _find_any_without_floating_ip(context: ReviewContext) -> Iterator[Problem]:
+    """Yield `source: any` rules on servers without floating IPs, where they only admit traffic from other zones."""
+    for name, template in context.cloud.templates.items():
+        for index, opening in enumerate(template.openings):
+            if opening.source == EVERYONE and not template.floating and opening.port not in _SENSITIVE_PORTS:
+                message = Text(
+                    "without floating IPs, `source: any` admits no external client but admits every zone",
+                    "没有浮动地址，外部无法访问，而所有网络区都可以",
+                )
+                fix = Text(
+                    f"write source: {template.zone}, or floating: true",
+                    f"请写 source: {template.zone}，或 floating: true",
+                )
+                yield Problem(("templates", name, "openings", index, "source"), message, fix)
+
+
+def _find_unreachable_web_ports(context: ReviewContext) -> Iterator[Problem]:
+    for name, template in context.cloud.templates.items():
+        if template.openings and all(one.source == DEPARTMENT for one in template.openings):
+            for index, opening in enumerate(template.openings):
+                if opening.port in WEB_PORTS:
+                    message = Text(
+                        f"only servers of the same department can reach port {opening.port}; users cannot",
+                        f"只有本部门的服务器能访问端口 {opening.port}，用户无法访问",
+                    )
+                    fix = Text(
+                        f"set source to where its users are: {template.zone}, or any",
+                        f"请写明用户所在：{template.zone} 或 any",
+                    )
+                    yield Problem(("templates", name, "openings", index), message, fix)
+
+
+def _find_unencrypted_public_ports(context: ReviewContext) -> Iterator[Problem]:
+    for name, template in context.cloud.templates.items():
+        public = {opening.port: index for index, opening in enumerate(template.openings) if opening.source == EVERYONE}
+        plain = PLAIN_PORTS & public.keys()
+        if template.floating and plain and not ENCRYPTED_PORTS & public.keys():
+            port = min(plain)
+            message = Text(
+                f"the unencrypted port {port} is public, but no HTTPS port is", f"公众只能访问未加密的端口 {port}"
+            )
+            fix = Text("add {port: 443, source: any}", "请添加 {port: 443, source: any}")
+            yield Problem(("templates", name, "openings", public[port]), message, fix)
+
+
+def _find_redundant_rules(context: ReviewContext) -> Iterator[Problem]:
+    for path, openings, _ in _list_ingress_rules(context):
+        wide = {(one.port, one.protocol) for one in openings if one.source == EVERYONE}
+        for index, opening in enumerate(openings):
+            covered = opening.source != EVERYONE and (opening.port, opening.protocol) in wide
+            if covered or opening in openings[:index]:
+                message = Text(
+                    f"another rule already opens port {opening.port} to this source",
+                    f"端口 {opening.port} 已由另一条规则开放",
+                )
+                fix = Text("keep only the intended rule", "请只保留真正需要的一条")
+                yield Problem((*path, index), message, fix)
+
+
+def _find_unreachable_dependencies(context: ReviewContext) -> Iterator[Problem]:
+    services, reported = context.cloud.services, set[str]()
+    for name, need, other in context.needs:
+        mine, theirs = context.zone(services[name]), context.zone(services[other])
+        opened = any(opening.source in {mine, EVERYONE} for opening in services[other].openings)
+        if mine != theirs and not opened and name not in reported:
+            reported.add(name)
+            message = Text(
+                f"it is in zone {mine}, but {other} ({need.kind}) accepts connections only from {theirs}",
+                f"它位于 {mine}，而 {other}（{need.kind}）只接受来自 {theirs} 的连接",
+            )
+            fix = Text(
+                f"place both in one zone, or open {other} to {mine}", f"请放在同一网络区，或让 {other} 对 {mine} 开放"
+            )
+            yield Problem(("services", name, "zone"), message, fix)
+
+
+def _find_reserved_zone_names(context: ReviewContext) -> Iterator[Problem]:
+    for name in (EVERYONE, DEPARTMENT):
+        if name in context.cloud.zones:
+            message = Text(
+                f"{name} is a reserved word as the source of an ingress rule",
+                f"{name} 作为入站规则的来源时是保留词",
+            )
+            yield Problem(("zones", name), message, Text("give the zone another name", "请为该网络区另取名称"))
+
+
+INGRESS_REVIEWS = (
+    warning_rule(
+        "T551",
+        "Database, etcd and remote login ports are not open to everyone.",
+        "数据库、etcd 与远程登录端口不应对所有人开放。",
+        _find_public_sensitive_ports,
+    ),
+    warning_rule(
+        "T552",
+        "A department's database, file share and login ports are open only to its own servers, so worms cannot spread.",
+        "部门的数据库、文件共享与远程登录只供其自身的服务器使用：蠕虫正是由此扩散到其他部门。",
+        _find_zone_wide_sensitive_ports,
+    ),
+    warning_rule(
+        "T560",
+        "Public web traffic is encrypted in transit.",
+        "公众提交的内容须加密传输。",
+        _find_unencrypted_public_ports,
+    ),
+    warning_rule(
+        "T553",
+        "Traffic between tenant zones needs a documented reason.",
+        "网络区之间不应互通，除非注明理由。",
+        _find_cross_zone_rules,
+    ),
+    warning_rule(
+        "T554",
+        "`source: any` is for internet-facing servers; on others it only opens their zone to all other zones.",
+        "`any` 用于互联网可访问的服务器；否则等于向其他网络区全部开放。",
+        _find_any_without_floating_ip,
+    ),
+    warning_rule(
+        "T558",
+        "A web port is reachable by its users; without `source`, only the department's own servers can connect.",
+        "省略 `source` 表示仅限本部门的服务器。",
+        _find_unreachable_web_ports,
+    ),
+    warning_rule("T555", "No ingress rule is redundant.", "入站规则不应重复。", _find_redundant_rules),
+    warning_rule(
+        "T556",
+        "A service's built-in ports are open only to its own zone, so its dependents must be in that zone.",
+        "各类服务所需的端口只对其所在网络区开放。",
+        _find_unreachable_dependencies,
+    ),
+    warning_rule(
+        "T557",
+        "`any` and `department` are reserved words and must not be zone names.",
+        "`any` 与 `department` 是保留词，不是网络区。",
+        _find_reserved_zone_names,
+    ),
+)

@@ -1,0 +1,153 @@
+"""Review rules that compare RTO and RPO objectives with the replication and dependencies meant to achieve them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import combinations
+
+from govcloud.text import Text
+from topology.derived.service_kind import get_kind_spec
+from topology.diagnostics.check import Problem
+from topology.language.values import duration
+from topology.model import Tier
+from topology.review.context import ReviewContext, warning_rule
+from topology.standards.recovery_levels import LEVELS
+
+MAX_RPO_BY_LEVEL = {level: LEVELS[level].most_rpo for level in (6, 5)}
+"""The maximum RPO in seconds per GB/T 20988 level (informative annex), where editions and interpretations agree."""
+
+
+def _find_zero_rpo_without_sync(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.services.items():
+        tier = context.tier(service.tier)
+        if tier is None or tier.rpo:
+            continue
+        if service.kind == "postgresql" and service.sync == "none":
+            message = Text(
+                f"tier {service.tier} has an RPO of 0, but commits do not wait for a synchronous standby",
+                f"{service.tier} 不允许丢失数据，但提交并不等待第二份副本",
+            )
+            fix = Text(
+                "set sync: city with replicas at two active sites in one city, or choose a tier with a longer rpo",
+                "请写 sync: city 并在同城两个生产中心各放一份副本，或选用 rpo 更长的等级",
+            )
+            yield Problem(("services", name, "sync"), message, fix)
+        elif service.kind == "object-store" and len(context.sites_of(service)) < 3:
+            message = Text(
+                f"tier {service.tier} has an RPO of 0, but with fewer than three sites a write may reach only one",
+                f"{service.tier} 不允许丢失数据，但少于三个中心时，对象可能仅由一个中心确认",
+            )
+            fix = Text(
+                "place it at three sites, or choose a tier with an rpo above 0",
+                "请部署到三个中心，或选用 rpo 大于零的等级",
+            )
+            yield Problem(("services", name, "tier"), message, fix)
+
+
+def _find_inverted_tiers(context: ReviewContext) -> Iterator[Problem]:
+    """Yield tiers that claim a higher level than another tier but have a longer RTO or RPO, nearest level first."""
+    tiers = sorted(context.cloud.tiers.items(), key=lambda entry: -entry[1].gbt20988)
+    for (higher, high), (lower, low) in combinations(tiers[:_MAX_TIERS], 2):
+        for key in ("rto", "rpo"):
+            mine, other = getattr(high, key), getattr(low, key)
+            if high.gbt20988 > low.gbt20988 and mine > other:
+                message = Text(
+                    f"{higher} claims level {high.gbt20988} and allows {duration(mine)}; "
+                    f"{lower}, of level {low.gbt20988}, allows {duration(other)}",
+                    f"{higher} 声明 {high.gbt20988} 级却允许 {duration(mine)}；"
+                    f"{low.gbt20988} 级的 {lower} 只允许 {duration(other)}",
+                )
+                fix = Text("check the units and the levels of both tiers", "请核对两者的单位与等级")
+                yield Problem(("tiers", higher, key), message, fix)
+
+
+_MAX_TIERS = 50
+
+
+def _find_rpo_above_level(context: ReviewContext) -> Iterator[Problem]:
+    for name, tier in context.cloud.tiers.items():
+        most = MAX_RPO_BY_LEVEL.get(tier.gbt20988)
+        if most is not None and tier.rpo > most:
+            message = Text(
+                f"level {tier.gbt20988} allows an RPO of at most {duration(most)}, not {duration(tier.rpo)}",
+                f"{tier.gbt20988} 级允许丢失 {duration(most)} 的数据，而非 {duration(tier.rpo)}",
+            )
+            fix = Text("claim a lower level, or shorten the rpo", "请声明较低等级，或缩短 rpo")
+            yield Problem(("tiers", name, "gbt20988"), message, fix)
+
+
+def _find_weaker_dependencies(context: ReviewContext) -> Iterator[Problem]:
+    """Yield, once each, the services whose tier is weaker than that of a service that depends on them."""
+    reported = set()
+    for name, other in _list_dependencies(context):
+        user, dependency = context.cloud.services[name], context.cloud.services[other]
+        mine, theirs = context.tier(user.tier), context.tier(dependency.tier)
+        if mine is None or other in reported:
+            continue
+        if theirs is None and dependency.kind == "postgresql":
+            message = Text(
+                f"it has no tier, but {name} depends on it and has tier {user.tier}",
+                f"它未设等级，而依赖它的 {name} 等级为 {user.tier}",
+            )
+            reported.add(other)
+            yield Problem(("services", other), message, Text(f"add `tier: {user.tier}`", f"请添加 `tier: {user.tier}`"))
+        elif theirs and _is_weaker(mine, theirs, data=get_kind_spec(dependency.kind).keeps_data):
+            message = Text(
+                f"{name} depends on it and has a stricter tier: {user.tier}, not {dependency.tier}",
+                f"{name} 依赖它，而等级更高：{user.tier}，而非 {dependency.tier}",
+            )
+            fix = Text(
+                f"give it tier {user.tier} too, or lower the dependent's tier",
+                f"请同样采用 {user.tier}，或降低依赖方的等级",
+            )
+            reported.add(other)
+            yield Problem(("services", other, "tier"), message, fix)
+
+
+def _list_dependencies(context: ReviewContext) -> Iterator[tuple[str, str]]:
+    """Yield (service, dependency) for the required dependencies and for those listed in `uses`."""
+    yield from ((name, other) for name, _, other in context.needs)
+    for name, service in context.cloud.services.items():
+        yield from ((name, other) for other in service.uses if context.cloud.services[other].kind != "app")
+
+
+def _is_weaker(mine: Tier, theirs: Tier, *, data: bool) -> bool:
+    return theirs.rto > mine.rto or (data and theirs.rpo > mine.rpo)
+
+
+def _find_ineffective_sync(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.services.items():
+        if service.sync != "none" and service.kind != "postgresql":
+            message = Text(
+                f"sync has no effect on a service of kind {service.kind}", f"sync 对 {service.kind} 类型的服务不起作用"
+            )
+            yield Problem(("services", name, "sync"), message, Text("remove it", "请删除"))
+
+
+OBJECTIVE_REVIEWS = (
+    warning_rule(
+        "T521",
+        "Zero data loss (rpo: 0s) requires a write to reach a second replica before it is acknowledged.",
+        "不丢数据（rpo: 0s）要求写入在确认之前已有第二份副本。",
+        _find_zero_rpo_without_sync,
+    ),
+    warning_rule(
+        "T525",
+        "A tier with a higher GB/T 20988 level does not have a longer RTO or RPO than one with a lower level.",
+        "GB/T 20988 等级越高，允许的中断与丢失不应越大。",
+        _find_inverted_tiers,
+    ),
+    warning_rule(
+        "T526",
+        "GB/T 20988 gives an RPO of 0 for level 6, and of up to 30 minutes for level 5 (informative annex, 2007).",
+        "GB/T 20988 资料性附录（2007 版）：6 级 RPO 为 0，5 级 RPO 不超过 30 分钟。",
+        _find_rpo_above_level,
+    ),
+    warning_rule(
+        "T527",
+        "A service cannot achieve a better RTO or RPO than the services it depends on.",
+        "服务的 RTO 与 RPO 不可能优于其所依赖的服务。",
+        _find_weaker_dependencies,
+    ),
+    warning_rule("T529", "`sync` applies only to databases.", "`sync` 只适用于数据库。", _find_ineffective_sync),
+)

@@ -1,0 +1,287 @@
+"""Review rules for redundancy: workloads survive the loss of a site or city, and backups have enough space."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from math import ceil
+
+from govcloud.text import Text
+from topology.derived.backup_sites import explain_no_backup_site, find_backup_sites
+from topology.derived.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estimate_backup_space
+from topology.derived.dependencies import list_dependencies
+from topology.derived.service_kind import get_kind_spec
+from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Path
+from topology.language.values import duration
+from topology.model import Tier
+from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, warning_rule
+
+MANUAL_FAILOVER_S = 420
+"""Minimum time for a manual failover to the DR site. The fastest published region failover took 7 minutes."""
+BACKUPS_ONLY, REMOTE_COPY, REMOTE_SERVERS = 2, 5, 6
+"""GB/T 20988 levels: off-site backups suffice up to 2; 5 requires a remote replica; 6 requires remote servers."""
+
+
+def _find_single_site_workloads(context: ReviewContext) -> Iterator[Problem]:
+    for path, name, tier, sites in context.tiered_workloads:
+        active = [site for site in sites if site in context.active_sites]
+        if len(context.active_sites) > 1 and len(active) == 1 and tier.rto < MANUAL_FAILOVER_S:
+            message = Text(
+                f"tier {name} has an RTO of {duration(tier.rto)}, but {active[0]} is the only active site serving it",
+                f"{name} 只允许中断 {duration(tier.rto)}，而只有 {active[0]} 这一个生产中心提供服务",
+            )
+            yield Problem(path, message, Text("place it at two active sites", "请部署到两个生产中心"))
+        elif len(sites) == 1 < len(context.cloud.sites) and path[0] == "services" and tier.gbt20988 > BACKUPS_ONLY:
+            message = Text(
+                f"all its servers are at {sites[0]}, so tier {name} cannot be met if that site is lost",
+                f"它全部位于 {sites[0]}：该中心失效后无法达到 {name} 的目标",
+            )
+            yield Problem(path, message, Text("place it at a second site", "请再部署到第二个中心"))
+
+
+def _find_missing_remote_replicas(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.services.items():
+        tier, cities = context.tier(service.tier), context.cities(context.sites_of(service))
+        if get_kind_spec(service.kind).keeps_data and tier and tier.gbt20988 >= REMOTE_COPY and len(cities) == 1:
+            yield from _report_single_city(context, ("services", name, "placement"), tier, cities[0], _ADD_REPLICA_FIX)
+
+
+def _find_missing_remote_servers(context: ReviewContext) -> Iterator[Problem]:
+    """Yield applications without servers in a second city. If that is all of a tier's, report the tier once."""
+    alone: dict[str, list[Path]] = {}
+    held: Counter[str] = Counter()
+    for path, name, tier, sites in context.tiered_workloads:
+        if path[0] == "departments" and tier.gbt20988 >= REMOTE_SERVERS and sites:
+            held[name] += 1
+            if len(context.cities(sites)) == 1:
+                alone.setdefault(name, []).append(path)
+    for name, paths in alone.items():
+        all_of_them = len(paths) == held[name] > 1
+        for path in [("tiers", name, "gbt20988")] if all_of_them else paths:
+            yield from _report_single_city(context, path, context.cloud.tiers[name], "", _ADD_DR_SERVER_FIX)
+
+
+def _report_single_city(context: ReviewContext, path: Path, tier: Tier, city: str, fix: Text) -> Iterator[Problem]:
+    """Yield a problem for a workload confined to one city, unless the whole cloud is (T537 reports that once)."""
+    if len(context.cities(tuple(context.cloud.sites))) > 1:
+        message = Text(
+            f"level {tier.gbt20988} is claimed, but it has no server in a second city"
+            + f" besides {city}" * bool(city),
+            f"声明为 {tier.gbt20988} 级，但" + f"除 {city} 外" * bool(city) + "没有任何部分位于第二座城市",
+        )
+        yield Problem(path, message, fix)
+
+
+_ADD_REPLICA_FIX = Text(
+    "place a replica in another city, or claim a lower level", "请在另一城市放置副本，或降低声明的等级"
+)
+_ADD_DR_SERVER_FIX = Text("add `dr_count: 1`, or claim a lower level", "请添加 `dr_count: 1`，或降低声明的等级")
+
+
+def _find_tier_needing_second_city(context: ReviewContext) -> Iterator[Problem]:
+    """Yield the highest tier in use that requires a second city, if all sites are in one city."""
+    cities = context.cities(tuple(context.cloud.sites))
+    remote = [(tier.gbt20988, name) for _, name, tier, _ in context.tiered_workloads if tier.gbt20988 >= REMOTE_COPY]
+    if len(cities) == 1 and remote:
+        level, name = max(remote)
+        message = Text(
+            f"level {level} is claimed, but all sites are in {cities[0]}",
+            f"声明为 {level} 级，但所有中心都在 {cities[0]}",
+        )
+        fix = Text(
+            "add a DR site in another city, or claim a lower level", "请在另一城市设立灾备中心，或降低声明的等级"
+        )
+        yield Problem(("tiers", name, "gbt20988"), message, fix)
+
+
+def _find_workloads_without_servers(context: ReviewContext) -> Iterator[Problem]:
+    for path, _, _, sites in context.tiered_workloads:
+        if not sites:
+            message = Text("it has no server at any site", "它在任何中心都没有服务器")
+            fix = Text(
+                "raise count, or add an active site to its department's sites",
+                "请增大 count，或让所属部门入驻生产中心",
+            )
+            yield Problem(path, message, fix)
+
+
+def _find_services_outside_department(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.services.items():
+        there = context.cloud.sites_of(service.department)
+        for site in context.sites_of(service):
+            if site not in there:
+                message = Text(
+                    f"its department {service.department} has no project at {site}",
+                    f"所属部门 {service.department} 不在 {site}",
+                )
+                fix = Text(
+                    f"add {site} to the sites of {service.department}, or place it elsewhere",
+                    f"请把 {site} 加入 {service.department} 的 sites，或改变部署位置",
+                )
+                yield Problem(("services", name, "placement", site), message, fix)
+
+
+def _find_oversized_dr(context: ReviewContext) -> Iterator[Problem]:
+    """Yield applications with more servers at one DR site than at all active sites together."""
+    cloud = context.cloud
+    for name, department in cloud.departments.items():
+        there = cloud.sites_of(name)
+        for title, application in department.applications.items():
+            running = sum(cloud.servers_of(application, site) for site in there if site in context.active_sites)
+            waiting = max(
+                (cloud.servers_of(application, site) for site in there if site not in context.active_sites), default=0
+            )
+            if waiting > running > 0:
+                message = Text(
+                    f"a DR site has {waiting} standby servers, but the active sites run only {running}",
+                    f"灾备中心有 {waiting} 台待命，而在用的只有 {running} 台",
+                )
+                path = ("departments", name, "applications", title)
+                yield Problem(path, message, Text("check dr_count", "请核对 dr_count"))
+
+
+def _find_backups_too_close(context: ReviewContext) -> Iterator[Problem]:
+    """Yield databases whose backup object store is too close. Configuring them would be refused."""
+    for name, need, found in list_dependencies(context.cloud):
+        if need.optional and len(found) == 1 and (site := _find_site_without_backups(context, name, found[0])):
+            yield Problem(("services", name), *explain_no_backup_site(context.cloud, name, site, found[0]))
+
+
+def _find_databases_without_backups(context: ReviewContext) -> Iterator[Problem]:
+    """Yield a single problem for all databases if the cloud has no object store, since one fix covers them all."""
+    bare = [name for name, need, found in list_dependencies(context.cloud) if need.optional and not found]
+    if bare:
+        others = len(bare) - 1
+        message = Text(
+            f"there is no object-store for the backups of {bare[0]}" + f" and {others} more" * bool(others),
+            f"没有 object-store 保存 {bare[0]} " + f"等 {len(bare)} 个数据库" * bool(others) + "的备份",
+        )
+        fix = Text("place a service of kind object-store in another city", "请在其他城市部署 object-store 类型的服务")
+        yield Problem(("services", bare[0]), message, fix)
+
+
+def _map_backup_stores(context: ReviewContext) -> dict[str, str | None]:
+    """Map each database to the object store for its backups, or to None if no store is far enough away."""
+    return {
+        name: next((store for store in found if not _find_site_without_backups(context, name, store)), None)
+        for name, need, found in list_dependencies(context.cloud)
+        if need.optional and len(found) < 2
+    }
+
+
+def _find_site_without_backups(context: ReviewContext, database: str, store: str) -> str | None:
+    """Return the first site of a database that has no server of the object store far enough away."""
+    cloud = context.cloud
+    there, homes = set(context.sites_of(cloud.services[store])), context.sites_of(cloud.services[database])
+    return next((site for site in homes if there.isdisjoint(find_backup_sites(cloud, database, site))), None)
+
+
+def _find_undersized_stores(context: ReviewContext) -> Iterator[Problem]:
+    held: dict[str, int] = {}
+    for name, store in _map_backup_stores(context).items():
+        if store:
+            held[store] = held.get(store, 0) + get_data_capacity_gb(context.cloud.services[name])
+    for store, taken in held.items():
+        room = get_data_capacity_gb(context.cloud.services[store])
+        if room < taken:
+            message = Text(
+                f"it has {room:,} GiB for the backups of databases that total {taken:,} GiB",
+                f"{room:,} GiB 空间须保存共 {taken:,} GiB 数据库的备份",
+            )
+            yield Problem(("services", store), message, Text("raise volume_gb", "请增大 volume_gb"))
+
+
+def _find_stores_below_estimate(context: ReviewContext) -> Iterator[Problem]:
+    """Yield stores that cannot keep the backups for their retention; T536 reports those too small for even one."""
+    services, stores = context.cloud.services, _map_backup_stores(context)
+    for store in dict.fromkeys(filter(None, stores.values())):
+        databases, size = (
+            [services[name] for name in stores if stores[name] == store],
+            get_data_capacity_gb(services[store]),
+        )
+        estimates = [estimate_backup_space(get_data_capacity_gb(one), context.tier(one.tier)) for one in databases]
+        fulls, changes = sum(one.fulls for one in estimates), sum(one.changes for one in estimates)
+        wal, scratch = sum(one.wal for one in estimates), max(one.scratch for one in estimates)
+        kept = fulls + changes + wal
+        need = ceil(100 * max(kept / BUDGET_PERCENT, (kept + scratch) / USABLE_PERCENT))
+        if sum(map(get_data_capacity_gb, databases)) <= size < need:
+            message = Text(
+                f"its backups need a volume of about {need:,} GiB, not {size:,}: {fulls:,.0f} for full backups,"
+                f" {changes:,.0f} for changes, {wal:,.0f} for WAL, {scratch:,.0f} for a scratch copy, and a reserve",
+                f"其备份约需 {need:,} GiB 的卷，而现有 {size:,}：全量备份 {fulls:,.0f}，差异备份 {changes:,.0f}，"
+                f"WAL {wal:,.0f}，临时副本 {scratch:,.0f}，另加预留空间",
+            )
+            fix = Text("raise volume_gb, or lower backup_days", "请增大 volume_gb，或调低 backup_days")
+            yield Problem(("services", store), message, fix)
+
+
+REDUNDANCY_REVIEWS = (
+    warning_rule(
+        "T531",
+        "A workload with an RTO under 7 minutes runs at two active sites: failover to a DR site is a manual decision, "
+        "and the fastest published one took that long.",
+        "须在 7 分钟内恢复的业务应在两个生产中心运行：切换到灾备中心由人决定，公开的最快记录也需 7 分钟。",
+        _find_single_site_workloads,
+    ),
+    warning_rule(
+        "T532",
+        "GB/T 20988 level 5 and above requires real-time replication of data to a remote site.",
+        "GB/T 20988 自 5 级起要求数据实时传输到异地。",
+        _find_missing_remote_replicas,
+    ),
+    warning_rule(
+        "T533",
+        "GB/T 20988 level 6 requires a remote cluster.",
+        "GB/T 20988 的 6 级要求远程集群支持。",
+        _find_missing_remote_servers,
+    ),
+    warning_rule(
+        "T537",
+        "GB/T 20988 levels 5 and 6 must survive the loss of a city.",
+        "GB/T 20988 的 5 级和 6 级须能应对整座城市失效。",
+        _find_tier_needing_second_city,
+    ),
+    warning_rule(
+        "T534",
+        "Every declared application has at least one server.",
+        "已声明的应用须至少有一台服务器。",
+        _find_workloads_without_servers,
+    ),
+    error_rule(
+        "T535",
+        "A service is built only where its department has a project.",
+        "服务只会部署在其部门拥有项目的中心。",
+        _find_services_outside_department,
+    ),
+    warning_rule(
+        "T538",
+        "A DR site needs no more servers than the active sites whose load it takes over.",
+        "灾备中心接替生产中心的业务，其服务器无需多于生产中心。",
+        _find_oversized_dr,
+    ),
+    error_rule(
+        "T539",
+        "Backups go to another city, at least the tier's `backup_km` away, or configuration is refused.",
+        "数据库须备份到其他城市，且距离不小于其等级的 `backup_km`；否则无法完成配置。",
+        _find_backups_too_close,
+    ),
+    warning_rule(
+        "T347",
+        "A database is backed up in another city.",
+        "数据库须备份到另一个城市。",
+        _find_databases_without_backups,
+    ),
+    warning_rule(
+        "T536",
+        "A backup store holds at least one copy of what it backs up.",
+        "备份存储至少能容纳一份被备份的数据。",
+        _find_undersized_stores,
+    ),
+    warning_rule(
+        "T567",
+        "A backup store has space for full backups, changes and WAL over their retention, and for a scratch copy.",
+        "备份存储能容纳保留期内的全量备份、差异备份与 WAL，以及一份临时副本。",
+        _find_stores_below_estimate,
+    ),
+)

@@ -1,0 +1,43 @@
+"""Predicates that evaluate a subject's outcome after a loss against the requirements of the standards."""
+
+from __future__ import annotations
+
+from topology.assess.database_outcomes import DataLoss, Survival
+from topology.assess.grading import GradedOutcome
+from topology.assess.subjects import AssessedSubject
+from topology.planning.cluster_state import Tristate, to_tristate
+
+
+def has_standby_servers(_subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+    """Return whether servers for the subject are ready at another site."""
+    survival = judged.fate.survival
+    return to_tristate(None if survival is Survival.UNKNOWN else survival is not Survival.NOT)
+
+
+def is_replicated(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+    """Return whether the subject's data is replicated to another site in real time. A stateless subject passes."""
+    if subject.kind == "postgresql":
+        return has_standby_servers(subject, judged)
+    return to_tristate(None if subject.has_volumes else True)
+
+
+def has_no_data_loss(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+    if subject.kind == "postgresql" and judged.fate.survival < Survival.UNKNOWN:
+        return to_tristate(judged.fate.loss is DataLoss.NONE)
+    return is_replicated(subject, judged)
+
+
+def recovers_automatically(_subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+    """Return whether service continues without an operator's decision."""
+    survival = judged.fate.survival
+    return to_tristate(None if survival is Survival.UNKNOWN else survival < Survival.PERSON)
+
+
+def fails_over_in_real_time(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+    """Return whether another site takes over automatically; unknown if manually, which the assessor must judge."""
+    by_itself = recovers_automatically(subject, judged)
+    return (
+        to_tristate(None)
+        if by_itself is Tristate.NO and has_standby_servers(subject, judged) is Tristate.YES
+        else by_itself
+    )
