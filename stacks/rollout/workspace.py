@@ -12,8 +12,9 @@ from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
 from stacks.access import read_generations
 from stacks.image_files import image_hashes
+from stacks.program_version import PROGRAM_VERSION
 from stacks.rollout.records import BuildRecord, BuildRecordStore
-from stacks.shards import PROGRAM_VERSION, Shard, plan_shards
+from stacks.shards import Shard, plan_shards
 from topology.addressing.addresses import AddressPlan
 from topology.addressing.ledger import load_address_plan
 from topology.diagnostics.findings import Severity

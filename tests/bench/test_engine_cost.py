@@ -13,7 +13,7 @@ from pulumi.runtime.proto import resource_pb2
 
 from stacks.engine.monitor import ResourceMonitor
 from stacks.engine.record import RunRecord
-from stacks.engine.runner import RunRequest
+from stacks.engine.request import RunRequest
 from stacks.engine.sdk import run_program
 from tests.stacks.engine.conftest import Bench, bench, cloud
 from tests.stacks.engine.programs import tenants

@@ -14,7 +14,8 @@ from tests.topology.town import shipped
 from topology.formats.catalogue import RULES
 from topology.formats.render import build_document, list_notes
 from topology.formats.sarif import render_sarif
-from topology.review.run import REVIEW_RULES, calendars
+from topology.review import calendars
+from topology.review.run import REVIEW_RULES
 from topology.validate import validate
 
 ON_DISK = {"T612", "T613"}

@@ -11,8 +11,9 @@ from threading import Event, Lock
 
 import pytest
 
+from dr_drills.workloads.attempt_log import read_attempt_log
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome, ClientKind
-from dr_drills.workloads.workload_runner import MAX_CONCURRENT_ATTEMPTS, WorkloadRunner, read_attempt_log
+from dr_drills.workloads.workload_runner import MAX_CONCURRENT_ATTEMPTS, WorkloadRunner
 from tests.dr_drills.workloads.attempting import GOOD
 
 pytestmark = pytest.mark.slow

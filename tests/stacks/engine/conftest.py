@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from stacks.engine.events import ProgressEvent, RunOutcome
-from stacks.engine.runner import RunRequest, run_stack
+from stacks.engine.request import RunRequest
+from stacks.engine.runner import run_stack
 from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
 from tests.stacks.engine.fake_cloud import Clouds, FakeCloud

@@ -15,7 +15,8 @@ import pytest
 from pulumi import Output, ResourceOptions
 
 from govcloud.errors import InputInvalid
-from stacks.engine.runner import RunRequest, run_stack
+from stacks.engine.request import RunRequest
+from stacks.engine.runner import run_stack
 from stacks.engine.values import UNKNOWN, mask_secrets, reveal_secrets
 from tests.stacks.engine.conftest import Bench, ops
 from tests.stacks.engine.fake_cloud import GROUP, NETWORK, PROJECT, FakeCloud

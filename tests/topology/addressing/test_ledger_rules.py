@@ -14,7 +14,7 @@ from topology.diagnostics.rules import ValidationRule
 from topology.load import load_cloud
 from topology.validate import validate
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 PAGE = (ROOT / "docs" / "addresses.md").read_text(encoding="utf-8")
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
-TOOLS = Path(__file__).parents[3] / "playbooks" / "roles" / "etcd" / "files"
+TOOLS = Path(__file__).parents[4] / "playbooks" / "roles" / "etcd" / "files"
 # It reads the token at each start, starts again whatever ends, and refuses to start with neither data nor token.
 UNIT = """#!/bin/sh
 cd "$(dirname "$0")/.."
