@@ -1,4 +1,4 @@
-"""The report of a run beside its journal: made from what lies in the run's folder, and checked against it."""
+"""Writes the report files of a run next to its journal, and verifies them against that journal."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from dr_drills.evidence.journal.heads import read_head, write_json_atomically, w
 from dr_drills.evidence.journal.verify import JournalFinding, JournalHead, read_intact_prefix, verify_journal
 from dr_drills.evidence.report import restores, signatures
 from dr_drills.evidence.report.assemble import build_drill_report
+from dr_drills.evidence.report.comparison import has_same_facts, shows_same_facts
 from dr_drills.evidence.report.page import render_report_html
 from dr_drills.evidence.report.signatures import verify_approval_signatures
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE, OBJECT_ATTEMPTS_FILE, read_attempt_log
@@ -25,18 +26,20 @@ from health.verdicts import Verdict
 
 DOCUMENT, PAGE = "report.json", "report.html"
 REASONS: dict[str, Text] = {
-    "V10": Text("The clients' attempts are those that were measured.", "客户端尝试记录与测量时一致。"),
-    "V11": Text("report.json says what the journal says.", "report.json 与日志一致。"),
-    "V12": Text("report.html shows what report.json says.", "report.html 与 report.json 一致。"),
+    "V10": Text("The client attempt logs match the digests in the journal.", "客户端尝试记录与日志中的摘要一致。"),
+    "V11": Text("report.json matches the journal.", "report.json 与日志一致。"),
+    "V12": Text("report.html matches report.json.", "report.html 与 report.json 一致。"),
     **signatures.REASONS,
-    "V15": Text("Nothing that was kept elsewhere was set aside here.", "异地留存的事件在此均未被搁置。"),
+    "V15": Text(
+        "No event that another site recorded was set aside when the run resumed.", "续跑时没有搁置其他中心记录的事件。"
+    ),
 }
 
 
 def document_of(folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None) -> dict[str, Any]:
-    """Return the report of a run's folder as its journal gives it now, `head` in place of one that is not beside it.
+    """Derive a run's report from its journal. `head` is used if the run's directory has no head file.
 
-    Raises InputInvalid where there is no journal.
+    Raises InputInvalid if there is no journal.
     """
     raw = _journal(folder)
     events = read_intact_prefix(raw)
@@ -53,7 +56,7 @@ def document_of(folder: Path, copies: Iterable[str] = (), head: JournalHead | No
 
 
 def write_report(folder: Path, copies: Iterable[str] = ()) -> dict[str, Any]:
-    """Write report.json and report.html into a run's folder, each whole or not at all; return the document."""
+    """Write report.json and report.html into a run's directory, each atomically, and return the report."""
     document = document_of(folder, copies)
     write_json_atomically(folder / DOCUMENT, document)
     write_text_atomically(folder / PAGE, render_report_html(document))
@@ -63,11 +66,11 @@ def write_report(folder: Path, copies: Iterable[str] = ()) -> dict[str, Any]:
 def audit(
     path: Path, head: Path | None = None, kept: Iterable[JournalHead] = (), supervisor: str = ""
 ) -> tuple[JournalFinding, ...]:
-    """Return what speaks against a run's folder, or a journal alone; offline.
+    """Verify a run's directory, or a single journal file, offline and return the problems found.
 
-    Only `head`, a copy from elsewhere, and `kept`, heads of other places, vouch for the journal: who can write it can
-    write the head beside it. `supervisor` is the fingerprint of the key that has to have signed the list of approvers.
-    Raises InputInvalid for what is no journal or no head.
+    Only heads stored elsewhere (the file `head`, and `remote_heads`) prove that the journal is complete, because
+    anyone who can write the journal can also write the head next to it. `supervisor` is the fingerprint of the key
+    that must have signed the list of approvers. Raises InputInvalid if the journal or the head is malformed.
     """
     folder = path if path.is_dir() else path.parent
     raw = _journal(path)
@@ -88,21 +91,23 @@ def audit(
 
 
 def _given(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
-    """Return the head in a file; none for the very one beside the journal."""
+    """Read a head file. The one next to the journal is left out, because it proves nothing."""
     if head is None:
         return ()
     if (found := read_head(head)) is None:
-        raise InputInvalid(Text("there is no such file", "文件不存在"), where=str(head))
+        raise InputInvalid(
+            Text("the head file does not exist", "链头文件不存在"), code="journal-head-missing", where=str(head)
+        )
     return () if head.resolve() == (folder / HEAD).resolve() else (found,)
 
 
 def _against(
     folder: Path, events: Sequence[Event], found: Iterable[JournalFinding], head: JournalHead
 ) -> Iterator[JournalFinding]:
-    """Yield what a head says against a journal; events that another controller's outranked are told, not accused."""
+    """Yield a head's findings. A mismatch is only unknown if a resumed run explains it by events that it set aside."""
     for finding in found:
         if finding.rule in {"V06", "V07"} and (name := _aside_with(folder, events, head)):
-            what = f"event {head.seq} was set aside when the run went on elsewhere: {name}"
+            what = f"event {head.seq} was set aside when the run resumed elsewhere: {name}"
             yield JournalFinding(
                 "V15", Verdict.UNKNOWN, 0, Text(what, f"第 {head.seq} 号事件在他处接续时被搁置：{name}")
             )
@@ -111,7 +116,7 @@ def _against(
 
 
 def _aside_with(folder: Path, events: Sequence[Event], head: JournalHead) -> str:
-    """Return the file with events that were set aside and have a head as they continue the journal; "" for none."""
+    """Return the name of the file of set-aside events that contains the head, or "" if there is none."""
     for told in (event.data.get("set_aside") for event in events):
         after, name = (told.get("after"), str(told.get("file"))) if isinstance(told, dict) else (None, "")
         file = folder / Path(name).name
@@ -124,13 +129,13 @@ def _aside_with(folder: Path, events: Sequence[Event], head: JournalHead) -> str
 
 
 def attempts_of(folder: Path) -> tuple[Attempt, ...]:
-    """Return the attempts in a run's folder, none where there is no record. Raises GovcloudError for a damaged one."""
+    """Read a run's client attempts, if it logged any. Raises GovcloudError if the log is damaged."""
     return read_attempt_log(folder / ATTEMPTS_FILE) if (folder / ATTEMPTS_FILE).is_file() else ()
 
 
 @cache
 def made_by() -> str:
-    """Return the digest of the code that makes reports: another one may well say the same in other words."""
+    """Return a digest of the report code, which shows whether a stored report was written by this version."""
     files = sorted(f for f in Path(__file__).parent.rglob("*") if f.suffix in {".py", ".html", ".css", ".svg"})
     return hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()
 
@@ -139,19 +144,20 @@ def _journal(path: Path) -> bytes:
     file = path / JOURNAL if path.is_dir() else path
     if not file.is_file():
         raise InputInvalid(
-            Text("no run has its journal here", "此处没有演练日志"),
+            Text("no journal was found at this path", "此处没有演练日志"),
+            code="journal-missing",
             where=str(path),
-            fix=Text("name the folder of a run, or its journal", "请给出演练目录或其日志文件"),
+            fix=Text("pass the directory of a run, or its journal file", "请给出演练目录或其日志文件"),
         )
     return file.read_bytes()
 
 
 def _attempt_findings(folder: Path, events: tuple[Event, ...]) -> Iterator[JournalFinding]:
-    """Compare the attempts with the digest that was measured with them, where one was."""
+    """Compare each attempt log with the digest that the journal recorded for it, if any."""
     for name, key in ((ATTEMPTS_FILE, "attempts_sha256"), (OBJECT_ATTEMPTS_FILE, "objects_sha256")):
         told, file = [e.data[key] for e in events if e.kind == EventKind.MEASURED and key in e.data], folder / name
         if told and (not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != told[-1]):
-            yield _finding("V10", f"{name} is not the one that was measured", f"{name} 不是测量所用的记录")
+            yield _finding("V10", f"{name} differs from the log that was measured", f"{name} 不是测量所用的记录")
 
 
 def _report_findings(folder: Path, head: JournalHead) -> Iterator[JournalFinding]:
@@ -168,22 +174,28 @@ def _report_findings(folder: Path, head: JournalHead) -> Iterator[JournalFinding
 
 
 def _compared(document: Mapping[str, Any], due: Mapping[str, Any], page: str | None) -> Iterator[JournalFinding]:
-    says, shows = {**document, "made_by": due["made_by"]} == due, page is None or page == render_report_html(due)
-    if not (says and shows) and document.get("made_by", due["made_by"]) != due["made_by"]:
-        yield JournalFinding(
-            "V11",
-            Verdict.UNKNOWN,
-            0,
-            Text(
-                f"{DOCUMENT} was made by another version: `report show` makes it again from the journal",
-                f"{DOCUMENT} 由其他版本生成：请用 `report show` 依据日志重新生成",
-            ),
-        )
+    if document.get("made_by", due["made_by"]) != due["made_by"]:
+        yield from _compare_across_versions(document, due, page)
         return
-    if not says:
-        yield _finding("V11", f"{DOCUMENT} does not say what the journal says", f"{DOCUMENT} 与日志不符")
-    if not shows:
-        yield _finding("V12", f"{PAGE} does not show what the journal says", f"{PAGE} 与日志不符")
+    if {**document, "made_by": due["made_by"]} != due:
+        yield _finding("V11", f"{DOCUMENT} does not match the journal", f"{DOCUMENT} 与日志不符")
+    if page is not None and page != render_report_html(due):
+        yield _finding("V12", f"{PAGE} does not match the journal", f"{PAGE} 与日志不符")
+
+
+def _compare_across_versions(
+    document: Mapping[str, Any], due: Mapping[str, Any], page: str | None
+) -> Iterator[JournalFinding]:
+    """A difference in the facts is unknown rather than a failure, because a rule may have been corrected since."""
+    if not has_same_facts(document, due):
+        rule, name = "V11", DOCUMENT
+    elif page is not None and not shows_same_facts(page, render_report_html(due)):
+        rule, name = "V12", PAGE
+    else:
+        return
+    en = f"{name} is from another version and differs in more than wording; `report show` regenerates it"
+    zh = f"{name} 由其他版本生成，且差异不限于措辞；可用 `report show` 依据日志重新生成"
+    yield JournalFinding(rule, Verdict.UNKNOWN, 0, Text(en, zh))
 
 
 def _finding(rule: str, en: str, zh: str) -> JournalFinding:
