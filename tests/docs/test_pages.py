@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 SETTING = re.compile(r"\bGOVCLOUD_[A-Z_]+\b")
 LINK = re.compile(r"\]\((?!https?:|#|mailto:)([^)#\s]+)")
-ROOMS = ("topology", "stacks", "lab")
+PACKAGES = ("topology", "stacks", "lab")
 
 
 def text_of(page: Path) -> str:
@@ -84,7 +84,7 @@ def test_links_in_page_lead_somewhere(page: Path) -> None:
 
 def test_settings_in_code_are_in_operations_page() -> None:
     """Every GOVCLOUD_ variable the code reads is documented, and no other is."""
-    code = {name for source in modules() if source.room != "tests" for name in SETTING.findall(source.text)}
+    code = {name for source in modules() if source.package != "tests" for name in SETTING.findall(source.text)}
 
     assert set(SETTING.findall(text_of(ROOT / "docs" / "operations.md"))) == code
 
@@ -102,10 +102,10 @@ def test_exit_codes_in_operations_page_are_those_of_failures() -> None:
     assert told == kinds
 
 
-@pytest.mark.parametrize("room", ROOMS)
-def test_room_with_code_has_its_page(room: str) -> None:
-    """Each room that holds code has a page of its name, linked from the index."""
+@pytest.mark.parametrize("package", PACKAGES)
+def test_package_with_code_has_its_page(package: str) -> None:
+    """Each package that holds code has a page of its name, linked from the index."""
     index = text_of(ROOT / "docs" / "index.md")
 
-    assert any(source.room == room for source in tracked())
-    assert f"({room}" in index
+    assert any(source.package == package for source in tracked())
+    assert f"({package}" in index

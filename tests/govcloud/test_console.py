@@ -1,4 +1,4 @@
-"""What a terminal's encoding cannot hold is written as something it can."""
+"""Output on terminals whose encoding lacks some characters."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ def written(stream: io.TextIOWrapper) -> bytes:
 
 
 @pytest.mark.parametrize(("encoding", "shown"), [("ascii", r"\u6cc9\u5dde\ud83c\udf10"), ("gbk", r"泉州\ud83c\udf10")])
-def test_words_for_a_terminal_without_them_are_escaped(encoding: str, shown: str) -> None:
-    """No command ends for want of a character."""
+def test_unencodable_characters_are_escaped(encoding: str, shown: str) -> None:
+    """An unencodable character never makes a command fail."""
     out = terminal(encoding)
 
     Console("zh", out=out, err=terminal(encoding)).say(WORDS)
@@ -32,8 +32,8 @@ def test_words_for_a_terminal_without_them_are_escaped(encoding: str, shown: str
 
 
 @pytest.mark.parametrize("encoding", ["ascii", "latin-1", "gbk", "utf-8"])
-def test_document_for_any_terminal_is_sound_json(encoding: str) -> None:
-    """JSON is UTF-8, whatever the terminal speaks."""
+def test_document_for_any_terminal_is_valid_json(encoding: str) -> None:
+    """The output is valid UTF-8 JSON in every terminal encoding."""
     out = terminal(encoding)
 
     Console("zh", as_json=True, out=out, err=terminal(encoding)).print_document({"title": WORDS.zh})
@@ -41,7 +41,7 @@ def test_document_for_any_terminal_is_sound_json(encoding: str) -> None:
     assert json.loads(written(out).decode("utf-8")) == {"title": WORDS.zh}
 
 
-def test_terminal_without_chinese_is_spoken_to_in_english() -> None:
+def test_terminal_without_chinese_gets_english() -> None:
     """Unless Chinese is asked for."""
     chinese = {"LANG": "zh_CN.UTF-8"}
 

@@ -1,4 +1,4 @@
-"""The home of state and the passphrase that seals it."""
+"""The state directory and its passphrase."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def test_home_of_a_set_variable_wins(tmp_path: Path) -> None:
 
 
 def test_home_made_folders_are_private(tmp_path: Path) -> None:
-    """Nobody else may look into the folders of a cloud."""
+    """Other users cannot read a cloud's directories."""
     home = StateDirectory(tmp_path / "home", "c")
     home.make()
     assert {stat.S_IMODE(p.stat().st_mode) for p in (home.root, home.folder, home.states, home.records)} == {0o700}
@@ -46,14 +46,14 @@ def test_passphrase_file_named_in_the_environment_is_read(tmp_path: Path, variab
 
 def test_passphrase_file_that_is_missing_is_invalid_input(tmp_path: Path) -> None:
     """A named file that is not there is an error, never a reason to generate a key."""
-    with pytest.raises(InputInvalid, match="cannot be read"):
+    with pytest.raises(InputInvalid, check=lambda error: error.code == "passphrase-file-unreadable"):
         load_or_create_passphrase(StateDirectory(tmp_path, "c"), {"GOVCLOUD_PASSPHRASE_FILE": str(tmp_path / "none")})
 
 
 def test_passphrase_file_that_is_empty_is_invalid_input(tmp_path: Path) -> None:
-    """An empty passphrase seals nothing."""
+    """An empty passphrase is rejected."""
     (tmp_path / "p").write_text("\n")
-    with pytest.raises(InputInvalid, match="empty"):
+    with pytest.raises(InputInvalid, check=lambda error: error.code == "passphrase-file-empty"):
         load_or_create_passphrase(StateDirectory(tmp_path, "c"), {"GOVCLOUD_PASSPHRASE_FILE": str(tmp_path / "p")})
 
 
@@ -62,7 +62,7 @@ def test_passphrase_key_file_open_to_others_is_refused(tmp_path: Path) -> None:
     home = StateDirectory(tmp_path, "c")
     load_or_create_passphrase(home, {})
     home.key_file.chmod(0o640)
-    with pytest.raises(GateRefused, match="others may read"):
+    with pytest.raises(GateRefused, check=lambda error: error.code == "passphrase-file-exposed"):
         load_or_create_passphrase(home, {})
 
 
@@ -71,6 +71,6 @@ def test_passphrase_lost_with_state_there_is_refused(tmp_path: Path) -> None:
     home = StateDirectory(tmp_path, "c")
     home.make()
     (home.states / "c.east.foundation.json").write_text("{}")
-    with pytest.raises(GateRefused, match="not here"):
+    with pytest.raises(GateRefused, check=lambda error: error.code == "passphrase-missing"):
         load_or_create_passphrase(home, {})
     assert not home.key_file.exists()

@@ -1,4 +1,4 @@
-"""Signals that end a command: what they interrupt, what they do not, and when they are heeded then."""
+"""Termination signals: when they interrupt a command and when they are deferred."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from stacks.rollout.stop import graceful_stop
 
 
 @pytest.fixture(autouse=True)
-def heard() -> Iterator[None]:
-    """Listen as the command line does, whatever whoever runs the tests ignores."""
+def signal_handlers() -> Iterator[None]:
+    """Install the handlers of the command line, even if the test runner ignores these signals."""
     before: dict[signal.Signals, Any] = {number: signal.signal(number, signal.SIG_DFL) for number in SIGNALS}
     install_signal_handlers()
     yield
@@ -24,8 +24,8 @@ def heard() -> Iterator[None]:
         signal.signal(number, handler)
 
 
-def ended(work: Callable[[], None]) -> int:
-    """Return how a process ends that does the work."""
+def run_in_child(work: Callable[[], None]) -> int:
+    """Run `work` in a child process and return its exit code."""
     child = os.fork()
     if not child:
         try:
@@ -39,13 +39,13 @@ def ended(work: Callable[[], None]) -> int:
 
 @pytest.mark.parametrize("number", SIGNALS, ids=lambda number: number.name)
 def test_signal_that_ends_a_process_interrupts_it_as_ctrl_c_does(number: signal.Signals) -> None:
-    """What has to be cleared away is; without listening it would not be."""
+    """KeyboardInterrupt lets clean-up code run, which the default action would skip."""
     with pytest.raises(KeyboardInterrupt):
         signal.raise_signal(number)
 
 
 def test_signal_that_is_ignored_when_a_command_begins_stays_ignored() -> None:
-    """Who was started by nohup goes on without a terminal."""
+    """A command started with nohup continues after its terminal closes."""
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     install_signal_handlers()
     with graceful_stop(lambda _: None) as asked:
@@ -54,8 +54,8 @@ def test_signal_that_is_ignored_when_a_command_begins_stays_ignored() -> None:
     assert not asked.is_set()
 
 
-def test_signal_amid_what_must_be_whole_interrupts_after_it() -> None:
-    """Nothing is lost: neither the rest of the block nor the wish to stop."""
+def test_deferred_signal_interrupts_after_the_block() -> None:
+    """The block finishes, and the signal is not lost."""
     done = []
 
     def work() -> None:
@@ -71,7 +71,7 @@ def test_signal_amid_what_must_be_whole_interrupts_after_it() -> None:
 
 
 def test_signals_while_an_act_is_undone_do_not_interrupt_that() -> None:
-    """The first one interrupts the act, whatever comes then waits."""
+    """The first signal interrupts the action; later ones are deferred."""
     done = []
 
     def act() -> None:
@@ -97,10 +97,10 @@ def test_signals_while_an_act_is_undone_do_not_interrupt_that() -> None:
         ((signal.SIGHUP, signal.SIGINT), 130),
     ],
 )
-def test_deployment_told_to_stop_twice_ends_at_once_unless_its_terminal_went(
+def test_deployment_second_signal_aborts_unless_it_is_a_hangup(
     numbers: tuple[signal.Signals, ...], code: int
 ) -> None:
-    """Kernel and shell both tell of a lost terminal: what runs is finished all the same."""
+    """A closed terminal sends SIGHUP twice, from the kernel and the shell, so running work still finishes."""
 
     def work() -> None:
         with graceful_stop(lambda _: None) as asked:
@@ -108,4 +108,4 @@ def test_deployment_told_to_stop_twice_ends_at_once_unless_its_terminal_went(
                 signal.raise_signal(number)
             assert asked.is_set()
 
-    assert ended(work) == code
+    assert run_in_child(work) == code

@@ -16,8 +16,8 @@ from govcloud.locks import hold_cloud_lock, read_lock_holder
 HOLDER = """
 import sys, time
 from pathlib import Path
-from govcloud.locks import hold
-with hold(Path(sys.argv[1]), "govcloud deploy"):
+from govcloud.locks import hold_cloud_lock
+with hold_cloud_lock(Path(sys.argv[1]), "govcloud deploy"):
     print("held", flush=True)
     time.sleep(60)
 """
@@ -36,7 +36,7 @@ def end(process: subprocess.Popen[str]) -> None:
 
 
 def test_hold_while_another_process_holds_names_the_holder(tmp_path: Path) -> None:
-    """The second one is refused and told who is at work."""
+    """The second command is refused, and the error names the first."""
     process = start_holder(tmp_path / "lock")
     try:
         with (
@@ -49,7 +49,7 @@ def test_hold_while_another_process_holds_names_the_holder(tmp_path: Path) -> No
 
 
 def test_hold_after_the_holder_was_killed_succeeds(tmp_path: Path) -> None:
-    """A lock dies with its process: nothing is left to clean."""
+    """The kernel releases the lock of a killed process."""
     end(start_holder(tmp_path / "lock"))
     with hold_cloud_lock(tmp_path / "lock", "me"):
         found = read_lock_holder(tmp_path / "lock")
@@ -58,7 +58,7 @@ def test_hold_after_the_holder_was_killed_succeeds(tmp_path: Path) -> None:
 
 
 def test_hold_ended_leaves_no_holder(tmp_path: Path) -> None:
-    """After the work nobody is named."""
+    """The lock file is emptied on release."""
     with hold_cloud_lock(tmp_path / "lock", "me"):
         pass
     assert read_lock_holder(tmp_path / "lock") is None

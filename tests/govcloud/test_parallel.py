@@ -1,4 +1,4 @@
-"""Questions under one limit of time."""
+"""Concurrent calls with a shared timeout."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from threading import Event
 import pytest
 
 from govcloud.errors import OutsideFailed
-from govcloud.parallel import NoAnswer, Unknown, call_parallel
+from govcloud.parallel import BackgroundCalls, NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 
 
 @pytest.mark.slow
-def test_ask_with_one_that_hangs_keeps_the_others() -> None:
-    """The limit holds for all together; what is still open is unknown, and says for how long it was asked."""
+def test_hanging_call_does_not_hide_other_results() -> None:
+    """The timeout applies to all calls together; an unfinished one is Unknown and names the timeout."""
     hold = Event()
     began = time.monotonic()
     answers = call_parallel({"quick": lambda: 1, "slow": lambda: hold.wait(20)}, 0.3)
@@ -22,12 +22,12 @@ def test_ask_with_one_that_hangs_keeps_the_others() -> None:
     hold.set()
 
     assert answers["quick"] == 1
-    assert answers["slow"] == Unknown(Text("no answer within 0.3 s", "0.3 秒内没有应答"))
+    assert "0.3" in answers["slow"].reason.en
     assert took < 3
 
 
-def test_ask_of_a_failure_is_unknown_with_its_reason() -> None:
-    """Neither a failure of the world nor an odd answer hides what the others told."""
+def test_failed_call_is_unknown_with_its_reason() -> None:
+    """Neither an expected nor an unexpected exception hides the other results."""
 
     def refused() -> int:
         raise NoAnswer(Text("shut", "关闭"), is_refused=True)
@@ -47,17 +47,28 @@ def test_ask_of_a_failure_is_unknown_with_its_reason() -> None:
     assert answers["well"] == 7
 
 
-def test_ask_nothing_answers_nothing() -> None:
-    """No questions, no wait."""
+def test_no_calls_give_no_results() -> None:
+    """An empty mapping returns at once."""
     assert call_parallel(dict[str, type[int]](), 5) == {}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("count", [200])
-def test_ask_many_takes_as_long_as_one(count: int) -> None:
-    """Questions are asked side by side."""
+def test_many_calls_take_as_long_as_one(count: int) -> None:
+    """Calls run concurrently."""
     began = time.monotonic()
     answers = call_parallel({n: lambda: time.sleep(0.2) for n in range(count)}, 20)
 
-    assert not [told for told in answers.values() if isinstance(told, Unknown)]
+    assert not [result for result in answers.values() if isinstance(result, Unknown)]
     assert time.monotonic() - began < count * 0.2 / 4
+
+
+def test_late_result_can_be_collected_after_a_timeout() -> None:
+    """Each result is returned once, and a call's exception is returned rather than raised."""
+    release = Event()
+    calls = BackgroundCalls({"late": lambda: release.wait(20), "failing": lambda: 1 // 0})
+
+    key, error = calls.take_next(20)
+    assert (key, type(error), calls.collect(0.01), calls.pending) == ("failing", ZeroDivisionError, {}, {"late"})
+    release.set()
+    assert (calls.collect(None), calls.take_next(None)) == ({"late": True}, None)

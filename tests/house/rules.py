@@ -1,4 +1,4 @@
-"""The house rules as rows: what breaks each one, why it holds, and a sample it must catch."""
+"""The coding rules of this repository, each with its check, its reason and a sample that it must reject."""
 
 from __future__ import annotations
 
@@ -17,22 +17,18 @@ FUNCTION_LINES = 60
 VAGUE = re.compile(r"(?:^|_)(?:utils?|helpers?|misc|common|stuff)$|manager$", re.IGNORECASE)
 WAITS = frozenset({"run", "check_output", "check_call", "call"})
 
-ROOMS: dict[str, frozenset[str]] = {
-    "failures": frozenset({"topology"}),
-    "interrupts": frozenset(),
-    "topology": frozenset({"failures"}),
-    "console": frozenset({"failures", "topology"}),
-    "stacks": frozenset({"failures", "interrupts", "topology"}),
-    # along the flow: a later room may read an earlier one, never the other way round
-    "inventories": frozenset({"failures", "interrupts", "topology", "stacks"}),
-    "playbooks": frozenset({"failures", "interrupts", "topology", "stacks", "inventories"}),
-    "health": frozenset({"failures", "interrupts", "topology", "stacks", "inventories", "playbooks"}),
-    "dr_drills": frozenset({"failures", "interrupts", "topology", "stacks", "inventories", "playbooks", "health"}),
-    "lab": frozenset({"failures", "interrupts", "topology"}),
+LAYERS = ("govcloud", "topology", "stacks", "inventories", "playbooks", "health", "dr_drills", "operations")
+"""The packages in the order of the data flow. Each may import only those before it."""
+ALLOWED_IMPORTS: dict[str, frozenset[str]] = {
+    **{package: frozenset(LAYERS[:index]) for index, package in enumerate(LAYERS)},
+    "lab": frozenset({"govcloud", "topology"}),
+    "failures": frozenset({"govcloud"}),
 }
-KNOWN = frozenset(ROOMS) | {"cli", "commands", "tests"}
-DOORS = frozenset({"cli", "commands"})
-LAZY = frozenset({"stacks", "inventories", "playbooks", "health", "dr_drills", "lab"})
+UPWARD_IMPORTS = {"govcloud/__main__.py": "cli", "govcloud/errors.py": "topology"}
+"""The two exceptions: the entry point, and a type annotation that is never imported at run time."""
+KNOWN = frozenset(ALLOWED_IMPORTS) | {"cli", "commands", "tests"}
+COMMAND_LINE = frozenset({"cli", "commands"})
+SLOW_TO_IMPORT = frozenset({*LAYERS[2:], "lab"})
 
 
 @dataclass(frozen=True)
@@ -80,19 +76,21 @@ def imported(nodes: Iterable[ast.AST]) -> Iterator[tuple[int, str]]:
 
 
 def backward_import(source: Source) -> Iterator[str]:
-    allowed = ROOMS.get(source.room)
+    allowed = ALLOWED_IMPORTS.get(source.package)
     if allowed is None:
         return
     for line, name in imported(source.nodes):
-        if name in KNOWN and name != source.room and name not in allowed:
+        if name in KNOWN and name != source.package and name not in {*allowed, UPWARD_IMPORTS.get(source.path)}:
             yield f"{source.path}:{line} imports {name}"
 
 
 def eager_import(source: Source) -> Iterator[str]:
-    if source.room not in DOORS:
+    if source.package not in COMMAND_LINE:
         return
     top = source.tree.body
-    yield from (f"{source.path}:{line} imports {name} at the top" for line, name in imported(top) if name in LAZY)
+    yield from (
+        f"{source.path}:{line} imports {name} at the top" for line, name in imported(top) if name in SLOW_TO_IMPORT
+    )
 
 
 def relative_import(source: Source) -> Iterator[str]:
@@ -119,9 +117,9 @@ def silent_catch(source: Source) -> Iterator[str]:
         caught = (
             {name.id for name in ast.walk(node.type) if isinstance(name, ast.Name)} if node.type else {"BaseException"}
         )
-        told = "#" in lines[node.lineno - 1] or lines[node.lineno - 2].lstrip().startswith("#")
+        is_explained = "#" in lines[node.lineno - 1] or lines[node.lineno - 2].lstrip().startswith("#")
         passed_on = isinstance(node.body[-1], ast.Raise)
-        if caught & {"Exception", "BaseException"} and not told and not passed_on:
+        if caught & {"Exception", "BaseException"} and not is_explained and not passed_on:
             yield f"{source.path}:{node.lineno}"
 
 
@@ -141,7 +139,7 @@ def pattern(expression: str, *, only: str = "", spare: str = "") -> Callable[[So
     return find
 
 
-def untold_test(source: Source) -> Iterator[str]:
+def undocumented_test(source: Source) -> Iterator[str]:
     if not re.search(r"^tests/.*test_\w+\.py$", source.path):
         return
     for node in source.functions():
@@ -166,13 +164,16 @@ RULES: tuple[Rule, ...] = (
     Rule("function-length", "a function fits on a page", long_function, sample("def f():\n" + "    a = 1\n" * 60)),
     Rule("docstring", "a module says what it is", missing_docstring, Source("lab/up.py", "a = 1\n")),
     Rule("name", "a name says what is inside", vague_name, sample("", "lab/net_utils.py")),
-    Rule("direction", "nothing reads backwards", backward_import, sample("from lab.up import raise_lab\n")),
-    Rule("lab-door", "outside lab/ nothing knows of it", backward_import, sample("import lab.up\n", "stacks/site.py")),
+    Rule("direction", "imports follow the data flow", backward_import, sample("from lab.up import raise_lab\n")),
+    Rule("lab-import", "only commands import the lab", backward_import, sample("import lab.up\n", "stacks/site.py")),
     Rule(
-        "lazy-rooms", "help comes at once", eager_import, sample("from stacks.rollout.deploy import deploy\n", "cli.py")
+        "lazy-imports",
+        "--help must be fast",
+        eager_import,
+        sample("from stacks.rollout.deploy import deploy\n", "cli.py"),
     ),
     Rule("absolute", "an import reads the same everywhere", relative_import, sample("from .load import load\n")),
-    Rule("timeout", "every outside call ends", endless_call, sample('subprocess.run(["ip"], check=True)\n')),
+    Rule("timeout", "every subprocess has a timeout", endless_call, sample('subprocess.run(["ip"], check=True)\n')),
     Rule("broad-catch", "a broad catch says why", silent_catch, sample("try:\n    f()\nexcept Exception:\n    pass\n")),
     Rule(
         "host-keys",
@@ -193,7 +194,7 @@ RULES: tuple[Rule, ...] = (
         sample('INDEX = "https://pypi.org/simple"\n'),
     ),
     Rule(
-        "soft-spot",
+        "unfinished",
         "finished work has no notes to finish it",
         pattern(r"\b(?:TODO|FIXME|XXX|HACK)\b|\bNotImplementedError\b", only=CODE),
         sample("# TODO: later\n"),
@@ -220,9 +221,9 @@ RULES: tuple[Rule, ...] = (
         sample('WORDS = "主库,副本"\n'),
     ),
     Rule(
-        "test-words",
+        "test-names",
         "a failing test explains itself",
-        untold_test,
+        undocumented_test,
         sample("def test_load():\n    pass\n", "tests/test_a.py"),
     ),
 )

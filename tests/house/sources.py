@@ -34,7 +34,7 @@ class Source:
         return tuple(ast.walk(self.tree))
 
     @property
-    def room(self) -> str:
+    def package(self) -> str:
         """Return the top-level package or module this file belongs to: `topology/model.py` is in `topology`."""
         return self.path.split("/", 1)[0].removesuffix(".py")
 

@@ -56,8 +56,8 @@ def test_modules_taken_together_stay_small() -> None:
 
 
 def test_top_level_taken_together_is_the_floor_plan() -> None:
-    """Every tracked module lives in a known room."""
-    assert {source.room for source in modules()} <= KNOWN
+    """Every tracked module lives in a known package."""
+    assert {source.package for source in modules()} <= KNOWN
 
 
 def test_cli_when_imported_leaves_heavy_libraries_alone() -> None:

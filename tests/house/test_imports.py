@@ -42,6 +42,20 @@ def test_imports_of_the_product_form_no_circle() -> None:
     TopologicalSorter(imports_among(product)).prepare()
 
 
+def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
+    """Drills use failover, failover uses evidence, evidence uses workloads, and never the reverse."""
+    sources = [source for source in modules() if source.path.startswith("dr_drills/")]
+    order = ("workloads", "evidence", "failover", "drills")
+    upward = [
+        (module, target)
+        for module, targets in imports_among(sources).items()
+        for target in targets
+        if order.index(target.split(".")[1]) > order.index(module.split(".")[1])
+    ]
+
+    assert upward == []
+
+
 def test_imports_in_a_circle_are_noticed() -> None:
     """A circle through an import inside a function is one too."""
     above = Source("commands/above.py", "from commands.below import span\n")

@@ -1,4 +1,4 @@
-"""The wheel holds every file of every room and works from any folder."""
+"""The wheel holds every file of every package and works from any folder."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def promised() -> set[str]:
 
 
 def test_wheel_content_is_complete(wheel: Path) -> None:
-    """Every tracked file of every room is inside: modules, examples, images, playbooks, lab files."""
+    """Every tracked file of every package is inside: modules, examples, images, playbooks, lab files."""
     inside = set(zipfile.ZipFile(wheel).namelist())
 
     assert promised() - inside == set()
@@ -74,12 +74,12 @@ def test_wheel_content_leaves_tests_and_state_out(wheel: Path) -> None:
     assert [name for name in inside if name.startswith(("tests/", ".")) or name.endswith(("clouds.yaml", ".pyc"))] == []
 
 
-def test_top_level_of_wheel_includes_every_room(wheel: Path) -> None:
-    """A room added to the tree is added to the wheel too: only the house-keeping stays out."""
-    rooms = {name.split("/")[0] for name in listed("*.py")}
+def test_top_level_of_wheel_includes_every_package(wheel: Path) -> None:
+    """A package added to the tree is added to the wheel too: only the house-keeping stays out."""
+    packages = {name.split("/")[0] for name in listed("*.py")}
     inside = {name.split("/")[0] for name in zipfile.ZipFile(wheel).namelist()}
 
-    assert rooms - inside == {"tests"}
+    assert packages - inside == {"tests"}
 
 
 def test_tool_installed_elsewhere_runs_its_own_code(tool: Path, tmp_path: Path) -> None:
@@ -98,3 +98,10 @@ def test_tool_called_from_any_folder_validates_its_example(tool: Path, tmp_path:
     assert "validate" in run(tool / "govcloud", "--help", cwd=tmp_path)
     run(tool / "govcloud", "validate", example, cwd=tmp_path)
     assert not list(tmp_path.iterdir())
+
+
+def test_installed_tool_runs_as_a_module(tool: Path, tmp_path: Path) -> None:
+    """`python -m govcloud` is the same program as `govcloud`."""
+    assert run(tool / "python", "-m", "govcloud", "--version", cwd=tmp_path) == run(
+        tool / "govcloud", "--version", cwd=tmp_path
+    )
