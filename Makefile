@@ -1,11 +1,11 @@
-# make demo: three data centres on this machine · make test: every check and test · make check: the inner loop
+# make demo: three data centres on this machine · make test: what CI runs · make check: lint, types and unit tests
 TOPOLOGY := topology/quanzhou.yaml
 BIN := .venv/bin
 
-# Images of containers often forbid compiled modules; without them every worker of the tests starts 6 s later.
+# Container images often disable bytecode caching, which delays the start of every test worker by 6 s.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check tools lint types unit stock site guest city year bench rto failover stability scaling soak deaths docs clean install
+.PHONY: demo clouds bundle test check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
 .DEFAULT_GOAL := check
 
 demo:
@@ -20,7 +20,7 @@ bundle: install
 
 test: check
 	$(BIN)/pytest -q -n 3 --dist loadfile -m "slow and not (lab or bench or city or pulumi_cli)" </dev/null
-	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city)" </dev/null
+	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city or lab_internals)" </dev/null
 
 check: tools
 	@$(MAKE) -s -j2 -O lint types unit
@@ -42,7 +42,7 @@ types:
 unit:
 	$(BIN)/pytest -q -n auto --dist loadfile -m "not (lab or slow or stock or pulumi_cli)" </dev/null
 
-# An unmodified OpenStack of Debian's packages; it goes on running until `python -m lab.stock down`.
+# An unmodified OpenStack from Debian's packages. It keeps running until `python -m lab.stock down`.
 stock:
 	@$(MAKE) --no-print-directory -j2 site guest
 	$(BIN)/pytest -q -s -m stock tests/stock </dev/null
@@ -52,6 +52,9 @@ site: install
 
 guest: install
 	$(BIN)/python -m lab.stock image </dev/null
+
+lab: install
+	$(BIN)/pytest -q -m "lab_internals and not city" </dev/null
 
 city: install
 	$(BIN)/pytest -q -s -m "city and not (bench or year)" </dev/null
@@ -65,7 +68,7 @@ bench: install
 rto: install
 	$(BIN)/pytest -q -s tests/bench/test_failover.py </dev/null
 
-# These raise a city of their own, or use a running one: make failover ON=topology/quanzhou.yaml ARGS="-n 4"
+# These start a lab of their own, or use a running one: make failover ON=topology/quanzhou.yaml ARGS="-n 4"
 UNDER_LOAD = $(BIN)/python -u -m tests.soak $@ $(if $(ON),--topology $(ON)) $(if $(SCALE),--scale $(SCALE))
 
 failover stability scaling: tools

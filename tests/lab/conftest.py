@@ -101,8 +101,8 @@ def uses_stage(item: pytest.Item | None) -> bool:
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the tests of `stage` first, in their random order, before any other lab is raised."""
-    items.sort(key=lambda item: not uses_stage(item))
+    """Run the tests of `stage` before any other lab is raised: in random order, but those marked `last` at the end."""
+    items.sort(key=lambda item: (not uses_stage(item), item.get_closest_marker("last") is not None))
 
 
 @pytest.hookimpl(wrapper=True)

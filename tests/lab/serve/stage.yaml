@@ -1,4 +1,4 @@
-# A city with just what a rehearsal needs: who writes, who agrees, who leads there, who is asked.
+# The smallest cloud that can fail over within the city, fail over to the DR site, and restore from a backup.
 cloud: drillcity
 title: {zh: 演练城, en: Drill City}
 sites:
@@ -21,13 +21,15 @@ images:
 services:
   records: {kind: postgresql, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}, sync: city, volume_gb: 20}
   quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}}
-  entrance: {kind: dns, tier: critical, department: town-hall, placement: {south: 1}, ttl: 5s}
+  entrance: {kind: dns, tier: critical, department: town-hall, placement: {south: 1, away: 1}, ttl: 5s}
   packages: {kind: repository, tier: critical, department: town-hall, placement: {south: 1}}
+  files: {kind: object-store, tier: critical, department: town-hall, placement: {south: 1, away: 1}, volume_gb: 20}
   permits:
     kind: app
     tier: critical
     department: town-hall
-    placement: {south: 1}
+    placement: {south: 1, away: 1}
+    uses: [records]
     openings: [{port: 443, source: any}, {port: 8080, source: core}]
 departments:
   town-hall: {title: {zh: 市民中心, en: Town hall}, quota: {vcpus: 64, ram_gb: 128, disk_gb: 512}}
