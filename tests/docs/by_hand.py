@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from tests.house.sources import ROOT
 
-PAGE = ROOT / "docs" / "by-hand.md"
+PAGE = ROOT / "docs" / "manual-recovery.md"
 HEADING = re.compile(r"^## (.+)$", re.MULTILINE)
 BLOCK = re.compile(r"^```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BEGIN = "Begin here"

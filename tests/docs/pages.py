@@ -21,8 +21,8 @@ FENCE = re.compile(r"```(?:console|sh)\n(.*?)```", re.DOTALL)
 
 
 def pages() -> tuple[Path, ...]:
-    """Return the README and every page under docs/."""
-    return (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")))
+    """Return the READMEs and every page under docs/."""
+    return (*sorted(ROOT.glob("README*.md")), *sorted((ROOT / "docs").rglob("*.md")))
 
 
 def shown_help(text: str) -> dict[str, str]:
