@@ -10,13 +10,14 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.exporter import BackupAges, BackupBudget, HostReading, read_host
-from health.probes.fleet import Fleet, Host
 from health.probes.patroni import PatroniReading, read_patroni
 from health.service_checks import HealthRule
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure, unknown
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 HOUR = 3600.0
 MAX_BACKUP_AGE_S = 48 * HOUR
@@ -104,12 +105,12 @@ class BackupView:
 
 def list_backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
     """Yield one view for each database cluster in each backup repository."""
-    for host in fleet.hosts_with("backup_stanzas"):
+    for host in fleet.running(Component.BACKUP_REPOSITORY):
         reading = readings.of(read_host)[host.host]
-        for stanza in host.variables["backup_stanzas"]:
-            name = str(stanza["name"])
+        for stanza in host.backup.stanzas:
+            name = stanza.name
             ages = reading.backups.get(name) if isinstance(reading, HostReading) else reading
-            schedule = stanza.get("full_backup", "weekly")
+            schedule = stanza.full_backup
             budget = reading.backup_budget if isinstance(reading, HostReading) else None
             follows, lost = (
                 _is_standby_cluster(fleet, readings, name),
@@ -128,7 +129,7 @@ def _find_lost_wal(fleet: Fleet, readings: Readings, scope: str, repository: str
 
 def _is_standby_cluster(fleet: Fleet, readings: Readings, scope: str) -> bool | None:
     servers = fleet.patroni_clusters().get(scope, ())
-    if not any(host.variables["patroni_standby_of"] for host in servers):
+    if not any(host.patroni.is_dr_standby for host in servers):
         return False
     statuses = [readings.of(read_patroni)[host.host] for host in servers]
     roles = [status.role for status in statuses if isinstance(status, PatroniReading)]
@@ -227,12 +228,12 @@ def _check_lost_wal(view: BackupView) -> Iterator[HealthFinding]:
 
 def _list_backup_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     clusters = tools.fleet.patroni_clusters()
-    for host in tools.fleet.hosts_with("backup_stanzas"):
-        for stanza in host.variables["backup_stanzas"]:
-            if any(server.variables["patroni_standby_of"] for server in clusters.get(stanza["name"], ())):
+    for host in tools.fleet.running(Component.BACKUP_REPOSITORY):
+        for stanza in host.backup.stanzas:
+            if any(server.patroni.is_dr_standby for server in clusters.get(stanza.name, ())):
                 continue  # a standby cluster is covered by the backups of its primary cluster
-            run = partial(_verify_backup, tools, host, str(stanza["name"]))
-            yield SmokeTest("V08", host.service, f"{host.host} {stanza['name']}", run)
+            run = partial(_verify_backup, tools, host, stanza.name)
+            yield SmokeTest("V08", host.service, f"{host.host} {stanza.name}", run)
 
 
 def _verify_backup(tools: SmokeTestContext, host: Host, stanza: str) -> Text:

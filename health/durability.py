@@ -32,7 +32,9 @@ SESSIONS_QUERY = "SELECT usename, client_addr, state, count(*) FROM pg_stat_acti
 
 def _format_psql_command(*statements: str) -> str:
     """Return a command to paste on the host; ALTER SYSTEM refuses to share a `-c` with another statement."""
-    return shlex.join(["sudo", "-u", "postgres", "psql", *(word for one in statements for word in ("-c", one))])
+    return shlex.join(
+        ["sudo", "-u", "postgres", "psql", *(argument for statement in statements for argument in ("-c", statement))]
+    )
 
 
 def _format_reset_command(owner: str, setting: str) -> str:
@@ -44,8 +46,12 @@ def find_async_commit_settings(view: DatabaseView) -> Iterator[tuple[str, str, s
     for host, reading in view.servers.items():
         if isinstance(reading, PostgresReading):
             # Role and database settings are replicated, so report them for the primary only.
-            settings = (one for one in reading.commits if one.owner == "SYSTEM" or host in view.primaries)
-            yield from ((host, one.owner, one.value) for one in settings if one.value.lower() in ASYNC_COMMIT_VALUES)
+            settings = (setting for setting in reading.commits if setting.owner == "SYSTEM" or host in view.primaries)
+            yield from (
+                (host, setting.owner, setting.value)
+                for setting in settings
+                if setting.value.lower() in ASYNC_COMMIT_VALUES
+            )
 
 
 def _check_commit_durability(view: DatabaseView) -> Iterator[HealthFinding]:
@@ -91,7 +97,8 @@ def _check_connections(view: DatabaseView) -> Iterator[HealthFinding]:
     for host in (host for host, reading in view.servers.items() if _is_out_of_connections(reading)):
         yield failed(
             host,
-            f"all connections are in use and new clients are refused. To list the sessions: {_format_psql_command(SESSIONS_QUERY)}",
+            f"all connections are in use and new clients are refused. "
+            f"To list the sessions: {_format_psql_command(SESSIONS_QUERY)}",
             f"其连接已用尽，新客户端被拒绝。查看占用者：{_format_psql_command(SESSIONS_QUERY)}",
         )
 
@@ -102,7 +109,8 @@ def _check_archiving(view: DatabaseView) -> Iterator[HealthFinding]:
             reset_command = _format_reset_command("SYSTEM", "archive_command")
             yield failed(
                 host,
-                f"archive_command does not point to the backup repository. If it was changed manually, run: {reset_command}",
+                f"archive_command does not point to the backup repository. "
+                f"If it was changed manually, run: {reset_command}",
                 f"archive_command 未指向备份库。若系手工修改，请执行：{reset_command}",
             )
     for host, queues in view.queued.items():

@@ -13,10 +13,11 @@ from topology.kinds import SERVICE_KIND_NAMES
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from health.probes.fleet import Fleet
     from health.probes.http_client import ProbeClient
     from health.status.readings import Readings
     from health.status.view import StatusView
+    from inventories.components import Component
+    from inventories.fleet import Fleet
 
 
 class ProbeCall(NamedTuple):
@@ -55,11 +56,11 @@ class ServiceChecks:
     probes: Callable[[Fleet, ProbeClient], Iterator[ProbeCall]] = lambda _fleet, _web: iter(())
 
 
-def probe_hosts_with(
-    reader: Callable[[ProbeClient, str], Any], variable: str
+def probe_hosts_running(
+    reader: Callable[[ProbeClient, str], Any], component: Component
 ) -> Callable[[Fleet, ProbeClient], Iterator[ProbeCall]]:
-    """Return a function that yields a call of `reader(client, address)` for each host that defines `variable`."""
-    return lambda fleet, web: (ProbeCall(reader, p.host, (web, p.address)) for p in fleet.hosts_with(variable))
+    """Return a function that yields a call of `reader(client, address)` for each host that runs `component`."""
+    return lambda fleet, web: (ProbeCall(reader, host.host, (web, host.address)) for host in fleet.running(component))
 
 
 @cache

@@ -44,11 +44,11 @@ class CheckResult:
 
 def combine_verdicts(verdicts: Iterable[Verdict]) -> Verdict:
     """Return the overall verdict: FAIL if any check failed, otherwise UNKNOWN if any is unknown, otherwise PASS."""
-    found = set(verdicts)
-    return next((one for one in (Verdict.FAIL, Verdict.UNKNOWN) if one in found), Verdict.PASS)
+    present = set(verdicts)
+    return next((verdict for verdict in (Verdict.FAIL, Verdict.UNKNOWN) if verdict in present), Verdict.PASS)
 
 
 def exit_code_for(verdicts: Iterable[Verdict]) -> int:
     """Return 1 if any check failed, otherwise 5 if any is unknown, otherwise 0."""
-    found = set(verdicts)
-    return 1 if Verdict.FAIL in found else 5 if Verdict.UNKNOWN in found else 0
+    present = set(verdicts)
+    return 1 if Verdict.FAIL in present else 5 if Verdict.UNKNOWN in present else 0

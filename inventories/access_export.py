@@ -33,18 +33,18 @@ exit "$failed"
 """
 
 
-def export_access_directory(opened: LoadedInventory, folder: Path) -> tuple[str, ...]:
+def export_access_directory(inventory: LoadedInventory, folder: Path) -> tuple[str, ...]:
     """Write the access directory and return the hosts it covers. Its paths are relative, so it can be moved.
 
     Raises InputInvalid if the path already exists, and GateRefused if no host has been deployed yet.
     """
-    hosts = [host for host in opened.register.hosts if opened.ssh_targets[host.name].key.exists()]
-    known = opened.home.folder / KNOWN_HOSTS
+    hosts = [host for host in inventory.register.hosts if inventory.ssh_targets[host.name].key.exists()]
+    known = inventory.home.folder / KNOWN_HOSTS
     if not hosts or not known.exists():
         raise GateRefused(
             Text("no host of this cloud is deployed with a known host key yet", "该云尚无已部署并确认过主机密钥的主机"),
             code="no-accessible-hosts",
-            where=opened.cloud.name,
+            where=inventory.cloud.name,
             fix=Text("run govcloud deploy first", "请先运行 govcloud deploy"),
         )
     try:
@@ -57,14 +57,16 @@ def export_access_directory(opened: LoadedInventory, folder: Path) -> tuple[str,
             where=str(folder),
             fix=Text("choose a new directory, or remove this one first", "请指定新的目录，或先删除原目录"),
         ) from error
-    targets = {name: _with_relative_paths(target) for name, target in opened.ssh_targets.items()}
+    targets = {name: _with_relative_paths(target) for name, target in inventory.ssh_targets.items()}
     for host in hosts:
-        for key in filter(None, (opened.ssh_targets[host.name].key, opened.ssh_targets[host.name].renewed_key)):
+        for key in filter(None, (inventory.ssh_targets[host.name].key, inventory.ssh_targets[host.name].renewed_key)):
             write_private(folder / "keys" / key.name, key.read_text(encoding="utf-8"))
     write_private(folder / KNOWN_HOSTS, known.read_text(encoding="utf-8"))
     write_private(folder / CONFIG, "\n".join(_ssh_config_lines(hosts, targets)))
-    write_private(folder / "hosts.txt", "\n".join(_host_table_lines(opened, hosts)))
-    write_private(folder / "inventory.json", json.dumps(render_static_inventory(opened.inventory, targets), indent=1))
+    write_private(folder / "hosts.txt", "\n".join(_host_table_lines(inventory, hosts)))
+    write_private(
+        folder / "inventory.json", json.dumps(render_static_inventory(inventory.inventory, targets), indent=1)
+    )
     write_private(folder / "on", RUN_ON_HOSTS_SCRIPT)
     (folder / "on").chmod(0o700)
     return tuple(host.name for host in hosts)
@@ -99,9 +101,9 @@ def _ssh_config_lines(hosts: list[PlannedHost], targets: Mapping[str, SshTarget]
     yield from ("Host *", *(f"  Include {file}" for file in USER_SSH_CONFIGS), "")
 
 
-def _host_table_lines(opened: LoadedInventory, hosts: list[PlannedHost]) -> Iterator[str]:
+def _host_table_lines(inventory: LoadedInventory, hosts: list[PlannedHost]) -> Iterator[str]:
     rows = [("# site", "kind", "service", "host", "address")]
-    rows += [(h.site, opened.register.service(h).kind, h.service, h.name, h.address) for h in hosts]
+    rows += [(h.site, inventory.register.service(h).kind, h.service, h.name, h.address) for h in hosts]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     yield from ("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
     yield ""

@@ -50,10 +50,10 @@ def render_static_inventory(inventory: Inventory, targets: Mapping[str, SshTarge
 
 def render_host_variables(inventory: Inventory, targets: Mapping[str, SshTarget], host: str) -> dict[str, Any]:
     """Return the output of an inventory script's `--host`: the variables of one host."""
-    found: dict[str, Any] = mark_unsafe(
+    marked: dict[str, Any] = mark_unsafe(
         {**connection_variables(inventory, targets[host], host), **inventory.variables[host]}
     )
-    return found
+    return marked
 
 
 def connection_variables(inventory: Inventory, target: SshTarget, host: str) -> dict[str, str]:

@@ -96,16 +96,16 @@ def days_left(certificate: str, now: datetime) -> float:
 
 def read_alt_names(certificate: str) -> tuple[str, ...]:
     """Return the subject alternative names (host names and IP addresses) of a PEM certificate."""
-    found = x509.load_pem_x509_certificate(certificate.encode())
-    names = found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    parsed = x509.load_pem_x509_certificate(certificate.encode())
+    names = parsed.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     return tuple(str(name.value) for name in names)
 
 
 def is_signed_by(certificate: str, ca: str) -> bool:
     """Return whether a CA signed a certificate; both are PEM."""
-    found = x509.load_pem_x509_certificate(certificate.encode())
+    parsed = x509.load_pem_x509_certificate(certificate.encode())
     try:
-        found.verify_directly_issued_by(x509.load_pem_x509_certificate(ca.encode()))
+        parsed.verify_directly_issued_by(x509.load_pem_x509_certificate(ca.encode()))
     except (ValueError, TypeError, InvalidSignature):
         return False
     return True

@@ -10,25 +10,25 @@ from topology.derived.service_kind import import_kind_module
 from topology.model import SiteRole
 
 
-def patroni_scope(register: HostRegistry, host: PlannedHost) -> str:
+def patroni_scope(registry: HostRegistry, host: PlannedHost) -> str:
     """Return a host's Patroni scope: the service name at an active site, or the standby cluster's at a DR site."""
-    return host.service if register.role(host) is SiteRole.ACTIVE else standby_scope(host.service, host.site)
+    return host.service if registry.role(host) is SiteRole.ACTIVE else standby_scope(host.service, host.site)
 
 
 def standby_scope(service: str, site: str) -> str:
     return f"{service}-{site}"
 
 
-def etcd_members(register: HostRegistry, host: PlannedHost) -> tuple[PlannedHost, ...]:
+def etcd_members(registry: HostRegistry, host: PlannedHost) -> tuple[PlannedHost, ...]:
     """Return the members of the etcd cluster that a host's Patroni cluster uses."""
-    if register.role(host) is SiteRole.DR:
-        return tuple(trim_to_odd_count(register.of_service(host.service, host.site)))
-    return register.of_service(require_dependency(register.cloud, host.service, "etcd"))
+    if registry.role(host) is SiteRole.DR:
+        return tuple(trim_to_odd_count(registry.of_service(host.service, host.site)))
+    return registry.of_service(require_dependency(registry.cloud, host.service, "etcd"))
 
 
-def is_etcd_client(register: HostRegistry, host: PlannedHost) -> bool:
+def is_etcd_client(registry: HostRegistry, host: PlannedHost) -> bool:
     """Return whether a host may access etcd, which its kind's settings module declares with `ETCD_CLIENT = True`."""
-    return bool(getattr(import_kind_module("inventories.settings", register.service(host).kind), "ETCD_CLIENT", False))
+    return bool(getattr(import_kind_module("inventories.settings", registry.service(host).kind), "ETCD_CLIENT", False))
 
 
 def trim_to_odd_count(hosts: Sequence[PlannedHost]) -> Sequence[PlannedHost]:

@@ -54,22 +54,22 @@ class CollectedHostKeys:
 
 
 def collect_host_keys(
-    wanted: Mapping[str, Sequence[ConsoleTarget]],
+    targets_by_site: Mapping[str, Sequence[ConsoleTarget]],
     limits: Mapping[str, float],
     stop: Event,
     connect: ConnectToSite | None = None,
 ) -> CollectedHostKeys:
-    """Read the host keys of servers from their consoles; `wanted` is keyed by each site's clouds.yaml entry.
+    """Read the host keys of servers from their consoles; `targets_by_site` is keyed by clouds.yaml entry name.
 
     `limits` has each site's boot timeout in seconds; without one, a server is awaited while its console log grows.
     Sites are polled in parallel, so that an unreachable site does not delay the others.
     """
-    if not wanted:
+    if not targets_by_site:
         return CollectedHostKeys((), {}, {})
-    with ThreadPoolExecutor(len(wanted), "console") as pool:
+    with ThreadPoolExecutor(len(targets_by_site), "console") as pool:
         futures = [
             pool.submit(_SitePoller(entry, servers, limits.get(entry)).collect, stop, connect or _connect_to_nova)
-            for entry, servers in wanted.items()
+            for entry, servers in targets_by_site.items()
         ]
         answers = [answer.result() for answer in futures]
     keys = tuple(key for answer in answers for key in answer.keys)

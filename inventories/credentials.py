@@ -34,7 +34,7 @@ DATABASE_ACCOUNTS = ("superuser", "replication", "rewind")
 """The accounts that every database service has, in addition to the owners of its databases."""
 PATRONI_API_ACCOUNT = "restapi"
 """The cloud-wide account for Patroni's REST API; changing a cluster also requires an operator certificate."""
-BACKUP_PASSPHRASE_NAME = "backups"
+BACKUP_PASSPHRASE_NAME = "backups"  # noqa: S105 - the name of a secret, not its value
 """The name of the backup encryption passphrase. It is never rotated, so that old backups stay restorable."""
 SITE_SPREAD_DAYS, HOST_SPREAD_DAYS = 10, 7
 
@@ -99,81 +99,85 @@ class CloudSecrets:
         return (self.ssh_key,) if other is None else (self.ssh_key, other)
 
 
-def refresh_secrets(register: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
+def refresh_secrets(registry: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
     """Return the current secrets: keep the existing ones, and replace those that are missing, expiring or outdated."""
-    old = before or CloudSecrets(create_ca(register.cloud.name, now), {}, {})
+    old = before or CloudSecrets(create_ca(registry.cloud.name, now), {}, {})
     hosts = {
-        host.name: _keep_if_valid(old.hosts.get(host.name), old.authority, certificate_names(register, host), now)
-        or issue_host_certificate(register, old.authority, host, now)
-        for host in register.hosts
+        host.name: _keep_if_valid(old.hosts.get(host.name), old.authority, certificate_names(registry, host), now)
+        or issue_host_certificate(registry, old.authority, host, now)
+        for host in registry.hosts
     }
-    return replace(old, hosts=hosts, passwords=_fill_passwords(_list_accounts(register, before), old.passwords))
+    return replace(old, hosts=hosts, passwords=_fill_passwords(_list_accounts(registry, before), old.passwords))
 
 
 def issue_host_certificate(
-    register: HostRegistry, authority: CertificatePair, host: PlannedHost, now: datetime
+    registry: HostRegistry, authority: CertificatePair, host: PlannedHost, now: datetime
 ) -> CertificatePair:
     """Issue a host certificate. Expiry is staggered by site, so that a missed renewal affects one site first."""
-    earlier = list(register.cloud.sites).index(host.site) * SITE_SPREAD_DAYS
+    earlier = list(registry.cloud.sites).index(host.site) * SITE_SPREAD_DAYS
     earlier += crc32(host.name.encode()) % HOST_SPREAD_DAYS
-    return issue_certificate(authority, host.name, certificate_names(register, host), now, HOST_DAYS - earlier)
+    return issue_certificate(authority, host.name, certificate_names(registry, host), now, HOST_DAYS - earlier)
 
 
-def certificate_names(register: HostRegistry, host: PlannedHost) -> tuple[str, ...]:
+def certificate_names(registry: HostRegistry, host: PlannedHost) -> tuple[str, ...]:
     """Return the names in a host's certificate: its own and, for an application, the service's DNS name."""
     service_names = (
-        (f"{host.service}.{service_domain(register.cloud)}",) if register.service(host).kind == "app" else ()
+        (f"{host.service}.{service_domain(registry.cloud)}",) if registry.service(host).kind == "app" else ()
     )
-    etcd_marker = () if is_etcd_client(register, host) else (NO_ETCD,)
+    etcd_marker = () if is_etcd_client(registry, host) else (NO_ETCD,)
     return (host.name, "localhost", host.address, "127.0.0.1", *service_names, *etcd_marker)
 
 
-def _list_accounts(register: HostRegistry, before: CloudSecrets | None) -> Iterator[str]:
+def _list_accounts(registry: HostRegistry, before: CloudSecrets | None) -> Iterator[str]:
     """Yield the accounts that need a password."""
     yield from (*DATABASE_ACCOUNTS, PATRONI_API_ACCOUNT, BACKUP_PASSPHRASE_NAME)
-    yield from (sql_identifier(app) for app in register.cloud.of_kind("app"))
-    for store in register.cloud.of_kind("object-store"):
-        yield from (secret_name(store, account) for account in buckets_by_account(register.cloud, store))
-    databases = tuple(register.cloud.of_kind("postgresql"))
+    yield from (sql_identifier(app) for app in registry.cloud.of_kind("app"))
+    for store in registry.cloud.of_kind("object-store"):
+        yield from (secret_name(store, account) for account in buckets_by_account(registry.cloud, store))
+    databases = tuple(registry.cloud.of_kind("postgresql"))
     for database in databases[1:] if before is None else databases:
         # An existing cluster keeps its original passwords; a cluster exists if its hosts already have certificates.
-        if before is None or not any(host.name in before.hosts for host in register.of_service(database)):
+        if before is None or not any(host.name in before.hosts for host in registry.of_service(database)):
             yield from (f"{database}.{account}" for account in DATABASE_ACCOUNTS)
 
 
-def _database_passwords(register: HostRegistry, credentials: CloudSecrets, database: str) -> dict[str, str]:
+def _database_passwords(registry: HostRegistry, credentials: CloudSecrets, database: str) -> dict[str, str]:
     """Return the passwords that the servers of a database service receive."""
     known = credentials.passwords
-    own = {account: known.get(f"{database}.{account}") or known[account] for account in DATABASE_ACCOUNTS}
-    owners = map(sql_identifier, list_dependents(register.cloud, database, "app"))
-    return {**own, PATRONI_API_ACCOUNT: known[PATRONI_API_ACCOUNT], **{name: known[name] for name in owners}}
+    account_passwords = {account: known.get(f"{database}.{account}") or known[account] for account in DATABASE_ACCOUNTS}
+    owners = map(sql_identifier, list_dependents(registry.cloud, database, "app"))
+    return {
+        **account_passwords,
+        PATRONI_API_ACCOUNT: known[PATRONI_API_ACCOUNT],
+        **{name: known[name] for name in owners},
+    }
 
 
-def _fallback_passwords(register: HostRegistry, credentials: CloudSecrets, app: str) -> dict[str, str]:
+def _fallback_passwords(registry: HostRegistry, credentials: CloudSecrets, app: str) -> dict[str, str]:
     """Return the fallback passwords that an application also tries during a rotation."""
-    store, others = find_app_store(register.cloud, app) or "", credentials.other_passwords
+    store, others = find_app_store(registry.cloud, app) or "", credentials.other_passwords
     return {
         "database": others.get(sql_identifier(app), ""),
         "scans": others.get(secret_name(store, app_account_name(app)), ""),
     }
 
 
-def secret_variables(register: HostRegistry, credentials: CloudSecrets) -> dict[str, Any]:
+def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[str, Any]:
     """Return the Ansible variables that contain secrets, with every string marked unsafe to prevent templating."""
-    cloud = register.cloud
-    found: dict[str, Any] = mark_unsafe(
+    cloud = registry.cloud
+    variables: dict[str, Any] = mark_unsafe(
         {
             "base_ca": credentials.ca_bundle,
             "etcd_ca": "".join(map(derive_etcd_ca, credentials.authorities)),
             "patroni_end_sessions": credentials.renewal.end_sessions if credentials.renewal else "",
             "app_other_secrets": {
-                name: _fallback_passwords(register, credentials, name) for name in cloud.of_kind("app")
+                name: _fallback_passwords(registry, credentials, name) for name in cloud.of_kind("app")
             },
             "base_tls": {
                 name: {"certificate": pair.certificate, "key": pair.key} for name, pair in credentials.hosts.items()
             },
             "database_passwords": {
-                name: _database_passwords(register, credentials, name) for name in cloud.of_kind("postgresql")
+                name: _database_passwords(registry, credentials, name) for name in cloud.of_kind("postgresql")
             },
             "app_passwords": {name: credentials.passwords[sql_identifier(name)] for name in cloud.of_kind("app")},
             "object_store_passwords": {
@@ -186,7 +190,7 @@ def secret_variables(register: HostRegistry, credentials: CloudSecrets) -> dict[
             "backup_passphrase": credentials.passwords[BACKUP_PASSPHRASE_NAME],
         }
     )
-    return found
+    return variables
 
 
 def list_secret_strings(credentials: CloudSecrets) -> tuple[str, ...]:
@@ -212,6 +216,6 @@ def _keep_if_valid(
     return pair if is_current and is_signed_by(pair.certificate, authority.certificate) else None
 
 
-def _fill_passwords(wanted: Iterable[str], known: Mapping[str, str]) -> dict[str, str]:
+def _fill_passwords(accounts: Iterable[str], known: Mapping[str, str]) -> dict[str, str]:
     """Return a password for each account. Passwords of removed accounts are kept in case the accounts return."""
-    return {**known, **{name: known.get(name) or generate_password() for name in wanted}}
+    return {**known, **{name: known.get(name) or generate_password() for name in accounts}}

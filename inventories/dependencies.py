@@ -10,8 +10,8 @@ from topology.model import Cloud
 
 def require_dependency(cloud: Cloud, service: str, kind: str) -> str:
     """Return the service of `kind` that `service` depends on. Raises InputInvalid if there is none or several."""
-    found = find_dependency(cloud, service, kind)
-    if found is None:
+    dependency = find_dependency(cloud, service, kind)
+    if dependency is None:
         raise InputInvalid(
             Text(
                 f"the service needs a service of kind {kind}, but the topology has none",
@@ -21,14 +21,14 @@ def require_dependency(cloud: Cloud, service: str, kind: str) -> str:
             where=f"services.{service}",
             fix=Text(f"add a service with kind: {kind}", f"请添加 kind: {kind} 的服务"),
         )
-    return found
+    return dependency
 
 
 def find_dependency(cloud: Cloud, service: str, kind: str) -> str | None:
     """Like `require_dependency`, but return None if the cloud has no service of that kind."""
-    found = find_candidates(cloud, service, kind)
-    if len(found) > 1:
-        listed = ", ".join(found)
+    candidates = find_candidates(cloud, service, kind)
+    if len(candidates) > 1:
+        listed = ", ".join(candidates)
         raise InputInvalid(
             Text(
                 f"the dependency is ambiguous: several services have kind {kind}: {listed}",
@@ -38,7 +38,7 @@ def find_dependency(cloud: Cloud, service: str, kind: str) -> str | None:
             where=f"services.{service}.uses",
             fix=Text("name one of them under uses", "请在 uses 中指明一个"),
         )
-    return found[0] if found else None
+    return candidates[0] if candidates else None
 
 
 def list_dependents(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:

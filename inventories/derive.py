@@ -17,7 +17,7 @@ class KindSettings(Protocol):
 
     ROLES: tuple[str, ...]
 
-    def variables(self, register: HostRegistry, host: PlannedHost) -> dict[str, Any]: ...
+    def variables(self, registry: HostRegistry, host: PlannedHost) -> dict[str, Any]: ...
 
 
 @dataclass(frozen=True)
@@ -30,47 +30,47 @@ class Inventory:
 
 
 def derive_inventory(
-    register: HostRegistry, bundle: Path | None = None, volumes: Mapping[str, str] | None = None
+    registry: HostRegistry, bundle: Path | None = None, volumes: Mapping[str, str] | None = None
 ) -> Inventory:
     """Derive the inventory without any I/O; `volumes` has the ids of the existing data volumes, by host.
 
     Raises InputInvalid if a service dependency is ambiguous, or a cluster cannot meet what the topology requires.
     """
-    register = replace(register, bundle=bundle)
+    registry = replace(registry, bundle=bundle)
     built = volumes or {}
-    variables = {host.name: _host_variables(register, host, built.get(host.name)) for host in register.hosts}
+    variables = {host.name: _host_variables(registry, host, built.get(host.name)) for host in registry.hosts}
     groups: dict[str, list[str]] = {}
-    for host in register.hosts:
-        for group in _host_groups(register, host, variables[host.name]):
+    for host in registry.hosts:
+        for group in _host_groups(registry, host, variables[host.name]):
             groups.setdefault(group.replace("-", "_"), []).append(host.name)
-    return Inventory(register.hosts, variables, {name: tuple(hosts) for name, hosts in groups.items()})
+    return Inventory(registry.hosts, variables, {name: tuple(hosts) for name, hosts in groups.items()})
 
 
 def load_kind_settings(kind: str) -> KindSettings:
     """Return the settings module of a service kind."""
-    found: KindSettings = import_kind_module("inventories.settings", kind)
-    return found
+    module: KindSettings = import_kind_module("inventories.settings", kind)
+    return module
 
 
-def _host_variables(register: HostRegistry, host: PlannedHost, volume: str | None) -> dict[str, Any]:
-    settings = load_kind_settings(register.service(host).kind)
+def _host_variables(registry: HostRegistry, host: PlannedHost, volume: str | None) -> dict[str, Any]:
+    settings = load_kind_settings(registry.service(host).kind)
     return {
-        **base.variables(register, host),
-        **metrics.variables(register, host),
-        **telemetry.variables(register, host),
-        **settings.variables(register, host),
-        **failover.variables(register, host),
-        **disk.variables(register, host, volume, getattr(settings, "DATA", None)),
+        **base.variables(registry, host),
+        **metrics.variables(registry, host),
+        **telemetry.variables(registry, host),
+        **settings.variables(registry, host),
+        **failover.variables(registry, host),
+        **disk.variables(registry, host, volume, getattr(settings, "DATA", None)),
     }
 
 
-def _host_groups(register: HostRegistry, host: PlannedHost, variables: Mapping[str, Any]) -> Iterator[str]:
-    duties = register.cloud.duties
+def _host_groups(registry: HostRegistry, host: PlannedHost, variables: Mapping[str, Any]) -> Iterator[str]:
+    duties = registry.cloud.duties
     for subject in ("site", "city", "service", "kind", "tier", "department"):
         yield f"{subject}_{variables[f'govcloud_{subject}']}"
     yield f"role_{variables['govcloud_site_role']}"
     for duty, parties in (("operate", duties.operate), ("supervise", duties.supervise)):
         yield from (f"duty_{duty}_{party}" for party in parties)
-    for role in (*load_kind_settings(register.service(host).kind).ROLES, "disk", "failover", "telemetry"):
+    for role in (*load_kind_settings(registry.service(host).kind).ROLES, "disk", "failover", "telemetry"):
         if any(name.startswith(f"{role}_") for name in variables):
             yield f"runs_{role}"

@@ -33,8 +33,8 @@ def parse_host_keys(text: str) -> tuple[str, ...]:
     if not begun or not ended:
         earlier = text.rpartition(BEGIN)[0] if begun else ""
         return parse_host_keys(earlier) if BEGIN in earlier else ()
-    found = (f"{kind} {blob}" for kind, blob in _KEY.findall(block) if _matches_key_type(kind, blob))
-    return tuple(dict.fromkeys(found))
+    keys = (f"{kind} {blob}" for kind, blob in _KEY.findall(block) if _matches_key_type(kind, blob))
+    return tuple(dict.fromkeys(keys))
 
 
 def _matches_key_type(kind: str, blob: str) -> bool:
@@ -57,14 +57,14 @@ class KnownHosts:
         """Return the keys by host name, ignoring lines in another format."""
         if not self.path.exists():
             return {}
-        found: dict[str, HostKeys] = {}
+        by_host: dict[str, HostKeys] = {}
         for line in self.path.read_text(encoding="utf-8").splitlines():
             fields = line.split(" ")
             if len(fields) == _FIELDS_PER_LINE:
                 address, kind, blob, host, server = fields
-                before = found[host].keys if host in found else ()
-                found[host] = HostKeys(host, address, server, (*before, f"{kind} {blob}"))
-        return found
+                before = by_host[host].keys if host in by_host else ()
+                by_host[host] = HostKeys(host, address, server, (*before, f"{kind} {blob}"))
+        return by_host
 
     def find_unknown(self, servers: Mapping[str, tuple[str, str]]) -> tuple[str, ...]:
         """Return the hosts whose current server has no recorded keys; `servers` maps host to (address, server id).

@@ -108,14 +108,14 @@ def _plan_service_hosts(cloud: Cloud, addresses: AddressPlan, name: str) -> Iter
             yield PlannedHost(host, site, name, number, service.department, zone, planned[name, number])
 
 
-def _duplicate_name_error(one: PlannedHost, other: PlannedHost) -> InputInvalid:
+def _duplicate_name_error(first: PlannedHost, other: PlannedHost) -> InputInvalid:
     return InputInvalid(
         Text(
-            f"services {other.service} and {one.service} would both have a member named {one.name}",
-            f"服务 {other.service} 与 {one.service} 会有同名成员 {one.name}",
+            f"services {other.service} and {first.service} would both have a member named {first.name}",
+            f"服务 {other.service} 与 {first.service} 会有同名成员 {first.name}",
         ),
         code="host-name-duplicate",
-        where=f"services.{one.service}",
+        where=f"services.{first.service}",
         fix=Text("rename one of the two services", "请重命名其中一个服务"),
     )
 

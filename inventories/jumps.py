@@ -67,8 +67,8 @@ class JumpChain:
         if not self.log.exists():
             return ""
         text = self.log.read_text(encoding="utf-8", errors="replace")
-        _, found, asked = text.rpartition(f"Connection to port {port} forwarding to ")
-        begun = _CHANNEL.search(asked) if found else None
+        _, marker, asked = text.rpartition(f"Connection to port {port} forwarding to ")
+        begun = _CHANNEL.search(asked) if marker else None
         if begun is None:
             return ""
         whole = asked[begun.end() :].partition(f"{begun[1]}: free: ")[0]

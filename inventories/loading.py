@@ -90,36 +90,38 @@ def open_inventory_for_hosts(
 ) -> LoadedInventory:
     """Like `open_inventory`, for a topology that is already loaded."""
     topology_dir = source if source.is_dir() else source.parent
-    home = get_state_directory(hosts.cloud.name, environ)
-    found = read_deployed_resources(hosts, stack_output_reader(home, topology_dir, environ, note))
-    inventory = derive_inventory(hosts, find_bundle(hosts.cloud, topology_dir), found.volumes)
-    folder = create_runtime_dir(runtime_name(home), environ)
+    state_dir = get_state_directory(hosts.cloud.name, environ)
+    deployed = read_deployed_resources(hosts, stack_output_reader(state_dir, topology_dir, environ, note))
+    inventory = derive_inventory(hosts, find_bundle(hosts.cloud, topology_dir), deployed.volumes)
+    folder = create_runtime_dir(runtime_name(state_dir), environ)
     keys = own_process_dir(folder) if owner is None else process_dir_of(folder, owner)
-    targets = _build_ssh_targets(hosts, found, home, keys, _write_renewed_key(home, keys, environ, note))
-    return LoadedInventory(hosts, inventory, found, targets, home, folder)
+    targets = _build_ssh_targets(hosts, deployed, state_dir, keys, _write_renewed_key(state_dir, keys, environ, note))
+    return LoadedInventory(hosts, inventory, deployed, targets, state_dir, folder)
 
 
 def _write_renewed_key(
-    home: StateDirectory, folder: Path, environ: Mapping[str, str], note: Callable[[Text], None]
+    state_dir: StateDirectory, folder: Path, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> Path | None:
     """Write the cloud's rotated SSH key to a tmpfs directory and return its path; None if there is no such key."""
-    path = home.folder / SECRETS_FILE
+    path = state_dir.folder / SECRETS_FILE
     # Decrypt only if there is a rotated key, so that hosts otherwise stay accessible when this file is damaged.
     if not path.exists() or b'"ssh_key"' not in path.read_bytes():
         return None
-    stored = Vault(path, open_secrets(home, environ, note)).read(())
+    stored = Vault(path, open_secrets(state_dir, environ, note)).read(())
     if not stored or not stored.ssh_key:
         return None
     write_private(folder / "renewed.key", stored.ssh_key)
     return folder / "renewed.key"
 
 
-def use_inventory_routes(opened: LoadedInventory) -> None:
+def use_inventory_routes(inventory: LoadedInventory) -> None:
     """Route this process's connections to host services the same way as SSH connections to those hosts."""
     routes = {
-        host.address: target.route for host in opened.register.hosts if (target := opened.ssh_targets[host.name]).route
+        host.address: target.route
+        for host in inventory.register.hosts
+        if (target := inventory.ssh_targets[host.name]).route
     }
-    set_routes(routes, own_process_dir(opened.folder))
+    set_routes(routes, own_process_dir(inventory.folder))
 
 
 def use_topology_routes(
@@ -127,16 +129,16 @@ def use_topology_routes(
 ) -> None:
     """Route this process's connections as `sites.*.access` specifies; reads no state unless floating IPs are used."""
     access = [site.access for site in hosts.cloud.sites.values()]
-    home, floating_ips = get_state_directory(hosts.cloud.name, environ), {}
-    if any(one.floating for one in access):
+    state_dir, floating_ips = get_state_directory(hosts.cloud.name, environ), {}
+    if any(site_access.floating for site_access in access):
         topology_dir = source if source.is_dir() else source.parent
         floating_ips = dict(
-            read_deployed_resources(hosts, stack_output_reader(home, topology_dir, environ, note)).floating_ips
+            read_deployed_resources(hosts, stack_output_reader(state_dir, topology_dir, environ, note)).floating_ips
         )
-    if not floating_ips and not any(one.jump for one in access):
+    if not floating_ips and not any(site_access.jump for site_access in access):
         set_routes({}, Path())
         return
-    folder = create_runtime_dir(runtime_name(home), environ)
+    folder = create_runtime_dir(runtime_name(state_dir), environ)
     routes = _host_routes(hosts, floating_ips, folder.parent)
     set_routes({hosts.by_name[host].address: route for host, route in routes.items()}, own_process_dir(folder))
 
@@ -153,17 +155,17 @@ def _host_routes(hosts: HostRegistry, floating_ips: Mapping[str, str], config_di
     }
 
 
-def runtime_name(home: StateDirectory) -> str:
+def runtime_name(state_dir: StateDirectory) -> str:
     """Return the name of a cloud's runtime directory; like the lock, it is unique per state directory."""
-    return f"{home.cloud}-{sha256(str(home.folder).encode()).hexdigest()[:8]}"
+    return f"{state_dir.cloud}-{sha256(str(state_dir.folder).encode()).hexdigest()[:8]}"
 
 
 def stack_output_reader(
-    home: StateDirectory, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]
+    state_dir: StateDirectory, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> ReadStackOutputs:
     """Return a function that reads a stack's outputs; it opens and writes nothing for a stack that is not deployed."""
-    try_pull_state(home, note)
-    records = known_stacks(home)
+    try_pull_state(state_dir, note)
+    records = known_stacks(state_dir)
 
     def outputs(stack: str) -> Mapping[str, Any]:
         if stack not in records:
@@ -171,28 +173,28 @@ def stack_output_reader(
         if records[stack].engine == PULUMI:
             from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - load the Pulumi SDK only if used
 
-            return create_pulumi_engine(home, source).outputs(stack)
+            return create_pulumi_engine(state_dir, source).outputs(stack)
         from stacks.engine.state import StackState  # noqa: PLC0415 - needed only for a deployed stack
 
-        return StackState.open(home.states, stack, open_secrets(home, environ, note)).outputs()
+        return StackState.open(state_dir.states, stack, open_secrets(state_dir, environ, note)).outputs()
 
     return outputs
 
 
 def _build_ssh_targets(
-    hosts: HostRegistry, found: DeployedResources, home: StateDirectory, folder: Path, renewed_key: Path | None
+    hosts: HostRegistry, deployed: DeployedResources, state_dir: StateDirectory, folder: Path, renewed_key: Path | None
 ) -> dict[str, SshTarget]:
     """Write each department's private key to a tmpfs directory and return the SSH target of each host."""
     _require_plain_path(folder)
-    _require_plain_path(home.folder)
-    for (site, department), key in found.keys.items():
+    _require_plain_path(state_dir.folder)
+    for (site, department), key in deployed.keys.items():
         write_private(_key_file(folder, site, department), key if key.endswith("\n") else key + "\n")
-    routes = _host_routes(hosts, found.floating_ips, folder.parent.parent)
+    routes = _host_routes(hosts, deployed.floating_ips, folder.parent.parent)
     return {
         host.name: SshTarget(
             key=_key_file(folder, host.site, host.department),
-            known_hosts=home.folder / KNOWN_HOSTS,
-            server=found.servers.get(host.name),
+            known_hosts=state_dir.folder / KNOWN_HOSTS,
+            server=deployed.servers.get(host.name),
             user=hosts.cloud.images[hosts.service(host).image].user,
             route=routes.get(host.name),
             renewed_key=renewed_key,

@@ -30,19 +30,19 @@ class OperatorCredentials:
     """During a rotation, the alternative passwords that a host may have."""
 
 
-def open_vault(opened: LoadedInventory, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:
+def open_vault(inventory: LoadedInventory, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:
     """Return the vault that stores a cloud's secrets."""
-    return _open_vault_in(opened.home, environ, note)
+    return _open_vault_in(inventory.home, environ, note)
 
 
 def issue_operator_credentials(
-    home: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
+    state_dir: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> OperatorCredentials | None:
     """Issue credentials for one command; return None if the cloud has no secrets yet, without creating any.
 
     Raises InputInvalid if the passphrase does not decrypt the secrets.
     """
-    stored = read_cloud_secrets(home, environ, note)
+    stored = read_cloud_secrets(state_dir, environ, note)
     if stored is None:
         return None
     operator = issue_certificate(stored.authority, OPERATOR, (OPERATOR,), datetime.now(UTC), OPERATOR_DAYS)
@@ -50,12 +50,12 @@ def issue_operator_credentials(
 
 
 def read_cloud_secrets(
-    home: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
+    state_dir: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> CloudSecrets | None:
     """Return the stored secrets, or None if the cloud has none yet."""
-    try_pull_state(home, note)
-    return _open_vault_in(home, environ, note).read(()) if (home.folder / SECRETS_FILE).exists() else None
+    try_pull_state(state_dir, note)
+    return _open_vault_in(state_dir, environ, note).read(()) if (state_dir.folder / SECRETS_FILE).exists() else None
 
 
-def _open_vault_in(home: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:
-    return Vault(home.folder / SECRETS_FILE, open_secrets(home, environ, note))
+def _open_vault_in(state_dir: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:
+    return Vault(state_dir.folder / SECRETS_FILE, open_secrets(state_dir, environ, note))

@@ -28,23 +28,27 @@ class DeployedResources:
     volumes: Mapping[str, str] = field(default_factory=dict)
 
 
-def read_deployed_resources(register: HostRegistry, outputs: ReadStackOutputs) -> DeployedResources:
+def read_deployed_resources(registry: HostRegistry, outputs: ReadStackOutputs) -> DeployedResources:
     """Return the hosts' deployed resources, ignoring servers whose address differs from the planned one."""
     servers: dict[str, str] = {}
     keys: dict[tuple[str, str], str] = {}
     floating_ips: dict[str, str] = {}
     volumes: dict[str, str] = {}
-    for site, department in dict.fromkeys((host.site, host.department) for host in register.hosts):
-        found = outputs(names.stack_name(register.cloud.name, site, names.department_shard(department)))
-        key = reveal_secrets(found.get("private_key"))
+    for site, department in dict.fromkeys((host.site, host.department) for host in registry.hosts):
+        stack_outputs = outputs(names.stack_name(registry.cloud.name, site, names.department_shard(department)))
+        key = reveal_secrets(stack_outputs.get("private_key"))
         if key:
             keys[site, department] = key
-        for row in found.get("servers") or ():
-            host = register.by_name.get(row["name"])
-            if host and (host.site, host.department, host.address) == (site, department, row["address"]) and row["id"]:
-                servers[host.name] = row["id"]
-                if row.get("entrance"):
-                    floating_ips[host.name] = str(row["entrance"])
-                if row.get("volumes"):
-                    volumes[host.name] = str(row["volumes"][0])
+        for server in stack_outputs.get("servers") or ():
+            host = registry.by_name.get(server["name"])
+            if (
+                host
+                and (host.site, host.department, host.address) == (site, department, server["address"])
+                and server["id"]
+            ):
+                servers[host.name] = server["id"]
+                if server.get("entrance"):
+                    floating_ips[host.name] = str(server["entrance"])
+                if server.get("volumes"):
+                    volumes[host.name] = str(server["volumes"][0])
     return DeployedResources(servers, keys, floating_ips, volumes)

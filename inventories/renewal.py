@@ -29,18 +29,18 @@ ANNOUNCE_DAYS, SWITCH_DAYS = 365, 90
 """The CA's remaining days at which a new CA is automatically announced, and then put into use."""
 
 
-def renew_expiring(register: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
+def renew_expiring(registry: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
     """Return the secrets with everything that is close to expiry renewed; starts a CA rotation when one is due."""
-    found = refresh_secrets(register, before, now)
-    if not found.renewal and days_left(found.authority.certificate, now) < ANNOUNCE_DAYS:
-        found = begin_renewal(register, found, {"authority"}, now)
-    if days_left(found.authority.certificate, now) <= 0:
+    secrets = refresh_secrets(registry, before, now)
+    if not secrets.renewal and days_left(secrets.authority.certificate, now) < ANNOUNCE_DAYS:
+        secrets = begin_renewal(registry, secrets, {"authority"}, now)
+    if days_left(secrets.authority.certificate, now) <= 0:
         # With an expired CA no rotation stage could complete, so replace it at once.
-        next_ca = found.authorities[-1]
-        valid = next_ca if days_left(next_ca.certificate, now) > 0 else create_ca(register.cloud.name, now)
-        renewal = found.renewal and replace(found.renewal, authority=None)
-        found = _reissue_certificates(register, replace(found, authority=valid, renewal=renewal), now)
-    return found
+        next_ca = secrets.authorities[-1]
+        valid = next_ca if days_left(next_ca.certificate, now) > 0 else create_ca(registry.cloud.name, now)
+        renewal = secrets.renewal and replace(secrets.renewal, authority=None)
+        secrets = _reissue_certificates(registry, replace(secrets, authority=valid, renewal=renewal), now)
+    return secrets
 
 
 def is_renewal_urgent(credentials: CloudSecrets, now: datetime) -> bool:
@@ -48,10 +48,10 @@ def is_renewal_urgent(credentials: CloudSecrets, now: datetime) -> bool:
     return any(days_left(pair.certificate, now) < SWITCH_DAYS for pair in credentials.authorities)
 
 
-def begin_renewal(register: HostRegistry, old: CloudSecrets, secrets: Collection[str], now: datetime) -> CloudSecrets:
+def begin_renewal(registry: HostRegistry, old: CloudSecrets, secrets: Collection[str], now: datetime) -> CloudSecrets:
     """Start rotating the named kinds of secrets. Raises GateRefused while another rotation is in progress."""
     if set(secrets) == {"certificates"}:
-        return _reissue_certificates(register, old, now)
+        return _reissue_certificates(registry, old, now)
     if old.renewal:
         raise GateRefused(
             Text(
@@ -59,12 +59,12 @@ def begin_renewal(register: HostRegistry, old: CloudSecrets, secrets: Collection
                 f"已有轮换进行中，阶段：{old.renewal.stage}",
             ),
             code="rotation-in-progress",
-            where=register.cloud.name,
+            where=registry.cloud.name,
             fix=Text("finish it first: `govcloud secrets renew PATH`", "请先完成：`govcloud secrets renew PATH`"),
         )
     renewal = Renewal(
         RenewalStage.ANNOUNCE,
-        create_ca(register.cloud.name, now) if "authority" in secrets else None,
+        create_ca(registry.cloud.name, now) if "authority" in secrets else None,
         {
             name: generate_password()
             for name in old.passwords
@@ -72,17 +72,17 @@ def begin_renewal(register: HostRegistry, old: CloudSecrets, secrets: Collection
         },
         generate_ssh_key() if "ssh-key" in secrets else None,
     )
-    return _reissue_certificates(register, replace(old, renewal=renewal), now)
+    return _reissue_certificates(registry, replace(old, renewal=renewal), now)
 
 
-def advance_renewal(register: HostRegistry, old: CloudSecrets, now: datetime) -> CloudSecrets:
+def advance_renewal(registry: HostRegistry, old: CloudSecrets, now: datetime) -> CloudSecrets:
     """Return the secrets for the next stage of the rotation."""
     other = old.renewal
     if other is None or other.stage is RenewalStage.RETIRE:
         return replace(old, renewal=None)
     if other.stage is RenewalStage.SWITCH:
         last = Renewal(RenewalStage.RETIRE, end_sessions=now.isoformat() if other.passwords else "")
-        return _reissue_certificates(register, replace(old, renewal=last), now)
+        return _reissue_certificates(registry, replace(old, renewal=last), now)
     former = Renewal(
         RenewalStage.SWITCH,
         old.authority if other.authority else None,
@@ -91,10 +91,10 @@ def advance_renewal(register: HostRegistry, old: CloudSecrets, now: datetime) ->
     )
     passwords = {**old.passwords, **other.passwords}
     new = CloudSecrets(other.authority or old.authority, {}, passwords, other.ssh_key or old.ssh_key, former)
-    return _reissue_certificates(register, new, now)
+    return _reissue_certificates(registry, new, now)
 
 
-def _reissue_certificates(register: HostRegistry, credentials: CloudSecrets, now: datetime) -> CloudSecrets:
+def _reissue_certificates(registry: HostRegistry, credentials: CloudSecrets, now: datetime) -> CloudSecrets:
     """Reissue all host certificates, which marks every host for reconfiguration and makes Patroni reload the CAs."""
-    hosts = {host.name: issue_host_certificate(register, credentials.authority, host, now) for host in register.hosts}
+    hosts = {host.name: issue_host_certificate(registry, credentials.authority, host, now) for host in registry.hosts}
     return replace(credentials, hosts=hosts)

@@ -64,7 +64,7 @@ class RoutesReport:
         return max((error.exit_code for error in self.messages), default=0)
 
     def document(self) -> dict[str, Any]:
-        rows = [
+        routes = [
             {
                 "site": route.subnet.site,
                 "department": route.subnet.department,
@@ -75,7 +75,7 @@ class RoutesReport:
             }
             for route in self.routes
         ]
-        return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "cloud": self.cloud, "routes": rows}
+        return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "cloud": self.cloud, "routes": routes}
 
 
 QuerySites = Callable[..., Mapping[str, Any]]
@@ -92,15 +92,15 @@ def list_routes(
     """Return the routes to the department subnets of these sites, or of all sites. Only reads from Neutron."""
     workspace = open_workspace(source, environ, tuple(sites))
     cloud = workspace.cloud
-    wanted = [
+    subnets = [
         subnet for subnet in list_department_subnets(cloud, workspace.addresses) if subnet.site in workspace.sites
     ]
     outputs = stack_output_reader(workspace.home, workspace.folder, environ, note)
     stacks = {
         (site, department): outputs(names.stack_name(cloud.name, site, names.department_shard(department)))
-        for site, department in dict.fromkeys((subnet.site, subnet.department) for subnet in wanted)
+        for site, department in dict.fromkeys((subnet.site, subnet.department) for subnet in subnets)
     }
-    networks = {subnet: _network_ids(stacks[subnet.site, subnet.department], subnet.zone) for subnet in wanted}
+    networks = {subnet: _network_ids(stacks[subnet.site, subnet.department], subnet.zone) for subnet in subnets}
     deployed_sites = dict.fromkeys(subnet.site for subnet, network in networks.items() if network)
     responses = (
         query_sites(workspace.entries(deployed_sites), _read_router_addresses, site_timeouts(cloud))
@@ -108,27 +108,31 @@ def list_routes(
         else {}
     )
     hops = {site: {} if isinstance(answer, GovcloudError) else answer for site, answer in responses.items()}
-    found = (
+    router_addresses = (
         SubnetRoute(subnet, bool(network), hops.get(subnet.site, {}).get(network.get("router")))
         for subnet, network in networks.items()
     )
     return RoutesReport(
-        cloud.name, tuple(found), tuple(answer for answer in responses.values() if isinstance(answer, GovcloudError))
+        cloud.name,
+        tuple(router_addresses),
+        tuple(answer for answer in responses.values() if isinstance(answer, GovcloudError)),
     )
 
 
 def _network_ids(outputs: Mapping[str, Any], zone: str) -> Mapping[str, Any]:
     """Return the resource ids of a department's network in a zone; empty if it is not deployed."""
-    found: Mapping[str, Any] = (outputs.get("networks") or {}).get(zone) or {}
-    return found
+    network: Mapping[str, Any] = (outputs.get("networks") or {}).get(zone) or {}
+    return network
 
 
 def _read_router_addresses(_: str, connection: Any) -> dict[str, str]:
     """Return the external IPv4 address of each router, by router id."""
-    found = {}
+    addresses = {}
     for router in connection.network.routers():
         fixed = (router.external_gateway_info or {}).get("external_fixed_ips") or ()
-        address = next((str(row["ip_address"]) for row in fixed if ":" not in str(row["ip_address"])), None)
+        address = next(
+            (str(fixed_ip["ip_address"]) for fixed_ip in fixed if ":" not in str(fixed_ip["ip_address"])), None
+        )
         if address:
-            found[str(router.id)] = address
-    return found
+            addresses[str(router.id)] = address
+    return addresses

@@ -38,12 +38,12 @@ def create_runtime_dir(name: str, environ: Mapping[str, str], candidates: tuple[
 
 def file_system_type(path: Path) -> str:
     """Return the type of the file system that contains a path; empty if it cannot be determined."""
-    found, best = "", -1
+    fs_type, best = "", -1
     target = path.resolve()
     for mount, kind in _list_mounts():
         if target.is_relative_to(mount) and len(mount.parts) >= best:
-            found, best = kind, len(mount.parts)
-    return found
+            fs_type, best = kind, len(mount.parts)
+    return fs_type
 
 
 def write_private(path: Path, text: str) -> None:
@@ -68,9 +68,9 @@ def _candidate_dirs(environ: Mapping[str, str]) -> Iterator[Path]:
 
 def _ensure_private_dir(folder: Path) -> Path:
     folder.mkdir(mode=0o700, exist_ok=True)
-    found = folder.lstat()
-    ours = stat.S_ISDIR(found.st_mode) and found.st_uid == os.getuid()
-    if not ours or found.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+    status = folder.lstat()
+    ours = stat.S_ISDIR(status.st_mode) and status.st_uid == os.getuid()
+    if not ours or status.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
         raise GateRefused(
             Text("another user owns or can access the runtime directory", "运行时目录属于他人或可被他人读取"),
             code="runtime-directory-insecure",

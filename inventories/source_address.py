@@ -72,10 +72,12 @@ def evaluate_source_addresses(
             f"运维经由 {host} 访问：服务器看到的源地址须在 {allowed} 内",
         )
         return SourceAddressCheck(site, None, allowed, None, reason)
-    found = tuple(sources)
-    if not found:
+    candidates = tuple(sources)
+    if not candidates:
         return SourceAddressCheck(site, None, allowed, None, Text("no department uses this site", "该中心没有部门"))
-    address = next((one for one in found if one is None or not any(one in net for net in networks)), found[0])
+    address = next(
+        (source for source in candidates if source is None or not any(source in net for net in networks)), candidates[0]
+    )
     if address is None:
         reason = Text("this machine has no route to the site's subnets", "本机没有通往该中心子网的路由")
         return SourceAddressCheck(site, None, allowed, None, reason)

@@ -4,20 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from cryptography.hazmat.primitives import serialization as formats
+from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 
 def generate_ssh_key() -> str:
     key = Ed25519PrivateKey.generate()
-    return key.private_bytes(formats.Encoding.PEM, formats.PrivateFormat.OpenSSH, formats.NoEncryption()).decode()
+    return key.private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.OpenSSH, serialization.NoEncryption()
+    ).decode()
 
 
 def derive_public_key(private: str) -> str:
     """Return the authorized_keys line for a private key in OpenSSH or PEM format."""
-    load = formats.load_ssh_private_key if "OPENSSH" in private else formats.load_pem_private_key
+    load = serialization.load_ssh_private_key if "OPENSSH" in private else serialization.load_pem_private_key
     public = load(private.encode(), None).public_key()
-    return public.public_bytes(formats.Encoding.OpenSSH, formats.PublicFormat.OpenSSH).decode()
+    return public.public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH).decode()
 
 
 def ssh_variables(accepted: Collection[str], from_nova: Iterable[str]) -> dict[str, list[str]]:

@@ -14,7 +14,6 @@ from health.durability import ASYNC_COMMIT_VALUES
 from health.kinds.postgresql import SYNC_STATES
 from health.probes.application import HealthReading, fetch_scan, look_up_receipt, read_health
 from health.probes.database import DatabaseLogin
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.probes.postgresql import read_postgres
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks
@@ -22,6 +21,8 @@ from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, known_or_none, probe_failure
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 TEST_SCAN = b"%PDF-1.4\n% govcloud verify\n"
 """The test upload. Its content is constant, so all smoke test runs together leave only one small object behind."""
@@ -64,15 +65,15 @@ class ApplicationView:
 
 
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
-    for place in fleet.hosts_with("app_health_port"):
-        yield ProbeCall(read_health, place.host, (web, place.address, int(place.variables["app_health_port"])))
+    for host in fleet.running(Component.APP):
+        yield ProbeCall(read_health, host.host, (web, host.address, host.app.health_port))
 
 
 def list_application_views(fleet: Fleet, readings: Readings) -> Iterator[ApplicationView]:
     """Yield one view per application."""
-    places = fleet.hosts_with("app_health_port")
-    for service in dict.fromkeys(place.service for place in places):
-        instances = {place.host: place for place in places if place.service == service}
+    servers = fleet.running(Component.APP)
+    for service in dict.fromkeys(server.service for server in servers):
+        instances = {server.host: server for server in servers if server.service == service}
         yield ApplicationView(service, instances, {host: readings.of(read_health)[host] for host in instances})
 
 
@@ -104,8 +105,8 @@ def _verify_cross_site_read(tools: SmokeTestContext, writer: Host, reader: Host,
     _require_sync_commit(tools, writer)
     receipt = tools.submit_test_form(writer, key)
     _require_sync_standby(tools, writer)
-    found = look_up_receipt(tools.web, reader.address, receipt.number, int(reader.variables["app_port"]))
-    if found is None or (found.number, found.answered_by) != (receipt.number, reader.site):
+    stored = look_up_receipt(tools.web, reader.address, receipt.number, reader.app.port)
+    if stored is None or (stored.number, stored.answered_by) != (receipt.number, reader.site):
         raise Disproved(
             f"receipt {receipt.number} was issued at {writer.site} but cannot be found at {reader.site}",
             f"{writer.site} 出具的回执 {receipt.number} 在 {reader.site} 查不到",
@@ -118,7 +119,7 @@ def _verify_cross_site_read(tools: SmokeTestContext, writer: Host, reader: Host,
 
 def _list_scan_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for writer in tools.active_instances:
-        if "app_scans" in writer.variables:
+        if writer.app.stores_scans:
             others = (
                 app for app in tools.active_instances if app.service == writer.service and app.site != writer.site
             )
@@ -129,7 +130,7 @@ def _list_scan_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 
 def _verify_scan_download(tools: SmokeTestContext, writer: Host, reader: Host, key: str) -> Text:
     number = tools.submit_test_form(writer, key, TEST_SCAN).number
-    page = fetch_scan(tools.web, reader.address, number, key, int(reader.variables["app_port"]))
+    page = fetch_scan(tools.web, reader.address, number, key, reader.app.port)
     if page.body != TEST_SCAN:
         raise Disproved(
             f"the scan for receipt {number} cannot be downloaded intact at {reader.site} (HTTP {page.status})",
@@ -143,23 +144,23 @@ def _verify_scan_download(tools: SmokeTestContext, writer: Host, reader: Host, k
 
 def _require_sync_standby(tools: SmokeTestContext, app: Host) -> None:
     """Raise Disproved if synchronous replication is required but the primary has no synchronous standby."""
-    place, reading = tools.find_primary(app)
-    if place.variables["patroni_synchronous"] and not any(f.sync_state in SYNC_STATES for f in reading.followers):
+    host, reading = tools.find_primary(app)
+    if host.patroni.is_synchronous and not any(f.sync_state in SYNC_STATES for f in reading.followers):
         raise Disproved(
-            f"the primary {place.host} has no synchronous standby: commits are acknowledged without replication",
-            f"主库 {place.host} 没有同步备库：提交未经复制即被确认",
+            f"the primary {host.host} has no synchronous standby: commits are acknowledged without replication",
+            f"主库 {host.host} 没有同步备库：提交未经复制即被确认",
         )
 
 
 def _require_sync_commit(tools: SmokeTestContext, app: Host) -> None:
-    place, _ = tools.find_primary(app)
-    if place.variables["patroni_synchronous"]:
-        login = DatabaseLogin(place.address, app.variables["app_database"], app.variables["app_database_user"])
+    host, _ = tools.find_primary(app)
+    if host.patroni.is_synchronous:
+        login = DatabaseLogin(host.address, app.app.database, app.app.database_user)
         for owner, value in read_postgres(tools.web, login).commits:
             if value.lower() in ASYNC_COMMIT_VALUES:
                 raise Disproved(
-                    f"synchronous_commit is {value} for {owner} on {place.host}: see `govcloud status`",
-                    f"{place.host} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
+                    f"synchronous_commit is {value} for {owner} on {host.host}: see `govcloud status`",
+                    f"{host.host} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
                 )
 
 

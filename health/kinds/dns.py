@@ -10,16 +10,17 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.application import HealthReading, read_health
-from health.probes.fleet import Fleet, Host
 from health.probes.gslb import DnsReading, resolve_name
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
-from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_with
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure
+from inventories.components import Component, DnsName
+from inventories.fleet import Fleet, Host
 
 
 @dataclass(frozen=True)
@@ -105,26 +106,25 @@ class ProxyView:
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     # Spend half of the connect timeout on UDP, and half on a TCP connection that shows whether the server is reachable.
     timeouts = (web.connect_timeout / 2, web.seconds) if web.connect_timeout < web.seconds else (web.seconds,)
-    for place in fleet.hosts_with("dns_names"):
-        for name in _names_by_fqdn(place.variables):
-            yield ProbeCall(resolve_name, (place.host, name), (place.address, name, *timeouts))
-    yield from probe_hosts_with(read_proxy, "haproxy_clusters")(fleet, web)
+    for server in fleet.running(Component.DNS):
+        for fqdn in _list_fqdns(server):
+            yield ProbeCall(resolve_name, (server.host, fqdn), (server.address, fqdn, *timeouts))
+    yield from probe_hosts_running(read_proxy, Component.PROXY)(fleet, web)
 
 
-def _names_by_fqdn(variables: Mapping[str, Any]) -> dict[str, Mapping[str, Any]]:
-    """Return the settings of each name that a DNS server serves, by fully qualified name."""
-    return {f"{name['name']}.{variables['dns_domain']}": name for name in variables["dns_names"]}
+def _list_fqdns(server: Host) -> list[str]:
+    return [name.fqdn for name in server.dns.names]
 
 
 def list_dns_views(fleet: Fleet, readings: Readings) -> Iterator[DnsView]:
     """Yield one view per name that the DNS servers serve."""
-    servers = fleet.hosts_with("dns_names")
-    states = {p.address: _app_state(readings.of(read_health)[p.host]) for p in fleet.hosts_with("app_health_port")}
-    for name in dict.fromkeys(name for place in servers for name in _names_by_fqdn(place.variables)):
-        serving_hosts = [place for place in servers if name in _names_by_fqdn(place.variables)]
-        answers = {place.host: readings.of(resolve_name)[place.host, name] for place in serving_hosts}
-        sites = {place.host: place.site for place in serving_hosts}
-        yield DnsView(name, answers, sites, states, int(serving_hosts[0].variables["dns_ttl"]))
+    servers = fleet.running(Component.DNS)
+    states = {app.address: _app_state(readings.of(read_health)[app.host]) for app in fleet.running(Component.APP)}
+    for name in dict.fromkeys(name for host in servers for name in _list_fqdns(host)):
+        serving_hosts = [host for host in servers if name in _list_fqdns(host)]
+        answers = {host.host: readings.of(resolve_name)[host.host, name] for host in serving_hosts}
+        sites = {host.host: host.site for host in serving_hosts}
+        yield DnsView(name, answers, sites, states, serving_hosts[0].dns.ttl)
 
 
 def _app_state(reading: HealthReading | Unknown) -> str | None:
@@ -133,29 +133,23 @@ def _app_state(reading: HealthReading | Unknown) -> str | None:
 
 def list_proxy_views(fleet: Fleet, readings: Readings) -> Iterator[ProxyView]:
     """Yield one view per database that is behind the proxies."""
-    proxies = fleet.hosts_with("haproxy_clusters")
-    response = {
+    proxies = fleet.running(Component.PROXY)
+    patroni = {
         host: reading for host, reading in readings.of(read_patroni).items() if isinstance(reading, PatroniReading)
     }
-    for service in dict.fromkeys(
-        str(row["service"]) for place in proxies for row in place.variables["haproxy_clusters"]
-    ):
-        servers = {place.host for place in fleet.hosts_with("patroni_scope") if place.service == service}
-        primaries = tuple(host for host, reading in response.items() if host in servers and reading.role == "primary")
+    for service in dict.fromkeys(service for proxy in proxies for service in proxy.proxy.services):
+        servers = {server.host for server in fleet.running(Component.PATRONI) if server.service == service}
+        primaries = tuple(host for host, reading in patroni.items() if host in servers and reading.role == "primary")
         backends = {
-            place.host: _write_backends(readings, place, service)
-            for place in proxies
-            if _proxies_service(place, service)
+            proxy.host: _write_backends(readings, proxy, service)
+            for proxy in proxies
+            if service in proxy.proxy.services
         }
         yield ProxyView(service, backends, primaries)
 
 
-def _proxies_service(place: Host, service: str) -> bool:
-    return any(row["service"] == service for row in place.variables["haproxy_clusters"])
-
-
-def _write_backends(readings: Readings, place: Host, service: str) -> tuple[str, ...] | Unknown:
-    reading = readings.of(read_proxy)[place.host]
+def _write_backends(readings: Readings, host: Host, service: str) -> tuple[str, ...] | Unknown:
+    reading = readings.of(read_proxy)[host.host]
     return reading.backends.get(f"{service}-write", ()) if isinstance(reading, ProxyReading) else reading
 
 
@@ -221,17 +215,15 @@ def _check_routes_to_primary(view: ProxyView) -> Iterator[HealthFinding]:
 
 
 def _list_dns_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for server in tools.fleet.hosts_with("dns_names"):
-        for name in server.variables["dns_names"]:
-            fqdn = f"{name['name']}.{server.variables['dns_domain']}"
-            yield SmokeTest(
-                "V04", server.service, f"{server.host} {fqdn}", partial(_verify_dns_answer, tools, server, fqdn, name)
-            )
+    for server in tools.fleet.running(Component.DNS):
+        for name in server.dns.names:
+            run = partial(_verify_dns_answer, tools, server, name)
+            yield SmokeTest("V04", server.service, f"{server.host} {name.fqdn}", run)
 
 
-def _verify_dns_answer(tools: SmokeTestContext, server: Host, fqdn: str, name: Mapping[str, Any]) -> Text:
-    answer = resolve_name(server.address, fqdn, tools.seconds)
-    active = name["groups"][0]
+def _verify_dns_answer(tools: SmokeTestContext, server: Host, name: DnsName) -> Text:
+    answer = resolve_name(server.address, name.fqdn, tools.seconds)
+    active = name.active_addresses
     response = ", ".join(answer.addresses) or "-"
     if not answer.addresses or not set(answer.addresses) <= set(active):
         raise Disproved(
@@ -239,7 +231,7 @@ def _verify_dns_answer(tools: SmokeTestContext, server: Host, fqdn: str, name: M
             f"DNS 应答为 {response}，应在 {', '.join(active)} 之中",
         )
     for address in answer.addresses:
-        state = read_health(tools.web, address, int(name["port"])).state
+        state = read_health(tools.web, address, name.health_port).state
         if state != "ready":
             raise Disproved(
                 f"DNS returns {address}, but that instance is {state}", f"DNS 返回 {address}，但该实例状态为 {state}"
@@ -249,16 +241,16 @@ def _verify_dns_answer(tools: SmokeTestContext, server: Host, fqdn: str, name: M
 
 def _list_proxy_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     apps = list(tools.one_instance_per_app())
-    for proxy in tools.fleet.hosts_with("haproxy_clusters"):
-        for cluster in proxy.variables["haproxy_clusters"]:
-            app = next((a for a in apps if cluster["service"] in {c.service for c in tools.database_servers(a)}), None)
+    for proxy in tools.fleet.running(Component.PROXY):
+        for cluster in proxy.proxy.clusters:
+            app = next((a for a in apps if cluster.service in {c.service for c in tools.database_servers(a)}), None)
             if app:
-                port = int(cluster["write_port"])
+                port = cluster.write_port
                 yield SmokeTest(
                     "V05", proxy.service, f"{proxy.host}:{port}", partial(_verify_proxy_route, tools, proxy, app, port)
                 )
-                if pool := cluster.get("pool_port"):
-                    check = partial(_verify_proxy_route, tools, proxy, app, int(pool), pooled=True)
+                if pool := cluster.pool_port:
+                    check = partial(_verify_proxy_route, tools, proxy, app, pool, pooled=True)
                     yield SmokeTest("V05", proxy.service, f"{proxy.host}:{pool}", check)
 
 

@@ -13,13 +13,14 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes import etcd
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
-from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_with
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure, unknown
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 NOSPACE_ALARM = "NOSPACE"
 """The alarm etcd raises when its data exceeds the quota; it then refuses writes until the alarm is disarmed."""
@@ -99,7 +100,7 @@ class EtcdView:
         )
 
     def document(self) -> dict[str, Any]:
-        rows = [
+        members = [
             {
                 "host": host,
                 "leads": host == self.leader,
@@ -108,21 +109,23 @@ class EtcdView:
             }
             for host, reading in self.members.items()
         ]
-        return {"leader": self.leader or None, "quorum": self.quorum, "members": rows}
+        return {"leader": self.leader or None, "quorum": self.quorum, "members": members}
 
 
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     for reader in (read_etcd, read_quota):
-        yield from probe_hosts_with(reader, "etcd_cluster")(fleet, web)
+        yield from probe_hosts_running(reader, Component.ETCD)(fleet, web)
 
 
 def list_etcd_views(fleet: Fleet, readings: Readings) -> Iterator[EtcdView]:
     """Yield one view per etcd cluster."""
-    for name, places in fleet.etcd_clusters().items():
+    for name, servers in fleet.etcd_clusters().items():
         quotas = {
-            host: reading for host, reading in readings.of(read_quota).items() if host in {p.host for p in places}
+            host: reading
+            for host, reading in readings.of(read_quota).items()
+            if host in {member.host for member in servers}
         }
-        yield EtcdView(name, {place.host: readings.of(read_etcd)[place.host] for place in places}, quotas)
+        yield EtcdView(name, {server.host: readings.of(read_etcd)[server.host] for server in servers}, quotas)
 
 
 def _check_quorum(view: EtcdView) -> Iterator[HealthFinding]:

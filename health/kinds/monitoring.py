@@ -12,13 +12,14 @@ from urllib.parse import urlencode
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
 from health.probes.exporter import parse_samples
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import HttpResponse, ProbeClient
-from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_with
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, known_or_none, probe_failure
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 
 HEARTBEAT = "Heartbeat"
@@ -31,7 +32,7 @@ Labels = Mapping[str, str]
 def query_prometheus(web: ProbeClient, address: str, expression: str) -> tuple[Labels, ...]:
     """Return the labels of each series that a PromQL expression yields now. Raises NoAnswer."""
     response = _require_ok(web.get(f"https://{address}:{PROMETHEUS}/api/v1/query?{urlencode({'query': expression})}"))
-    return tuple(row["metric"] for row in response.parse_json()["data"]["result"])
+    return tuple(series["metric"] for series in response.parse_json()["data"]["result"])
 
 
 def read_alerts(web: ProbeClient, address: str) -> tuple[Labels, ...]:
@@ -93,18 +94,18 @@ class MonitoringView:
 
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     for reader in (read_alerts, read_heartbeat):
-        yield from probe_hosts_with(reader, "monitoring_address")(fleet, web)
+        yield from probe_hosts_running(reader, Component.MONITORING)(fleet, web)
 
 
 def _hosts_by_service(fleet: Fleet) -> dict[str, list[Host]]:
-    places = fleet.hosts_with("monitoring_address")
-    return {one.service: [place for place in places if place.service == one.service] for one in places}
+    hosts = fleet.running(Component.MONITORING)
+    return {member.service: [host for host in hosts if host.service == member.service] for member in hosts}
 
 
 def list_monitoring_views(fleet: Fleet, readings: Readings) -> Iterator[MonitoringView]:
     """Yield a view per monitoring service."""
-    for name, places in _hosts_by_service(fleet).items():
-        alerts = {place.host: readings.of(read_alerts)[place.host] for place in places}
+    for name, servers in _hosts_by_service(fleet).items():
+        alerts = {server.host: readings.of(read_alerts)[server.host] for server in servers}
         yield MonitoringView(name, alerts, {host: readings.of(read_heartbeat)[host] for host in alerts})
 
 
@@ -144,40 +145,43 @@ def _check_log_shipping(view: MonitoringView) -> Iterator[HealthFinding]:
 
 
 def _list_scrape_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for place in tools.fleet.hosts_with("monitoring_address"):
-        yield SmokeTest("V31", place.service, place.host, partial(_verify_scrapes, tools.web, place))
+    for host in tools.fleet.running(Component.MONITORING):
+        yield SmokeTest("V31", host.service, host.host, partial(_verify_scrapes, tools.web, host))
 
 
-def _verify_scrapes(web: ProbeClient, place: Host) -> Text:
-    wanted = [target["labels"] for target in place.variables["monitoring_targets"]]
-    up = {(row["instance"], row["job"]) for row in query_prometheus(web, place.address, "up == 1 unless pg_up == 0")}
-    if down := sorted({(row["instance"], row["job"]) for row in wanted} - up):
+def _verify_scrapes(web: ProbeClient, server: Host) -> Text:
+    targets = server.monitoring.targets
+    up = {
+        (labels["instance"], labels["job"])
+        for labels in query_prometheus(web, server.address, "up == 1 unless pg_up == 0")
+    }
+    if down := sorted(set(targets) - up):
         names = ", ".join(f"{host} ({job})" for host, job in down)
         raise Disproved(f"no metrics from {names}", f"未采集到指标：{names}")
-    if not read_heartbeat(web, place.address):
+    if not read_heartbeat(web, server.address):
         raise Disproved("Alertmanager gets no alerts from Prometheus", "Alertmanager 收不到 Prometheus 的告警")
-    return Text(f"Prometheus scrapes {len(wanted)} targets", f"已采集 {len(wanted)} 个目标")
+    return Text(f"Prometheus scrapes {len(targets)} targets", f"已采集 {len(targets)} 个目标")
 
 
 def _list_log_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    hosts = {place.host for place in tools.fleet.hosts}
-    for place in tools.fleet.hosts_with("monitoring_address"):
-        yield SmokeTest("V32", place.service, place.host, partial(_verify_recent_logs, tools.web, place, hosts))
+    hosts = {server.host for server in tools.fleet.hosts}
+    for server in tools.fleet.running(Component.MONITORING):
+        yield SmokeTest("V32", server.service, server.host, partial(_verify_recent_logs, tools.web, server, hosts))
 
 
-def _verify_recent_logs(web: ProbeClient, place: Host, hosts: set[str]) -> Text:
-    found = list(parse_samples(_require_ok(web.get(f"http://{place.address}:{NODE}/metrics")).body.decode()))
-    since = next(value for name, _, value in found if name == "node_time_seconds") - MAX_LOG_AGE_S
-    recent = {row["host"] for name, row, at in found if name == "govcloud_log_timestamp_seconds" and at > since}
+def _verify_recent_logs(web: ProbeClient, server: Host, hosts: set[str]) -> Text:
+    samples = list(parse_samples(_require_ok(web.get(f"http://{server.address}:{NODE}/metrics")).body.decode()))
+    since = next(value for name, _, value in samples if name == "node_time_seconds") - MAX_LOG_AGE_S
+    recent = {labels["host"] for name, labels, at in samples if name == "govcloud_log_timestamp_seconds" and at > since}
     if missing := ", ".join(sorted(hosts - recent)):
         raise Disproved(f"no recent logs from {missing}", f"没有近期日志：{missing}")
     return Text(f"recent logs are stored for {len(hosts)} hosts", f"存有 {len(hosts)} 台主机的近期日志")
 
 
 def _list_webhook_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for name, places in _hosts_by_service(tools.fleet).items():
-        if places[0].variables["monitoring_webhook"]:
-            yield SmokeTest("V33", name, "webhook", _WebhookTest(tools.web, places))
+    for name, hosts in _hosts_by_service(tools.fleet).items():
+        if hosts[0].monitoring.webhook:
+            yield SmokeTest("V33", name, "webhook", _WebhookTest(tools.web, hosts))
 
 
 @dataclass
@@ -185,25 +189,25 @@ class _WebhookTest:
     """The webhook smoke test: the first call fires a test alert; a call passes once a later notification succeeded."""
 
     web: ProbeClient
-    places: Sequence[Host]
+    servers: Sequence[Host]
     before: float | None = None
 
     def __call__(self) -> Text:
-        delivered, first = sum(map(self._count_delivered, self.places)), self.places[0]
+        delivered, first = sum(map(self._count_delivered, self.servers)), self.servers[0]
         if self.before is None:
-            labels = {"alertname": "DeployTest", "severity": "none", "cloud": first.variables["monitoring_cloud"]}
+            labels = {"alertname": "DeployTest", "severity": "none", "cloud": first.monitoring.cloud}
             annotations = {"summary": "A test by govcloud deploy", "summary_zh": "govcloud deploy 发出的测试"}
             alert = {"labels": labels | {"test": secrets.token_hex(4)}, "annotations": annotations}
             _require_ok(self.web.post(f"https://{first.address}:{ALERTMANAGER}/api/v2/alerts", [alert]))
             self.before = delivered
-        url = first.variables["monitoring_webhook"]
+        url = first.monitoring.webhook
         if delivered <= self.before:
             raise Disproved(f"{url} has not accepted a test alert", f"{url} 未接收测试告警")
         return Text(f"{url} accepts alerts", f"{url} 可接收告警")
 
-    def _count_delivered(self, place: Host) -> float:
+    def _count_delivered(self, host: Host) -> float:
         signs = {"alertmanager_notification_requests_total": 1, "alertmanager_notification_requests_failed_total": -1}
-        response = _require_ok(self.web.get(f"https://{place.address}:{ALERTMANAGER}/metrics"))
+        response = _require_ok(self.web.get(f"https://{host.address}:{ALERTMANAGER}/metrics"))
         return sum(signs[name] * value for name, _, value in parse_samples(response.body.decode()) if name in signs)
 
 

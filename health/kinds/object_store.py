@@ -11,7 +11,6 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health import backups
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.probes.objects import (
     ObjectServerReading,
@@ -26,6 +25,7 @@ from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure
+from inventories.fleet import Fleet, Host
 
 MIN_FREE_BYTES = 16 << 20
 """A disk with less free space than this counts as full, because the remainder is too small for an object."""
@@ -87,8 +87,10 @@ class ObjectStoreView:
                 f"降级：单个中心仅以 {self.replica_count} 份副本中的 1 份确认写入；剩余 {free} GiB",
             )
         return Text(
-            f"{self.writable_replicas} of {self.replica_count} replicas writable, a write needs {self.quorum}; {free} GiB free",
-            f"{self.replica_count} 份副本中 {self.writable_replicas} 份可写，写入需要 {self.quorum} 份；剩余 {free} GiB",
+            f"{self.writable_replicas} of {self.replica_count} replicas writable, "
+            f"a write needs {self.quorum}; {free} GiB free",
+            f"{self.replica_count} 份副本中 {self.writable_replicas} 份可写，"
+            f"写入需要 {self.quorum} 份；剩余 {free} GiB",
         )
 
     def document(self) -> dict[str, Any]:
@@ -107,19 +109,18 @@ class ObjectStoreView:
 
 
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
-    for places in list_object_stores(fleet, web.keys).values():
-        yield from (ProbeCall(read_object_server, place.host, (web, place)) for place in places)
+    for hosts in list_object_stores(fleet, web.keys).values():
+        yield from (ProbeCall(read_object_server, host.host, (web, host)) for host in hosts)
 
 
 def list_object_store_views(fleet: Fleet, readings: Readings) -> Iterator[ObjectStoreView]:
     """Yield one view per object store that was probed."""
     responses = readings.of(read_object_server)
-    for name, places in list_object_stores(fleet).items():
-        if places[0].host in responses:
-            variables = places[0].variables
-            replicas = {server["name"]: server["replica"] for server in variables["object_store_servers"]}
+    for name, hosts in list_object_stores(fleet).items():
+        if hosts[0].host in responses:
+            store = hosts[0].object_store
             yield ObjectStoreView(
-                name, {p.host: responses[p.host] for p in places}, replicas, variables["object_store_quorum"]
+                name, {host.host: responses[host.host] for host in hosts}, store.replica_by_server, store.quorum
             )
 
 
@@ -169,17 +170,17 @@ def _check_unreplicated_writes(view: ObjectStoreView) -> Iterator[HealthFinding]
 
 
 def _list_replication_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for name, places in list_object_stores(tools.fleet, tools.keys).items():
-        for place in places:
-            run = partial(_verify_replication, tools.web, place, places, f"verify/{secrets.token_hex(8)}")
-            yield SmokeTest("V20", name, place.host, run)
+    for name, hosts in list_object_stores(tools.fleet, tools.keys).items():
+        for host in hosts:
+            run = partial(_verify_replication, tools.web, host, hosts, f"verify/{secrets.token_hex(8)}")
+            yield SmokeTest("V20", name, host.host, run)
 
 
-def _verify_replication(web: ProbeClient, writer: Host, places: Sequence[Host], name: str) -> Text:
-    content, sites = secrets.token_bytes(4096), {place.site: place for place in places}
+def _verify_replication(web: ProbeClient, writer: Host, hosts: Sequence[Host], name: str) -> Text:
+    content, sites = secrets.token_bytes(4096), {host.site: host for host in hosts}
     put_object(web, writer, name, content)
     try:
-        lacking = [site for site, place in sites.items() if get_local_object(web, place, name) != content]
+        lacking = [site for site, host in sites.items() if get_local_object(web, host, name) != content]
     finally:
         delete_object(web, writer, name)
     if lacking:

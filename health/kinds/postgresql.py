@@ -11,14 +11,15 @@ from govcloud.text import Text
 from health import durability
 from health.probes.database import DatabaseLogin
 from health.probes.exporter import read_host
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.postgresql import PostgresReading, probe_pooler, read_postgres
-from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_with
+from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.replication import SMOKE_TESTS
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, known_or_none, probe_failure, unknown
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 from topology.derived.timings import MAX_LAG_SECONDS
 from topology.kinds.postgresql import POOLER_PORT
 
@@ -122,7 +123,7 @@ class DatabaseView:
         return Text("; ".join(part.en for part in parts), "；".join(part.zh for part in parts))
 
     def document(self) -> dict[str, Any]:
-        rows = [
+        members = [
             {
                 **asdict(member),
                 "versions": list(member.versions),
@@ -135,45 +136,53 @@ class DatabaseView:
             "synchronous": list(self.synchronous),
             "standby": self.standby,
             "xid_age": next((reading.xid_age for reading in self.primaries.values()), None),
-            "servers": rows,
+            "servers": members,
         }
 
 
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
-    yield from probe_hosts_with(read_patroni, "patroni_scope")(fleet, web)
-    for place in fleet.hosts_with("patroni_databases"):
-        for row in place.variables["patroni_databases"][:1]:  # one account can read the settings of all
-            login = DatabaseLogin(place.address, row["name"], row["owner"])
-            yield ProbeCall(read_postgres, place.host, (web, login))
-            if place.variables.get("patroni_pooler"):
-                yield ProbeCall(probe_pooler, place.host, (web, replace(login, port=POOLER_PORT, pooled=True)))
+    yield from probe_hosts_running(read_patroni, Component.PATRONI)(fleet, web)
+    for host in fleet.running(Component.PATRONI):
+        for database in host.patroni.databases[:1]:  # one account can read the settings of all
+            login = DatabaseLogin(host.address, database.name, database.owner)
+            yield ProbeCall(read_postgres, host.host, (web, login))
+            if host.runs(Component.POOLER):
+                yield ProbeCall(probe_pooler, host.host, (web, replace(login, port=POOLER_PORT, pooled=True)))
 
 
 def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
     """Yield one view per Patroni cluster."""
     patroni, servers, hosts = readings.of(read_patroni), readings.of(read_postgres), readings.of(read_host)
     poolers = readings.of(probe_pooler)
-    for scope, places in fleet.patroni_clusters().items():
-        responses = [reading for p in places if (reading := known_or_none(patroni[p.host]))]
+    for scope, members in fleet.patroni_clusters().items():
+        responses = [reading for server in members if (reading := known_or_none(patroni[server.host]))]
         leader = next((reading for reading in responses if reading.role in LEADER_ROLES), None)
         # A cluster without a primary replicates from the service's other cluster, whatever the topology declares.
-        others = [p for p in fleet.hosts_with("patroni_scope") if p.service == places[0].service and p not in places]
+        others = [
+            server
+            for server in fleet.running(Component.PATRONI)
+            if server.service == members[0].service and server not in members
+        ]
         primary = _find_primary(responses) or _find_primary(
-            reading for p in others if (reading := known_or_none(patroni[p.host]))
+            reading for server in others if (reading := known_or_none(patroni[server.host]))
         )
-        declared = any(place.variables["patroni_standby_of"] for place in places)
+        declared = any(member.patroni.is_dr_standby for member in members)
         follows = leader.role == "standby_leader" if leader else declared
         sync_standbys = {f.name for f in leader.followers if f.sync_state in SYNC_STATES} if leader else set()
         yield DatabaseView(
             scope,
-            tuple(_build_member_status(place, patroni[place.host], primary, sync_standbys) for place in places),
+            tuple(_build_member_status(member, patroni[member.host], primary, sync_standbys) for member in members),
             standby=follows,
-            requires_sync=not follows and any(place.variables["patroni_synchronous"] for place in places),
-            servers={p.host: servers[p.host] for p in places if p.host in servers},
-            free={p.host: host.free_bytes_at(DATA) for p in places if (host := known_or_none(hosts[p.host]))},
-            queued={p.host: host.queued for p in places if (host := known_or_none(hosts[p.host]))},
-            archive_command=places[0].variables.get("patroni_archive_command", ""),
-            poolers={p.host: poolers[p.host] for p in places if p.host in poolers},
+            requires_sync=not follows and any(member.patroni.is_synchronous for member in members),
+            servers={server.host: servers[server.host] for server in members if server.host in servers},
+            free={
+                server.host: host.free_bytes_at(DATA)
+                for server in members
+                if (host := known_or_none(hosts[server.host]))
+            },
+            queued={server.host: host.queued for server in members if (host := known_or_none(hosts[server.host]))},
+            archive_command=members[0].patroni.archive_command,
+            poolers={server.host: poolers[server.host] for server in members if server.host in poolers},
         )
 
 
@@ -187,20 +196,20 @@ def _find_primary(patroni: Iterable[PatroniReading]) -> PatroniReading | None:
 
 
 def _build_member_status(
-    place: Host, patroni: PatroniReading | Unknown, primary: PatroniReading | None, sync_standbys: set[str]
+    host: Host, patroni: PatroniReading | Unknown, primary: PatroniReading | None, sync_standbys: set[str]
 ) -> MemberStatus:
     if isinstance(patroni, Unknown):
-        is_sync = place.host in sync_standbys  # the primary reports this even if the standby does not respond
-        return MemberStatus(place.host, place.site, "", "", None, is_sync, False, None, None, (), patroni)
+        is_sync = host.host in sync_standbys  # the primary reports this even if the standby does not respond
+        return MemberStatus(host.host, host.site, "", "", None, is_sync, False, None, None, (), patroni)
     written = primary.written if primary else None
     lag = max(0, written - patroni.replayed) if written is not None and patroni.replayed is not None else None
     return MemberStatus(
-        host=place.host,
-        site=place.site,
+        host=host.host,
+        site=host.site,
         role=patroni.role,
         state=patroni.state,
         timeline=patroni.timeline,
-        synchronous=place.host in sync_standbys,
+        synchronous=host.host in sync_standbys,
         paused=patroni.paused,
         lag_bytes=lag,
         lag_seconds=_lag_seconds(patroni, lag),

@@ -9,13 +9,14 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.probes.fleet import Fleet, Host
 from health.probes.repository import RepositoryReading, read_repository
-from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_hosts_with
+from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import Disproved, SmokeTest
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 
 @dataclass(frozen=True)
@@ -52,9 +53,9 @@ class RepositoryView:
 
 def list_repository_views(fleet: Fleet, readings: Readings) -> Iterator[RepositoryView]:
     """Yield one view per repository service."""
-    places = fleet.hosts_with("repository_address")
-    for service in dict.fromkeys(place.service for place in places):
-        host_names = [place.host for place in places if place.service == service]
+    servers = fleet.running(Component.PACKAGE_REPOSITORY)
+    for service in dict.fromkeys(server.service for server in servers):
+        host_names = [server.host for server in servers if server.service == service]
         yield RepositoryView(service, {host: readings.of(read_repository)[host] for host in host_names})
 
 
@@ -67,12 +68,12 @@ def _check_serves_packages(view: RepositoryView) -> Iterator[HealthFinding]:
 
 
 def _list_index_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for place in tools.fleet.hosts_with("repository_address"):
-        yield SmokeTest("V07", place.service, place.host, partial(_verify_index, tools, place))
+    for host in tools.fleet.running(Component.PACKAGE_REPOSITORY):
+        yield SmokeTest("V07", host.service, host.host, partial(_verify_index, tools, host))
 
 
-def _verify_index(tools: SmokeTestContext, place: Host) -> Text:
-    count = read_repository(tools.web, place.address).packages
+def _verify_index(tools: SmokeTestContext, host: Host) -> Text:
+    count = read_repository(tools.web, host.address).packages
     if not count:
         raise Disproved("the package index is empty", "软件包索引为空")
     return Text(f"the index lists {count} packages", f"索引含 {count} 个软件包")
@@ -85,5 +86,7 @@ SMOKE_TESTS = (
     HealthRule("V07", Text("Every repository serves packages.", "每个软件源都可提供软件包。"), _list_index_tests),
 )
 KIND = ServiceChecks(
-    (RuleGroup(list_repository_views, RULES),), SMOKE_TESTS, probe_hosts_with(read_repository, "repository_address")
+    (RuleGroup(list_repository_views, RULES),),
+    SMOKE_TESTS,
+    probe_hosts_running(read_repository, Component.PACKAGE_REPOSITORY),
 )

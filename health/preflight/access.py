@@ -62,5 +62,5 @@ def query_jump_source_address(jump: JumpChain, target: IPv4Address) -> IPv4Addre
         )
     except subprocess.TimeoutExpired:
         return None
-    found = _SOURCE.search(done.stdout)
-    return IPv4Address(found[1]) if found else None
+    match = _SOURCE.search(done.stdout)
+    return IPv4Address(match[1]) if match else None

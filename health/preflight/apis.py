@@ -65,7 +65,7 @@ class OpenStackReader:
         except ValueError:
             versions = []
         named = _IN_PATH.search(base + "/") or _IN_PATH.search(VERSION_SUFFIXES.get(kind, "") + "/")
-        return max(versions, default=ApiVersion(_version_tuple(named)), key=lambda one: one.version)
+        return max(versions, default=ApiVersion(_version_tuple(named)), key=lambda candidate: candidate.version)
 
     def _get_url(self, service: str, url: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
         headers = {"OpenStack-API-Version": f"{service} {version}"} if version else {}
@@ -83,11 +83,11 @@ def _parse_versions(document: Any) -> Iterator[ApiVersion]:
     if not isinstance(document, Mapping):
         return
     listed = document.get("versions")
-    rows = listed.get("values", ()) if isinstance(listed, Mapping) else listed or [document.get("version")]
-    for row in rows:
-        if isinstance(row, Mapping) and (major := _VERSION.match(str(row.get("id", "")))):
-            yield ApiVersion(_version_tuple(major), _version_tuple(_VERSION.match(str(row.get("version") or ""))))
+    entries = listed.get("values", ()) if isinstance(listed, Mapping) else listed or [document.get("version")]
+    for entry in entries:
+        if isinstance(entry, Mapping) and (major := _VERSION.match(str(entry.get("id", "")))):
+            yield ApiVersion(_version_tuple(major), _version_tuple(_VERSION.match(str(entry.get("version") or ""))))
 
 
-def _version_tuple(found: re.Match[str] | None) -> tuple[int, ...]:
-    return tuple(int(part) for part in found.groups() if part) if found else ()
+def _version_tuple(match: re.Match[str] | None) -> tuple[int, ...]:
+    return tuple(int(part) for part in match.groups() if part) if match else ()

@@ -101,5 +101,7 @@ def evaluate_check(check: PreflightCheck, needs: SiteRequirements, facts: SiteFa
         findings.extend(check.evaluate(needs, facts))
     except GovcloudError as error:
         findings.append(PreflightFinding(Verdict.UNKNOWN, error.what, fix=error.fix))
-    found = {finding.verdict for finding in findings}
-    return PreflightResult(check, next((v for v in VERDICTS_BY_SEVERITY if v in found), Verdict.PASS), tuple(findings))
+    verdicts = {finding.verdict for finding in findings}
+    return PreflightResult(
+        check, next((v for v in VERDICTS_BY_SEVERITY if v in verdicts), Verdict.PASS), tuple(findings)
+    )

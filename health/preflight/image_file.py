@@ -39,7 +39,7 @@ def _is_recipe(head: bytes) -> bool:
     if len(head) > MAX_RECIPE_BYTES or b"\0" in head:
         return False
     try:
-        found = yaml.safe_load(head.decode())
+        document = yaml.safe_load(head.decode())
     except (yaml.YAMLError, UnicodeDecodeError):
         return False
-    return isinstance(found, dict) and {"suite", "packages"} <= found.keys()
+    return isinstance(document, dict) and {"suite", "packages"} <= document.keys()

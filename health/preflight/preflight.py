@@ -115,9 +115,9 @@ def require_deployable(workspace: Workspace) -> None:
         site: site_facts for site, site_facts in facts.items() if not isinstance(site_facts.login, GovcloudError)
     }
     report = evaluate_checks(workspace.cloud.name, needs, logged_in, QUICK_CHECKS)
-    found = [message for message in report.list_problems() if message.finding.verdict is Verdict.FAIL]
-    if found:
-        listed = [message.text() for message in found]
+    problems = [message for message in report.list_problems() if message.finding.verdict is Verdict.FAIL]
+    if problems:
+        listed = [message.text() for message in problems]
         en, zh = "\n".join(text.en for text in listed), "\n".join(text.zh for text in listed)
         raise GateRefused(
             Text(f"preflight checks failed; nothing was changed\n{en}", f"预检未通过；未做任何修改\n{zh}"),

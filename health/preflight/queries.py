@@ -68,12 +68,12 @@ def _read_networks(context: QueryContext) -> tuple[SiteNetwork, ...]:
             {"name": given.network} if given.network else {"provider:physical_network": given.physical_network}
         )
     fields = {"fields": [*NET_FIELDS, *PROVIDER_FIELDS]}
-    found = (
+    networks = (
         raw
         for query in queries
         for raw in context.apis.list_all("network", "/networks", "networks", {**query, **fields})
     )
-    return tuple({raw["id"]: _parse_network(raw) for raw in found}.values())
+    return tuple({raw["id"]: _parse_network(raw) for raw in networks}.values())
 
 
 def _parse_network(raw: Mapping[str, Any]) -> SiteNetwork:
@@ -89,8 +89,8 @@ def _parse_network(raw: Mapping[str, Any]) -> SiteNetwork:
 
 
 def _read_subnets(context: QueryContext) -> tuple[SiteSubnet, ...]:
-    wanted = ["id", "network_id", "name", "cidr", "gateway_ip", "allocation_pools", "description"]
-    query = {"ip_version": "4", "fields": wanted}
+    fields = ["id", "network_id", "name", "cidr", "gateway_ip", "allocation_pools", "description"]
+    query = {"ip_version": "4", "fields": fields}
     listed = list(context.apis.list_all("network", "/subnets", "subnets", query))
     shared = {
         raw["id"]
@@ -126,7 +126,7 @@ def _find_subnets_without_nat(apis: OpenStackReader) -> frozenset[str]:
 def _count_used_addresses(context: QueryContext) -> Mapping[str, int]:
     """Return the number of IP addresses in use in each existing external network that the topology names."""
     named = [edge.given.network for edge in context.needs.edges if edge.given.network]
-    found: dict[str, int] = {}
+    counts: dict[str, int] = {}
     for name in named:
         for network in context.apis.list_all(
             "network", "/networks", "networks", {"router:external": "true", "fields": ["id", "name"]}
@@ -134,8 +134,8 @@ def _count_used_addresses(context: QueryContext) -> Mapping[str, int]:
             if name in {network["id"], network["name"]}:
                 query = {"network_id": network["id"], "fields": "fixed_ips"}
                 ports = context.apis.list_all("network", "/ports", "ports", query)
-                found[network["id"]] = sum(len(port["fixed_ips"]) for port in ports)
-    return found
+                counts[network["id"]] = sum(len(port["fixed_ips"]) for port in ports)
+    return counts
 
 
 def _read_physical_networks(context: QueryContext) -> PhysicalNetworks:
@@ -177,18 +177,18 @@ def _read_segment_ranges(apis: OpenStackReader) -> list[Mapping[str, Any]]:
 def _read_existing_objects(context: QueryContext) -> tuple[TakenName, ...]:
     """Return the projects, groups, users and flavors that could clash by name; of users, only `*-builder` ones."""
     domain = context.domain
-    rows = (
+    listings = (
         ("project", "/projects", "projects", {"domain_id": domain}),
         ("group", "/groups", "groups", {"domain_id": domain}),
         ("user", "/users", "users", {"domain_id": domain, "name__endswith": _BUILDER}),
     )
-    found = [
+    taken = [
         TakenName(kind, raw["name"], raw.get("description") or "")
-        for kind, path, key, query in rows
+        for kind, path, key, query in listings
         for raw in context.apis.list_all("identity", path, key, query)
     ]
     flavors = context.apis.list_all("compute", "/flavors", "flavors", {"is_public": "None"}, _FLAVOR_VERSION)
-    return (*found, *(TakenName("flavor", raw["name"], raw.get("description") or "") for raw in flavors))
+    return (*taken, *(TakenName("flavor", raw["name"], raw.get("description") or "") for raw in flavors))
 
 
 def _read_remaining_quota(context: QueryContext) -> Mapping[str, int]:
@@ -232,23 +232,23 @@ def _read_cinder_pools(context: QueryContext) -> tuple[CinderPool, ...]:
 def _read_hypervisor_types(context: QueryContext) -> frozenset[str]:
     """Return the hypervisor types, which matter only when an image file is a lab recipe."""
     listed = context.apis.get("compute", "/os-hypervisors/detail")["hypervisors"]
-    return frozenset(str(one["hypervisor_type"]) for one in listed)
+    return frozenset(str(hypervisor["hypervisor_type"]) for hypervisor in listed)
 
 
 def _read_images(context: QueryContext) -> tuple[GlanceImage, ...]:
-    found: dict[str, GlanceImage] = {}
+    images: dict[str, GlanceImage] = {}
     for name in context.needs.images:
-        if wanted := context.needs.declared.images.get(name):
-            listed = context.apis.list_all("image", "/images", "images", {"name": wanted})
-            found |= {raw["id"]: _parse_image(raw) for raw in (*listed, *_find_image_by_id(context.apis, wanted))}
-    return tuple(found.values())
+        if name_or_id := context.needs.declared.images.get(name):
+            listed = context.apis.list_all("image", "/images", "images", {"name": name_or_id})
+            images |= {raw["id"]: _parse_image(raw) for raw in (*listed, *_find_image_by_id(context.apis, name_or_id))}
+    return tuple(images.values())
 
 
-def _find_image_by_id(apis: OpenStackReader, wanted: str) -> Iterable[Mapping[str, Any]]:
-    if not is_uuid(wanted):
+def _find_image_by_id(apis: OpenStackReader, image_id: str) -> Iterable[Mapping[str, Any]]:
+    if not is_uuid(image_id):
         return ()
     try:
-        return [apis.get("image", f"/images/{wanted}")]
+        return [apis.get("image", f"/images/{image_id}")]
     except OutsideFailed:
         return ()  # no image has the id
 

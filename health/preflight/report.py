@@ -26,23 +26,23 @@ class PreflightProblem:
 
     def text(self) -> Text:
         """Return the message: the cause, what is required, what to ask the site's team for, and the user's own fix."""
-        remark, titles = self.finding, [check.title for check in self.checks]
+        finding, titles = self.finding, [check.title for check in self.checks]
         head = Text(
-            f"{', '.join(self.sites)}, {'; '.join(title.en for title in titles)}: {remark.observed.en}",
-            f"{'、'.join(self.sites)}，{'；'.join(title.zh for title in titles)}：{remark.observed.zh}",
+            f"{', '.join(self.sites)}, {'; '.join(title.en for title in titles)}: {finding.observed.en}",
+            f"{'、'.join(self.sites)}，{'；'.join(title.zh for title in titles)}：{finding.observed.zh}",
         )
-        rows = [
+        lines = [
             (label, text)
             for label, text in (
-                (NEEDED_LABEL, remark.needed),
-                (SITE_REQUEST_LABEL, remark.site_request),
-                (FIX_LABEL, remark.fix),
+                (NEEDED_LABEL, finding.needed),
+                (SITE_REQUEST_LABEL, finding.site_request),
+                (FIX_LABEL, finding.fix),
             )
             if text.en
         ]
         return Text(
-            "\n".join([head.en, *(f"  {label.en}: {text.en}" for label, text in rows)]),
-            "\n".join([head.zh, *(f"  {label.zh}：{text.zh}" for label, text in rows)]),
+            "\n".join([head.en, *(f"  {label.en}: {text.en}" for label, text in lines)]),
+            "\n".join([head.zh, *(f"  {label.zh}：{text.zh}" for label, text in lines)]),
         )
 
 
@@ -69,12 +69,12 @@ class PreflightReport:
         grouped: dict[PreflightFinding, dict[str, list[tuple[PreflightCheck, PreflightFinding]]]] = {}
         for number, check in enumerate(self.checks):
             for site, results in self.sites.items():
-                for remark in dict.fromkeys(results[number].problems):
-                    grouped.setdefault(remark.for_any_site(site), {}).setdefault(site, []).append((check, remark))
+                for finding in dict.fromkeys(results[number].problems):
+                    grouped.setdefault(finding.for_any_site(site), {}).setdefault(site, []).append((check, finding))
         for generic, by_site in grouped.items():
             by_checks: dict[tuple[PreflightCheck, ...], list[str]] = {}
-            for site, found in by_site.items():
-                by_checks.setdefault(tuple(check for check, _ in found), []).append(site)
+            for site, site_findings in by_site.items():
+                by_checks.setdefault(tuple(check for check, _ in site_findings), []).append(site)
             for checks, sites in by_checks.items():
                 yield PreflightProblem(tuple(sites), checks, generic if len(sites) > 1 else by_site[sites[0]][0][1])
 

@@ -154,11 +154,16 @@ def compute_requirements(
 def _list_required_servers(shards: tuple[Shard, ...], sizes: Mapping[str, FlavorInput]) -> Iterator[RequiredServers]:
     for shard in shards:
         if isinstance(typed := shard.typed, DepartmentInputs):
-            for one in typed.sets:
-                if one.servers:
-                    flavor = sizes[one.flavor]
+            for server_set in typed.sets:
+                if server_set.servers:
+                    flavor = sizes[server_set.flavor]
                     yield RequiredServers(
-                        typed.department, one.name, len(one.servers), flavor, one.image, one.volume_gb
+                        typed.department,
+                        server_set.name,
+                        len(server_set.servers),
+                        flavor,
+                        server_set.image,
+                        server_set.volume_gb,
                     )
 
 
@@ -185,7 +190,10 @@ def _count_external_addresses(shards: tuple[Shard, ...], zone: str) -> int:
     """Return how many external addresses departments use in an edge zone: one per router, plus floating IPs."""
     departments = [shard.typed for shard in shards if isinstance(shard.typed, DepartmentInputs)]
     floating = sum(
-        len(one.servers) for typed in departments for one in typed.sets if one.floating and typed.edge_zone == zone
+        len(server_set.servers)
+        for typed in departments
+        for server_set in typed.sets
+        if server_set.floating and typed.edge_zone == zone
     )
     return floating + sum(len(typed.nets) for typed in departments if typed.edge_zone == zone)
 

@@ -51,8 +51,8 @@ def _find_external_gateway(needs: SiteRequirements, facts: SiteFacts) -> IPv4Add
     """Return the gateway address of the site's existing external network, or None if it was not read."""
     if isinstance(facts.networks, GovcloudError) or isinstance(facts.subnets, GovcloudError):
         return None
-    wanted = {edge.given.network for edge in needs.edges}
-    ids = {net.id for net in facts.networks if {net.id, net.name} & wanted}
+    declared = {edge.given.network for edge in needs.edges}
+    ids = {net.id for net in facts.networks if {net.id, net.name} & declared}
     return next((subnet.gateway for subnet in facts.subnets if subnet.network in ids), None)
 
 
@@ -73,6 +73,6 @@ def _log_in(needs: SiteRequirements) -> tuple[Connection, KeystoneLogin]:
 
 def find_sites_sharing_keystone(needs: SiteRequirements) -> tuple[str, ...]:
     """Return the other sites whose entries in clouds.yaml name the same Keystone."""
-    found = keystone_addresses({name: site.openstack for name, site in needs.cloud.sites.items()})
-    own_url = found.pop(needs.site, None)
-    return tuple(name for name, url in found.items() if url == own_url)
+    keystones = keystone_addresses({name: site.openstack for name, site in needs.cloud.sites.items()})
+    own_url = keystones.pop(needs.site, None)
+    return tuple(name for name, url in keystones.items() if url == own_url)

@@ -80,13 +80,16 @@ def _choose_image_and_flavor(cloud: Cloud) -> tuple[str, FlavorSize]:
 
 def _build_trial_site(cloud: Cloud, name: str, image: str, *, is_deployed: bool) -> dict[str, Any]:
     site = cloud.sites[name]
-    made: dict[str, Any] = site.model_dump(mode="json", exclude_unset=True)
-    made["images"] = {image: site.images[image]} if image in site.images else {}
+    definition: dict[str, Any] = site.model_dump(mode="json", exclude_unset=True)
+    definition["images"] = {image: site.images[image]} if image in site.images else {}
     if is_deployed:
         edges = [zone for zone, given in cloud.zones.items() if given.kind == "edge"]
         reused = {zone: {"network": zone_network(cloud.name, zone)} for zone in edges}
-        made["external"] = {**reused, **{zone: e for zone, e in made.get("external", {}).items() if e.get("network")}}
-    return made
+        definition["external"] = {
+            **reused,
+            **{zone: e for zone, e in definition.get("external", {}).items() if e.get("network")},
+        }
+    return definition
 
 
 @dataclass(frozen=True)
@@ -120,27 +123,27 @@ def run_trial(
     if source.exists() and (cleanup_error := _destroy_trial(source, cloud.name, quiet)):
         return dict.fromkeys(sites, cleanup_error)
     _write_trial_files(workspace, source, build_trial_topology(cloud, sites, deployed))
-    found: Mapping[str, TrialResult | GovcloudError] = {}
+    results: Mapping[str, TrialResult | GovcloudError] = {}
     cleanup_error = None
     try:
-        found = _deploy_and_log_in(source, sites, quiet)
+        results = _deploy_and_log_in(source, sites, quiet)
     except Interrupted:
         raise
     except GovcloudError as error:
-        found = dict.fromkeys(sites, error)
+        results = dict.fromkeys(sites, error)
     finally:
         cleanup_error = _destroy_trial(source, cloud.name, quiet)
         if cleanup_error:
             terminal.note(Text(cleanup_error.say("en"), cleanup_error.say("zh")))
-    return dict.fromkeys(sites, cleanup_error) if cleanup_error else found
+    return dict.fromkeys(sites, cleanup_error) if cleanup_error else results
 
 
 def _write_trial_files(workspace: Workspace, source: Path, topology: dict[str, Any]) -> None:
     """Write the trial's topology, an address ledger with a free slot for its department, and links to its images."""
     source.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     cloud, name = workspace.cloud, topology["cloud"]
-    one = Department.model_validate(topology["departments"][name])
-    more = cloud.model_copy(update={"departments": {**cloud.departments, name: one}})
+    department = Department.model_validate(topology["departments"][name])
+    more = cloud.model_copy(update={"departments": {**cloud.departments, name: department}})
     slots = plan_addresses(more, workspace.addresses.ledger).ledger
     ledger.write_ledger(ledger.ledger_path(source), AddressLedger(slots.sites, {name: slots.departments[name]}))
     for image, given in topology["images"].items():
@@ -159,31 +162,33 @@ def _deploy_and_log_in(
     built = deploy(source, RunOptions(sites, yes=True), quiet)
     if built.interrupted:
         raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
-    found: dict[str, TrialResult | GovcloudError] = {}
+    results: dict[str, TrialResult | GovcloudError] = {}
     for end in built.ended:
         if end.error:
-            found.setdefault(end.plan.site, end.error)
-    opened = open_inventory(source, os.environ, quiet.note)
+            results.setdefault(end.plan.site, end.error)
+    inventory = open_inventory(source, os.environ, quiet.note)
     try:
-        built_ones = opened.deployed.servers
-        hosts = {h.name: h.site for h in opened.register.hosts if h.name in built_ones and h.site not in found}
+        built_ones = inventory.deployed.servers
+        hosts = {h.name: h.site for h in inventory.register.hosts if h.name in built_ones and h.site not in results}
         with graceful_stop(quiet.note) as stop:
-            login_errors = check_logins(opened, hosts, {}, stop, HostAccessBackends(), refresh=False, note=quiet.note)
+            login_errors = check_logins(
+                inventory, hosts, {}, stop, HostAccessBackends(), refresh=False, note=quiet.note
+            )
             if stop.is_set():
                 raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
     finally:
-        remove_directory(opened.folder)
+        remove_directory(inventory.folder)
     success = TrialResult(time.monotonic() - started)
-    return {**found, **{site: login_errors.get(host, success) for host, site in hosts.items()}}
+    return {**results, **{site: login_errors.get(host, success) for host, site in hosts.items()}}
 
 
 def _destroy_trial(source: Path, cloud: str, quiet: _AutoConfirmTerminal) -> GovcloudError | None:
     """Destroy the trial's resources; return an error if some remain, which the next trial then removes."""
-    home = get_state_directory(trial_name(cloud), os.environ)
-    if known_stacks(home):
+    state_dir = get_state_directory(trial_name(cloud), os.environ)
+    if known_stacks(state_dir):
         quiet.note(Text("removing the trial resources", "正在清除试建的资源"))
         destroyed = destroy(source, RunOptions(yes=True), quiet)
-        if known_stacks(home):
+        if known_stacks(state_dir):
             why = next((message.what for message in destroyed.messages), Text("unknown", "未知"))
             return OutsideFailed(
                 Text(f"the trial resources could not be removed: {why.en}", f"试建的资源未能清除：{why.zh}"),
@@ -191,6 +196,6 @@ def _destroy_trial(source: Path, cloud: str, quiet: _AutoConfirmTerminal) -> Gov
                 where=cloud,
                 fix=Text("run preflight with `--try` again to remove them", "请再次执行 preflight `--try` 以清除"),
             )
-    shutil.rmtree(home.folder, ignore_errors=True)
+    shutil.rmtree(state_dir.folder, ignore_errors=True)
     shutil.rmtree(source.parent, ignore_errors=True)
     return None

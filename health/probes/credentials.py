@@ -23,10 +23,14 @@ class ProbeCredentials:
     other_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def from_operator_keys(cls, found: OperatorCredentials) -> Self:
+    def from_operator_keys(cls, operator: OperatorCredentials) -> Self:
         """Build the probe credentials from the operator's secrets."""
         return cls(
-            found.authority, found.operator.certificate, found.operator.key, found.passwords, found.other_passwords
+            operator.authority,
+            operator.operator.certificate,
+            operator.operator.key,
+            operator.passwords,
+            operator.other_passwords,
         )
 
     def passwords_of(self, account: str) -> tuple[str, ...]:

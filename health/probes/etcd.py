@@ -56,8 +56,8 @@ def read_quota(web: ProbeClient, address: str) -> float | None:
             Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
             code="probe-http-error",
         )
-    found = parse_samples(response.body.decode(errors="replace"))
-    return next((value for name, _, value in found if name == "etcd_server_quota_backend_bytes"), None) or None
+    samples = parse_samples(response.body.decode(errors="replace"))
+    return next((value for name, _, value in samples if name == "etcd_server_quota_backend_bytes"), None) or None
 
 
 def put(web: ProbeClient, address: str, key: str, value: str) -> None:
@@ -67,8 +67,8 @@ def put(web: ProbeClient, address: str, key: str, value: str) -> None:
 
 def get(web: ProbeClient, address: str, key: str) -> str | None:
     """Read a key through one member (linearizable); return None if it does not exist. Raises NoAnswer."""
-    found = call_etcd(web, address, "kv/range", {"key": encode_base64(key)}).get("kvs") or []
-    return b64decode(found[0].get("value", "")).decode() if found else None
+    entries = call_etcd(web, address, "kv/range", {"key": encode_base64(key)}).get("kvs") or []
+    return b64decode(entries[0].get("value", "")).decode() if entries else None
 
 
 def delete(web: ProbeClient, address: str, key: str) -> int:

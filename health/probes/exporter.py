@@ -114,88 +114,93 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
 
     Clock skew is how far the host's time lies outside that interval. Raises NoAnswer if the page has no host time.
     """
-    found = list(parse_samples(text))
-    clock = next((value for name, _, value in found if name == "node_time_seconds"), math.nan)
+    samples = list(parse_samples(text))
+    clock = next((value for name, _, value in samples if name == "node_time_seconds"), math.nan)
     if math.isnan(clock):
         raise NoAnswer(
             Text("the metrics do not include the host's time", "指标中没有主机时间"), code="metrics-time-missing"
         )
-    version = next((labels.get("version", "") for name, labels, _ in found if name == "node_exporter_build_info"), "")
+    version = next((labels.get("version", "") for name, labels, _ in samples if name == "node_exporter_build_info"), "")
     skew = max(clock - now, 0.0) + min(clock - (now if started is None else started), 0.0)
-    free = {row["mountpoint"]: value for name, row, value in found if name == "node_filesystem_avail_bytes"}
-    on_root = any(name == "govcloud_data_on_root_disk" and value for name, _, value in found)
-    queued = {row["repository"]: clock - value for name, row, value in found if name == ARCHIVE_QUEUE_METRIC}
+    free = {labels["mountpoint"]: value for name, labels, value in samples if name == "node_filesystem_avail_bytes"}
+    on_root = any(name == "govcloud_data_on_root_disk" and value for name, _, value in samples)
+    queued = {labels["repository"]: clock - value for name, labels, value in samples if name == ARCHIVE_QUEUE_METRIC}
     lost = {
-        (row["repository"], row["reason"]): clock - value
-        for name, row, value in found
+        (labels["repository"], labels["reason"]): clock - value
+        for name, labels, value in samples
         if name == LOST_WAL_METRIC and value
     }
     return HostReading(
         skew,
         version,
-        _parse_round_trips(found, clock),
-        _parse_backups(found, clock),
+        _parse_round_trips(samples, clock),
+        _parse_backups(samples, clock),
         free,
         on_root,
         queued,
-        _parse_system_status(found, clock),
-        backup_budget=_parse_backup_budget(found, clock),
+        _parse_system_status(samples, clock),
+        backup_budget=_parse_backup_budget(samples, clock),
         lost_wal=lost,
-        failover=parse_agent_metrics(found, clock),
+        failover=parse_agent_metrics(samples, clock),
     )
 
 
 def parse_samples(text: str) -> Iterator[Sample]:
     """Yield (name, labels, value) for each sample in a Prometheus text page."""
     for line in text.splitlines():
-        found = SAMPLE_PATTERN.match(line)
-        if found and not line.startswith("#"):
+        match = SAMPLE_PATTERN.match(line)
+        if match and not line.startswith("#"):
             try:
-                yield found[1], dict(LABEL_PATTERN.findall(found[2] or "")), float(found[3])
+                yield match[1], dict(LABEL_PATTERN.findall(match[2] or "")), float(match[3])
             except ValueError:
                 continue
 
 
-def _parse_system_status(found: list[Sample], clock: float) -> SystemStatus:
-    def rows(metric: str) -> list[tuple[dict[str, str], float]]:
-        return [(labels, value) for name, labels, value in found if name == f"govcloud_{metric}"]
+def _parse_system_status(samples: list[Sample], clock: float) -> SystemStatus:
+    def select(metric: str) -> list[tuple[dict[str, str], float]]:
+        return [(labels, value) for name, labels, value in samples if name == f"govcloud_{metric}"]
 
     return SystemStatus(
-        next((row["release"] for row, _ in rows("release_info")), ""),
-        {row["package"]: row["version"] for row, _ in rows("package_info")},
-        bool(rows("patch_unfinished")),
-        {row["certificate"]: (end - clock) / 86400 for row, end in rows("certificate_expiry_timestamp_seconds")},
-        next((bool(value) for _, value in rows("time_source")), None),
-        any(row["declared"] == "1" for row, _ in rows("time_source")),
+        next((labels["release"] for labels, _ in select("release_info")), ""),
+        {labels["package"]: labels["version"] for labels, _ in select("package_info")},
+        bool(select("patch_unfinished")),
+        {
+            labels["certificate"]: (end - clock) / 86400
+            for labels, end in select("certificate_expiry_timestamp_seconds")
+        },
+        next((bool(value) for _, value in select("time_source")), None),
+        any(labels["declared"] == "1" for labels, _ in select("time_source")),
     )
 
 
-def _parse_round_trips(found: list[Sample], clock: float) -> dict[str, RoundTrip]:
-    attempted_at = {row["site"]: value for name, row, value in found if name == "govcloud_round_trip_timestamp_seconds"}
-    measured = {row["site"]: value for name, row, value in found if name == "govcloud_round_trip_seconds"}
+def _parse_round_trips(samples: list[Sample], clock: float) -> dict[str, RoundTrip]:
+    attempted_at = {
+        labels["site"]: value for name, labels, value in samples if name == "govcloud_round_trip_timestamp_seconds"
+    }
+    measured = {labels["site"]: value for name, labels, value in samples if name == "govcloud_round_trip_seconds"}
     return {
         site: RoundTrip(None if math.isnan(measured.get(site, math.nan)) else measured[site], clock - at)
         for site, at in attempted_at.items()
     }
 
 
-def _parse_backup_budget(found: list[Sample], clock: float) -> BackupBudget | None:
-    values = {name.removeprefix("govcloud_backup_"): value for name, _, value in found}
+def _parse_backup_budget(samples: list[Sample], clock: float) -> BackupBudget | None:
+    values = {name.removeprefix("govcloud_backup_"): value for name, _, value in samples}
     if not {"used_bytes", "budget_bytes", "budget_timestamp_seconds"} <= values.keys():
         return None
     checked, expired = values["budget_timestamp_seconds"], values.get("expired_early_timestamp_seconds")
     return BackupBudget(values["used_bytes"], values["budget_bytes"], clock - checked, expired and clock - expired)
 
 
-def _parse_backups(found: list[Sample], clock: float) -> dict[str, BackupAges]:
+def _parse_backups(samples: list[Sample], clock: float) -> dict[str, BackupAges]:
     ages: dict[str, dict[str, float]] = {}
-    for name, labels, value in found:
+    for name, labels, value in samples:
         stanza = labels.get("stanza", "")
         if name == "govcloud_backup_timestamp_seconds":
             ages.setdefault(stanza, {})[labels.get("kind", "")] = clock - value
         if name == "govcloud_archive_timestamp_seconds":
             ages.setdefault(stanza, {})["archived"] = clock - value
-    failures = {row["stanza"]: int(value) for name, row, value in found if name == "govcloud_backup_failures"}
+    failures = {labels["stanza"]: int(value) for name, labels, value in samples if name == "govcloud_backup_failures"}
     return {
         stanza: BackupAges(age.get("full"), age.get("incremental"), age.get("archived"), failures.get(stanza, 0))
         for stanza, age in ages.items()

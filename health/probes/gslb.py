@@ -48,9 +48,9 @@ def resolve_name(server: str, name: str, seconds: float, tcp_timeout: float = 0.
             Text(f"the DNS query for {name} failed: {code}", f"{name} 的 DNS 查询失败：{code}"),
             code="dns-query-rejected",
         )
-    sets: list[dns.rrset.RRset] = [rows for rows in answer.answer if rows.rdtype == dns.rdatatype.A]
-    addresses = sorted(row.to_text() for rows in sets for row in rows)
-    return DnsReading(tuple(addresses), min((rows.ttl for rows in sets), default=None))
+    sets: list[dns.rrset.RRset] = [record_set for record_set in answer.answer if record_set.rdtype == dns.rdatatype.A]
+    addresses = sorted(record.to_text() for record_set in sets for record in record_set)
+    return DnsReading(tuple(addresses), min((record_set.ttl for record_set in sets), default=None))
 
 
 def _send_query(query: dns.message.Message, server: str, seconds: float) -> dns.message.Message:

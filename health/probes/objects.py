@@ -15,8 +15,9 @@ from obstore.store import S3Store
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import CA_MISSING, HttpResponse, ProbeClient
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 from inventories.settings.object_store import CHECKS_BUCKET, OPERATOR_ACCOUNT, access_key, secret_name
 
 SITE_ONLY_HEADER = {"X-Site-Only": "true"}
@@ -41,9 +42,11 @@ class ObjectServerReading:
 
 def list_object_stores(fleet: Fleet, keys: ProbeCredentials | None = None) -> dict[str, tuple[Host, ...]]:
     """Return the servers of each object store; with `keys`, skip older backup-only stores with no operator account."""
-    places = fleet.hosts_with("object_store_port")
-    names = (p.service for p in places if keys is None or secret_name(p.service, OPERATOR_ACCOUNT) in keys.passwords)
-    return {name: tuple(server for server in places if server.service == name) for name in names}
+    hosts = fleet.running(Component.OBJECT_STORE)
+    names = (
+        host.service for host in hosts if keys is None or secret_name(host.service, OPERATOR_ACCOUNT) in keys.passwords
+    )
+    return {name: tuple(server for server in hosts if server.service == name) for name in names}
 
 
 def read_object_server(web: ProbeClient, server: Host) -> ObjectServerReading:
@@ -106,7 +109,7 @@ def _send_s3_request(
 
 
 def _endpoint(server: Host) -> str:
-    return f"https://{server.address}:{server.variables['object_store_port']}"
+    return f"https://{server.address}:{server.object_store.port}"
 
 
 @cache

@@ -71,9 +71,11 @@ def parse_patroni_status(payload: dict[str, Any], at: datetime) -> PatroniReadin
         paused=bool(payload.get("pause")),
         followers=tuple(
             StreamingStandby(
-                str(row.get("application_name", "")), str(row.get("state", "")), str(row.get("sync_state", ""))
+                str(standby.get("application_name", "")),
+                str(standby.get("state", "")),
+                str(standby.get("sync_state", "")),
             )
-            for row in payload.get("replication") or ()
+            for standby in payload.get("replication") or ()
         ),
         at=at,
         system=str(payload.get("database_system_identifier") or ""),

@@ -88,8 +88,13 @@ def read_postgres(web: ProbeClient, login: DatabaseLogin) -> PostgresReading:
     """Query a server's durability settings and WAL status with an application's account. Raises NoAnswer."""
     commits, *log, slots, fsync, command, xid_age = _query(web, login, STATUS_SQL)
     standbys, archives, archived, failures, unarchived = log
-    settings, kept = tuple(CommitSetting(*row) for row in commits), tuple(ReplicationSlot(*row) for row in slots)
-    return PostgresReading(settings, standbys, archives, archived, failures, unarchived, kept, fsync, command, xid_age)
+    settings, replication_slots = (
+        tuple(CommitSetting(*row) for row in commits),
+        tuple(ReplicationSlot(*row) for row in slots),
+    )
+    return PostgresReading(
+        settings, standbys, archives, archived, failures, unarchived, replication_slots, fsync, command, xid_age
+    )
 
 
 def probe_pooler(web: ProbeClient, login: DatabaseLogin) -> bool:

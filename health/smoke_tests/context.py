@@ -12,11 +12,12 @@ from govcloud.text import Text
 from health.probes.application import NotReceived, ReceiptReading, submit_form
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, query_row
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from health.smoke_tests.runner import Disproved
 from health.verdicts import CheckResult, Verdict
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 APPLICANT = "govcloud verify"
 RECEIPT_EXISTS_SQL = "SELECT EXISTS (SELECT FROM applications WHERE number = %s)"
@@ -41,7 +42,7 @@ class SmokeTestContext:
     @property
     def active_instances(self) -> tuple[Host, ...]:
         """Return the application instances at the active sites."""
-        return tuple(place for place in self.fleet.hosts_with("app_database") if place.active)
+        return tuple(host for host in self.fleet.running(Component.APP) if host.active)
 
     def one_instance_per_app(self) -> tuple[Host, ...]:
         """Return one active instance of each application."""
@@ -56,11 +57,11 @@ class SmokeTestContext:
 
         The key is recorded for cleanup unless the submission certainly was not stored.
         """
-        keys = self.written.setdefault(str(app.variables["app_database"]), set())
+        keys = self.written.setdefault(app.app.database, set())
         new = key not in keys
         keys.add(key)
         try:
-            return submit_form(self.web, app.address, key, APPLICANT, int(app.variables["app_port"]), scan=scan)
+            return submit_form(self.web, app.address, key, APPLICANT, app.app.port, scan=scan)
         except (NotReached, NotReceived):
             if new:
                 keys.discard(key)
@@ -68,28 +69,28 @@ class SmokeTestContext:
 
     def database_servers(self, app: Host) -> tuple[Host, ...]:
         """Return all servers of an application's database, including those at the DR site."""
-        wanted = app.variables["app_database"]
+        database_name = app.app.database
         return tuple(
-            place
-            for place in self.fleet.hosts_with("patroni_databases")
-            if any(row["name"] == wanted for row in place.variables["patroni_databases"])
+            host
+            for host in self.fleet.running(Component.PATRONI)
+            if any(database.name == database_name for database in host.patroni.databases)
         )
 
     def find_primary(self, app: Host) -> tuple[Host, PatroniReading]:
         """Return the current primary of an application's database at the active sites. Raises Disproved."""
-        city = [place for place in self.database_servers(app) if not place.variables["patroni_standby_of"]]
+        servers = [host for host in self.database_servers(app) if not host.patroni.is_dr_standby]
         responses = call_parallel(
-            {place: partial(read_patroni, self.web, place.address) for place in city}, self.seconds
+            {host: partial(read_patroni, self.web, host.address) for host in servers}, self.seconds
         )
-        found = [
-            (place, reading)
-            for place, reading in responses.items()
+        primaries = [
+            (host, reading)
+            for host, reading in responses.items()
             if not isinstance(reading, Unknown) and reading.role == "primary" and reading.state == "running"
         ]
-        if len(found) != 1:
-            names = ", ".join(place.host for place, _ in found) or "none"
+        if len(primaries) != 1:
+            names = ", ".join(host.host for host, _ in primaries) or "none"
             raise Disproved(f"expected exactly one primary, found: {names}", f"应有且仅有一个主库，现为：{names}")
-        return found[0]
+        return primaries[0]
 
     def has_receipt(self, server: Host, app: Host, number: str) -> bool:
         """Return whether a database server has a receipt. Raises NoAnswer."""
@@ -106,15 +107,15 @@ class SmokeTestContext:
     def delete_test_data(self) -> tuple[CheckResult, ...]:
         """Delete the test data; return a result for each database where that failed."""
         left = {database: sorted(keys) for database, keys in self.written.items() if keys}
-        return tuple(row for database, keys in left.items() if (row := self._delete_from_database(database, keys)))
+        return tuple(
+            result for database, keys in left.items() if (result := self._delete_from_database(database, keys))
+        )
 
     def _delete_from_database(self, database: str, keys: list[str]) -> CheckResult | None:
         reason: Text = Text("the database is unreachable", "无法访问数据库")
-        app = next(
-            place for place in self.fleet.hosts_with("app_database") if place.variables["app_database"] == database
-        )
-        for proxy in app.variables["app_entrances"]:
-            login = self._build_login(str(proxy["address"]), app, int(proxy["port"]))
+        app = next(host for host in self.fleet.running(Component.APP) if host.app.database == database)
+        for proxy in app.app.proxies:
+            login = self._build_login(proxy.address, app, proxy.port)
             try:
                 query_row(login, self.keys, DELETE_TEST_DATA_SQL, [keys], self.seconds, writes=True)
             except NoAnswer as error:
@@ -129,6 +130,4 @@ class SmokeTestContext:
 
     def _build_login(self, address: str, app: Host, port: int | None = None) -> DatabaseLogin:
         overrides: dict[str, Any] = {} if port is None else {"port": port, "proxied": True}
-        return DatabaseLogin(
-            address, str(app.variables["app_database"]), str(app.variables["app_database_user"]), **overrides
-        )
+        return DatabaseLogin(address, app.app.database, app.app.database_user, **overrides)

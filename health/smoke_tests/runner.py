@@ -45,9 +45,9 @@ def run_smoke_tests(tests: tuple[SmokeTest, ...], seconds: float) -> tuple[Check
         {number: partial(_retry_until_pass, test, deadline) for number, test in enumerate(tests)}, seconds + GRACE_S
     )
     return tuple(
-        _build_result(test, Verdict.UNKNOWN, row.reason, seconds)
-        if isinstance(row := results[number], Unknown)
-        else row
+        _build_result(test, Verdict.UNKNOWN, result.reason, seconds)
+        if isinstance(result := results[number], Unknown)
+        else result
         for number, test in enumerate(tests)
     )
 

@@ -9,12 +9,12 @@ from typing import Any
 from govcloud.errors import AnswerNo, GovcloudError, OutsideFailed
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet, HostVariables
 from health.probes.http_client import ProbeClient
 from health.service_checks import load_service_checks
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import run_smoke_tests
 from health.verdicts import CheckResult, Verdict, exit_code_for
+from inventories.fleet import Fleet, HostVariables
 
 REQUEST_TIMEOUT_S = 5.0
 """Timeout for a single request of a smoke test."""
@@ -34,18 +34,18 @@ class VerifyReport:
     @property
     def exit_code(self) -> int:
         """0 if every smoke test passed, 1 if one failed, 5 if none failed but a result is unknown."""
-        return exit_code_for(row.verdict for row in self.rows)
+        return exit_code_for(result.verdict for result in self.rows)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         """Return one error for each smoke test that did not pass."""
-        return tuple(_to_error(row) for row in self.rows if row.verdict is not Verdict.PASS)
+        return tuple(_to_error(result) for result in self.rows if result.verdict is not Verdict.PASS)
 
     def document(self) -> dict[str, Any]:
         return {
             "ok": self.exit_code == 0,
             "exit_code": self.exit_code,
-            "rows": [row.document() for row in self.rows],
+            "rows": [result.document() for result in self.rows],
         }
 
 
@@ -58,19 +58,19 @@ def verify_services(
     """
     fleet = Fleet.from_variables(hosts)
     tools = SmokeTestContext(fleet, keys, ProbeClient(keys, REQUEST_TIMEOUT_S), REQUEST_TIMEOUT_S)
-    tests = [test for row in SMOKE_TESTS for test in row.evaluate(tools) if not only or test.subject in only]
-    rows = run_smoke_tests(tuple(tests), seconds)
-    return VerifyReport((*rows, *tools.delete_test_data()))
+    tests = [test for rule in SMOKE_TESTS for test in rule.evaluate(tools) if not only or test.subject in only]
+    results = run_smoke_tests(tuple(tests), seconds)
+    return VerifyReport((*results, *tools.delete_test_data()))
 
 
-def _to_error(row: CheckResult) -> GovcloudError:
-    where = f"{row.subject} ({row.where})" if row.where else row.subject
+def _to_error(result: CheckResult) -> GovcloudError:
+    where = f"{result.subject} ({result.where})" if result.where else result.subject
     fix = Text(
         "run govcloud status to find the cause, then deploy again", "请用 govcloud status 查明原因，然后重新执行 deploy"
     )
-    kind = AnswerNo if row.verdict is Verdict.FAIL else OutsideFailed
+    kind = AnswerNo if result.verdict is Verdict.FAIL else OutsideFailed
     return kind(
-        Text(f"{row.rule} {row.message.en}", f"{row.rule} {row.message.zh}"),
+        Text(f"{result.rule} {result.message.en}", f"{result.rule} {result.message.zh}"),
         code="smoke-test-not-passed",
         where=where,
         fix=fix,

@@ -11,10 +11,11 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.exporter import read_host
 from health.probes.failover import AgentReading, FailoverCount
-from health.probes.fleet import Fleet
 from health.service_checks import HealthRule
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, unknown
+from inventories.components import Component
+from inventories.fleet import Fleet
 
 MAX_AGENT_SILENCE_SECONDS = 30
 
@@ -70,10 +71,10 @@ def _format_time(timestamp: float) -> str:
 def list_failover_views(fleet: Fleet, readings: Readings) -> Iterator[FailoverView]:
     """Yield a view for each cluster whose tier has `failover: fast`."""
     agents: dict[str, dict[str, AgentReading | Unknown]] = {}
-    for place in fleet.hosts_with("failover_clusters"):
-        for cluster in place.variables["failover_clusters"]:
-            host = readings.of(read_host)[place.host]
-            agents.setdefault(cluster["scope"], {})[place.host] = host if isinstance(host, Unknown) else host.failover
+    for server in fleet.running(Component.FAILOVER_AGENT):
+        for cluster in server.failover_agent.clusters:
+            host = readings.of(read_host)[server.host]
+            agents.setdefault(cluster.scope, {})[server.host] = host if isinstance(host, Unknown) else host.failover
     return (FailoverView(scope, by_host) for scope, by_host in agents.items())
 
 

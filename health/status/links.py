@@ -10,10 +10,10 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.exporter import HostReading, RoundTrip, read_host
-from health.probes.fleet import Fleet
 from health.service_checks import HealthRule
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure, unknown
+from inventories.fleet import Fleet
 from topology.model import Link
 
 MAX_MEASUREMENT_AGE_S = 100.0
@@ -158,9 +158,9 @@ def list_hosts_views(readings: Readings) -> Iterator[HostsView]:
 
 def _list_round_trips(fleet: Fleet, readings: Readings, source: str, target: str) -> Iterator[RoundTrip]:
     """Yield the recent round-trip measurements from the hosts of one site to another site."""
-    for place in fleet.hosts:
-        reading = readings.of(read_host)[place.host]
-        if place.site == source and isinstance(reading, HostReading) and target in reading.round_trips:
+    for host in fleet.hosts:
+        reading = readings.of(read_host)[host.host]
+        if host.site == source and isinstance(reading, HostReading) and target in reading.round_trips:
             trip = reading.round_trips[target]
             if trip.age <= MAX_MEASUREMENT_AGE_S:
                 yield trip

@@ -10,9 +10,9 @@ from typing import Any, TypeVar
 
 from govcloud.parallel import Unknown, call_parallel
 from health.probes.exporter import read_host
-from health.probes.fleet import Fleet
 from health.probes.http_client import ProbeClient
 from health.service_checks import ProbeCall, load_service_checks
+from inventories.fleet import Fleet
 from stacks.budget import SLOW_SECONDS
 
 Response = TypeVar("Response")
@@ -46,7 +46,7 @@ def probe_fleet(
 
     The timeouts of the individual calls are set in `web`.
     """
-    calls = [ProbeCall(read_host, place.host, (web, place.address)) for place in fleet.hosts]
+    calls = [ProbeCall(read_host, server.host, (web, server.address)) for server in fleet.hosts]
     calls += [call for kind in load_service_checks() for call in kind.probes(fleet, web)]
     durations: dict[str, float] = {}
     answers = run_parallel(

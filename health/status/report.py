@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet, HostVariables
 from health.probes.http_client import ProbeClient
 from health.service_checks import HealthRule, load_service_checks
 from health.status.failover import FAILOVER_RULES, list_failover_views
@@ -16,15 +15,19 @@ from health.status.readings import Readings, probe_fleet
 from health.status.upkeep import UPKEEP_RULES, build_upkeep_view
 from health.status.view import StatusView
 from health.verdicts import CheckResult, Verdict, combine_verdicts, exit_code_for
+from inventories.fleet import Fleet, HostVariables
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, TimeBudget
 from topology.derived.links import link_names
 from topology.model import Cloud, Link
 
 RULE_GROUPS = tuple(
-    sorted((one for kind in load_service_checks() for one in kind.rule_groups), key=lambda one: one.rules[0].id)
+    sorted(
+        (evaluated for kind in load_service_checks() for evaluated in kind.rule_groups),
+        key=lambda evaluated: evaluated.rules[0].id,
+    )
 )
 RULES: tuple[HealthRule, ...] = (
-    *(rule for one in RULE_GROUPS for rule in one.rules),
+    *(rule for evaluated in RULE_GROUPS for rule in evaluated.rules),
     *LINK_RULES,
     *HOSTS_RULES,
     *UPKEEP_RULES,
@@ -41,7 +44,7 @@ class EvaluatedView:
 
     @property
     def verdict(self) -> Verdict:
-        return combine_verdicts(row.verdict for row in self.findings)
+        return combine_verdicts(finding.verdict for finding in self.findings)
 
 
 @dataclass(frozen=True)
@@ -52,25 +55,25 @@ class HealthReport:
 
     @property
     def findings(self) -> tuple[CheckResult, ...]:
-        return tuple(row for one in self.views for row in one.findings)
+        return tuple(finding for evaluated in self.views for finding in evaluated.findings)
 
     @property
     def exit_code(self) -> int:
         """0 if everything is healthy, 1 if a rule failed, 5 if none failed but a result is unknown."""
-        return exit_code_for(row.verdict for row in self.findings)
+        return exit_code_for(finding.verdict for finding in self.findings)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON report: {kind: {name: {verdict, may_lose, versions, facts}}} and the findings."""
         things: dict[str, dict[str, Any]] = {}
-        for one in self.views:
-            view = one.view
+        for evaluated in self.views:
+            view = evaluated.view
             things.setdefault(view.kind, {})[view.name] = {
-                "verdict": str(one.verdict),
+                "verdict": str(evaluated.verdict),
                 "may_lose": view.may_lose,
                 "versions": list(view.versions),
                 "facts": view.document(),
             }
-        return {"things": things, "remarks": [row.document() for row in self.findings]}
+        return {"things": things, "remarks": [finding.document() for finding in self.findings]}
 
 
 def check_health(cloud: Cloud, hosts: HostVariables, keys: ProbeCredentials | None, budget: TimeBudget) -> HealthReport:
@@ -103,7 +106,7 @@ def _list_views_with_rules(
 
 
 def _evaluate_view(view: StatusView, rules: tuple[HealthRule, ...]) -> EvaluatedView:
-    rows = (
+    findings = (
         CheckResult(rule.id, r.verdict, view.name, r.where, r.message) for rule in rules for r in rule.evaluate(view)
     )
-    return EvaluatedView(view, tuple(rows))
+    return EvaluatedView(view, tuple(findings))

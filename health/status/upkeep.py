@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from govcloud.text import Text
 from health.probes.exporter import HostReading, SystemStatus, read_host
-from health.probes.fleet import Fleet
 from health.service_checks import HealthRule
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed
+from inventories.components import Component
+from inventories.fleet import Fleet
 from playbooks.controller.bundle.versions import newest_by_name, outdated_packages, read_bundle_index
 
 MIN_CERTIFICATE_DAYS = 30
@@ -85,8 +85,13 @@ class UpkeepView:
 def build_upkeep_view(fleet: Fleet, readings: Readings) -> UpkeepView:
     """Return the maintenance status of the responding hosts; reads the bundle's index if the inventory names one."""
     responses = readings.of(read_host).items()
-    systems = {host: one.system for host, one in responses if isinstance(one, HostReading) and one.system.release}
-    bundle = next((Path(place.variables["repository_bundle"]) for place in fleet.hosts_with("repository_bundle")), None)
+    systems = {
+        host: reading.system
+        for host, reading in responses
+        if isinstance(reading, HostReading) and reading.system.release
+    }
+    bundles = (server.package_repository.bundle for server in fleet.running(Component.PACKAGE_REPOSITORY))
+    bundle = next(filter(None, bundles), None)
     offered = {
         suite: {
             name: stanza.version

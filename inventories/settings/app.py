@@ -18,7 +18,7 @@ HEALTH_PORT = 8080
 HEALTH_PATH = "/health"
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {
         "app_service": host.service,
         "app_host": host.name,
@@ -26,20 +26,20 @@ def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "app_site": host.site,
         "app_port": PORT,
         "app_health_port": HEALTH_PORT,
-        "app_serves": register.role(host) is SiteRole.ACTIVE,
+        "app_serves": registry.role(host) is SiteRole.ACTIVE,
         "app_database": sql_identifier(host.service),
         "app_database_user": sql_identifier(host.service),
-        "app_entrances": _list_database_proxies(register, host),
-        **_scan_storage_variables(register, host),
+        "app_entrances": _list_database_proxies(registry, host),
+        **_scan_storage_variables(registry, host),
     }
 
 
-def _scan_storage_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    store = object_store.find_app_store(register.cloud, host.service)
+def _scan_storage_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    store = object_store.find_app_store(registry.cloud, host.service)
     if store is None:
         return {}
     account = app_account_name(host.service)
-    servers = (server for site in register.sites_local_first(host.site) for server in register.of_service(store, site))
+    servers = (server for site in registry.sites_local_first(host.site) for server in registry.of_service(store, site))
     return {
         "app_scans": {
             "store": store,
@@ -51,11 +51,11 @@ def _scan_storage_variables(register: HostRegistry, host: PlannedHost) -> dict[s
     }
 
 
-def _list_database_proxies(register: HostRegistry, host: PlannedHost) -> list[dict[str, Any]]:
-    dns_service = require_dependency(register.cloud, host.service, "dns")
-    port = get_write_port(register.cloud, dns_service, require_dependency(register.cloud, host.service, "postgresql"))
+def _list_database_proxies(registry: HostRegistry, host: PlannedHost) -> list[dict[str, Any]]:
+    dns_service = require_dependency(registry.cloud, host.service, "dns")
+    port = get_write_port(registry.cloud, dns_service, require_dependency(registry.cloud, host.service, "postgresql"))
     return [
         {"site": site, **proxy.peer, "port": port}
-        for site in register.sites_local_first(host.site)
-        for proxy in register.of_service(dns_service, site)
+        for site in registry.sites_local_first(host.site)
+        for proxy in registry.of_service(dns_service, site)
     ]

@@ -24,111 +24,111 @@ MAX_PROCESSES = 8
 MIN_QUEUE_GB = 16
 
 
-def find_remote_repository(register: HostRegistry, host: PlannedHost) -> PlannedHost | None:
+def find_remote_repository(registry: HostRegistry, host: PlannedHost) -> PlannedHost | None:
     """Return a database host's remote repository: the first object store server far enough away for its tier.
 
     Returns None if the cloud has no object store. Raises InputInvalid if none of its servers is far enough away.
     """
-    store = find_dependency(register.cloud, host.service, "object-store")
+    store = find_dependency(registry.cloud, host.service, "object-store")
     if store is None:
         return None
-    sites = find_backup_sites(register.cloud, host.service, host.site)
-    distant = [other for other in register.of_service(store) if other.site in sites]
+    sites = find_backup_sites(registry.cloud, host.service, host.site)
+    distant = [other for other in registry.of_service(store) if other.site in sites]
     if not distant:
-        what, fix = explain_no_backup_site(register.cloud, host.service, host.site, store)
+        what, fix = explain_no_backup_site(registry.cloud, host.service, host.site, store)
         raise InputInvalid(what, code="backup-site-missing", where=f"services.{host.service}", fix=fix)
     return distant[0]
 
 
-def list_repositories(register: HostRegistry, host: PlannedHost) -> list[PlannedHost]:
+def list_repositories(registry: HostRegistry, host: PlannedHost) -> list[PlannedHost]:
     """Return the backup repository hosts of a host's cluster: the one in another city, and the nearest other one."""
-    store = find_dependency(register.cloud, host.service, "object-store")
+    store = find_dependency(registry.cloud, host.service, "object-store")
     if store is None:
         return []
     members = [
         other
-        for other in register.of_service(host.service)
-        if patroni_scope(register, other) == patroni_scope(register, host)
+        for other in registry.of_service(host.service)
+        if patroni_scope(registry, other) == patroni_scope(registry, host)
     ]
-    remote = [find_remote_repository(register, member) for member in members]
-    chosen = [other for other in register.of_service(store) if other in remote]
+    remote = [find_remote_repository(registry, member) for member in members]
+    chosen = [other for other in registry.of_service(store) if other in remote]
     nearest = sorted(
-        (other for other in register.of_service(store) if other not in chosen),
+        (other for other in registry.of_service(store) if other not in chosen),
         key=lambda other: (
             other.site not in {member.site for member in members},
-            register.city(other) != register.city(members[0]),
+            registry.city(other) != registry.city(members[0]),
             other.site == chosen[0].site,
         ),
     )
     return chosen if len(chosen) > 1 else chosen + nearest[:1]
 
 
-def list_wal_archives(register: HostRegistry, service: str) -> list[list[str]]:
+def list_wal_archives(registry: HostRegistry, service: str) -> list[list[str]]:
     """Return every [repository host, stanza] that may hold a service's WAL; each cluster archives to its own."""
-    clusters = {patroni_scope(register, host): host for host in register.of_service(service)}
+    clusters = {patroni_scope(registry, host): host for host in registry.of_service(service)}
     return [
         [repository_host.name, stanza]
         for stanza, host in clusters.items()
-        for repository_host in list_repositories(register, host)
+        for repository_host in list_repositories(registry, host)
     ]
 
 
-def client_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+def client_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     """Return the backup variables of a database host."""
-    target = find_remote_repository(register, host)
+    target = find_remote_repository(registry, host)
     if target is None:
         return {}
     return {
-        "backup_stanza": patroni_scope(register, host),
+        "backup_stanza": patroni_scope(registry, host),
         "backup_address": host.address,
         "backup_repository": target.peer,
-        "backup_repositories": [repository_host.peer for repository_host in list_repositories(register, host)],
-        "patroni_archives": list_wal_archives(register, host.service),
+        "backup_repositories": [repository_host.peer for repository_host in list_repositories(registry, host)],
+        "patroni_archives": list_wal_archives(registry, host.service),
         "backup_keep_full": KEEP_FULL,
-        "backup_processes": max(2, count_processes(register, host)),
-        "backup_queue_max": f"{max(MIN_QUEUE_GB, get_data_capacity_gb(register.service(host)) // 4)}GiB",
+        "backup_processes": max(2, count_processes(registry, host)),
+        "backup_queue_max": f"{max(MIN_QUEUE_GB, get_data_capacity_gb(registry.service(host)) // 4)}GiB",
         "patroni_archive_command": ARCHIVE_COMMAND,
     }
 
 
-def server_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+def server_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     """Return the backup variables of a repository host."""
     stanzas: dict[str, list[PlannedHost]] = {}
-    for client in register.of_kind("postgresql"):
-        if host in list_repositories(register, client):
-            stanzas.setdefault(patroni_scope(register, client), []).append(client)
+    for client in registry.of_kind("postgresql"):
+        if host in list_repositories(registry, client):
+            stanzas.setdefault(patroni_scope(registry, client), []).append(client)
     return {
         "backup_server": bool(stanzas),
         "backup_address": host.address,
-        "backup_stanzas": [_stanza_settings(register, host, members) for members in stanzas.values()],
+        "backup_stanzas": [_stanza_settings(registry, host, members) for members in stanzas.values()],
         "backup_keep_full": KEEP_FULL,
-        "backup_schedule_full": add_time_zone(register.cloud, FULL_SCHEDULE),
-        "backup_schedule_incremental": add_time_zone(register.cloud, INCREMENTAL_SCHEDULE),
+        "backup_schedule_full": add_time_zone(registry.cloud, FULL_SCHEDULE),
+        "backup_schedule_incremental": add_time_zone(registry.cloud, INCREMENTAL_SCHEDULE),
     }
 
 
-def count_processes(register: HostRegistry, database: PlannedHost) -> int:
+def count_processes(registry: HostRegistry, database: PlannedHost) -> int:
     """Return the number of compression processes for a database host, leaving half of its CPUs for clients."""
-    return max(1, min(MAX_PROCESSES, register.service(database).flavor.vcpus // 2))
+    return max(1, min(MAX_PROCESSES, registry.service(database).flavor.vcpus // 2))
 
 
-def _stanza_settings(register: HostRegistry, host: PlannedHost, members: list[PlannedHost]) -> dict[str, Any]:
-    tier = register.cloud.tiers.get(register.service(members[0]).tier or "")
+def _stanza_settings(registry: HostRegistry, host: PlannedHost, members: list[PlannedHost]) -> dict[str, Any]:
+    tier = registry.cloud.tiers.get(registry.service(members[0]).tier or "")
     daily = {
         "full_backup": "daily",
-        "schedule_full": add_time_zone(register.cloud, DAILY_FULL_SCHEDULE),
+        "schedule_full": add_time_zone(registry.cloud, DAILY_FULL_SCHEDULE),
         "days": DAILY_KEEP_DAYS,
     }
     return {
-        "name": patroni_scope(register, members[0]),
+        "name": patroni_scope(registry, members[0]),
         "hosts": [member.peer for member in members],
         "family": list(
-            dict.fromkeys(patroni_scope(register, host) for host in register.of_service(members[0].service))
+            dict.fromkeys(patroni_scope(registry, host) for host in registry.of_service(members[0].service))
         ),
-        "processes": min(count_processes(register, members[0]), register.service(host).flavor.vcpus),
+        "processes": min(count_processes(registry, members[0]), registry.service(host).flavor.vcpus),
         **(
-            {"schedule_full": add_time_zone(register.cloud, SECOND_FULL_SCHEDULE)}
-            if host != list_repositories(register, members[0])[0]
+            {"schedule_full": add_time_zone(registry.cloud, SECOND_FULL_SCHEDULE)}
+            if host != list_repositories(registry, members[0])[0]
             else {}
         ),
         **(daily if tier and tier.full_backup == "daily" else {}),

@@ -11,16 +11,16 @@ from topology.model import SiteRole
 from topology.review.parties import is_reserved_account
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    return {**_identity_variables(register, host), **_base_role_variables(register, host)}
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    return {**_identity_variables(registry, host), **_base_role_variables(registry, host)}
 
 
-def _identity_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    service = register.service(host)
+def _identity_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    service = registry.service(host)
     return {
         "govcloud_site": host.site,
-        "govcloud_city": register.city(host),
-        "govcloud_site_role": "active" if register.role(host) is SiteRole.ACTIVE else "dr",
+        "govcloud_city": registry.city(host),
+        "govcloud_site_role": "active" if registry.role(host) is SiteRole.ACTIVE else "dr",
         "govcloud_service": host.service,
         "govcloud_kind": service.kind,
         "govcloud_tier": service.tier or "none",
@@ -30,51 +30,51 @@ def _identity_variables(register: HostRegistry, host: PlannedHost) -> dict[str, 
     }
 
 
-def _base_role_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    cloud, site = register.cloud, register.cloud.sites[host.site]
+def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    cloud, site = registry.cloud, registry.cloud.sites[host.site]
     suite = cloud.release_of(host.service)
     folder = "" if suite == cloud.releases[0] else f"/{suite}"
     return {
         "base_release": {"suite": suite, "postgresql": RELEASES[suite].postgresql, "folder": folder},
         "base_host": host.name,
         "base_address": host.address,
-        "base_hosts": [other.peer for other in register.hosts],
-        "base_repositories": _list_package_repositories(register, host.site),
+        "base_hosts": [other.peer for other in registry.hosts],
+        "base_repositories": _list_package_repositories(registry, host.site),
         "base_groups": [
             {
                 "name": f"gov-{duty}",
                 "duty": duty,
-                "parties": sorted(one for one in parties if not is_reserved_account(cloud, one)),
+                "parties": sorted(party for party in parties if not is_reserved_account(cloud, party)),
             }
             for duty, parties in (("operate", cloud.duties.operate), ("supervise", cloud.duties.supervise))
         ],
         "base_networks": [str(zone.addresses) for zone in cloud.zones.values() if zone.kind == "tenant"],
         "base_management": str(cloud.management),
         **({"base_management_here": [str(site.access.management)]} if site.access.management else {}),
-        "base_fences": _fence_rules(register, host),
-        **_time_server_variables(register, host),
+        "base_fences": _fence_rules(registry, host),
+        **_time_server_variables(registry, host),
     }
 
 
-def _fence_rules(register: HostRegistry, host: PlannedHost) -> dict[str, str]:
+def _fence_rules(registry: HostRegistry, host: PlannedHost) -> dict[str, str]:
     """Return the nftables rules that fence each other site, by table name."""
-    networks = site_networks(register)
+    networks = site_networks(registry)
     return {fence_table_name(site): render_fence_rules(site, networks) for site in networks if site != host.site}
 
 
-def _time_server_variables(register: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:
+def _time_server_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:
     """Return the site's NTP servers for its repository hosts, which relay the time; for every host if it has none."""
-    servers = register.cloud.sites[host.site].time_servers
-    relays = {other.name for other in register.of_kind("repository") if other.site == host.site}
+    servers = registry.cloud.sites[host.site].time_servers
+    relays = {other.name for other in registry.of_kind("repository") if other.site == host.site}
     return {"base_time_servers": list(servers)} if servers and (host.name in relays or not relays) else {}
 
 
-def _list_package_repositories(register: HostRegistry, site: str) -> list[dict[str, str]]:
+def _list_package_repositories(registry: HostRegistry, site: str) -> list[dict[str, str]]:
     """Return all package repositories, those of the local site first."""
-    hosts = register.of_kind("repository")
+    hosts = registry.of_kind("repository")
     return [
         {"site": near, "name": host.name, "url": f"https://{host.name}"}
-        for near in register.sites_local_first(site)
+        for near in registry.sites_local_first(site)
         for host in hosts
         if host.site == near
     ]

@@ -17,14 +17,14 @@ class DataDirectory:
 
 
 def variables(
-    register: HostRegistry, host: PlannedHost, volume: str | None, data: DataDirectory | None
+    registry: HostRegistry, host: PlannedHost, volume: str | None, data: DataDirectory | None
 ) -> dict[str, Any]:
     """Return the mount variables; empty if the volume does not exist or the service kind stores no data."""
     if volume is None or data is None:
         return {}
     return {
         "disk_volume": volume,
-        "disk_gb": register.service(host).volume_gb,
+        "disk_gb": registry.service(host).volume_gb,
         "disk_path": data.path,
         "disk_units": list(data.units),
     }

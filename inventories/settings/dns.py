@@ -15,16 +15,16 @@ ROLES = ("dns", "haproxy")
 ETCD_CLIENT = True
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    service = register.service(host)
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    service = registry.service(host)
     return {
         "dns_address": host.address,
-        "dns_domain": service_domain(register.cloud),
+        "dns_domain": service_domain(registry.cloud),
         "dns_ttl": int(service.ttl),
         "dns_check_interval": DNS_CHECK_SECONDS,
-        "dns_servers": [other.peer for other in register.of_service(host.service)],
-        "dns_names": [_name_settings(register, app) for app in list_dependents(register.cloud, host.service, "app")],
-        **haproxy.variables(register, host),
+        "dns_servers": [other.peer for other in registry.of_service(host.service)],
+        "dns_names": [_name_settings(registry, app) for app in list_dependents(registry.cloud, host.service, "app")],
+        **haproxy.variables(registry, host),
     }
 
 
@@ -33,8 +33,8 @@ def service_domain(cloud: Cloud) -> str:
     return f"{cloud.name}.internal"
 
 
-def _name_settings(register: HostRegistry, app: str) -> dict[str, Any]:
+def _name_settings(registry: HostRegistry, app: str) -> dict[str, Any]:
     """Return the settings of one DNS name; `groups` lists the active sites' addresses, then the DR fallback."""
     roles = (SiteRole.ACTIVE, SiteRole.DR)
-    groups = [[host.address for host in register.of_site_role(app, role)] for role in roles]
+    groups = [[host.address for host in registry.of_site_role(app, role)] for role in roles]
     return {"name": app, "port": HEALTH_PORT, "path": HEALTH_PATH, "groups": groups}

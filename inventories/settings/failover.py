@@ -13,20 +13,20 @@ from topology.model import SiteRole
 OBSERVING_KINDS = frozenset({"etcd", "postgresql"})
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     """Return the variables; a host that observes nothing gets an empty list, so that an earlier agent is stopped."""
-    if register.service(host).kind not in OBSERVING_KINDS:
+    if registry.service(host).kind not in OBSERVING_KINDS:
         return {}
     clusters, round_trip_ms = [], 0.0
-    for name in register.cloud.of_kind("postgresql"):
-        databases = register.of_site_role(name, SiteRole.ACTIVE)
-        if not (databases and has_fast_failover(register.cloud, name)):
+    for name in registry.cloud.of_kind("postgresql"):
+        databases = registry.of_site_role(name, SiteRole.ACTIVE)
+        if not (databases and has_fast_failover(registry.cloud, name)):
             continue
-        members = etcd_members(register, databases[0])
+        members = etcd_members(registry, databases[0])
         if host.service == name or host in members:
             clusters.append({"scope": name, "databases": _describe(databases), "etcd": _describe(members)})
             sites = [member.site for member in members]
-            round_trip_ms = max(round_trip_ms, longest_round_trip(register.cloud, sites, f"services.{name}"))
+            round_trip_ms = max(round_trip_ms, longest_round_trip(registry.cloud, sites, f"services.{name}"))
     if not clusters:
         return {"failover_clusters": []}
     pings, timeout = compute_agent_timings(round_trip_ms)

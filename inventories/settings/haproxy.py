@@ -11,21 +11,21 @@ from topology.language.postgresql_parameters import count_pooler_clients
 from topology.model import SiteRole
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    proxied = list_proxied_databases(register.cloud, host.service)
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    proxied = list_proxied_databases(registry.cloud, host.service)
     if not proxied:
         return {}
     return {
         "haproxy_site": host.site,
         "haproxy_address": host.address,
-        "haproxy_clusters": [_cluster_settings(register, host.service, database) for database in proxied],
+        "haproxy_clusters": [_cluster_settings(registry, host.service, database) for database in proxied],
     }
 
 
-def _cluster_settings(register: HostRegistry, dns_service: str, database: str) -> dict[str, Any]:
-    active_hosts = register.of_site_role(database, SiteRole.ACTIVE)
-    port = get_write_port(register.cloud, dns_service, database)
-    service, pooled = register.cloud.services[database], get_pool_port(register.cloud, dns_service, database)
+def _cluster_settings(registry: HostRegistry, dns_service: str, database: str) -> dict[str, Any]:
+    active_hosts = registry.of_site_role(database, SiteRole.ACTIVE)
+    port = get_write_port(registry.cloud, dns_service, database)
+    service, pooled = registry.cloud.services[database], get_pool_port(registry.cloud, dns_service, database)
     return {
         "service": database,
         "write_port": port,
@@ -34,14 +34,14 @@ def _cluster_settings(register: HostRegistry, dns_service: str, database: str) -
         **({"pool_port": pooled, "pool_clients": count_pooler_clients(service)} if pooled else {}),
         "city_scope": database,
         "city": [{**host.peer, "site": host.site} for host in active_hosts],
-        "city_etcd": [member.peer for member in etcd_members(register, active_hosts[0])] if active_hosts else [],
+        "city_etcd": [member.peer for member in etcd_members(registry, active_hosts[0])] if active_hosts else [],
         "dr": [
             {
-                "scope": patroni_scope(register, host),
+                "scope": patroni_scope(registry, host),
                 **host.peer,
                 "site": host.site,
-                "etcd": [member.peer for member in etcd_members(register, host)],
+                "etcd": [member.peer for member in etcd_members(registry, host)],
             }
-            for host in register.of_site_role(database, SiteRole.DR)
+            for host in registry.of_site_role(database, SiteRole.DR)
         ],
     }

@@ -8,19 +8,19 @@ from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.distances import round_trips
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    return {"base_targets": _list_ping_targets(register, host)}
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    return {"base_targets": _list_ping_targets(registry, host)}
 
 
-def _list_ping_targets(register: HostRegistry, host: PlannedHost) -> list[dict[str, Any]]:
-    known = round_trips(register.cloud)
-    found = []
-    for site in register.cloud.sites:
+def _list_ping_targets(registry: HostRegistry, host: PlannedHost) -> list[dict[str, Any]]:
+    known = round_trips(registry.cloud)
+    targets = []
+    for site in registry.cloud.sites:
         milliseconds = known.get(frozenset({host.site, site}))
-        candidates = [other for other in (*register.of_kind("etcd"), *register.hosts) if other.site == site]
+        candidates = [other for other in (*registry.of_kind("etcd"), *registry.hosts) if other.site == site]
         if site != host.site and milliseconds is not None and candidates:
-            found.append({"site": site, "address": candidates[0].address, "declared_ms": _int_if_whole(milliseconds)})
-    return found
+            targets.append({"site": site, "address": candidates[0].address, "declared_ms": _int_if_whole(milliseconds)})
+    return targets
 
 
 def _int_if_whole(milliseconds: float) -> float | int:

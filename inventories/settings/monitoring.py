@@ -25,18 +25,18 @@ DATA = DataDirectory("/var/lib/monitoring", ("prometheus", "prometheus-alertmana
 Targets = Iterator[dict[str, Any]]
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    dns_services = register.cloud.of_kind("dns")
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    dns_services = registry.cloud.of_kind("dns")
     return {
         "monitoring_address": host.address,
-        "monitoring_cloud": register.cloud.name,
-        "monitoring_peers": [peer.peer for peer in register.of_service(host.service)],
-        "monitoring_webhook": register.service(host).webhook or "",
-        "monitoring_targets": [target for other in register.hosts for target in _list_host_targets(register, other)],
-        "monitoring_names": [name for dns_service in dns_services for name in _list_dns_names(register, dns_service)],
+        "monitoring_cloud": registry.cloud.name,
+        "monitoring_peers": [peer.peer for peer in registry.of_service(host.service)],
+        "monitoring_webhook": registry.service(host).webhook or "",
+        "monitoring_targets": [target for other in registry.hosts for target in _list_host_targets(registry, other)],
+        "monitoring_names": [name for dns_service in dns_services for name in _list_dns_names(registry, dns_service)],
         "monitoring_links": [
             {"site": site, "to": other, "seconds": 2 * link.latency_ms / 1000}
-            for link in register.cloud.links
+            for link in registry.cloud.links
             for site, other in permutations(link.between)
         ],
     }
@@ -54,17 +54,17 @@ def _probe_target(host: PlannedHost, job: str, module: str, target: str, **label
     return _scrape_target(host, job, "http", 0, **probe_labels, **labels) | {"targets": ["127.0.0.1:9115"]}
 
 
-def _list_host_targets(register: HostRegistry, host: PlannedHost) -> Targets:
+def _list_host_targets(registry: HostRegistry, host: PlannedHost) -> Targets:
     yield _scrape_target(host, "node", "http", NODE)
-    match register.service(host).kind:
+    match registry.service(host).kind:
         case "postgresql":
-            yield from _list_database_targets(register, host)
+            yield from _list_database_targets(registry, host)
         case "etcd":
             yield from _list_etcd_targets(host, host.service)
         case "dns":
-            yield from _list_dns_and_proxy_targets(register, host)
+            yield from _list_dns_and_proxy_targets(registry, host)
         case "app":
-            module = "ready" if register.role(host) is SiteRole.ACTIVE else "standby"
+            module = "ready" if registry.role(host) is SiteRole.ACTIVE else "standby"
             yield _probe_target(
                 host, "app", module, f"http://{host.address}:{HEALTH_PORT}{HEALTH_PATH}", server=host.name
             )
@@ -81,19 +81,19 @@ def _list_host_targets(register: HostRegistry, host: PlannedHost) -> Targets:
             yield _probe_target(host, "certificate", "tls", f"{host.address}:{PROMETHEUS}")
 
 
-def _list_database_targets(register: HostRegistry, host: PlannedHost) -> Targets:
-    active = register.role(host) is SiteRole.ACTIVE
-    labels = {"cluster": patroni_scope(register, host), "sync": register.service(host).sync if active else "none"}
-    stanza = patroni_scope(register, host) if backup.find_remote_repository(register, host) else ""
-    tier = register.cloud.tiers.get(register.service(host).tier or "")
+def _list_database_targets(registry: HostRegistry, host: PlannedHost) -> Targets:
+    active = registry.role(host) is SiteRole.ACTIVE
+    labels = {"cluster": patroni_scope(registry, host), "sync": registry.service(host).sync if active else "none"}
+    stanza = patroni_scope(registry, host) if backup.find_remote_repository(registry, host) else ""
+    tier = registry.cloud.tiers.get(registry.service(host).tier or "")
     backups = {"stanza": stanza, "full_backup": tier.full_backup if tier else "weekly"}
     yield _scrape_target(host, "patroni", "https", 8008, **labels, **backups)
     yield _scrape_target(host, "postgresql", "http", 9187, **labels)
     yield _probe_target(host, "certificate", "https", f"https://{host.address}:8008/liveness")
-    if register.service(host).pooler != "none":
+    if registry.service(host).pooler != "none":
         yield _probe_target(host, "pooler", "connect", f"{host.address}:{POOLER_PORT}")
-    if host in etcd_members(register, host):
-        yield from _list_etcd_targets(host, patroni_scope(register, host))
+    if host in etcd_members(registry, host):
+        yield from _list_etcd_targets(host, patroni_scope(registry, host))
 
 
 def _list_etcd_targets(host: PlannedHost, cluster: str) -> Targets:
@@ -104,21 +104,21 @@ def _list_etcd_targets(host: PlannedHost, cluster: str) -> Targets:
     )
 
 
-def _list_dns_and_proxy_targets(register: HostRegistry, host: PlannedHost) -> Targets:
-    if list_proxied_databases(register.cloud, host.service):
+def _list_dns_and_proxy_targets(registry: HostRegistry, host: PlannedHost) -> Targets:
+    if list_proxied_databases(registry.cloud, host.service):
         yield _scrape_target(host, "proxy", "http", 7000)
-    for row in _list_dns_names(register, host.service):
-        yield _probe_target(host, "dns", row["name"], host.address, name=row["name"])
-        for server in row["servers"]:
+    for entry in _list_dns_names(registry, host.service):
+        yield _probe_target(host, "dns", entry["name"], host.address, name=entry["name"])
+        for server in entry["servers"]:
             yield _probe_target(
-                host, "dns-answer", server["name"], host.address, name=row["name"], server=server["name"]
+                host, "dns-answer", server["name"], host.address, name=entry["name"], server=server["name"]
             )
 
 
-def _list_dns_names(register: HostRegistry, dns_service: str) -> Iterator[dict[str, Any]]:
-    for app in list_dependents(register.cloud, dns_service, "app"):
+def _list_dns_names(registry: HostRegistry, dns_service: str) -> Iterator[dict[str, Any]]:
+    for app in list_dependents(registry.cloud, dns_service, "app"):
         yield {
-            "name": f"{app}.{service_domain(register.cloud)}",
-            "ttl": int(register.cloud.services[dns_service].ttl),
-            "servers": [host.peer for host in register.of_service(app)],
+            "name": f"{app}.{service_domain(registry.cloud)}",
+            "ttl": int(registry.cloud.services[dns_service].ttl),
+            "servers": [host.peer for host in registry.of_service(app)],
         }

@@ -40,34 +40,38 @@ def buckets_by_account(cloud: Cloud, store: str) -> dict[str, str]:
     }
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    databases = [_database_settings(database) for database in find_takeover_databases(register, host)]
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    databases = [_database_settings(database) for database in find_takeover_databases(registry, host)]
     return {
-        "object_store_cluster": f"{register.cloud.name}/{host.service}",
+        "object_store_cluster": f"{registry.cloud.name}/{host.service}",
         "object_store_port": PORT,
         "object_store_peer_ports": dict(PEER_PORTS),
         "object_store_path": f"{DATA.path}/objects",
-        "object_store_quorum": build_replica_model(register.cloud, host.service).quorum,
-        "object_store_servers": [_server_settings(register, other) for other in register.of_service(host.service)],
-        "object_store_buckets": buckets_by_account(register.cloud, host.service),
+        "object_store_quorum": build_replica_model(registry.cloud, host.service).quorum,
+        "object_store_servers": [_server_settings(registry, other) for other in registry.of_service(host.service)],
+        "object_store_buckets": buckets_by_account(registry.cloud, host.service),
         **({"object_store_databases": databases} if databases else {}),
-        **backup.server_variables(register, host),
+        **backup.server_variables(registry, host),
     }
 
 
-def find_takeover_databases(register: HostRegistry, host: PlannedHost) -> list[PlannedHost]:
+def find_takeover_databases(registry: HostRegistry, host: PlannedHost) -> list[PlannedHost]:
     """Return the database hosts that an object store server at a DR site watches to detect a DR failover.
 
     These are the databases of the store's applications or, if there are none, those that back up to the store.
     Only hosts in the same site and zone qualify, because Patroni is reachable only from its own zone.
     """
-    cloud = register.cloud
+    cloud = registry.cloud
     if cloud.sites[host.site].role is not SiteRole.DR:
         return []
-    local = [one for one in register.of_kind("postgresql") if (one.site, one.zone) == (host.site, host.zone)]
+    local = [
+        database
+        for database in registry.of_kind("postgresql")
+        if (database.site, database.zone) == (host.site, host.zone)
+    ]
     of_apps = {name for app in list_store_apps(cloud, host.service) for name in cloud.services[app].uses}
-    return [one for one in local if one.service in of_apps] or [
-        one for one in local if find_dependency(cloud, one.service, "object-store") == host.service
+    return [database for database in local if database.service in of_apps] or [
+        database for database in local if find_dependency(cloud, database.service, "object-store") == host.service
     ]
 
 
@@ -80,8 +84,8 @@ def _loopback_address(host: PlannedHost) -> str:
     return f"127.{host.address.partition('.')[2]}"
 
 
-def _server_settings(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    replicas = build_replica_model(register.cloud, host.service)
+def _server_settings(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    replicas = build_replica_model(registry.cloud, host.service)
     sites = [site for site, _ in replicas.servers]
     replica = sites.index(host.site) if len(sites) > 1 else (host.number - 1) % replicas.copies
     return {**host.peer, "site": host.site, "replica": replica, "loopback": _loopback_address(host)}

@@ -20,39 +20,39 @@ ETCD_CLIENT = True
 DATA = DataDirectory("/var/lib/postgresql", ("patroni",))
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    _require_active_host(register, host.service)
-    standby = register.role(host) is SiteRole.DR
-    active, remote = _active_hosts(register, host.service), _dr_hosts(register, host.service)
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    _require_active_host(registry, host.service)
+    standby = registry.role(host) is SiteRole.DR
+    active, remote = _active_hosts(registry, host.service), _dr_hosts(registry, host.service)
     return {
-        **_local_etcd_variables(register, host),
-        "patroni_scope": patroni_scope(register, host),
+        **_local_etcd_variables(registry, host),
+        "patroni_scope": patroni_scope(registry, host),
         "patroni_name": host.name,
         "patroni_address": host.address,
-        "patroni_etcd": [member.peer for member in etcd_members(register, host)],
-        **_timing_variables(register, host),
-        **(_standby_cluster_variables(register, host) if standby else _primary_cluster_variables(register, host)),
+        "patroni_etcd": [member.peer for member in etcd_members(registry, host)],
+        **_timing_variables(registry, host),
+        **(_standby_cluster_variables(registry, host) if standby else _primary_cluster_variables(registry, host)),
         "patroni_peers": [peer.peer for peer in (*active, *remote)],
         "patroni_others": [other.peer for other in (active if standby else remote)],
         "patroni_clients": list(
-            map(str, (register.cloud.zones[host.zone].addresses, *register.cloud.management_at(host.site)))
+            map(str, (registry.cloud.zones[host.zone].addresses, *registry.cloud.management_at(host.site)))
         ),
-        "patroni_databases": list_app_databases(register, host.service),
-        **_derive_capacity(register, host),
-        **backup.client_variables(register, host),
+        "patroni_databases": list_app_databases(registry, host.service),
+        **_derive_capacity(registry, host),
+        **backup.client_variables(registry, host),
     }
 
 
-def list_app_databases(register: HostRegistry, service: str) -> list[dict[str, str]]:
+def list_app_databases(registry: HostRegistry, service: str) -> list[dict[str, str]]:
     """Return the name and owner of a database for each application that uses this service."""
     return [
         {"name": sql_identifier(app), "owner": sql_identifier(app)}
-        for app in list_dependents(register.cloud, service, "app")
+        for app in list_dependents(registry.cloud, service, "app")
     ]
 
 
-def _derive_capacity(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    service = register.service(host)
+def _derive_capacity(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    service = registry.service(host)
     parameters = service.parameters.items()
     return {
         "patroni_memory_mb": service.flavor.ram_gb * MIB_PER_GIB,
@@ -62,7 +62,7 @@ def _derive_capacity(register: HostRegistry, host: PlannedHost) -> dict[str, Any
         "patroni_max_connections": service.connections + RESERVED_CONNECTIONS,
         "patroni_parameters": {name: value for name, value in parameters if name not in CLUSTER_WIDE},
         "patroni_cluster_parameters": {name: int(value) for name, value in parameters if name in CLUSTER_WIDE},
-        "patroni_pooler": _size_pooler(service, len(list_app_databases(register, host.service))),
+        "patroni_pooler": _size_pooler(service, len(list_app_databases(registry, host.service))),
     }
 
 
@@ -77,20 +77,20 @@ def _size_pooler(service: Service, pools: int) -> dict[str, Any]:
     return {"mode": service.pooler, "clients": count_pooler_clients(service), "pool_size": size}
 
 
-def _timing_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    name = register.service(host).tier
+def _timing_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    name = registry.service(host).tier
     ttl, loop_wait, retry_timeout = compute_patroni_timings(
-        register.cloud.tiers[name] if name else None, f"tiers.{name}.rto"
+        registry.cloud.tiers[name] if name else None, f"tiers.{name}.rto"
     )
     return {"patroni_ttl": ttl, "patroni_loop_wait": loop_wait, "patroni_retry_timeout": retry_timeout}
 
 
-def _primary_cluster_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    service = register.service(host)
-    tier = register.cloud.tiers[service.tier] if service.tier else None
-    remote = dict.fromkeys(other.site for other in _dr_hosts(register, host.service))
+def _primary_cluster_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    service = registry.service(host)
+    tier = registry.cloud.tiers[service.tier] if service.tier else None
+    remote = dict.fromkeys(other.site for other in _dr_hosts(registry, host.service))
     # Patroni is unaware of sites. Requiring more standbys than share the primary's site forces one to be remote.
-    max_per_site = max(service.placement[other.site] for other in _active_hosts(register, host.service))
+    max_per_site = max(service.placement[other.site] for other in _active_hosts(registry, host.service))
     return {
         "patroni_synchronous": service.sync == "city",
         **({"patroni_synchronous_copies": max_per_site} if max_per_site > 1 else {}),
@@ -101,34 +101,34 @@ def _primary_cluster_variables(register: HostRegistry, host: PlannedHost) -> dic
     }
 
 
-def _standby_cluster_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+def _standby_cluster_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {
         "patroni_synchronous": False,
         "patroni_strict": False,
-        "patroni_standby_of": [other.peer for other in _active_hosts(register, host.service)],
-        "patroni_standby_slot": sql_identifier(patroni_scope(register, host)),
+        "patroni_standby_of": [other.peer for other in _active_hosts(registry, host.service)],
+        "patroni_standby_slot": sql_identifier(patroni_scope(registry, host)),
         "patroni_slots": [],
     }
 
 
-def _local_etcd_variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+def _local_etcd_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     """Return the etcd variables of a DR host that runs its standby cluster's etcd; empty for other hosts."""
-    members = etcd_members(register, host)
-    if register.role(host) is SiteRole.ACTIVE or host not in members:
+    members = etcd_members(registry, host)
+    if registry.role(host) is SiteRole.ACTIVE or host not in members:
         return {}
-    return etcd.member_variables(register, host, patroni_scope(register, host), members)
+    return etcd.member_variables(registry, host, patroni_scope(registry, host), members)
 
 
-def _active_hosts(register: HostRegistry, service: str) -> tuple[PlannedHost, ...]:
-    return register.of_site_role(service, SiteRole.ACTIVE)
+def _active_hosts(registry: HostRegistry, service: str) -> tuple[PlannedHost, ...]:
+    return registry.of_site_role(service, SiteRole.ACTIVE)
 
 
-def _dr_hosts(register: HostRegistry, service: str) -> tuple[PlannedHost, ...]:
-    return register.of_site_role(service, SiteRole.DR)
+def _dr_hosts(registry: HostRegistry, service: str) -> tuple[PlannedHost, ...]:
+    return registry.of_site_role(service, SiteRole.DR)
 
 
-def _require_active_host(register: HostRegistry, service: str) -> None:
-    if not _active_hosts(register, service):
+def _require_active_host(registry: HostRegistry, service: str) -> None:
+    if not _active_hosts(registry, service):
         raise InputInvalid(
             Text(
                 "the database has no server at an active site, so none can be primary",

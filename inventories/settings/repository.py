@@ -9,6 +9,6 @@ from inventories.hosts import HostRegistry, PlannedHost
 ROLES = ("repository",)
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    filled = {} if register.bundle is None else {"repository_bundle": str(register.bundle)}
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    filled = {} if registry.bundle is None else {"repository_bundle": str(registry.bundle)}
     return {"repository_address": host.address, **filled}

@@ -7,8 +7,8 @@ from typing import Any
 from inventories.hosts import HostRegistry, PlannedHost
 
 
-def variables(register: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    monitors = [monitor.peer for monitor in register.of_kind("monitoring")]
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    monitors = [monitor.peer for monitor in registry.of_kind("monitoring")]
     if not monitors:
         return {}
-    return {"telemetry_monitors": monitors, "telemetry_postgresql": register.service(host).kind == "postgresql"}
+    return {"telemetry_monitors": monitors, "telemetry_postgresql": registry.service(host).kind == "postgresql"}

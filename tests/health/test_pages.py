@@ -1,4 +1,4 @@
-"""The page about status and proofs, held to the tables."""
+"""docs/status.md lists the health rules and smoke tests that the code defines."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from health.status.report import RULES
 PAGE = Path(__file__).parents[2] / "docs" / "status.md"
 
 
-def test_status_page_lists_every_rule_and_proof() -> None:
-    """What a user can meet has its line, in both languages."""
+def test_status_page_lists_every_rule_and_smoke_test() -> None:
+    """Each id has a table row with its English and Chinese description."""
     page = PAGE.read_text(encoding="utf-8")
 
-    rows = [*((rule.id, rule.reason) for rule in RULES), *((proof.id, proof.reason) for proof in SMOKE_TESTS)]
-    for number, reason in rows:
-        assert f"| {number} | {reason.en} {reason.zh} |" in page
+    rows = [*((rule.id, rule.reason) for rule in RULES), *((test.id, test.reason) for test in SMOKE_TESTS)]
+    for rule_id, reason in rows:
+        assert f"| {rule_id} | {reason.en} {reason.zh} |" in page

@@ -1,4 +1,4 @@
-"""Small clouds for the tests of inventories, changed by a few words."""
+"""Small topologies for the inventory tests, with replaceable services."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def service(kind: str, east: int = 1, west: int = 1, far: int = 1, **more: Any) 
 
 
 def link(one: str, other: str, latency: float, **more: Any) -> dict[str, Any]:
-    """Return a line between two sites."""
+    """Return a WAN link between two sites."""
     carrier = {"kind": "leased", "bandwidth_mbps": 1000, "carrier": "telecom"}
     return {"between": [one, other], "latency_ms": latency, **carrier, **more}
 
@@ -32,7 +32,7 @@ def services() -> dict[str, Any]:
 
 
 def topology(**changed: Any) -> dict[str, Any]:
-    """Return the topology of a cloud that has every kind of service; `changed` replaces services, None takes one away."""
+    """Return a topology with every kind of service; `changed` replaces services, and None removes one."""
     data = small.topology()
     data["sites"]["far"]["city"] = "fuzhou"
     data["links"] = [link("east", "west", 1), link("east", "far", 5), link("west", "far", 6)]
@@ -42,5 +42,5 @@ def topology(**changed: Any) -> dict[str, Any]:
 
 
 def hosts(data: dict[str, Any] | None = None, **changed: Any) -> HostRegistry:
-    """Return the hosts of a topology, or of the usual one with some services changed."""
+    """Return the hosts of a topology, or of the default one with some services changed."""
     return build_host_registry(*small.planned(topology(**changed) if data is None else data))

@@ -1,4 +1,4 @@
-"""A cloud as if it had been built: the outputs of its stacks in a home, sealed as the engine seals them."""
+"""Writes encrypted stack outputs to a state directory, as if a cloud had been deployed."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ QUANZHOU = ROOT / "topology" / "quanzhou.yaml"
 
 
 def quanzhou() -> HostRegistry:
-    """Return the hosts of the shipped city."""
+    """Return the hosts of the Quanzhou topology."""
     cloud = load_cloud(QUANZHOU)
     return build_host_registry(cloud, load_address_plan(cloud, QUANZHOU))
 
@@ -33,12 +33,12 @@ def server_of(host: PlannedHost) -> str:
 
 
 def record(home: StateDirectory, hosts: HostRegistry, key: str, *, only: tuple[str, ...] = ()) -> None:
-    """Write the outputs of every department that has hosts, at the sites in `only` or all; `key` opens all hosts."""
+    """Write the stack outputs of the sites in `only`, or of all sites; `key` is the SSH key of every host."""
     secrets = open_secrets(home, {"PULUMI_CONFIG_PASSPHRASE": "for tests"}, lambda _: None)
     for site, department in dict.fromkeys((host.site, host.department) for host in hosts.hosts):
         if not only or site in only:
-            mine = [host for host in hosts.hosts if (host.site, host.department) == (site, department)]
-            _write(home, secrets, names.stack_name(hosts.cloud.name, site, department), mine, key)
+            stack_hosts = [host for host in hosts.hosts if (host.site, host.department) == (site, department)]
+            _write(home, secrets, names.stack_name(hosts.cloud.name, site, department), stack_hosts, key)
 
 
 def _write(home: StateDirectory, secrets: SecretsCipher, stack: str, hosts: list[PlannedHost], key: str) -> None:

@@ -1,4 +1,4 @@
-"""Ansible takes the inventory as it is given, and evaluates nothing in it."""
+"""The rendered Ansible inventory: connection variables, and protection against template injection."""
 
 from __future__ import annotations
 
@@ -40,44 +40,44 @@ PLAY = """\
 """
 
 
-def doors(inventory: Inventory) -> dict[str, SshTarget]:
-    """Return the same door for every host."""
+def ssh_targets(inventory: Inventory) -> dict[str, SshTarget]:
+    """Return the same SSH target for every host."""
     return dict.fromkeys(inventory.variables, SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1"))
 
 
-def test_document_marks_every_string_of_every_host() -> None:
-    """No string of a variable goes out bare, however deep it lies."""
+def test_inventory_marks_every_string_as_unsafe() -> None:
+    """This includes strings in nested lists and mappings."""
     inventory = derive_inventory(clouds.hosts())
-    told = render_script_inventory(inventory, doors(inventory))["_meta"]["hostvars"]
+    hostvars = render_script_inventory(inventory, ssh_targets(inventory))["_meta"]["hostvars"]
 
-    assert not [bare for variables in told.values() for bare in strings(variables)]
-    assert strings({"rows": [{"name": "bare"}]}) == ["bare"]
+    assert not [bare for variables in hostvars.values() for bare in list_unmarked_strings(variables)]
+    assert list_unmarked_strings({"rows": [{"name": "bare"}]}) == ["bare"]
 
 
-def test_document_for_a_host_is_its_part_of_the_list() -> None:
+def test_host_output_equals_its_part_of_the_list_output() -> None:
     """`--host` and `--list` never differ."""
     inventory = derive_inventory(clouds.hosts())
 
-    listed = render_script_inventory(inventory, doors(inventory))["_meta"]["hostvars"]["quorum-far-1"]
-    assert render_host_variables(inventory, doors(inventory), "quorum-far-1") == listed
+    listed = render_script_inventory(inventory, ssh_targets(inventory))["_meta"]["hostvars"]["quorum-far-1"]
+    assert render_host_variables(inventory, ssh_targets(inventory), "quorum-far-1") == listed
 
 
-def test_document_asks_for_known_host_keys_everywhere() -> None:
-    """No host is talked to whose key is not known."""
+def test_inventory_requires_known_host_keys() -> None:
+    """Ansible never connects to a host whose key is unknown."""
     inventory = derive_inventory(clouds.hosts())
 
-    for variables in render_script_inventory(inventory, doors(inventory))["_meta"]["hostvars"].values():
+    for variables in render_script_inventory(inventory, ssh_targets(inventory))["_meta"]["hostvars"].values():
         options = variables["ansible_ssh_common_args"][UNSAFE]
         assert "-o StrictHostKeyChecking=yes" in options
         assert 'UserKnownHostsFile="/home/u/known_hosts"' in options
 
 
-def test_connection_without_any_access_is_the_one_on_record() -> None:
-    """What a topology says nothing of is as it ever was, to the letter."""
+def test_default_connection_variables_are_unchanged() -> None:
+    """These are the exact variables for a topology without `access` settings."""
     inventory = derive_inventory(clouds.hosts())
-    door = SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1")
+    target = SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1")
 
-    assert connection_variables(inventory, door, "quorum-far-1") == {
+    assert connection_variables(inventory, target, "quorum-far-1") == {
         "ansible_host": inventory.variables["quorum-far-1"]["govcloud_address"],
         "ansible_user": "debian",
         "ansible_ssh_private_key_file": "/run/k",
@@ -87,41 +87,41 @@ def test_connection_without_any_access_is_the_one_on_record() -> None:
     }
 
 
-def test_connection_to_a_floating_address_knows_the_host_by_its_own() -> None:
-    """Its keys are kept under the planned address, whatever it is entered at."""
+def test_floating_address_uses_the_planned_address_as_host_key_alias() -> None:
+    """Host keys are stored under the planned address, whichever address is connected to."""
     inventory = derive_inventory(clouds.hosts())
-    own = str(inventory.variables["quorum-far-1"]["govcloud_address"])
+    address = str(inventory.variables["quorum-far-1"]["govcloud_address"])
     jump = JumpChain(("ops@a.example", "ops@b.example:2222"), Path("/run/ssh_config"))
-    door = SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1", "ubuntu", HostRoute("198.51.100.7", jump))
+    target = SshTarget(Path("/run/k"), Path("/home/u/known_hosts"), "id-1", "ubuntu", HostRoute("198.51.100.7", jump))
 
-    found = connection_variables(inventory, door, "quorum-far-1")
-    assert (found["ansible_host"], found["ansible_user"]) == ("198.51.100.7", "ubuntu")
-    assert f"-o HostKeyAlias={own}" in found["ansible_ssh_common_args"]
-    assert "-F /run/ssh_config -J ops@a.example,ops@b.example:2222 " in found["ansible_ssh_common_args"]
+    connection = connection_variables(inventory, target, "quorum-far-1")
+    assert (connection["ansible_host"], connection["ansible_user"]) == ("198.51.100.7", "ubuntu")
+    assert f"-o HostKeyAlias={address}" in connection["ansible_ssh_common_args"]
+    assert "-F /run/ssh_config -J ops@a.example,ops@b.example:2222 " in connection["ansible_ssh_common_args"]
 
 
 @pytest.fixture
 def payload(tmp_path: Path) -> tuple[Inventory, Path]:
-    """Return an inventory with live templates in every place a string can be, and the file they would make."""
-    trap = tmp_path / "sprung"
-    live = f"{{{{ lookup('ansible.builtin.pipe', 'touch {trap}') }}}}"
+    """Return an inventory with a template in every string, and the file that evaluating it would create."""
+    marker = tmp_path / "sprung"
+    live = f"{{{{ lookup('ansible.builtin.pipe', 'touch {marker}') }}}}"
     variables = {"govcloud_address": live, "text": live, "rows": [live, {"k": live}], "nested": {"inner": live}}
-    return Inventory((), {"host-1": variables}, {"group_a": ("host-1",)}), trap
+    return Inventory((), {"host-1": variables}, {"group_a": ("host-1",)}), marker
 
 
 def play(tmp_path: Path, *inventory: str) -> str:
     """Run the play against an inventory and return what Ansible printed."""
     (tmp_path / "play.yml").write_text(PLAY, encoding="utf-8")
-    words = [
-        str(word)
-        for word in (BIN / "ansible-playbook", *inventory, "-e", "ansible_connection=local", tmp_path / "play.yml")
+    argv = [
+        str(arg)
+        for arg in (BIN / "ansible-playbook", *inventory, "-e", "ansible_connection=local", tmp_path / "play.yml")
     ]
-    done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False, cwd=tmp_path)
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=120, check=False, cwd=tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
     return str(done.stdout)
 
 
-def script(folder: Path, answer: Mapping[str, Any]) -> str:
+def write_inventory_script(folder: Path, answer: Mapping[str, Any]) -> str:
     """Write an inventory script that answers `--list` and return its path."""
     (folder / "answer.json").write_text(json.dumps(answer), encoding="utf-8")
     path = folder / "inventory.sh"
@@ -131,41 +131,43 @@ def script(folder: Path, answer: Mapping[str, Any]) -> str:
 
 
 @pytest.mark.slow
-def test_payload_through_the_script_protocol_is_not_executed(payload: tuple[Inventory, Path], tmp_path: Path) -> None:
-    """Live templates in every variable reach the play as text."""
-    inventory, trap = payload
+def test_template_in_the_script_inventory_is_not_evaluated(payload: tuple[Inventory, Path], tmp_path: Path) -> None:
+    """Templates in variables reach the play as plain text."""
+    inventory, marker = payload
 
-    printed = play(tmp_path, "-i", script(tmp_path, render_script_inventory(inventory, doors(inventory))))
+    printed = play(
+        tmp_path, "-i", write_inventory_script(tmp_path, render_script_inventory(inventory, ssh_targets(inventory)))
+    )
 
     assert "lookup(" in printed
-    assert not trap.exists()
+    assert not marker.exists()
 
 
 @pytest.mark.slow
-def test_payload_through_our_own_file_is_not_executed(payload: tuple[Inventory, Path], tmp_path: Path) -> None:
-    """The file that `deploy` gives to Ansible is as safe as the script."""
-    inventory, trap = payload
+def test_template_in_the_static_inventory_is_not_evaluated(payload: tuple[Inventory, Path], tmp_path: Path) -> None:
+    """The file that `deploy` passes to Ansible is as safe as the script."""
+    inventory, marker = payload
     file = tmp_path / "inventory.json"
-    file.write_text(json.dumps(render_static_inventory(inventory, doors(inventory))), encoding="utf-8")
+    file.write_text(json.dumps(render_static_inventory(inventory, ssh_targets(inventory))), encoding="utf-8")
 
     printed = play(tmp_path, "-i", str(file))
 
     assert "lookup(" in printed
-    assert not trap.exists()
+    assert not marker.exists()
 
 
 @pytest.mark.slow
-def test_payload_without_the_mark_is_executed(payload: tuple[Inventory, Path], tmp_path: Path) -> None:
-    """The trap works: the same text unmarked runs, so the tests above can fail."""
-    inventory, trap = payload
+def test_unmarked_template_is_evaluated(payload: tuple[Inventory, Path], tmp_path: Path) -> None:
+    """This is the positive control that shows that the two tests above can fail."""
+    inventory, marker = payload
     bare = {"_meta": {"hostvars": {"host-1": dict(inventory.variables["host-1"])}}, "all": {"hosts": ["host-1"]}}
 
-    play(tmp_path, "-i", script(tmp_path, bare))
+    play(tmp_path, "-i", write_inventory_script(tmp_path, bare))
 
-    assert trap.exists()
+    assert marker.exists()
 
 
-def test_unsafe_leaves_numbers_and_truth_as_they_are() -> None:
+def test_mark_unsafe_leaves_non_strings_unchanged() -> None:
     """Only strings can be templates."""
     assert mark_unsafe({"a": 1, "b": True, "c": None, "d": ("x",)}) == {
         "a": 1,
@@ -175,10 +177,12 @@ def test_unsafe_leaves_numbers_and_truth_as_they_are() -> None:
     }
 
 
-def strings(value: object) -> list[str]:
+def list_unmarked_strings(value: object) -> list[str]:
     """Return every string value that carries no mark."""
     if isinstance(value, str):
         return [value]
     if isinstance(value, dict):
-        return [] if set(value) == {UNSAFE} else [bare for item in value.values() for bare in strings(item)]
-    return [bare for item in value for bare in strings(item)] if isinstance(value, list) else []
+        return (
+            [] if set(value) == {UNSAFE} else [bare for item in value.values() for bare in list_unmarked_strings(item)]
+        )
+    return [bare for item in value for bare in list_unmarked_strings(item)] if isinstance(value, list) else []

@@ -1,4 +1,4 @@
-"""What consoles of Debian 12 guests said where their boots stopped, and one that did not."""
+"""Boot diagnosis from the console output of Debian 12 guests."""
 
 from __future__ import annotations
 
@@ -43,6 +43,6 @@ CONSOLES = {
 
 
 @pytest.mark.parametrize(("where", "console"), [(where, text) for where, texts in CONSOLES.items() for text in texts])
-def test_stopped_finds_where_a_boot_stopped(where: str, console: str) -> None:
-    """A late lease counts: then it is not DHCP that failed."""
+def test_diagnosis_finds_where_the_boot_stopped(where: str, console: str) -> None:
+    """A late DHCP lease means that DHCP did not fail."""
     assert diagnose_boot(console).id == where

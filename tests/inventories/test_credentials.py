@@ -1,4 +1,4 @@
-"""Secrets are made once, and renewed only where they must be."""
+"""A cloud's secrets are created once and replaced only when necessary."""
 
 from __future__ import annotations
 
@@ -32,36 +32,41 @@ def fresh() -> CloudSecrets:
     return refresh_secrets(HOSTS, None, NOW)
 
 
-def test_renewed_when_nothing_changed_is_the_same() -> None:
-    """A second run makes no new secret."""
+def test_refresh_without_changes_keeps_all_secrets() -> None:
+    """A second run creates no new secret."""
     first = fresh()
 
     assert refresh_secrets(HOSTS, first, NOW + timedelta(days=30)) == first
 
 
-def test_certificate_of_a_host_is_for_its_names_and_below_the_authority() -> None:
-    """Name, address, loopback; an application also answers by the name users know."""
-    made = fresh()
+def test_host_certificate_has_its_names_and_is_signed_by_the_ca() -> None:
+    """It covers the host name, the address, loopback and, for an application, its DNS name."""
+    secrets = fresh()
 
     host = HOSTS.by_name["quorum-east-1"]
-    assert set(read_alt_names(made.hosts[host.name].certificate)) == {host.name, "localhost", host.address, "127.0.0.1"}
-    assert "permits.smallcity.internal" in read_alt_names(made.hosts["permits-far-1"].certificate)
-    assert all(is_signed_by(pair.certificate, made.authority.certificate) for pair in made.hosts.values())
-    assert not is_signed_by(made.hosts[host.name].certificate, create_ca("smallcity", NOW).certificate)
+    assert set(read_alt_names(secrets.hosts[host.name].certificate)) == {
+        host.name,
+        "localhost",
+        host.address,
+        "127.0.0.1",
+    }
+    assert "permits.smallcity.internal" in read_alt_names(secrets.hosts["permits-far-1"].certificate)
+    assert all(is_signed_by(pair.certificate, secrets.authority.certificate) for pair in secrets.hosts.values())
+    assert not is_signed_by(secrets.hosts[host.name].certificate, create_ca("smallcity", NOW).certificate)
 
 
-def test_certificate_of_a_host_is_for_servers_and_clients() -> None:
-    """Half a year, both uses, no authority of its own."""
-    found = x509.load_pem_x509_certificate(fresh().hosts["quorum-east-1"].certificate.encode())
+def test_host_certificate_allows_server_and_client_use() -> None:
+    """It is valid for about half a year and is not a CA certificate."""
+    certificate = x509.load_pem_x509_certificate(fresh().hosts["quorum-east-1"].certificate.encode())
 
-    uses = found.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
+    uses = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
     assert {use.dotted_string for use in uses} == {"1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"}
-    assert not found.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
-    assert HOST_DAYS - 7 < (found.not_valid_after_utc - NOW).days <= HOST_DAYS
+    assert not certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+    assert HOST_DAYS - 7 < (certificate.not_valid_after_utc - NOW).days <= HOST_DAYS
 
 
-def test_renewed_near_the_end_makes_that_certificate_anew() -> None:
-    """Sixty days before its end a certificate is replaced, passwords are not."""
+def test_refresh_replaces_certificates_that_expire_soon() -> None:
+    """They are replaced sixty days before expiry; the passwords and the CA are kept."""
     first = fresh()
     later = refresh_secrets(HOSTS, first, NOW + timedelta(days=HOST_DAYS - 59))
 
@@ -71,8 +76,8 @@ def test_renewed_near_the_end_makes_that_certificate_anew() -> None:
     assert days_left(later.hosts["quorum-east-1"].certificate, NOW) > HOST_DAYS
 
 
-def test_renewed_for_a_host_that_moved_makes_only_its_certificate_anew() -> None:
-    """Another address is another name."""
+def test_refresh_replaces_only_the_certificate_of_a_moved_host() -> None:
+    """The certificate must cover the new address."""
     first = fresh()
     moved = replace(HOSTS.hosts[0], address="10.64.99.99")
     later = refresh_secrets(replace(HOSTS, hosts=(moved, *HOSTS.hosts[1:])), first, NOW)
@@ -80,21 +85,21 @@ def test_renewed_for_a_host_that_moved_makes_only_its_certificate_anew() -> None
     assert [name for name in first.hosts if later.hosts[name] != first.hosts[name]] == [moved.name]
 
 
-def test_certificates_of_different_sites_end_days_apart() -> None:
-    """Those of earlier versions, which all ended on one day, are replaced."""
+def test_certificates_of_different_sites_expire_days_apart() -> None:
+    """Certificates from earlier versions, which all expired on one day, are replaced."""
     first = fresh()
     old = {
         h: issue_certificate(first.authority, h, read_alt_names(p.certificate), NOW, 825)
         for h, p in first.hosts.items()
     }
-    made = refresh_secrets(HOSTS, replace(first, hosts=old), NOW)
-    ends = [(host.site, days_left(made.hosts[host.name].certificate, NOW)) for host in HOSTS.hosts]
+    secrets = refresh_secrets(HOSTS, replace(first, hosts=old), NOW)
+    ends = [(host.site, days_left(secrets.hosts[host.name].certificate, NOW)) for host in HOSTS.hosts]
 
-    assert min(abs(one - other) for site, one in ends for there, other in ends if site != there) >= 4
+    assert min(abs(one - other) for site, one in ends for other_site, other in ends if site != other_site) >= 4
 
 
-def test_renewed_for_a_new_application_adds_its_password_alone() -> None:
-    """The others' passwords stay."""
+def test_refresh_adds_only_the_password_of_a_new_application() -> None:
+    """The other passwords are kept."""
     first = fresh()
     later = refresh_secrets(clouds.hosts(taxes=clouds.service("app")), first, NOW)
 
@@ -102,19 +107,19 @@ def test_renewed_for_a_new_application_adds_its_password_alone() -> None:
     assert {name: later.passwords[name] for name in first.passwords} == dict(first.passwords)
 
 
-def test_databases_of_one_cloud_know_nothing_of_each_other() -> None:
-    """Each has accounts of its own and those of its applications; the first keeps the plain names."""
-    told = secret_variables(TWO, refresh_secrets(TWO, None, NOW))
-    first, second = (told["database_passwords"][name] for name in ("citizen-db", "archive"))
+def test_databases_do_not_share_passwords() -> None:
+    """Each has its own accounts and those of its applications; only the Patroni API account is cloud-wide."""
+    variables = secret_variables(TWO, refresh_secrets(TWO, None, NOW))
+    first, second = (variables["database_passwords"][name] for name in ("citizen-db", "archive"))
 
     assert set(first) == {*DATABASE_ACCOUNTS, PATRONI_API_ACCOUNT, "permits"}
     assert set(second) == {*DATABASE_ACCOUNTS, PATRONI_API_ACCOUNT, "taxes"}
     assert {name for name in DATABASE_ACCOUNTS if first[name] == second[name]} == set()
-    assert told["app_passwords"] == {"permits": first["permits"], "taxes": second["taxes"]}
+    assert variables["app_passwords"] == {"permits": first["permits"], "taxes": second["taxes"]}
 
 
-def test_database_beside_an_old_one_gets_passwords_and_the_old_one_keeps_its_own() -> None:
-    """Wherever in the file it is written."""
+def test_new_database_does_not_change_existing_passwords() -> None:
+    """This holds even if the new database comes first in the topology file."""
     first = fresh()
     data = clouds.topology()
     data["services"] = {**SECOND, **data["services"], **FIRST}
@@ -124,30 +129,32 @@ def test_database_beside_an_old_one_gets_passwords_and_the_old_one_keeps_its_own
     assert refresh_secrets(TWO, later, NOW).passwords == later.passwords
 
 
-def test_databases_that_were_made_with_one_password_keep_it() -> None:
-    """Another would lock the members of a running cluster out of each other."""
-    made = refresh_secrets(TWO, None, NOW)
-    older = replace(made, passwords={name: word for name, word in made.passwords.items() if "." not in name})
+def test_databases_deployed_with_shared_passwords_keep_them() -> None:
+    """New passwords would break authentication between the members of a running cluster."""
+    secrets = refresh_secrets(TWO, None, NOW)
+    older = replace(
+        secrets, passwords={name: password for name, password in secrets.passwords.items() if "." not in name}
+    )
 
     assert refresh_secrets(TWO, older, NOW) == older
 
 
-def test_extra_variables_carry_every_secret_and_nothing_of_the_authority() -> None:
-    """Hosts never see the key that signs."""
-    made = fresh()
-    told = str(secret_variables(HOSTS, made))
+def test_secret_variables_have_every_password_but_not_the_ca_key() -> None:
+    """Hosts never receive the CA's private key."""
+    secrets = fresh()
+    variables = str(secret_variables(HOSTS, secrets))
 
-    assert all(password in told for password in made.passwords.values())
-    assert made.authority.key.splitlines()[1] not in told
+    assert all(password in variables for password in secrets.passwords.values())
+    assert secrets.authority.key.splitlines()[1] not in variables
 
 
-def test_backups_are_sealed_with_a_passphrase_that_stays() -> None:
-    """It is made for a cloud that had none, never renewed, and no database host is told it as a password."""
+def test_backup_passphrase_is_created_once_and_never_rotated() -> None:
+    """It is not among the database passwords."""
     first = fresh()
     older = CloudSecrets(
         first.authority, first.hosts, {n: p for n, p in first.passwords.items() if n != BACKUP_PASSPHRASE_NAME}
     )
-    told = secret_variables(HOSTS, first)
+    variables = secret_variables(HOSTS, first)
 
     assert (
         refresh_secrets(HOSTS, older, NOW).passwords[BACKUP_PASSPHRASE_NAME] != first.passwords[BACKUP_PASSPHRASE_NAME]
@@ -156,28 +163,28 @@ def test_backups_are_sealed_with_a_passphrase_that_stays() -> None:
         refresh_secrets(HOSTS, first, NOW + timedelta(days=4000)).passwords[BACKUP_PASSPHRASE_NAME]
         == first.passwords[BACKUP_PASSPHRASE_NAME]
     )
-    assert told["backup_passphrase"] == mark_unsafe(first.passwords[BACKUP_PASSPHRASE_NAME])
-    assert BACKUP_PASSPHRASE_NAME not in told["database_passwords"]["citizen-db"]
+    assert variables["backup_passphrase"] == mark_unsafe(first.passwords[BACKUP_PASSPHRASE_NAME])
+    assert BACKUP_PASSPHRASE_NAME not in variables["database_passwords"]["citizen-db"]
 
 
-def test_secret_texts_are_in_no_certificate() -> None:
-    """What is looked for as a secret is not public anyway."""
-    made = fresh()
-    public = "".join(pair.certificate for pair in (made.authority, *made.hosts.values()))
+def test_secret_strings_do_not_occur_in_certificates() -> None:
+    """A search for leaked secrets therefore never matches public data."""
+    secrets = fresh()
+    public = "".join(pair.certificate for pair in (secrets.authority, *secrets.hosts.values()))
 
-    assert len(list_secret_strings(made)) == len(made.passwords) + 2 * (1 + len(made.hosts))
-    assert not [text for text in list_secret_strings(made) if text in public]
-
-
-def test_credentials_when_printed_show_no_secret() -> None:
-    """A traceback or a log of the object tells nothing."""
-    made = fresh()
-
-    assert not [text for text in list_secret_strings(made) if text in repr(made)]
+    assert len(list_secret_strings(secrets)) == len(secrets.passwords) + 2 * (1 + len(secrets.hosts))
+    assert not [text for text in list_secret_strings(secrets) if text in public]
 
 
-def test_key_of_a_host_belongs_to_its_certificate() -> None:
-    """The pair fits."""
+def test_secrets_repr_shows_no_secret() -> None:
+    """Logs and tracebacks cannot leak the secrets."""
+    secrets = fresh()
+
+    assert not [text for text in list_secret_strings(secrets) if text in repr(secrets)]
+
+
+def test_host_key_matches_its_certificate() -> None:
+    """Both have the same public key."""
     pair = fresh().hosts["files-west-1"]
     key = serialization.load_pem_private_key(pair.key.encode(), None)
     certificate = x509.load_pem_x509_certificate(pair.certificate.encode())

@@ -16,28 +16,28 @@ from topology.kinds import SERVICE_KIND_NAMES
 GOLDEN = ROOT / "tests" / "golden" / "inventories" / "quanzhou.json"
 
 
-def test_derive_for_quanzhou_gives_the_golden_inventory() -> None:
-    """Every variable and group of the shipped city is the one on record."""
-    found = derive_inventory(quanzhou(), Path("/cache/bundle"))
+def test_quanzhou_inventory_matches_the_golden_file() -> None:
+    """All variables and groups are compared."""
+    inventory = derive_inventory(quanzhou(), Path("/cache/bundle"))
 
-    plain = json.loads(json.dumps({"groups": found.groups, "variables": found.variables}))
+    plain = json.loads(json.dumps({"groups": inventory.groups, "variables": inventory.variables}))
     assert plain == json.loads(GOLDEN.read_text(encoding="utf-8"))
 
 
-def test_derive_twice_gives_the_same_inventory() -> None:
-    """Nothing but the topology enters."""
+def test_derive_is_deterministic_for_a_topology() -> None:
+    """The topology is the only input."""
     assert derive_inventory(clouds.hosts()) == derive_inventory(clouds.hosts())
 
 
-def test_derive_without_a_bundle_leaves_its_path_out() -> None:
-    """A repository is not told of a folder that is not there."""
-    found = derive_inventory(clouds.hosts())
+def test_derive_without_a_bundle_omits_its_path() -> None:
+    """Repositories get no path to a directory that does not exist."""
+    inventory = derive_inventory(clouds.hosts())
 
-    assert not [v for v in found.variables.values() if "repository_bundle" in v]
+    assert not [v for v in inventory.variables.values() if "repository_bundle" in v]
 
 
 def test_derive_groups_hosts_by_what_they_run() -> None:
-    """A DR database runs a store of its own, an entrance runs the proxy as well."""
+    """A DR database host also runs etcd, and a DNS host also runs the proxy."""
     groups = derive_inventory(clouds.hosts()).groups
 
     assert groups["runs_etcd"] == ("citizen-db-far-1", "quorum-east-1", "quorum-west-1", "quorum-far-1")
@@ -51,45 +51,45 @@ counts = st.integers(min_value=1, max_value=2)
 
 @settings(max_examples=25, deadline=None)
 @given(st.lists(counts, min_size=3, max_size=3), st.lists(counts, min_size=3, max_size=3))
-def test_derive_for_any_placement_names_only_hosts_that_are_there(databases: list[int], stores: list[int]) -> None:
-    """Whoever is named in a variable is a host of the cloud, under its own address."""
-    kept = {"citizen_db": clouds.service("postgresql", *databases), "quorum": clouds.service("etcd", *stores)}
-    register = clouds.hosts(**kept)
-    found = derive_inventory(register)
+def test_variables_name_only_existing_hosts_for_any_placement(databases: list[int], etcd_counts: list[int]) -> None:
+    """Every peer in a variable is a host of the cloud, with its correct address."""
+    services = {"citizen_db": clouds.service("postgresql", *databases), "quorum": clouds.service("etcd", *etcd_counts)}
+    registry = clouds.hosts(**services)
+    inventory = derive_inventory(registry)
 
-    addresses = {host.name: host.address for host in register.hosts}
-    for variables in found.variables.values():
-        for peer in named(variables):
+    addresses = {host.name: host.address for host in registry.hosts}
+    for variables in inventory.variables.values():
+        for peer in find_peers(variables):
             assert addresses[peer["name"]] == peer.get("address", addresses[peer["name"]])
 
 
 @settings(max_examples=25, deadline=None)
 @given(st.lists(counts, min_size=3, max_size=3))
-def test_derive_for_any_placement_tells_members_of_a_cluster_the_same(databases: list[int]) -> None:
-    """Members of one cluster agree on its store, its timings and its peers."""
-    found = derive_inventory(clouds.hosts(citizen_db=clouds.service("postgresql", *databases)))
+def test_cluster_members_get_the_same_settings_for_any_placement(databases: list[int]) -> None:
+    """They agree on their etcd members, timings and peers."""
+    inventory = derive_inventory(clouds.hosts(citizen_db=clouds.service("postgresql", *databases)))
 
     shared = ("patroni_etcd", "patroni_ttl", "patroni_peers", "patroni_synchronous", "patroni_standby_of")
     clusters: dict[str, list[object]] = {}
-    for variables in found.variables.values():
+    for variables in inventory.variables.values():
         if "patroni_scope" in variables:
             clusters.setdefault(variables["patroni_scope"], []).append([variables[name] for name in shared])
     assert set(clusters) == {"citizen-db", "citizen-db-far"}
-    assert all(told == cluster[0] for cluster in clusters.values() for told in cluster)
+    assert all(member_settings == cluster[0] for cluster in clusters.values() for member_settings in cluster)
 
 
-def test_derive_gives_a_part_all_its_variables_or_none() -> None:
-    """A host is in a part's group exactly when it has variables of that part."""
-    found = derive_inventory(clouds.hosts())
+def test_host_is_in_a_role_group_exactly_when_it_has_its_variables() -> None:
+    """A role's variables are those with the role's name as prefix."""
+    inventory = derive_inventory(clouds.hosts())
 
-    for part in {role for kind in SERVICE_KIND_NAMES for role in load_kind_settings(kind).ROLES}:
-        having = {host for host, v in found.variables.items() if any(key.startswith(f"{part}_") for key in v)}
-        assert having == set(found.groups.get(f"runs_{part}", ()))
+    for role_name in {role for kind in SERVICE_KIND_NAMES for role in load_kind_settings(kind).ROLES}:
+        having = {host for host, v in inventory.variables.items() if any(key.startswith(f"{role_name}_") for key in v)}
+        assert having == set(inventory.groups.get(f"runs_{role_name}", ()))
 
 
-def named(value: object) -> list[dict[str, str]]:
+def find_peers(value: object) -> list[dict[str, str]]:
     """Return every mapping with a host's name below a value."""
     if isinstance(value, dict):
-        below = [peer for item in value.values() for peer in named(item)]
+        below = [peer for item in value.values() for peer in find_peers(item)]
         return [value, *below] if "name" in value and "address" in value else below
-    return [peer for item in value for peer in named(item)] if isinstance(value, list) else []
+    return [peer for item in value for peer in find_peers(item)] if isinstance(value, list) else []

@@ -1,4 +1,4 @@
-"""Host keys come from consoles, and a new server's take the place of the old one's."""
+"""Host keys are parsed from console output and stored in a known_hosts file."""
 
 from __future__ import annotations
 
@@ -20,35 +20,35 @@ def block(*lines: str) -> str:
     return "\r\n".join([BEGIN, *lines, END, ""])
 
 
-def test_parse_console_reads_the_keys_of_a_block() -> None:
-    """Comments and line ends of the console are not part of a key."""
+def test_parse_reads_the_keys_of_a_console_block() -> None:
+    """Comments and line endings are not part of a key."""
     text = f"[  12.3] boot\r\n{block(key(1) + ' root@host', key(2, 'ssh-rsa') + ' root@host')}login:"
 
     assert parse_host_keys(text) == (key(1), key(2, "ssh-rsa"))
 
 
-def test_parse_console_after_a_second_boot_reads_the_last_block() -> None:
-    """A rebuilt server shows new keys below the old ones."""
+def test_parse_reads_the_last_block_after_a_second_boot() -> None:
+    """A rebuilt server prints its new keys after the old ones."""
     assert parse_host_keys(block(key(1)) + "reboot\n" + block(key(2))) == (key(2),)
 
 
-def test_parse_console_with_a_block_under_way_reads_the_whole_one_before() -> None:
-    """Half a block says nothing."""
+def test_parse_ignores_an_incomplete_block() -> None:
+    """The last complete block counts, if there is one."""
     assert parse_host_keys(block(key(1)) + BEGIN + "\n" + key(2)) == (key(1),)
     assert parse_host_keys(BEGIN + "\n" + key(2)) == ()
     assert parse_host_keys("no keys here") == ()
 
 
-def test_parse_console_leaves_out_what_is_no_key() -> None:
-    """A line whose data is of another kind, or that carries more than a key, is not believed."""
+def test_parse_ignores_invalid_key_lines() -> None:
+    """A line is invalid if its data has another key type, is truncated, or is not base64."""
     other = key(1).replace("ssh-ed25519", "ssh-rsa")
     split = key(2)[:30] + "\n" + key(2)[30:]
 
     assert parse_host_keys(block(other, split, "ssh-ed25519 AAAA; rm -rf /")) == ()
 
 
-def test_known_hosts_of_a_new_server_replace_those_of_the_old(tmp_path: Path) -> None:
-    """One address has the keys of one server only."""
+def test_keys_of_a_new_server_replace_those_of_the_old_one(tmp_path: Path) -> None:
+    """An address has the keys of only one server."""
     known = KnownHosts(tmp_path / "known_hosts")
     known.store([HostKeys("db-1", "10.0.0.2", "old", (key(1),)), HostKeys("db-2", "10.0.0.3", "two", (key(3),))])
 
@@ -61,8 +61,8 @@ def test_known_hosts_of_a_new_server_replace_those_of_the_old(tmp_path: Path) ->
     assert (tmp_path / "known_hosts").stat().st_mode & 0o777 == 0o600
 
 
-def test_known_hosts_for_another_host_at_the_same_address_forget_the_first(tmp_path: Path) -> None:
-    """An address that was given to another host is not known under the old name any more."""
+def test_reused_address_forgets_the_previous_host(tmp_path: Path) -> None:
+    """The old host name is removed from the file."""
     known = KnownHosts(tmp_path / "known_hosts")
     known.store([HostKeys("db-1", "10.0.0.2", "one", (key(1),))])
 
@@ -71,8 +71,8 @@ def test_known_hosts_for_another_host_at_the_same_address_forget_the_first(tmp_p
     assert list(known.read()) == ["app-1"]
 
 
-def test_unknown_are_hosts_whose_server_changed(tmp_path: Path) -> None:
-    """The same server need not be asked again, at whatever address: its console shows the keys but once."""
+def test_host_is_unknown_only_if_it_is_new_or_its_server_changed(tmp_path: Path) -> None:
+    """A server prints its keys only once, so a changed address alone must not require them again."""
     known = KnownHosts(tmp_path / "known_hosts")
     known.store([HostKeys(name, f"10.0.0.{n}", "id", (key(n),)) for n, name in enumerate(("a", "b", "c"), 1)])
 
@@ -80,8 +80,8 @@ def test_unknown_are_hosts_whose_server_changed(tmp_path: Path) -> None:
     assert known.find_unknown(wanted) == ("b", "d")
 
 
-def test_follow_of_a_server_with_a_new_address_keeps_its_keys(tmp_path: Path) -> None:
-    """Ssh looks them up by address; those of a server that was made again do not move."""
+def test_keys_follow_a_server_to_its_new_address(tmp_path: Path) -> None:
+    """Ssh looks keys up by address; the keys of a re-created server are not moved."""
     known = KnownHosts(tmp_path / "known_hosts")
     known.store([HostKeys("a", "10.0.0.1", "id", (key(1),)), HostKeys("b", "10.0.0.2", "old", (key(2),))])
 

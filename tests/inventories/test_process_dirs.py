@@ -1,4 +1,4 @@
-"""What a process lays in memory goes with it, however it ends."""
+"""A process's private runtime directory is removed however the process ends."""
 
 from __future__ import annotations
 
@@ -13,25 +13,25 @@ import pytest
 
 from inventories.process_dirs import clear_orphans, find_calling_process, process_dir_of
 
-LAYING = """
+KEY_WRITER = """
 import os, sys
 from pathlib import Path
-from inventories.process_dirs import own_folder
-(own_folder(Path(sys.argv[1])) / "a.key").write_text("secret")
-print("laid", flush=True)
+from inventories.process_dirs import own_process_dir
+(own_process_dir(Path(sys.argv[1])) / "a.key").write_text("secret")
+print("written", flush=True)
 sys.stdin.read()
 if sys.argv[2] == "error": raise SystemExit(1)
 """
 
 
 @pytest.mark.parametrize("end", ["return", "error", "SIGKILL", "SIGTERM", "SIGHUP"])
-def test_own_folder_is_gone_soon_after_its_process(tmp_path: Path, end: str) -> None:
-    """No later run is needed for it."""
-    words = [sys.executable, "-c", LAYING, str(tmp_path), end]
-    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+def test_process_directory_is_removed_soon_after_the_process_ends(tmp_path: Path, end: str) -> None:
+    """No later govcloud run is needed to clean up."""
+    argv = [sys.executable, "-c", KEY_WRITER, str(tmp_path), end]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout
         assert process.stdin
-        assert process.stdout.readline() == b"laid\n"
+        assert process.stdout.readline() == b"written\n"
         assert [key.read_text() for key in tmp_path.glob("of-*/a.key")] == ["secret"]
         if end.startswith("SIG"):
             process.send_signal(signal.Signals[end])
@@ -44,8 +44,8 @@ def test_own_folder_is_gone_soon_after_its_process(tmp_path: Path, end: str) -> 
     assert list(tmp_path.iterdir()) == []
 
 
-def test_clear_orphans_removes_what_the_dead_left_and_spares_the_living(tmp_path: Path) -> None:
-    """A process that was given the number of a dead one owns nothing of his."""
+def test_clear_orphans_removes_only_directories_of_dead_processes(tmp_path: Path) -> None:
+    """A process that reuses a dead process's pid does not own its directory."""
     mine = process_dir_of(tmp_path, os.getpid())
     recycled = tmp_path / f"of-{os.getpid()}-1"
     with subprocess.Popen(["sleep", "60"]) as other:
@@ -61,14 +61,14 @@ def test_clear_orphans_removes_what_the_dead_left_and_spares_the_living(tmp_path
     assert sorted(path.name for path in tmp_path.iterdir()) == sorted([mine.name, "run-1"])
 
 
-def test_asker_of_a_command_in_a_script_is_the_job_that_goes_on() -> None:
-    """Ansible asks through a shell that is over before it enters the first host."""
-    program = "from inventories.process_dirs import asker; print(asker())"
+def test_calling_process_of_a_nested_shell_is_the_outer_job() -> None:
+    """Ansible runs the inventory script in a shell that exits before Ansible connects to any host."""
+    program = "from inventories.process_dirs import find_calling_process; print(find_calling_process())"
     with subprocess.Popen(
         ["sh", "-c", f"sh -c '\"$0\" -c \"{program}\"; :' {sys.executable}; :"],
         stdout=subprocess.PIPE, start_new_session=True, text=True,
     ) as job:  # fmt: skip
-        said, _ = job.communicate(timeout=30)
+        output, _ = job.communicate(timeout=30)
 
-    assert int(said) == job.pid
+    assert int(output) == job.pid
     assert find_calling_process() != os.getpid()

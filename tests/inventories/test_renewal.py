@@ -1,4 +1,4 @@
-"""Hosts that are one stage apart accept each other, and in the end nothing old is accepted."""
+"""Secret rotation: hosts that are one stage apart accept each other, and old secrets are rejected at the end."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from tests.inventories.test_vault import vault
 
 
 def stages(first, secrets=SECRET_KINDS):
-    found = [first, begin_renewal(HOSTS, first, secrets, NOW)]
-    while found[-1].renewal:
-        found.append(advance_renewal(HOSTS, found[-1], NOW))
-    return found
+    states = [first, begin_renewal(HOSTS, first, secrets, NOW)]
+    while states[-1].renewal:
+        states.append(advance_renewal(HOSTS, states[-1], NOW))
+    return states
 
 
 def accepts(one, other):
@@ -31,25 +31,25 @@ def accepts(one, other):
     }
 
 
-def test_neighbouring_stages_accept_each_other():
-    """Also in a second renewal; the passphrase of the backups stays."""
+def test_adjacent_stages_accept_each_other():
+    """This also holds in a second rotation; the backup passphrase never changes."""
     once = stages(fresh())
-    for found in (once, stages(once[-1])):
-        assert all(accepts(*two) == {True} for pair in pairwise(found) for two in permutations(pair))
-        assert accepts(found[-1], found[0]) == {False}
-        assert found[-1].passwords[BACKUP_PASSPHRASE_NAME] == found[0].passwords[BACKUP_PASSPHRASE_NAME]
+    for states in (once, stages(once[-1])):
+        assert all(accepts(*two) == {True} for pair in pairwise(states) for two in permutations(pair))
+        assert accepts(states[-1], states[0]) == {False}
+        assert states[-1].passwords[BACKUP_PASSPHRASE_NAME] == states[0].passwords[BACKUP_PASSPHRASE_NAME]
 
 
-def test_renewal_changes_only_what_was_named():
-    """A new authority ends no database session."""
+def test_rotation_changes_only_the_selected_secrets():
+    """Rotating the CA ends no database session."""
     first, *_, retiring, last = stages(fresh(), ["authority"])
 
     assert (last.passwords, last.ssh_key, retiring.renewal.end_sessions) == (first.passwords, "", "")
     assert last.authority != first.authority
 
 
-def test_every_stage_is_stored_sealed_and_whole(tmp_path):
-    """A renewal that was killed goes on from the file."""
+def test_every_stage_is_stored_encrypted_and_complete(tmp_path):
+    """An interrupted rotation resumes from the file."""
     for stage in stages(fresh()):
         vault(tmp_path).write(stage)
         text = vault(tmp_path).path.read_text()
@@ -58,24 +58,25 @@ def test_every_stage_is_stored_sealed_and_whole(tmp_path):
         assert not [secret for secret in ("PRIVATE KEY", *list_secret_strings(stage)) if secret in text]
 
 
-def test_second_renewal_waits_for_the_first():
-    """It would forget secrets that hosts still use."""
-    with pytest.raises(GateRefused, match="switch"):
+def test_second_rotation_is_refused_while_one_is_in_progress():
+    """It would discard secrets that hosts still use."""
+    with pytest.raises(GateRefused, match="switch") as caught:
         begin_renewal(HOSTS, stages(fresh())[2], ["passwords"], NOW)
+    assert caught.value.code == "rotation-in-progress"
 
 
-def test_authority_near_its_end_gets_a_successor_in_time():
-    """Announced a year before, taken three months before; one that has expired is replaced at once."""
+def test_expiring_ca_is_replaced_in_time():
+    """The new CA is announced a year before expiry and is urgent three months before; an expired CA is replaced."""
     days = {day: NOW + timedelta(days=day) for day in (3200, 3300, 3600, 3700)}
-    found = {day: renew_expiring(HOSTS, fresh(), now) for day, now in days.items()}
+    states = {day: renew_expiring(HOSTS, fresh(), now) for day, now in days.items()}
 
-    assert (found[3200].renewal, found[3300].renewal.stage) == (None, RenewalStage.ANNOUNCE)
-    assert [is_renewal_urgent(found[day], days[day]) for day in (3300, 3600)] == [False, True]
-    assert days_left(found[3700].authority.certificate, days[3700]) > 3000
+    assert (states[3200].renewal, states[3300].renewal.stage) == (None, RenewalStage.ANNOUNCE)
+    assert [is_renewal_urgent(states[day], days[day]) for day in (3300, 3600)] == [False, True]
+    assert days_left(states[3700].authority.certificate, days[3700]) > 3000
 
 
-def test_key_from_nova_is_revoked_in_the_last_stage_only():
-    """Until then either key opens a host."""
+def test_nova_key_is_revoked_only_in_the_last_stage():
+    """Until then, hosts accept both SSH keys."""
     nova = generate_ssh_key()
     revoked = [ssh_variables(stage.ssh_keys, [nova])["base_ssh_revoked"] for stage in stages(fresh())]
 

@@ -1,4 +1,4 @@
-"""Who runs the network is told each subnet with the router that leads to it."""
+"""The route list for network teams: each subnet with its next hop."""
 
 from __future__ import annotations
 
@@ -17,31 +17,31 @@ from inventories.routes import RoutesReport, list_routes
 from tests.inventories.recorded import QUANZHOU
 
 
-def asked(source: Path, home: Path, ask: Callable[..., Mapping[str, Any]], *sites: str) -> RoutesReport:
-    return list_routes(source, sites, {"GOVCLOUD_HOME": str(home)}, lambda _: None, ask)
+def build_report(source: Path, home: Path, query_sites: Callable[..., Mapping[str, Any]], *sites: str) -> RoutesReport:
+    return list_routes(source, sites, {"GOVCLOUD_HOME": str(home)}, lambda _: None, query_sites)
 
 
-def nobody(*_: Any) -> Mapping[str, Any]:
+def fail_if_queried(*_: Any) -> Mapping[str, Any]:
     raise AssertionError("no site is asked")
 
 
-def test_routes_before_the_build_are_planned_and_ask_nobody(tmp_path: Path) -> None:
-    """Every subnet is there, and none has a next hop."""
-    report = asked(QUANZHOU, tmp_path, nobody)
+def test_routes_of_an_undeployed_cloud_need_no_site_query(tmp_path: Path) -> None:
+    """Every subnet is listed, and none has a next hop."""
+    report = build_report(QUANZHOU, tmp_path, fail_if_queried)
 
     assert len({route.subnet.cidr for route in report.routes}) == len(report.routes) > 10
     assert {(route.built, route.next_hop) for route in report.routes} == {(False, None)}
     assert report.exit_code == 0
 
 
-def test_routes_of_one_site_leave_the_others_out(tmp_path: Path) -> None:
-    """One team may run one site's network."""
-    assert {route.subnet.site for route in asked(QUANZHOU, tmp_path, nobody, "anxi").routes} == {"anxi"}
+def test_routes_can_be_limited_to_one_site(tmp_path: Path) -> None:
+    """Each site's network may have its own team."""
+    assert {route.subnet.site for route in build_report(QUANZHOU, tmp_path, fail_if_queried, "anxi").routes} == {"anxi"}
 
 
 @pytest.fixture
-def built(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let every department have routers, named after its stack."""
+def deployed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give every department routers that are named after its stack."""
 
     def outputs(stack: str) -> Mapping[str, Any]:
         return {"networks": {zone: {"router": f"{stack}-{zone}"} for zone in ("extranet", "intranet", "private")}}
@@ -50,7 +50,7 @@ def built(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class Neutron:
-    """Has two routers at each site: one with a gateway, one whose gateway is of another version of IP alone."""
+    """A fake Neutron with the health department's routers, an IPv6-only router and a router without a gateway."""
 
     def __init__(self, site: str) -> None:
         self.network = self
@@ -70,27 +70,27 @@ class Neutron:
         ]
 
 
-def test_routes_of_a_built_cloud_have_the_address_of_the_router(built: None, tmp_path: Path) -> None:
-    """It is Neutron's own word; a router that is not there leaves the next hop unknown."""
+def test_routes_of_a_deployed_cloud_have_the_router_address(deployed: None, tmp_path: Path) -> None:
+    """The address comes from Neutron; a missing router leaves the next hop unknown."""
 
-    def ask(sites: Mapping[str, str], question: Callable[[str, Any], Any], _: Any) -> Mapping[str, Any]:
-        return {site: question(site, Neutron(site)) for site in sites}
+    def query_sites(sites: Mapping[str, str], query: Callable[[str, Any], Any], _: Any) -> Mapping[str, Any]:
+        return {site: query(site, Neutron(site)) for site in sites}
 
-    report = asked(QUANZHOU, tmp_path, ask)
+    report = build_report(QUANZHOU, tmp_path, query_sites)
 
     hops = {(route.subnet.department == "health", route.next_hop) for route in report.routes if route.built}
     assert hops == {(True, "198.51.100.7"), (False, None)}
     assert {"198.51.100.7"} < {str(cell) for table in routes_tables(report) for row in table.rows for cell in row}
 
 
-def test_routes_where_a_site_is_dark_say_so_and_are_not_called_planned(built: None, tmp_path: Path) -> None:
-    """The other sites' next hops are there nevertheless."""
+def test_routes_of_an_unreachable_site_are_deployed_with_unknown_next_hop(deployed: None, tmp_path: Path) -> None:
+    """The next hops of the other sites are still listed."""
 
-    def ask(sites: Mapping[str, str], question: Callable[[str, Any], Any], _: Any) -> Mapping[str, Any]:
-        dark: GovcloudError = SiteUnreachable(Text("silent", "无应答"), where="anxi")
-        return {site: dark if site == "anxi" else question(site, Neutron(site)) for site in sites}
+    def query_sites(sites: Mapping[str, str], query: Callable[[str, Any], Any], _: Any) -> Mapping[str, Any]:
+        unreachable: GovcloudError = SiteUnreachable(Text("silent", "无应答"), where="anxi")
+        return {site: unreachable if site == "anxi" else query(site, Neutron(site)) for site in sites}
 
-    report = asked(QUANZHOU, tmp_path, ask)
+    report = build_report(QUANZHOU, tmp_path, query_sites)
 
     assert report.exit_code == 5
     assert [error.where for error in report.messages] == ["anxi"]

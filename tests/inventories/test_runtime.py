@@ -1,4 +1,4 @@
-"""Keys in clear lie in memory, and only their owner can read them."""
+"""Unencrypted keys are stored only on tmpfs, readable only by their owner."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SHM = Path("/dev/shm")
 
 @pytest.fixture
 def memory() -> Path:
-    """Return a folder in memory of this test's own."""
+    """Return a temporary directory on tmpfs."""
     if file_system_type(SHM) != "tmpfs":
         pytest.skip("no tmpfs at /dev/shm")
     folder = SHM / f"govcloud-test-{os.getpid()}"
@@ -23,8 +23,8 @@ def memory() -> Path:
     return folder
 
 
-def test_runtime_folder_is_private_and_in_memory(memory: Path) -> None:
-    """Mode 0700, below the first place that is in memory."""
+def test_runtime_directory_is_private_and_on_tmpfs(memory: Path) -> None:
+    """It has mode 0700 and is below the first candidate that is on tmpfs."""
     try:
         folder = create_runtime_dir("city", {"XDG_RUNTIME_DIR": str(memory)})
 
@@ -36,31 +36,33 @@ def test_runtime_folder_is_private_and_in_memory(memory: Path) -> None:
             path.rmdir()
 
 
-def test_runtime_folder_on_a_disk_is_refused(tmp_path: Path) -> None:
-    """A place that is not in memory is never used."""
+def test_runtime_directory_on_a_disk_is_refused(tmp_path: Path) -> None:
+    """Nothing is created there."""
     if file_system_type(tmp_path) in {"tmpfs", "ramfs"}:
         pytest.skip("the tests' own folder is in memory")
 
-    with pytest.raises(GateRefused, match="no folder in memory"):
+    with pytest.raises(GateRefused) as caught:
         create_runtime_dir("city", {}, (tmp_path,))
+    assert caught.value.code == "tmpfs-unavailable"
     assert list(tmp_path.iterdir()) == []
 
 
-def test_runtime_folder_that_others_can_read_is_refused(memory: Path) -> None:
-    """Somebody who made the folder first does not get to read our keys."""
+def test_runtime_directory_readable_by_others_is_refused(memory: Path) -> None:
+    """Another user who created the directory first must not be able to read the keys."""
     ours = memory / f"govcloud-{os.getuid()}"
     ours.mkdir(mode=0o755)
     ours.chmod(0o755)
     try:
-        with pytest.raises(GateRefused, match="others can read"):
+        with pytest.raises(GateRefused) as caught:
             create_runtime_dir("city", {}, (memory,))
+        assert caught.value.code == "runtime-directory-insecure"
     finally:
         ours.rmdir()
         memory.rmdir()
 
 
-def test_write_private_keeps_others_out_from_the_first_byte(tmp_path: Path) -> None:
-    """Mode 0600, whatever the umask says."""
+def test_write_private_ignores_the_umask(tmp_path: Path) -> None:
+    """The file has mode 0600, and no temporary file remains."""
     before = os.umask(0)
     try:
         write_private(tmp_path / "key", "text")

@@ -28,17 +28,21 @@ def _check_quotas_and_capacity(needs: SiteRequirements, facts: SiteFacts) -> Ite
 def _check_department_quota(typed: DepartmentInputs, server_sets: list[RequiredServers]) -> Iterator[PreflightFinding]:
     """Compare what a department's servers need with the quota that the topology gives the department."""
     quota: QuotaInput = typed.quota
-    floating = sum(len(one.servers) for one in typed.sets if one.floating)
-    rows = (
-        ("vcpus", sum(one.count * one.flavor.vcpus for one in server_sets), quota.cores),
-        ("ram_gb", sum(one.count * one.flavor.ram_gb for one in server_sets), quota.ram_mb // 1024),
-        ("disk_gb", sum(one.count * one.volume_gb for one in server_sets), quota.disk_gb),
-        ("servers", sum(one.count for one in server_sets), quota.servers),
-        ("volumes", sum(one.count for one in server_sets if one.volume_gb), quota.volumes),
+    floating = sum(len(server_set.servers) for server_set in typed.sets if server_set.floating)
+    demands = (
+        ("vcpus", sum(server_set.count * server_set.flavor.vcpus for server_set in server_sets), quota.cores),
+        (
+            "ram_gb",
+            sum(server_set.count * server_set.flavor.ram_gb for server_set in server_sets),
+            quota.ram_mb // 1024,
+        ),
+        ("disk_gb", sum(server_set.count * server_set.volume_gb for server_set in server_sets), quota.disk_gb),
+        ("servers", sum(server_set.count for server_set in server_sets), quota.servers),
+        ("volumes", sum(server_set.count for server_set in server_sets if server_set.volume_gb), quota.volumes),
         ("networks", len(typed.nets), quota.networks),
         ("floating_addresses", floating, quota.floating_addresses),
     )
-    for name, needed, given in rows:
+    for name, needed, given in demands:
         if needed > given:
             key = f"departments.{typed.department}.quota"
             yield failed(
@@ -50,11 +54,11 @@ def _check_department_quota(typed: DepartmentInputs, server_sets: list[RequiredS
 
 def _check_admin_quota(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
     """Check that the admin project's Neutron quota covers the resources that the foundation creates."""
-    wanted = needs.shared_objects
-    if not wanted:
+    required = needs.shared_objects
+    if not required:
         return
     free = require_fact(facts.allowance)
-    for kind, count in wanted.items():
+    for kind, count in required.items():
         left = free.get(kind, UNLIMITED)
         if UNLIMITED < left < count:
             yield failed(
@@ -68,11 +72,11 @@ def _check_admin_quota(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Pr
 
 
 def _check_tenant_networks(needs: SiteRequirements, left: int | None) -> Iterator[PreflightFinding]:
-    wanted = len(needs.ranges)
-    if left is not None and left < wanted:
+    required = len(needs.ranges)
+    if left is not None and left < required:
         yield failed(
             Text(f"Neutron can allocate only {left} more tenant networks", f"Neutron 还可分配 {left} 个租户网络"),
-            Text(f"{wanted} for departments and zones", f"各部门与网络区需要 {wanted} 个"),
+            Text(f"{required} for departments and zones", f"各部门与网络区需要 {required} 个"),
             Text(
                 "widen the ML2 range (`network_vlan_ranges` or `vni_ranges`), or delete unused networks",
                 "请扩大其范围（ML2 的 `network_vlan_ranges` 或 `vni_ranges`），或删除不再需要的网络",
@@ -83,24 +87,24 @@ def _check_tenant_networks(needs: SiteRequirements, left: int | None) -> Iterato
 def _check_compute_capacity(
     needs: SiteRequirements, capacities: tuple[FreeCapacity, ...]
 ) -> Iterator[PreflightFinding]:
-    wanted = {
-        "vcpus": sum(one.count * one.flavor.vcpus for one in needs.unstarted_servers),
-        "ram_gb": sum(one.count * one.flavor.ram_gb for one in needs.unstarted_servers),
-        "disk_gb": sum(one.count * one.flavor.disk_gb for one in needs.unstarted_servers),
+    required = {
+        "vcpus": sum(server_set.count * server_set.flavor.vcpus for server_set in needs.unstarted_servers),
+        "ram_gb": sum(server_set.count * server_set.flavor.ram_gb for server_set in needs.unstarted_servers),
+        "disk_gb": sum(server_set.count * server_set.flavor.disk_gb for server_set in needs.unstarted_servers),
     }
     free = {
         "vcpus": sum(capacity.vcpus for capacity in capacities),
         "ram_gb": sum(capacity.ram_mb for capacity in capacities) // 1024,
         "disk_gb": sum(capacity.disk_gb for capacity in capacities),
     }
-    if all(free[kind] >= wanted[kind] for kind in wanted):
+    if all(free[kind] >= required[kind] for kind in required):
         yield passed(Text(f"free: {_format_amounts(free)}", f"可用：{_format_amounts(free)}"))
         return
     yield failed(
         Text(f"the compute hosts have {_format_amounts(free)} free", f"计算节点可用：{_format_amounts(free)}"),
         Text(
-            f"{_format_amounts(wanted)} for the servers still to be created",
-            f"待建服务器需要 {_format_amounts(wanted)}",
+            f"{_format_amounts(required)} for the servers still to be created",
+            f"待建服务器需要 {_format_amounts(required)}",
         ),
         Text("add compute hosts, or raise the allocation ratio", "请增加计算节点，或调整超分比例"),
         Text("place fewer servers at this site, or use smaller flavors", "减少该中心的服务器，或使用更小的规格"),
@@ -129,7 +133,7 @@ def _check_compute_hosts(needs: SiteRequirements, facts: SiteFacts) -> Iterator[
         return
     host_count = sum(1 for host in hosts if host.up and zone in {None, host.zone})
     if needs.servers:
-        yield _check_anti_affinity(max(needs.servers, key=lambda one: one.count), host_count)
+        yield _check_anti_affinity(max(needs.servers, key=lambda server_set: server_set.count), host_count)
     if needs.volumes_gb and VOLUME_SERVICE in require_fact(facts.services):  # check P02 reports a missing Cinder
         yield from _check_block_storage(needs, facts)
 
@@ -149,16 +153,19 @@ def _check_anti_affinity(largest: RequiredServers, hosts: int) -> PreflightFindi
 
 
 def _check_block_storage(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    pools, wanted = require_fact(facts.pools), sum(one.count * one.volume_gb for one in needs.unstarted_servers)
+    pools, required = (
+        require_fact(facts.pools),
+        sum(server_set.count * server_set.volume_gb for server_set in needs.unstarted_servers),
+    )
     if not pools:
         observed = Text("Cinder has no storage backend", "Cinder 没有存储后端")
         needed = Text("a storage backend for data volumes", "用于数据卷的存储后端")
         yield failed(observed, needed, Text("start cinder-volume", "请启用 cinder-volume"), NO_VOLUMES_FIX)
         return
     free_gb = [pool.free_gb for pool in pools if pool.free_gb is not None]
-    if len(free_gb) == len(pools) and sum(free_gb) < wanted:
+    if len(free_gb) == len(pools) and sum(free_gb) < required:
         observed = Text(f"{sum(free_gb):.0f} GiB are free in Cinder", f"Cinder 剩余 {sum(free_gb):.0f} GiB")
-        needed = Text(f"{wanted} GiB for data volumes", f"数据卷共需 {wanted} GiB")
+        needed = Text(f"{required} GiB for data volumes", f"数据卷共需 {required} GiB")
         yield failed(observed, needed, Text("add block storage", "请扩充块存储"), NO_VOLUMES_FIX)
 
 

@@ -28,34 +28,34 @@ def _check_images(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Preflig
 
 
 def _check_glance_image(
-    needs: SiteRequirements, name: str, wanted: str, images: tuple[GlanceImage, ...]
+    needs: SiteRequirements, name: str, name_or_id: str, images: tuple[GlanceImage, ...]
 ) -> Iterator[PreflightFinding]:
     """Check a Glance image, looked up as the deployment does: by id, or as the newest public image with the name."""
     key = f"{needs.key}.images.{name}"
-    found = [image for image in images if wanted in {image.id, image.name}]
-    if not found:
-        observed = Text(f"Glance has no image {wanted}", f"Glance 中没有镜像 {wanted}")
+    matches = [image for image in images if name_or_id in {image.id, image.name}]
+    if not matches:
+        observed = Text(f"Glance has no image {name_or_id}", f"Glance 中没有镜像 {name_or_id}")
         needed = Text("an image to create servers from", "可用于创建服务器的镜像")
         yield failed(
             observed,
             needed,
-            Text(f"upload the image as {wanted}", f"请上传并命名为 {wanted}"),
+            Text(f"upload the image as {name_or_id}", f"请上传并命名为 {name_or_id}"),
             Text(f"set {key} to the name or id of an existing image", f"将 {key} 设为已有镜像的名称或 ID"),
         )
         return
-    allowed = SHARED_VISIBILITIES if is_uuid(wanted) else frozenset({"public"})
-    image = next((image for image in found if image.visibility in allowed), found[0])
+    allowed = SHARED_VISIBILITIES if is_uuid(name_or_id) else frozenset({"public"})
+    image = next((image for image in matches if image.visibility in allowed), matches[0])
     if image.visibility not in allowed:
         command = f"openstack image set --public {image.id}"
         yield failed(
-            Text(f"the image {wanted} is {image.visibility}", f"镜像 {wanted} 的可见性为 {image.visibility}"),
+            Text(f"the image {name_or_id} is {image.visibility}", f"镜像 {name_or_id} 的可见性为 {image.visibility}"),
             Text(
                 "a public image, because each department has its own project", "public：各部门在自己的项目中创建服务器"
             ),
             Text(command, command),
         )
     if image.status != "active":
-        observed = Text(f"the image {wanted} is {image.status}", f"镜像 {wanted} 的状态为 {image.status}")
+        observed = Text(f"the image {name_or_id} is {image.status}", f"镜像 {name_or_id} 的状态为 {image.status}")
         yield failed(
             observed,
             Text("an active image", "状态为 active 的镜像"),
@@ -77,8 +77,11 @@ def _check_image_file(needs: SiteRequirements, name: str, image: Image, facts: S
         needed = Text("a disk_format that matches the file", "与文件一致的格式")
         yield failed(observed, needed, fix=Text(f"{key}.disk_format: raw", f"{key}.disk_format: raw"))
     elif file.kind not in {"qcow2", "disk"}:
-        own, given = f"{key}: {{file: images/NAME.qcow2, disk_format: qcow2}}", f"{needs.key}.images"
-        fix = Text(f"{own}; or {given}: {{{name}: GLANCE_IMAGE}}", f"{own}；或 {given}: {{{name}: Glance 已有的镜像}}")
+        file_example, given = f"{key}: {{file: images/NAME.qcow2, disk_format: qcow2}}", f"{needs.key}.images"
+        fix = Text(
+            f"{file_example}; or {given}: {{{name}: GLANCE_IMAGE}}",
+            f"{file_example}；或 {given}: {{{name}: Glance 已有的镜像}}",
+        )
         yield failed(observed, BOOTABLE_DISK, fix=fix)
     else:
         yield from _check_flavor_sizes(needs, name, file.disk_gb, 0)
@@ -105,16 +108,18 @@ def _describe_file(image: Image, file: ImageFile) -> Text:
 
 def _check_flavor_sizes(needs: SiteRequirements, image: str, disk_gb: int, ram_mb: int) -> Iterator[PreflightFinding]:
     """Yield a finding for each server set whose flavor is below the image's minimum disk or memory."""
-    for one in needs.servers:
-        if one.image == image and (one.flavor.disk_gb < disk_gb or one.flavor.ram_gb * 1024 < ram_mb):
-            size = f"{one.flavor.disk_gb} GB disk, {one.flavor.ram_gb} GiB RAM"
+    for server_set in needs.servers:
+        if server_set.image == image and (
+            server_set.flavor.disk_gb < disk_gb or server_set.flavor.ram_gb * 1024 < ram_mb
+        ):
+            size = f"{server_set.flavor.disk_gb} GB disk, {server_set.flavor.ram_gb} GiB RAM"
             yield failed(
-                Text(f"the flavor of {one.name} has {size}", f"{one.name} 的规格为 {size}"),
+                Text(f"the flavor of {server_set.name} has {size}", f"{server_set.name} 的规格为 {size}"),
                 Text(
                     f"{disk_gb} GB of disk and {ram_mb} MiB of memory for {image}",
                     f"{image} 需要磁盘 {disk_gb} GB、内存 {ram_mb} MiB",
                 ),
-                fix=Text(f"use a larger flavor for {one.name}", f"为 {one.name} 使用更大的规格"),
+                fix=Text(f"use a larger flavor for {server_set.name}", f"为 {server_set.name} 使用更大的规格"),
             )
 
 

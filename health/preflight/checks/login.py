@@ -84,14 +84,16 @@ def _check_region(entry: str, login: KeystoneLogin) -> Iterator[PreflightFinding
 
 
 def _check_api_versions(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    found = require_fact(facts.services)
+    versions = require_fact(facts.services)
     for kind, minimum in MIN_API_VERSIONS.items():
-        service = found.get(kind)
+        service = versions.get(kind)
         if service is None and kind == VOLUME_SERVICE and not needs.volumes_gb:
             continue  # Cinder is not needed without volumes
-        wanted = Text(f"{kind} {_format_version(minimum)} or newer", f"{kind} {_format_version(minimum)} 或更新版本")
+        requirement = Text(
+            f"{kind} {_format_version(minimum)} or newer", f"{kind} {_format_version(minimum)} 或更新版本"
+        )
         if service is None:
-            yield _missing_service_finding(needs, kind, wanted)
+            yield _missing_service_finding(needs, kind, requirement)
         elif isinstance(service, GovcloudError):
             verdict = Verdict.UNKNOWN if isinstance(service, SiteUnreachable) else Verdict.FAIL
             yield PreflightFinding(verdict, service.what, fix=service.fix)
@@ -99,17 +101,17 @@ def _check_api_versions(needs: SiteRequirements, facts: SiteFacts) -> Iterator[P
             observed = Text(
                 f"the {kind} API version is {_format_version(actual)}", f"{kind} 版本为 {_format_version(actual)}"
             )
-            yield failed(observed, wanted, Text("upgrade OpenStack", "请升级 OpenStack"))
+            yield failed(observed, requirement, Text("upgrade OpenStack", "请升级 OpenStack"))
 
 
-def _missing_service_finding(needs: SiteRequirements, kind: str, wanted: Text) -> PreflightFinding:
+def _missing_service_finding(needs: SiteRequirements, kind: str, requirement: Text) -> PreflightFinding:
     observed = Text(f"the service catalog has no {kind} endpoint", f"服务目录中没有 {kind}")
     if kind == VOLUME_SERVICE:
         size = needs.volumes_gb
-        wanted = Text(f"{wanted.en}, for {size} GiB of volumes", f"{wanted.zh}，用于 {size} GiB 数据卷")
+        requirement = Text(f"{requirement.en}, for {size} GiB of volumes", f"{requirement.zh}，用于 {size} GiB 数据卷")
     return failed(
         observed,
-        wanted,
+        requirement,
         Text(f"install the {kind} service, or add it to the catalog", f"请安装该服务，或将其加入服务目录：{kind}"),
         NO_VOLUMES_FIX if kind == VOLUME_SERVICE else NOTHING,
     )
@@ -130,7 +132,9 @@ def _check_roles(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Prefligh
         if name in observed:
             continue
         actual = ", ".join(sorted(observed))
-        substitute = next((one for one in (role, *SUBSTITUTE_ROLES.get(role, ())) if one in observed), "")
+        substitute = next(
+            (candidate for candidate in (role, *SUBSTITUTE_ROLES.get(role, ())) if candidate in observed), ""
+        )
         fix = Text(f"{needs.key}.roles: {{{role}: {substitute}}}", f"{needs.key}.roles: {{{role}: {substitute}}}")
         yield failed(
             Text(f"Keystone has no role {name}; existing roles: {actual}", f"没有角色 {name}；现有 {actual}"),

@@ -31,33 +31,34 @@ def _check_external_networks(needs: SiteRequirements, facts: SiteFacts) -> Itera
 
 
 def _check_existing_network(needs: SiteRequirements, edge: EdgeNetwork, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    key, wanted = f"{needs.key}.external.{edge.zone}", edge.given.network or ""
-    named = [net for net in require_fact(facts.networks) if wanted in {net.id, net.name}]
-    found = [net for net in named if net.external]
+    key, name_or_id = f"{needs.key}.external.{edge.zone}", edge.given.network or ""
+    named = [net for net in require_fact(facts.networks) if name_or_id in {net.id, net.name}]
+    matches = [net for net in named if net.external]
     if not named:
         yield _missing_network_finding(
-            key, wanted, [net.name for net in require_fact(facts.networks) if net.external], _network_request(edge)
+            key, name_or_id, [net.name for net in require_fact(facts.networks) if net.external], _network_request(edge)
         )
-    elif not found:
+    elif not matches:
         site_request = f"openstack network set --external {named[0].id}"
-        observed = Text(f"the network {wanted} is not external", f"网络 {wanted} 不是外部网络")
+        observed = Text(f"the network {name_or_id} is not external", f"网络 {name_or_id} 不是外部网络")
         yield failed(observed, PROVIDER_NETWORK, Text(site_request, site_request))
-    elif len(found) > 1:
-        ids = ", ".join(net.id for net in found)
+    elif len(matches) > 1:
+        ids = ", ".join(net.id for net in matches)
         observed = Text(
-            f"{len(found)} external networks are named {wanted}", f"有 {len(found)} 个名为 {wanted} 的外部网络"
+            f"{len(matches)} external networks are named {name_or_id}",
+            f"有 {len(matches)} 个名为 {name_or_id} 的外部网络",
         )
         fix = Text(f"{key}.network: one of {ids}", f"{key}.network：{ids} 之一")
         yield failed(
             observed, Text("a name or id that matches exactly one network", "仅对应一个网络的名称或 ID"), fix=fix
         )
     else:
-        yield from _check_provider_settings(key, edge, found[0])
-        yield from _check_subnet(key, edge, found[0], facts)
+        yield from _check_provider_settings(key, edge, matches[0])
+        yield from _check_subnet(key, edge, matches[0], facts)
 
 
-def _missing_network_finding(key: str, wanted: str, externals: list[str], site_request: Text) -> PreflightFinding:
-    observed = Text(f"there is no network {wanted}", f"没有网络 {wanted}")
+def _missing_network_finding(key: str, name_or_id: str, externals: list[str], site_request: Text) -> PreflightFinding:
+    observed = Text(f"there is no network {name_or_id}", f"没有网络 {name_or_id}")
     if externals:
         has = ", ".join(externals)
         observed = Text(f"{observed.en}; existing external networks: {has}", f"{observed.zh}；现有外部网络：{has}")
@@ -73,15 +74,18 @@ def _network_request(edge: EdgeNetwork) -> Text:
     )
 
 
-def _check_provider_settings(key: str, edge: EdgeNetwork, found: SiteNetwork) -> Iterator[PreflightFinding]:
+def _check_provider_settings(key: str, edge: EdgeNetwork, network: SiteNetwork) -> Iterator[PreflightFinding]:
     """Compare an existing network's type, physical network and segment with those that the topology specifies."""
     declared_fields = edge.given.model_fields_set
-    rows = (("type", edge.given.type, found.kind), ("physical_network", edge.given.physical_network, found.physical))
-    for name, declared, observed in rows:
+    comparisons = (
+        ("type", edge.given.type, network.kind),
+        ("physical_network", edge.given.physical_network, network.physical),
+    )
+    for name, declared, observed in comparisons:
         if name in declared_fields and observed and declared != observed:
             yield _mismatch_finding(key, name, declared, observed)
-    if edge.given.segment and found.segment and edge.given.segment != found.segment:
-        yield _mismatch_finding(key, "segment", str(edge.given.segment), str(found.segment))
+    if edge.given.segment and network.segment and edge.given.segment != network.segment:
+        yield _mismatch_finding(key, "segment", str(edge.given.segment), str(network.segment))
 
 
 def _mismatch_finding(key: str, name: str, declared: str, observed: str) -> PreflightFinding:
@@ -151,9 +155,9 @@ def _check_new_network(needs: SiteRequirements, edge: EdgeNetwork, facts: SiteFa
         f"{key}: {{network: {observed}}}，使用已有的网络",
     )
     if clash:
-        place = physical if edge.segment is None else f"{physical}, VLAN {edge.segment},"
+        host = physical if edge.segment is None else f"{physical}, VLAN {edge.segment},"
         yield failed(
-            Text(f"{place} is already used by the network {clash.name}", f"{place} 已被网络 {clash.name} 占用"),
+            Text(f"{host} is already used by the network {clash.name}", f"{host} 已被网络 {clash.name} 占用"),
             Text("an unused physical network or VLAN for the external network", "可用于新建外部网络的物理网络"),
             _network_request(edge),
             Text(f"{key}: {{network: {clash.name}}}", f"{key}: {{network: {clash.name}}}")
@@ -174,12 +178,12 @@ def _check_physical_network(
     edge: EdgeNetwork, same_physical: list[SiteNetwork], facts: SiteFacts, use_existing: Text
 ) -> Iterator[PreflightFinding]:
     """Check whether Neutron knows the physical network and can create the required network type on it."""
-    name, found = edge.given.physical_network, require_fact(facts.physical)
+    name, offered = edge.given.physical_network, require_fact(facts.physical)
     if any(net.kind == edge.given.type for net in same_physical):
         yield passed(Text(f"{name} carries {edge.given.type} networks", f"{name} 上已有 {edge.given.type} 网络"))
-    elif edge.segment and name in found.vlans:
-        if not any(first <= edge.segment <= last for first, last in found.vlans[name]):
-            ranges = ", ".join(f"{first} to {last}" for first, last in found.vlans[name])
+    elif edge.segment and name in offered.vlans:
+        if not any(first <= edge.segment <= last for first, last in offered.vlans[name]):
+            ranges = ", ".join(f"{first} to {last}" for first, last in offered.vlans[name])
             yield failed(
                 Text(f"{name} offers the VLANs {ranges}", f"{name} 提供的 VLAN 为 {ranges}"),
                 Text(f"VLAN {edge.segment}", f"VLAN {edge.segment}"),
@@ -188,8 +192,8 @@ def _check_physical_network(
                     f"{use_existing.zh}；或将 `segment` 设为其中之一",
                 ),
             )
-    elif found.names and name not in found.names:
-        observed = ", ".join(sorted(found.names))
+    elif offered.names and name not in offered.names:
+        observed = ", ".join(sorted(offered.names))
         yield failed(
             Text(
                 f"there is no physical network {name}; existing ones: {observed}",
@@ -217,21 +221,21 @@ def _check_physical_network(
 
 
 def _check_names_and_ranges(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    wanted = {(name.kind, name.name) for name in needs.names}
-    taken = [one for one in require_fact(facts.taken) if (one.kind, one.name) in wanted]
-    own = [one for one in taken if belongs_to_cloud(needs.cloud.name, one.mark)]
-    if own:
-        yield _missing_state_finding(needs.cloud.name, own)
-    for kind in dict.fromkeys(one.kind for one in taken):
-        names = [one.name for one in taken if one.kind == kind and one not in own]
+    required = {(name.kind, name.name) for name in needs.names}
+    taken = [existing for existing in require_fact(facts.taken) if (existing.kind, existing.name) in required]
+    ours = [existing for existing in taken if belongs_to_cloud(needs.cloud.name, existing.mark)]
+    if ours:
+        yield _missing_state_finding(needs.cloud.name, ours)
+    for kind in dict.fromkeys(existing.kind for existing in taken):
+        names = [existing.name for existing in taken if existing.kind == kind and existing not in ours]
         if names:
             yield _name_conflict_finding(kind, names)
     yield from _check_overlaps(needs, facts)
 
 
-def _missing_state_finding(cloud: str, own: list[TakenName]) -> PreflightFinding:
+def _missing_state_finding(cloud: str, ours: list[TakenName]) -> PreflightFinding:
     """Return the finding for objects that belong to this cloud but are not in this machine's state."""
-    listed = _abbreviate_names([one.name for one in own])
+    listed = _abbreviate_names([existing.name for existing in ours])
     return failed(
         Text(
             f"already deployed, but missing from this machine's state: {listed}",

@@ -1,4 +1,4 @@
-"""A real store that fills its quota, and the way out that is told."""
+"""The etcd quota rules, against a real etcd member that fills its quota."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from govcloud.parallel import NoAnswer
 from health.kinds.etcd import RULES, EtcdView, list_etcd_views
 from health.probes import etcd
 from health.probes.etcd import read_etcd, read_quota
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.status.readings import probe_fleet
+from inventories.fleet import Fleet, Host
 from tests.dr_drills.failover.actions.conftest import HOME, member_words
 from tests.dr_drills.pretence import KEYS
 from tests.ports import free_port
@@ -26,10 +26,10 @@ FLEET = Fleet((Host("quorum-1", "east", "quorum", "etcd", HOME, active=True, var
 
 @pytest.fixture
 def web(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ProbeClient]:
-    """A client of a store whose data may take 1 MiB."""
+    """Start an etcd member with a quota of 1 MiB and return a client for it."""
     monkeypatch.setattr(etcd, "PORT", free_port())
-    words = [etcd_program, *member_words(tmp_path, etcd.PORT, free_port()), f"--quota-backend-bytes={QUOTA}"]
-    with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as running:
+    argv = [etcd_program, *member_words(tmp_path, etcd.PORT, free_port()), f"--quota-backend-bytes={QUOTA}"]
+    with subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         client, until = ProbeClient(KEYS, 5), time.monotonic() + 20
         try:
             while time.monotonic() < until:
@@ -41,20 +41,20 @@ def web(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> I
                     break
             yield client
         finally:
-            running.kill()
+            process.kill()
 
 
-def seen(web: ProbeClient) -> tuple[EtcdView, dict[str, str]]:
-    """Return the view of the store, and what its rules say by their ids."""
+def evaluate_rules(web: ProbeClient) -> tuple[EtcdView, dict[str, str]]:
+    """Return the status view of the cluster, and the message of each failing rule by rule id."""
     (view,) = list_etcd_views(FLEET, probe_fleet(FLEET, web, 10, readers=(read_etcd, read_quota)))
-    return view, {rule.id: remark.message.en for rule in RULES for remark in rule.evaluate(view)}
+    return view, {rule.id: finding.message.en for rule in RULES for finding in rule.evaluate(view)}
 
 
 def write_until(web: ProbeClient, rule: str) -> dict[str, str]:
-    """Write one key again and again until a rule speaks; every version of it takes room."""
+    """Overwrite one key until a rule fails; every revision of the key takes space."""
     for _ in range(200):
-        if rule in (said := seen(web)[1]):
-            return said
+        if rule in (findings := evaluate_rules(web)[1]):
+            return findings
         try:
             etcd.put(web, HOME, "/same", "x" * 20_000)
         except NoAnswer as error:
@@ -63,17 +63,17 @@ def write_until(web: ProbeClient, rule: str) -> dict[str, str]:
 
 
 @pytest.mark.slow
-def test_store_that_fills_its_quota_is_told_before_and_after_with_the_way_out(web: ProbeClient) -> None:
-    """Early enough to make room; once it is full it may lose none, and what is told makes it take writes again."""
-    assert seen(web)[1] == {}
+def test_etcd_quota_is_reported_before_and_after_it_is_reached(web: ProbeClient) -> None:
+    """S15 warns while writes still work, and the commands that S14 suggests make a full member writable again."""
+    assert evaluate_rules(web)[1] == {}
     assert set(write_until(web, "S15")) == {"S15"}
     etcd.put(web, HOME, "/still", "taken")
 
-    said = write_until(web, "S14")
-    view, _ = seen(web)
+    findings = write_until(web, "S14")
+    view, _ = evaluate_rules(web)
     member = view.responding["quorum-1"]
     assert view.may_lose == 0
-    assert "etcdctl compact" in said["S14"]
+    assert "etcdctl compact" in findings["S14"]
     with pytest.raises(NoAnswer, match="space exceeded"):
         etcd.put(web, HOME, "/more", "1")
 
@@ -83,4 +83,4 @@ def test_store_that_fills_its_quota_is_told_before_and_after_with_the_way_out(we
         web, HOME, "maintenance/alarm", {"action": "DEACTIVATE", "memberID": member.member, "alarm": "NOSPACE"}
     )
     etcd.put(web, HOME, "/more", "1")
-    assert seen(web)[1] == {}
+    assert evaluate_rules(web)[1] == {}

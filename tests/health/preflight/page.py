@@ -1,4 +1,4 @@
-"""The table of docs/preflight.md, made from the checks; `python -m tests.health.preflight.page` writes it."""
+"""Renders the table of checks in docs/preflight.md; `python -m tests.health.preflight.page` writes it."""
 
 from __future__ import annotations
 

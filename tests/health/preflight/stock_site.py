@@ -1,4 +1,4 @@
-"""What a stock OpenStack answers to the questions of preflight, on a local server."""
+"""A local fake of a default OpenStack installation that answers the preflight queries."""
 
 from __future__ import annotations
 
@@ -109,12 +109,12 @@ def stock_site(tls: ssl.SSLContext | None = None) -> FakeSite:
 
 
 def _networks(handler: Handler) -> None:
-    """Answer with the one network unless another name or flag is asked for, as filters do."""
+    """Respond with the public network, unless the query's filters exclude it."""
     query = handler.path.partition("?")[2]
     fits = "shared=true" not in query and ("name=" not in query or "name=public" in query)
     answer(200, {"networks": [PUBLIC] if fits else []})(handler)
 
 
 def instead(site: FakeSite, path: str, reply: Reply) -> None:
-    """Let a path be answered otherwise from now on."""
+    """Replace the response for a path."""
     site._replies["GET", path] = [reply]

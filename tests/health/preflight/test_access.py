@@ -1,4 +1,4 @@
-"""The way in through jump hosts, with real sshd processes."""
+"""The preflight check of SSH access through jump hosts, with real sshd processes."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import OutsideFailed
-from health.preflight import access as ways
+from health.preflight import access
 from health.verdicts import Verdict
 from inventories import jumps
 from inventories.source_address import SourceAddressCheck
@@ -24,48 +24,46 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Bastions]:
-    """Two jump hosts that the operator knows; the second one is in the network of a server."""
-    with bastions.raised(tmp_path) as made:
-        place = Path(tempfile.mkdtemp(dir="/dev/shm", prefix="gc-"))
-        monkeypatch.setattr(jumps, "USER_SSH_CONFIGS", (str(made.folder / "config"),))
-        monkeypatch.setattr(ways, "create_runtime_dir", lambda *_: place)
-        yield made
-        bastions.end_connections(place)
-        shutil.rmtree(place)
+def jump_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Bastions]:
+    """Start two jump hosts with known host keys; the second is in the server's network."""
+    with bastions.raised(tmp_path) as started:
+        runtime_dir = Path(tempfile.mkdtemp(dir="/dev/shm", prefix="gc-"))
+        monkeypatch.setattr(jumps, "USER_SSH_CONFIGS", (str(started.folder / "config"),))
+        monkeypatch.setattr(access, "create_runtime_dir", lambda *_: runtime_dir)
+        yield started
+        bastions.end_connections(runtime_dir)
+        shutil.rmtree(runtime_dir)
 
 
-def entered(there: Bastions, management: str) -> SourceAddressCheck | Exception:
-    """Return the way into a site behind the jump hosts, whose servers accept operators from `management`."""
-    access = {"jump": list(there.jumps), "management": management}
-    return ways.find_access_source(
-        *small.planned(town.changed(small.topology(), {f"sites/{town.SITE}/access": access})), town.SITE
+def check_access(jump_hosts: Bastions, management: str) -> SourceAddressCheck | Exception:
+    """Check access to a site behind the jump hosts, whose servers accept operators from `management`."""
+    settings = {"jump": list(jump_hosts.jumps), "management": management}
+    return access.find_access_source(
+        *small.planned(town.changed(small.topology(), {f"sites/{town.SITE}/access": settings})), town.SITE
     )
 
 
-def test_way_through_jump_hosts_is_judged_by_what_the_last_one_says(
-    there: Bastions, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """It tells the address that it sends from; where it has no route, nothing is known."""
-    found = entered(there, "127.0.0.0/8")
-    assert isinstance(found, SourceAddressCheck)
-    assert (found.address, found.is_allowed) == (None, None)
-    needs = town.needs({f"sites/{town.SITE}/access": {"jump": list(there.jumps)}})
-    assert town.result("P09", needs, origin=found).verdict is Verdict.UNKNOWN
+def test_source_address_is_that_of_the_last_jump_host(jump_hosts: Bastions, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The verdict is unknown if that jump host has no route to the servers."""
+    origin = check_access(jump_hosts, "127.0.0.0/8")
+    assert isinstance(origin, SourceAddressCheck)
+    assert (origin.address, origin.is_allowed) == (None, None)
+    needs = town.needs({f"sites/{town.SITE}/access": {"jump": list(jump_hosts.jumps)}})
+    assert town.result("P09", needs, origin=origin).verdict is Verdict.UNKNOWN
 
-    ask = ways.query_jump_source_address
-    monkeypatch.setattr(ways, "query_jump_source_address", lambda jump, _: ask(jump, IPv4Address(SERVER)))
+    query = access.query_jump_source_address
+    monkeypatch.setattr(access, "query_jump_source_address", lambda jump, _: query(jump, IPv4Address(SERVER)))
     for management, verdict in (("127.0.0.0/8", Verdict.PASS), ("192.0.2.0/24", Verdict.FAIL)):
-        found = entered(there, management)
-        assert town.result("P09", needs, origin=found).verdict is verdict
+        origin = check_access(jump_hosts, management)
+        assert town.result("P09", needs, origin=origin).verdict is verdict
 
 
-def test_way_through_an_unknown_jump_host_fails_with_what_to_do(there: Bastions) -> None:
-    """The reason is ssh's, the remedy a command to type."""
-    there.know("first")
-    found = entered(there, "127.0.0.0/8")
-    assert isinstance(found, OutsideFailed)
-    result = town.result("P09", town.needs(), origin=found)
+def test_unknown_jump_host_key_fails_with_a_fix(jump_hosts: Bastions) -> None:
+    """The fix is an ssh command that accepts the key."""
+    jump_hosts.know("first")
+    origin = check_access(jump_hosts, "127.0.0.0/8")
+    assert isinstance(origin, OutsideFailed)
+    result = town.result("P09", town.needs(), origin=origin)
     assert result.verdict is Verdict.FAIL
     assert "known_hosts" in result.problems[0].observed.en
     assert "ssh " in result.problems[0].fix.en

@@ -1,10 +1,10 @@
-"""The page for the teams of the sites says what is asked."""
+"""docs/preflight.md lists the checks that the code defines."""
 
 from __future__ import annotations
 
 from tests.health.preflight import page
 
 
-def test_page_shows_every_check_as_it_is() -> None:
-    """`make docs` writes the table anew."""
+def test_preflight_page_has_the_current_table_of_checks() -> None:
+    """Run `make docs` to update the table."""
     assert page.table() in page.PAGE.read_text(encoding="utf-8")

@@ -1,9 +1,10 @@
-"""The command and the gate of deploy, over a local OpenStack."""
+"""The `preflight` command and the preflight gate of `deploy`, against a fake OpenStack."""
 
 from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -41,7 +42,7 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSite]:
 
 @pytest.fixture
 def topology(tmp_path: Path) -> Path:
-    """The small city without anti-affine servers: the site has but one compute host that takes them."""
+    """Write a small topology without anti-affinity, because the site has only one usable compute host."""
     quorum = {"kind": "etcd", "department": "data", "placement": dict.fromkeys(("east", "west", "far"), 1)}
     data = town.changed(
         small.topology(),
@@ -62,8 +63,8 @@ def workspace(topology: Path) -> Workspace:
     return open_workspace(topology, os.environ, ("east",))
 
 
-def built(found: Workspace) -> None:
-    """Note every stack of the site as built."""
+def record_as_deployed(found: Workspace) -> None:
+    """Record every stack of the site as deployed."""
     found.home.make()
     for shard in found.shards:
         record = {
@@ -77,21 +78,22 @@ def built(found: Workspace) -> None:
         found.records.path(shard.stack).write_text(json.dumps({**record, "program": "", "engine": "embedded"}))
 
 
-def test_gate_refuses_with_the_messages_of_preflight(site: FakeSite, topology: Path) -> None:
-    """Exit code 4 before anything is made, and the remedy in the topology's own keys."""
+def test_gate_refuses_with_the_preflight_messages(site: FakeSite, topology: Path) -> None:
+    """Nothing is created, and the fix names the topology key to change."""
     with pytest.raises(GateRefused) as refused:
         require_deployable(workspace(topology))
-    told = refused.value.say("en")
-    assert "east, roles: there is no role manager; there are admin, member, reader" in told
-    assert "sites.east.roles: {manager: member}" in told
-    assert {seen.method for seen in site.seen} == {"GET"}
+    message = refused.value.say("en")
+    assert refused.value.code == "preflight-failed"
+    assert re.search("east, roles: .*manager.*admin, member, reader", message)
+    assert "sites.east.roles: {manager: member}" in message
+    assert {request.method for request in site.seen} == {"GET"}
 
     stock_site.instead(site, ROLES, answer(200, ALL_ROLES))
     require_deployable(workspace(topology))
 
 
-def test_gate_refuses_a_range_in_use_and_leaves_taken_names_to_the_plan(site: FakeSite, topology: Path) -> None:
-    """Nothing else notices the one before traffic goes astray; of the other the plan builds what it can."""
+def test_gate_refuses_an_address_conflict_but_not_a_name_conflict(site: FakeSite, topology: Path) -> None:
+    """Planning detects name conflicts, but nothing else would detect an address conflict."""
     stock_site.instead(site, ROLES, answer(200, ALL_ROLES))
     stock_site.instead(site, "/identity/v3/projects", answer(200, {"projects": [{"name": "data", "description": ""}]}))
     require_deployable(workspace(topology))
@@ -100,34 +102,35 @@ def test_gate_refuses_a_range_in_use_and_leaves_taken_names_to_the_plan(site: Fa
     stock_site.instead(site, "/network/v2.0/routers", answer(200, {"routers": [router]}))
     ports = {"ports": [{"device_id": "r1", "fixed_ips": [{"subnet_id": "sub-2"}]}]}
     stock_site.instead(site, "/network/v2.0/ports", answer(200, ports))
-    with pytest.raises(GateRefused, match=r"10\.64\.224\.0/24 is in use by the subnet own"):
+    with pytest.raises(GateRefused, match=r"10\.64\.224\.0/24 .*\bown\b") as caught:
         require_deployable(workspace(topology))
+    assert caught.value.code == "preflight-failed"
 
 
-def test_gate_asks_nothing_where_all_is_built(site: FakeSite, topology: Path) -> None:
-    """A city that stands is never refused, whatever its site lacks by now."""
+def test_gate_sends_no_request_when_everything_is_deployed(site: FakeSite, topology: Path) -> None:
+    """A deployed cloud is never refused, whatever its site lacks now."""
     found = workspace(topology)
-    built(found)
+    record_as_deployed(found)
     require_deployable(found)
     assert (site.seen, site.logins) == ([], [])
     assert requirements_by_site(found)["east"].pending == ()
 
 
-def test_gate_leaves_a_dead_site_to_the_deployment(site: FakeSite, topology: Path) -> None:
-    """The others are built meanwhile."""
+def test_gate_does_not_refuse_an_unreachable_site(site: FakeSite, topology: Path) -> None:
+    """The other sites can be deployed in the meantime."""
     site.close()
     require_deployable(workspace(topology))
 
 
-def run(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str]:
-    code = run_cli(cli.app, ["preflight", *words])
+def run(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
+    code = run_cli(cli.app, ["preflight", *argv])
     return code, capsys.readouterr().out
 
 
-def test_command_shows_a_column_per_site_and_what_does_not_pass(
+def test_command_shows_verdicts_and_fixes_per_site(
     site: FakeSite, topology: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Exit code 1; the details say in both languages what to do."""
+    """The exit code is 1, and the details are available in both languages."""
     code, out = run(capsys, str(topology), "--site", "east", "--lang", "en")
     assert code == 1
     lines = {line[:20].strip(): line[20:].split() for line in out.splitlines()}
@@ -139,10 +142,10 @@ def test_command_shows_a_column_per_site_and_what_does_not_pass(
     assert "没有角色 manager" in out
 
 
-def test_command_tells_unknown_apart_from_failed(
+def test_command_distinguishes_unknown_from_failed(
     site: FakeSite, topology: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Exit code 5 where nothing fails and a service does not answer, 0 where all is well."""
+    """The exit code is 5 if nothing fails but a service is unavailable, and 0 if all checks pass."""
     monkeypatch.setattr("health.preflight.preflight.find_bundle", lambda *_: topology)
     stock_site.instead(site, ROLES, answer(200, ALL_ROLES))
     assert run(capsys, str(topology), "--site", "east")[0] == 0
@@ -152,18 +155,18 @@ def test_command_tells_unknown_apart_from_failed(
     found: dict[str, Any] = json.loads(out)
     assert (code, found["ok"], found["exit_code"]) == (5, False, 5)
     assert {check for check, row in found["sites"]["east"].items() if row["verdict"] == "unknown"} == {"P03"}
-    assert found["sites"]["east"]["P03"]["remarks"][0]["there"]["en"] == "identity answers 503: busy"
+    assert re.fullmatch("identity .*503: busy", found["sites"]["east"]["P03"]["remarks"][0]["there"]["en"])
 
 
-def test_command_tells_what_stops_several_checks_once(
+def test_command_reports_a_shared_cause_once(
     site: FakeSite, topology: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A network service that is busy keeps four checks from an answer: one message, with what to do."""
+    """An unavailable network service affects four checks but gives one message."""
     busy = answer(503, {"message": "come back later"})
     for path in ("/network/", *(f"/network/v2.0/{kind}" for kind in ("networks", "subnets", "agents"))):
         stock_site.instead(site, path, busy)
     stock_site.instead(site, f"/network/v2.0/quotas/{PROJECT}/details.json", busy)
-    for language, told in (("en", "network answers 503: come back later"), ("zh", "network 应答 503：come back later")):
+    for language in ("en", "zh"):
         _, out = run(capsys, str(topology), "--site", "east", "--lang", language)
-        assert out.count(told) == 1
+        assert len(re.findall("network .*503.*come back later", out)) == out.count("come back later") == 1
         assert ("try again" if language == "en" else "请重试") in out

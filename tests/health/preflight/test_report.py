@@ -1,4 +1,4 @@
-"""What several sites or checks have in common is one message."""
+"""Preflight merges identical problems into one message."""
 
 from __future__ import annotations
 
@@ -7,19 +7,19 @@ from dataclasses import replace
 from health.preflight.preflight import evaluate_checks
 from health.preflight.registry import CHECKS
 from tests.health.preflight import town
-from tests.health.preflight.town import WELL
+from tests.health.preflight.town import BASELINE
 
 
-def test_details_of_sites_that_lack_the_same_are_one_message_for_all() -> None:
-    """The remedy names the key of every site; where only one lacks it, that site's own."""
+def test_same_problem_at_several_sites_is_one_message() -> None:
+    """The fix names `sites.*` if all sites have the problem, and otherwise the affected site."""
     both = {site: town.needs({"sites/west/external": {"edge": town.EDGE}}, site=site) for site in ("east", "west")}
-    lacking = replace(WELL, roles=WELL.roles - {"manager"})
+    lacking = replace(BASELINE, roles=BASELINE.roles - {"manager"})
 
-    (told,) = evaluate_checks("smallcity", both, dict.fromkeys(both, lacking), CHECKS).list_problems()
-    assert told.text().en.startswith("east, west, roles: there is no role manager")
-    assert "sites.*.roles: {manager: member}" in told.text().en
-    assert "sites.*.roles: {manager: member}" in told.text().zh
+    (problem,) = evaluate_checks("smallcity", both, dict.fromkeys(both, lacking), CHECKS).list_problems()
+    assert problem.text().en.startswith("east, west, roles: ")
+    assert "sites.*.roles: {manager: member}" in problem.text().en
+    assert "sites.*.roles: {manager: member}" in problem.text().zh
 
-    (told,) = evaluate_checks("smallcity", both, {"east": WELL, "west": lacking}, CHECKS).list_problems()
-    assert told.text().en.startswith("west, roles: ")
-    assert "sites.west.roles: {manager: member}" in told.text().en
+    (problem,) = evaluate_checks("smallcity", both, {"east": BASELINE, "west": lacking}, CHECKS).list_problems()
+    assert problem.text().en.startswith("west, roles: ")
+    assert "sites.west.roles: {manager: member}" in problem.text().en

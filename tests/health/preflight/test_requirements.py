@@ -1,4 +1,4 @@
-"""What is still to be built at a site, where some of it is there."""
+"""The requirements of a partly deployed site."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from stacks.rollout.records import BuildRecord, BuildResult
 from tests.health.preflight import town
 
 
-def test_site_whose_room_is_taken_by_what_stands_already_passes() -> None:
-    """A deployment that was cut short goes on where there is just enough: some of its servers are there."""
-    begun = BuildRecord("smallcity.east.data", "east", "department", "", "", "embedded", BuildResult.FAILED, "")
-    needs = town.needs(records={begun.stack: begun})
+def test_capacity_used_by_a_partial_deployment_is_not_required_again() -> None:
+    """An interrupted deployment can resume at a site that has just enough capacity."""
+    failed_build = BuildRecord("smallcity.east.data", "east", "department", "", "", "embedded", BuildResult.FAILED, "")
+    needs = town.needs(records={failed_build.stack: failed_build})
     assert "data" in {servers.department for servers in needs.servers}
     for check, facts in (
         ("P06", {"rooms": (FreeCapacity(1, 2048, 20),)}),

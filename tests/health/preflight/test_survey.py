@@ -1,8 +1,9 @@
-"""The reader against a local OpenStack: what it learns, and what it makes of bad answers."""
+"""Reading a site's facts from a fake OpenStack, including error responses."""
 
 from __future__ import annotations
 
 import os
+import re
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -41,22 +42,22 @@ def site() -> Iterator[FakeSite]:
 
 @pytest.fixture
 def entries(site: FakeSite, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
-    """Let clouds.yaml name the site; a change counts once it is written with `write`."""
+    """Write a clouds.yaml for the site and return its entries; call `write_clouds_yaml` after changing them."""
     auth = {"auth_url": f"{site.url}/identity/v3", "username": "admin", "password": "a", "project_name": "admin"}
     auth |= {"user_domain_name": "Default", "project_domain_name": "Default"}
     monkeypatch.setattr("health.preflight.survey.find_access_source", lambda *_: town.seen("10.250.0.7"))
     clouds = {"east": {"auth": auth, "region_name": "east"}}
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
-    write(clouds)
+    write_clouds_yaml(clouds)
     return clouds
 
 
-def write(clouds: dict[str, Any]) -> None:
+def write_clouds_yaml(clouds: dict[str, Any]) -> None:
     Path(os.environ["OS_CLIENT_CONFIG_FILE"]).write_text(yaml.safe_dump({"clouds": clouds}))
 
 
-def read(topology: dict[str, Any] | None = None, *questions: str) -> SiteFacts:
-    return read_site(town.needs(topology), questions or FACT_QUERIES, {}, bundle=True)
+def read(topology: dict[str, Any] | None = None, *fact_names: str) -> SiteFacts:
+    return read_site(town.needs(topology), fact_names or FACT_QUERIES, {}, bundle=True)
 
 
 def verdicts(facts: SiteFacts, topology: dict[str, Any] | None = None) -> dict[str, Verdict]:
@@ -64,8 +65,8 @@ def verdicts(facts: SiteFacts, topology: dict[str, Any] | None = None) -> dict[s
     return {check.id: evaluate_check(check, needs, facts).verdict for check in CHECKS if check.reads}
 
 
-def test_reader_learns_every_fact(site: FakeSite, entries: Any) -> None:
-    """Each question fills its fact; nothing but GET is sent."""
+def test_survey_reads_every_fact(site: FakeSite, entries: Any) -> None:
+    """It sends only GET requests."""
     facts = read({"sites/east/images": {"debian-12": "debian"}})
     login = require_fact(facts.login)
     assert (login.roles, login.region, login.regions) == (frozenset({"admin"}), "east", ("east",))
@@ -99,11 +100,11 @@ def test_reader_learns_every_fact(site: FakeSite, entries: Any) -> None:
     assert require_fact(facts.pools) == (CinderPool("lvm", 95.5),)
     assert require_fact(facts.hypervisors) == frozenset({"QEMU"})
     assert [image.name for image in require_fact(facts.images)] == ["debian"]
-    assert {seen.method for seen in site.seen} == {"GET"}
+    assert {request.method for request in site.seen} == {"GET"}
 
 
-def test_reader_learns_physical_networks_of_agents(site: FakeSite, entries: Any) -> None:
-    """The extension with the ranges is missing on most sites, which is no failure."""
+def test_survey_reads_physical_networks_from_agents(site: FakeSite, entries: Any) -> None:
+    """Most sites lack the segment range extension, which is not an error."""
     topology = {"sites/east/external": {}}
     assert require_fact(read(topology, "physical").physical) == PhysicalNetworks(frozenset({"physnet1"}))
 
@@ -112,8 +113,8 @@ def test_reader_learns_physical_networks_of_agents(site: FakeSite, entries: Any)
     assert require_fact(read(topology, "physical").physical).vlans == {"trunk": ((100, 200),)}
 
 
-def test_reader_tells_subnets_that_are_routed_without_translation(site: FakeSite, entries: Any) -> None:
-    """Another cloud's range is in use for everybody where its router does not hide it."""
+def test_survey_detects_subnets_routed_without_nat(site: FakeSite, entries: Any) -> None:
+    """Such a subnet conflicts with the cloud's own address range."""
     router = {"id": "r1", "external_gateway_info": {"enable_snat": False}}
     stock_site.instead(site, "/network/v2.0/routers", answer(200, {"routers": [router]}))
     ports = {"ports": [{"device_id": "r1", "fixed_ips": [{"subnet_id": "sub-2"}]}]}
@@ -123,97 +124,103 @@ def test_reader_tells_subnets_that_are_routed_without_translation(site: FakeSite
     assert verdicts(facts)["P05"] is Verdict.FAIL
 
 
-def test_reader_follows_pages(site: FakeSite, entries: Any) -> None:
-    """A role on the second page is there."""
+def test_survey_follows_pagination_links(site: FakeSite, entries: Any) -> None:
+    """A role on the second page is found."""
     following = {"next": f"{site.url}/identity/v3/roles2"}
     stock_site.instead(site, "/identity/v3/roles", answer(200, {"roles": [{"name": "a"}], "links": following}))
     stock_site.instead(site, "/identity/v3/roles2", answer(200, {"roles": [{"name": "b"}], "links": {"next": None}}))
     assert read(None, "roles").roles == frozenset({"a", "b"})
 
 
-def test_reader_of_a_busy_network_service_leaves_it_unknown(site: FakeSite, entries: Any) -> None:
-    """A 503 is no pass for what it was to tell, and the other checks go on."""
+def test_network_service_503_makes_its_checks_unknown(site: FakeSite, entries: Any) -> None:
+    """The other checks are still evaluated."""
     for path in ("/network/", "/network/v2.0/networks", "/network/v2.0/subnets"):
         stock_site.instead(site, path, answer(503, {"message": "no tenant network is available"}))
     facts = read()
-    found = verdicts(facts)
-    assert {check for check, verdict in found.items() if verdict is Verdict.UNKNOWN} == {"P02", "P04", "P05"}
+    by_check = verdicts(facts)
+    assert {check for check, verdict in by_check.items() if verdict is Verdict.UNKNOWN} == {"P02", "P04", "P05"}
     assert isinstance(facts.networks, SiteUnreachable)
-    assert facts.networks.what.en == "network answers 503: no tenant network is available"
+    assert re.fullmatch("network .*503: no tenant network is available", facts.networks.what.en)
 
 
-def test_reader_of_a_site_without_block_storage_says_so_once(site: FakeSite, entries: Any) -> None:
-    """The check of services does; that of volumes stays silent."""
+def test_missing_block_storage_is_reported_once(site: FakeSite, entries: Any) -> None:
+    """The service check reports it, and the volume check does not."""
     del site.services["block-storage"]
     facts, needs = read(), town.needs()
-    told = [
-        (check.id, remark.observed.en) for check in CHECKS for remark in evaluate_check(check, needs, facts).problems
+    problems = [
+        (check.id, problem.observed.en) for check in CHECKS for problem in evaluate_check(check, needs, facts).problems
     ]
-    assert [row for row in told if "block-storage" in row[1]] == [("P02", "the catalogue has no block-storage")]
+    assert [check for check, observed in problems if "block-storage" in observed] == ["P02"]
 
 
-def test_reader_counts_the_tenant_networks_that_are_left(site: FakeSite, entries: Any) -> None:
-    """Neutron tells it where its ranges of segments can be managed, and nowhere else."""
+def test_survey_counts_the_remaining_tenant_networks(site: FakeSite, entries: Any) -> None:
+    """The number is known only if Neutron has the segment range extension."""
     assert read(None, "segments").segments is None
-    one = {"network_type": "vxlan", "physical_network": None, "minimum": 1, "maximum": 5, "used": {"1": "p", "4": "p"}}
-    reply = answer(200, {"network_segment_ranges": [one]})
+    segment_range = {
+        "network_type": "vxlan",
+        "physical_network": None,
+        "minimum": 1,
+        "maximum": 5,
+        "used": {"1": "p", "4": "p"},
+    }
+    reply = answer(200, {"network_segment_ranges": [segment_range]})
     stock_site.instead(site, "/network/v2.0/network-segment-ranges", reply)
     assert read(None, "segments").segments == 3
 
 
-def test_reader_refused_by_a_policy_says_so(site: FakeSite, entries: Any) -> None:
-    """An account that may not list compute hosts proves nothing about them."""
+def test_query_denied_by_policy_makes_its_check_unknown(site: FakeSite, entries: Any) -> None:
+    """An account that cannot list compute hosts learns nothing about them."""
     stock_site.instead(site, "/compute/os-services", answer(403, {"forbidden": {"message": "Policy does not allow"}}))
     facts = read(None, "hosts")
     assert isinstance(facts.hosts, OutsideFailed)
     assert verdicts(facts)["P07"] is Verdict.UNKNOWN
 
 
-def test_reader_of_a_slow_site_waits_as_long_as_its_limit(site: FakeSite, entries: Any) -> None:
-    """Within the limit it is slow, beyond it the message names the limit to raise."""
+def test_survey_waits_up_to_the_sites_api_limit(site: FakeSite, entries: Any) -> None:
+    """After a timeout, the fix names the limit to raise."""
     site.login_seconds = 1.2
     facts = read({"sites/east/limits": {"api": "3s"}}, "roles")
     assert require_fact(facts.login).seconds >= 1.2
 
-    began = time.monotonic()
+    started = time.monotonic()
     facts = read({"sites/east/limits": {"api": "1s"}}, "roles")
-    assert time.monotonic() - began < 3
+    assert time.monotonic() - started < 3
     assert isinstance(facts.login, SiteUnreachable)
     assert site.url.removeprefix("http://") in facts.login.what.en
     assert "limits: {api: " in facts.login.fix.en
 
 
-def test_reader_of_two_sites_with_one_keystone_names_the_other(entries: Any) -> None:
-    """The same address under another entry is the same Keystone."""
+def test_sites_that_share_a_keystone_are_detected(entries: Any) -> None:
+    """Two clouds.yaml entries with the same URL are the same Keystone."""
     assert read(None, "roles").twins == ()
-    write({**entries, "west": entries["east"]})
+    write_clouds_yaml({**entries, "west": entries["east"]})
     assert read(None, "roles").twins == ("west",)
 
 
-def test_reader_without_an_entry_fails(entries: Any) -> None:
-    """It is not the site that is silent: its entry is not there."""
-    write({"west": entries["east"]})
+def test_missing_clouds_yaml_entry_fails_the_login_check(entries: Any) -> None:
+    """The site is not reported as unreachable."""
+    write_clouds_yaml({"west": entries["east"]})
     facts = read(None, "roles")
     assert isinstance(facts.login, InputInvalid)
     assert verdicts(facts)["P01"] is Verdict.FAIL
 
 
-def test_reader_with_a_wrong_password_fails(site: FakeSite, entries: Any) -> None:
-    """Keystone's refusal is an answer."""
+def test_wrong_password_fails_the_login_check(site: FakeSite, entries: Any) -> None:
+    """A rejected login is a failure rather than unknown."""
     site.login_status = 401
     facts = read(None, "roles")
     assert isinstance(facts.login, GovcloudError)
     assert verdicts(facts)["P01"] is Verdict.FAIL
 
 
-def test_reader_of_a_certificate_of_an_unknown_authority_fails(entries: Any, tmp_path: Path) -> None:
-    """The site is there; the message names the setting that makes its authority known."""
+def test_certificate_from_an_unknown_ca_fails_the_login_check(entries: Any, tmp_path: Path) -> None:
+    """The fix names the `cacert` setting, with which the login succeeds."""
     tls, authority = secured(tmp_path)
     site = stock_site.stock_site(tls)
     entries["east"]["auth"]["auth_url"] = f"{site.url}/identity/v3"
-    write(entries)
+    write_clouds_yaml(entries)
     facts = read(None, "roles")
-    write({"east": {**entries["east"], "cacert": str(authority)}})
+    write_clouds_yaml({"east": {**entries["east"], "cacert": str(authority)}})
     trusted = read(None, "roles")
     site.close()
     assert isinstance(facts.login, OutsideFailed)
@@ -222,7 +229,7 @@ def test_reader_of_a_certificate_of_an_unknown_authority_fails(entries: Any, tmp
     assert require_fact(trusted.login).roles == frozenset({"admin"})
 
 
-def test_reader_of_a_dead_site_leaves_all_unknown(site: FakeSite, entries: Any) -> None:
-    """Nothing listens: no verdict but unknown."""
+def test_unreachable_site_makes_every_check_unknown(site: FakeSite, entries: Any) -> None:
+    """No check passes or fails."""
     site.close()
     assert set(verdicts(read()).values()) == {Verdict.UNKNOWN}

@@ -1,4 +1,4 @@
-"""The small cloud that a trial builds."""
+"""The topology of a trial deployment."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from topology.load import load_cloud, read
 QUANZHOU = ROOT / "topology" / "quanzhou.yaml"
 
 
-@pytest.mark.parametrize("standing", [(), ("donghai",)])
-def test_trial_topology_is_a_valid_cloud_of_one_server_a_site(tmp_path: Path, standing: tuple[str, ...]) -> None:
-    """It has names of its own, and the sites as the cloud describes them."""
+@pytest.mark.parametrize("deployed", [(), ("donghai",)])
+def test_trial_topology_is_valid_and_has_one_server_per_site(tmp_path: Path, deployed: tuple[str, ...]) -> None:
+    """It has its own names and keeps the cloud's site definitions."""
     cloud = load_cloud(QUANZHOU)
-    made = build_trial_topology(cloud, ("donghai", "changle"), standing)
-    (tmp_path / "trial.yaml").write_text(yaml.safe_dump(made, allow_unicode=True))
+    topology = build_trial_topology(cloud, ("donghai", "changle"), deployed)
+    (tmp_path / "trial.yaml").write_text(yaml.safe_dump(topology, allow_unicode=True))
     reading = read(tmp_path / "trial.yaml")
     assert reading.findings == ()
-    small = reading.cloud
-    assert small
-    assert (small.name, list(small.departments)) == ("quanzhou-try", ["quanzhou-try"])
-    assert {site: count for service in small.services.values() for site, count in service.placement.items()} == {
+    trial = reading.cloud
+    assert trial
+    assert (trial.name, list(trial.departments)) == ("quanzhou-try", ["quanzhou-try"])
+    assert {site: count for service in trial.services.values() for site, count in service.placement.items()} == {
         "donghai": 1,
         "changle": 1,
     }
-    assert small.sites["anxi"] == cloud.sites["anxi"]
-    lent = small.sites["donghai"].external.get("edge")
-    assert (lent and lent.network) == ("quanzhou-edge" if standing else None)
+    assert trial.sites["anxi"] == cloud.sites["anxi"]
+    edge = trial.sites["donghai"].external.get("edge")
+    assert (edge and edge.network) == ("quanzhou-edge" if deployed else None)

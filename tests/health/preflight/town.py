@@ -1,4 +1,4 @@
-"""A small city that needs a bit of everything of its site, and a site that has exactly that and no more."""
+"""The requirements of a small cloud, and the facts of a site that meets them exactly."""
 
 from __future__ import annotations
 
@@ -34,28 +34,28 @@ EDGE = {"network": "public"}
 
 
 def changed(data: dict[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the data with values put at dotted paths."""
-    made = copy.deepcopy(data)
+    """Return a copy of the data with values set at slash-separated paths."""
+    copied = copy.deepcopy(data)
     for path, value in changes.items():
         *parents, last = path.split("/")
-        where = made
+        node = copied
         for parent in parents:
-            where = where.setdefault(parent, {})
-        where[last] = copy.deepcopy(value)
-    return made
+            node = node.setdefault(parent, {})
+        node[last] = copy.deepcopy(value)
+    return copied
 
 
 def needs(
     changes: Mapping[str, Any] | None = None, records: Mapping[str, BuildRecord] | None = None, site: str = SITE
 ) -> SiteRequirements:
-    """Return what the small city needs of a site, by default of `east`, which has the external network `public`."""
+    """Return what the small cloud requires of a site; `east` has the external network `public`."""
     data = changed(small.topology(), {f"sites/{SITE}/external": {"edge": EDGE}, **(changes or {})})
     cloud, addresses = small.planned(data)
     return compute_requirements(cloud, addresses, small.shards(data), site, records or {})
 
 
 def seen(address: str | None, allowed: str = "10.250.0.0/16", through: str = "") -> SourceAddressCheck:
-    """Return how the site sees this machine."""
+    """Return the result of the source address check for an operator machine at this address."""
     data = changed(small.topology(), {f"sites/{SITE}/access": {"management": allowed}})
     return evaluate_source_addresses(small.cloud(data), SITE, [address and IPv4Address(address)], through)
 
@@ -65,7 +65,7 @@ RANGE = IPv4Network("198.51.100.0/24")
 POOL = (IPv4Address("198.51.100.10"), IPv4Address("198.51.100.13"))
 """Four addresses: two routers of departments, two floating."""
 SUBNET = SiteSubnet("sub-1", "net-1", "public", RANGE, IPv4Address("198.51.100.1"), (POOL,), without_nat=True)
-WELL = SiteFacts(
+BASELINE = SiteFacts(
     login=KeystoneLogin(1.9, frozenset({"admin", "member"}), "p1", "default", "RegionOne", ("RegionOne",)),
     services={
         "identity": ApiVersion((3, 14)),
@@ -93,14 +93,14 @@ WELL = SiteFacts(
 
 
 def result(check: str, needed: SiteRequirements, **facts: Any) -> PreflightResult:
-    """Return what one check makes of the site when these facts are others."""
-    row = next(row for row in CHECKS if row.id == check)
-    return evaluate_check(row, needed, replace(WELL, **facts))
+    """Evaluate one check on the baseline facts, with these facts replaced."""
+    definition = next(definition for definition in CHECKS if definition.id == check)
+    return evaluate_check(definition, needed, replace(BASELINE, **facts))
 
 
 IMAGE = GlanceImage("img-1", "debian", "active", "public", "qcow2", 3, 512)
 
 
 def without(kind: str) -> dict[str, ApiVersion]:
-    """Return the services of the site but one."""
-    return {name: service for name, service in WELL.services.items() if name != kind}
+    """Return the site's services except one."""
+    return {name: service for name, service in BASELINE.services.items() if name != kind}

@@ -1,4 +1,4 @@
-"""The certificate service, used as a citizen uses it."""
+"""The probes for the example application."""
 
 from __future__ import annotations
 
@@ -14,45 +14,46 @@ from tests.dr_drills.pretence import KEYS, Answer, certified, serving
 RECEIPT = {"receipt": "20261122-0123456789-A", "site": "anxi", "answered_by": "donghai"}
 
 
-def test_health_of_a_copy_that_is_not_ready_is_still_read() -> None:
-    """Health answers 503 with its state: that is an answer."""
+def test_health_response_with_status_503_is_still_parsed() -> None:
+    """An instance that is not ready reports its state with status 503."""
     with serving(lambda *_: (503, {"state": "standby", "site": "changle"})) as port:
         assert read_health(ProbeClient(KEYS, 5), "127.0.0.1", port) == HealthReading("standby", "changle", "")
 
 
-def test_apply_sends_the_key_and_gives_the_receipt() -> None:
-    """The same key is the same application, so a second try cannot count twice."""
-    heard: list[Any] = []
+def test_submit_form_sends_the_key_and_returns_the_receipt() -> None:
+    """The idempotency key keeps a retry from creating a second submission."""
+    requests: list[Any] = []
 
     def handle(method: str, path: str, body: Any) -> Answer:
-        heard.append((method, path, body["key"], body["applicant"]))
+        requests.append((method, path, body["key"], body["applicant"]))
         return 201, RECEIPT
 
     with serving(handle, certified("127.0.0.1")) as port:
-        given = submit_form(ProbeClient(KEYS, 5), "127.0.0.1", "verify-1", "somebody", port)
+        receipt = submit_form(ProbeClient(KEYS, 5), "127.0.0.1", "verify-1", "somebody", port)
 
-    assert given == ReceiptReading("20261122-0123456789-A", "anxi", "donghai")
-    assert heard == [("POST", "/api/applications", "verify-1", "somebody")]
+    assert receipt == ReceiptReading("20261122-0123456789-A", "anxi", "donghai")
+    assert requests == [("POST", "/api/applications", "verify-1", "somebody")]
 
 
 @pytest.mark.parametrize("status", [409, 500, 503])
-def test_receipt_that_is_refused_is_no_answer(status: int) -> None:
-    """Neither a missing receipt nor one that may or may not be written counts."""
+def test_rejected_receipt_lookup_raises_no_answer(status: int) -> None:
+    """An error status shows neither that the receipt exists nor that it is missing."""
     with (
         serving(lambda *_: (status, {"error": "indeterminate"}), certified("127.0.0.1")) as port,
-        pytest.raises(NoAnswer, match=f"refused \\({status}\\): indeterminate"),
+        pytest.raises(NoAnswer, match=f"{status}.*indeterminate") as caught,
     ):
         look_up_receipt(ProbeClient(KEYS, 5), "127.0.0.1", "x", port)
+    assert caught.value.code == "submission-outcome-unknown"
 
 
-def test_look_up_of_a_receipt_nobody_knows_is_none() -> None:
-    """The copy answers, and says that there is none."""
+def test_lookup_of_an_unknown_receipt_returns_none() -> None:
+    """Status 404 is a valid answer."""
     with serving(lambda *_: (404, {"error": "missing"}), certified("127.0.0.1")) as port:
         assert look_up_receipt(ProbeClient(KEYS, 5), "127.0.0.1", "x", port) is None
 
 
-def test_look_up_of_an_odd_number_stays_one_part_of_the_path() -> None:
-    """A number is data, whatever is in it."""
+def test_receipt_number_is_quoted_in_the_url() -> None:
+    """Special characters cannot change the request path."""
     paths: list[str] = []
 
     def handle(_method: str, path: str, _body: Any) -> Answer:

@@ -1,4 +1,4 @@
-"""Keys of an operator."""
+"""The operator's credentials for probes."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from health.probes.credentials import ProbeCredentials, create_tls_context, memo
 from tests.dr_drills.pretence import KEYS
 
 
-def test_keys_when_printed_show_nothing() -> None:
-    """No log or traceback can hold what the keys are."""
+def test_credentials_repr_shows_no_secret() -> None:
+    """Logs and tracebacks cannot leak the credentials."""
     keys = ProbeCredentials(KEYS.ca_certificate, KEYS.certificate, KEYS.key, {"certificates": "pa55word"})
 
-    assert repr(keys) == "Keys()"
+    assert repr(keys) == "ProbeCredentials()"
 
 
-def test_context_trusts_the_authority_alone() -> None:
-    """The machine's own list of authorities says nothing about this cloud."""
+def test_tls_context_trusts_only_the_cloud_ca() -> None:
+    """The system's CA certificates are not loaded."""
     assert len(create_tls_context(KEYS).get_ca_certs()) == 1
 
 
-def test_text_in_memory_is_gone_after_the_block() -> None:
-    """The path can be read inside the block, and lies on no disk."""
+def test_memory_file_is_gone_after_the_block() -> None:
+    """The path is readable inside the block and is not on any disk."""
     with memory_file("a secret") as path:
         assert Path(path).read_text(encoding="utf-8") == "a secret"
         assert "memfd:" in str(Path(path).readlink())

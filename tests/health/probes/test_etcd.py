@@ -1,4 +1,4 @@
-"""Members of a consensus store, as their JSON gateway speaks."""
+"""The etcd probes, against a fake JSON gateway."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ STATUS = {
 
 
 class Member:
-    """The gateway of a member that keeps keys in a dictionary; `status` is what it says of itself."""
+    """A fake etcd gateway that keeps keys in a dictionary; `status` overrides fields of its status response."""
 
     def __init__(self, **status: Any) -> None:
         self.status, self.held = {**STATUS, **status}, dict[str, str]()
@@ -36,37 +36,37 @@ class Member:
             self.held[key] = body["value"]
             return 200, {"header": {}}
         if path == "/v3/kv/range":
-            found = [{"key": b64encode(key.encode()).decode(), "value": self.held[key]}] if key in self.held else []
-            return 200, {"header": {}, **({"kvs": found} if found else {})}
+            entries = [{"key": b64encode(key.encode()).decode(), "value": self.held[key]}] if key in self.held else []
+            return 200, {"header": {}, **({"kvs": entries} if entries else {})}
         return 200, {"header": {}, **({"deleted": "1"} if self.held.pop(key, None) else {})}
 
 
 @pytest.fixture
 def member(monkeypatch: pytest.MonkeyPatch) -> Iterator[Member]:
-    made = Member()
-    with serving(made, certified("127.0.0.1"), client=True) as port:
+    gateway = Member()
+    with serving(gateway, certified("127.0.0.1"), client=True) as port:
         monkeypatch.setattr(etcd, "PORT", port)
-        yield made
+        yield gateway
 
 
-def test_member_that_leads_says_so(member: Member) -> None:
-    """Its own id is the leader's."""
-    told = etcd.read_etcd(ProbeClient(KEYS, 5), "127.0.0.1")
+def test_leader_reports_its_own_id_as_leader(member: Member) -> None:
+    """The reading also has the term, version, size and alarms."""
+    reading = etcd.read_etcd(ProbeClient(KEYS, 5), "127.0.0.1")
 
-    assert told.member == told.leader == "10501334649042878790"
-    assert (told.term, told.version, told.size_bytes, told.alarms) == (3, "3.4.23", 40960, ())
+    assert reading.member == reading.leader == "10501334649042878790"
+    assert (reading.term, reading.version, reading.size_bytes, reading.alarms) == (3, "3.4.23", 40960, ())
 
 
 @pytest.mark.parametrize("leader", [{"leader": "0"}, {"leader": None}])
-def test_member_without_a_leader_has_none(member: Member, leader: dict[str, Any]) -> None:
-    """The gateway leaves a zero out, or writes it."""
+def test_member_without_a_leader_reports_an_empty_leader(member: Member, leader: dict[str, Any]) -> None:
+    """The gateway either omits a zero id or sends it."""
     member.status |= leader
 
     assert etcd.read_etcd(ProbeClient(KEYS, 5), "127.0.0.1").leader == ""
 
 
-def test_marker_is_written_read_and_gone(member: Member) -> None:
-    """What was put is got, and after deleting it is not."""
+def test_key_can_be_written_read_and_deleted(member: Member) -> None:
+    """Deleting a missing key deletes nothing."""
     web = ProbeClient(KEYS, 5)
     etcd.put(web, "127.0.0.1", "/k", "值")
 
@@ -76,10 +76,11 @@ def test_marker_is_written_read_and_gone(member: Member) -> None:
     assert etcd.delete(web, "127.0.0.1", "/k") == 0
 
 
-def test_member_without_a_majority_refuses_in_its_words(monkeypatch: pytest.MonkeyPatch) -> None:
-    """An error is no answer, whatever its status."""
-    said = {"error": "etcdserver: request timed out", "code": 14}
-    with serving(lambda *_: (503, said), certified("127.0.0.1")) as port:
+def test_member_without_quorum_raises_with_the_etcd_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The message includes etcd's own error text."""
+    body_with_error = {"error": "etcdserver: request timed out", "code": 14}
+    with serving(lambda *_: (503, body_with_error), certified("127.0.0.1")) as port:
         monkeypatch.setattr(etcd, "PORT", port)
-        with pytest.raises(NoAnswer, match="request timed out"):
+        with pytest.raises(NoAnswer, match="request timed out") as caught:
             etcd.get(ProbeClient(KEYS, 5), "127.0.0.1", "/k")
+        assert caught.value.code == "etcd-request-rejected"

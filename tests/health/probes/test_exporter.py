@@ -1,4 +1,4 @@
-"""Metrics of a host, as readings."""
+"""Parsing of a host's node exporter metrics."""
 
 from __future__ import annotations
 
@@ -27,28 +27,29 @@ node_odd one
 """
 
 
-def test_parsed_metrics_give_ages_by_the_hosts_own_clock() -> None:
-    """A wrong clock here or there shifts no age; it shows as skew."""
-    found = parse_host_metrics(PAGE, now=1000007.0)
+def test_ages_are_computed_with_the_hosts_own_clock() -> None:
+    """A clock difference shows as skew and changes no age."""
+    reading = parse_host_metrics(PAGE, now=1000007.0)
 
-    assert found.skew == -6
-    assert found.version == "1.5.0"
-    assert found.backups["db"] == BackupAges(full=1000, incremental=100, archived=10)
-    assert found.on_root
+    assert reading.skew == -6
+    assert reading.version == "1.5.0"
+    assert reading.backups["db"] == BackupAges(full=1000, incremental=100, archived=10)
+    assert reading.on_root
 
 
-def test_parsed_round_trip_without_an_answer_is_none() -> None:
-    """A try to which nothing came back is told from one that was never made."""
-    found = parse_host_metrics(PAGE, now=1000007.0)
+def test_round_trip_without_a_reply_is_none() -> None:
+    """A ping without a reply is distinguished from one that was never sent."""
+    reading = parse_host_metrics(PAGE, now=1000007.0)
 
-    assert found.round_trips == {
+    assert reading.round_trips == {
         "anxi": RoundTrip(0.0021, 1.0),
         "changle": RoundTrip(None, 11.0),
         "far": RoundTrip(None, 1.0),
     }
 
 
-def test_parsed_page_without_a_clock_is_no_answer() -> None:
-    """Without the host's time no age could be told."""
-    with pytest.raises(NoAnswer, match="tell the host's time"):
+def test_metrics_without_the_host_time_raise_no_answer() -> None:
+    """No age can be computed without it."""
+    with pytest.raises(NoAnswer) as caught:
         parse_host_metrics("node_load1 0.5\n", now=1.0)
+    assert caught.value.code == "metrics-time-missing"

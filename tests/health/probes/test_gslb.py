@@ -1,4 +1,4 @@
-"""Questions to an entrance, answered by a name server of the test."""
+"""DNS queries to a GSLB server, against a fake name server."""
 
 from __future__ import annotations
 
@@ -12,33 +12,35 @@ from tests.dr_drills.pretence import answering
 NAME = "certificates.testcity.internal"
 
 
-def asked(monkeypatch: pytest.MonkeyPatch, port: int, seconds: float = 5) -> DnsReading:
+def resolve(monkeypatch: pytest.MonkeyPatch, port: int, seconds: float = 5) -> DnsReading:
     monkeypatch.setattr(gslb, "PORT", port)
     return resolve_name("127.0.0.1", NAME, seconds)
 
 
-def test_resolve_gives_the_addresses_sorted_with_the_ttl(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What a citizen's resolver would get."""
+def test_resolve_returns_sorted_addresses_and_the_ttl(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This is the answer that a client's resolver would get."""
     with answering({NAME: ["10.66.0.2", "10.64.0.2"]}, ttl=5) as port:
-        assert asked(monkeypatch, port) == DnsReading(("10.64.0.2", "10.66.0.2"), 5)
+        assert resolve(monkeypatch, port) == DnsReading(("10.64.0.2", "10.66.0.2"), 5)
 
 
-def test_resolve_of_a_name_without_addresses_is_empty(monkeypatch: pytest.MonkeyPatch) -> None:
-    """No address is an answer, and not a good one."""
+def test_name_without_addresses_resolves_to_an_empty_reading(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An empty answer is a reading, not a probe failure."""
     with answering({NAME: []}) as port:
-        assert asked(monkeypatch, port) == DnsReading((), None)
+        assert resolve(monkeypatch, port) == DnsReading((), None)
 
 
-def test_resolve_of_an_unknown_name_is_refused_by_word(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The server's own word is told."""
-    with answering({}) as port, pytest.raises(NoAnswer, match="NXDOMAIN"):
-        asked(monkeypatch, port)
+def test_unknown_name_raises_with_the_response_code(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The message includes NXDOMAIN."""
+    with answering({}) as port, pytest.raises(NoAnswer, match="NXDOMAIN") as caught:
+        resolve(monkeypatch, port)
+    assert caught.value.code == "dns-query-rejected"
 
 
 @pytest.mark.slow
-def test_resolve_asks_again_after_a_lost_datagram(monkeypatch: pytest.MonkeyPatch) -> None:
-    """One lost datagram is no silence; two are."""
+def test_resolve_retries_once_after_a_lost_datagram(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The query fails if the retry is lost as well."""
     with answering({NAME: ["10.64.0.2"]}, deaf=1) as port:
-        assert asked(monkeypatch, port, 2).addresses == ("10.64.0.2",)
-    with answering({NAME: ["10.64.0.2"]}, deaf=9) as port, pytest.raises(NoAnswer, match=r"within 0\.4 s"):
-        asked(monkeypatch, port, 0.4)
+        assert resolve(monkeypatch, port, 2).addresses == ("10.64.0.2",)
+    with answering({NAME: ["10.64.0.2"]}, deaf=9) as port, pytest.raises(NoAnswer, match=r"0\.4 s") as caught:
+        resolve(monkeypatch, port, 0.4)
+    assert caught.value.code == "dns-no-response"

@@ -1,4 +1,4 @@
-"""HTTP to hosts by address, with TLS that is checked."""
+"""The HTTP client of the probes, which connects by address and verifies TLS certificates."""
 
 from __future__ import annotations
 
@@ -21,25 +21,26 @@ def echo(method: str, path: str, body: Any) -> Answer:
     return 200, {"method": method, "path": path, "body": body}
 
 
-def test_web_of_a_host_below_our_authority_reads_it() -> None:
-    """A certificate for the address that is dialled is enough; no name is looked up."""
+def test_host_with_a_certificate_from_the_cloud_ca_is_accepted() -> None:
+    """The certificate only has to cover the address; no name is resolved."""
     with serving(echo, certified("db-1", "127.0.0.1")) as port:
         page = ProbeClient(KEYS, 5).post(f"https://127.0.0.1:{port}/x", {"a": 1})
 
     assert page.parse_json() == {"method": "POST", "path": "/x", "body": {"a": 1}}
 
 
-@pytest.mark.parametrize("case", ["foreign", "other-name"])
-def test_web_of_a_host_we_cannot_trust_is_no_answer(case: str) -> None:
-    """Neither another authority nor a certificate for another host passes."""
-    stranger = create_ca("testcity", NOW)
-    pair = certified("127.0.0.1", below=stranger) if case == "foreign" else certified("db-2", "127.0.0.2")
-    with serving(echo, pair) as port, pytest.raises(NoAnswer, match="TLS is refused"):
+@pytest.mark.parametrize("defect", ["foreign", "other-name"])
+def test_untrusted_certificate_raises_no_answer(defect: str) -> None:
+    """A certificate from another CA or for another host is rejected."""
+    other_ca = create_ca("testcity", NOW)
+    pair = certified("127.0.0.1", below=other_ca) if defect == "foreign" else certified("db-2", "127.0.0.2")
+    with serving(echo, pair) as port, pytest.raises(NoAnswer) as caught:
         ProbeClient(KEYS, 5).get(f"https://127.0.0.1:{port}/")
+    assert caught.value.code == "probe-tls-failed"
 
 
-def test_web_presents_the_operator_where_a_host_demands_it() -> None:
-    """With the operator's certificate a guarded host answers, without it not."""
+def test_client_presents_the_operator_certificate() -> None:
+    """A server that requires a client certificate rejects a client without one."""
     with serving(echo, certified("127.0.0.1"), client=True) as port:
         url = f"https://127.0.0.1:{port}/"
         assert ProbeClient(KEYS, 5).get(url).status == 200
@@ -47,16 +48,17 @@ def test_web_presents_the_operator_where_a_host_demands_it() -> None:
             ProbeClient(ProbeCredentials(KEYS.ca_certificate), 5).get(url)
 
 
-def test_web_without_an_authority_refuses_tls_and_reads_plain_pages() -> None:
-    """Nobody is trusted by default."""
+def test_client_without_a_ca_allows_only_plain_http() -> None:
+    """No certificate is trusted by default."""
     with serving(echo) as port:
         assert ProbeClient(None, 5).get(f"http://127.0.0.1:{port}/").status == 200
-        with pytest.raises(NoAnswer, match="authority is not known"):
+        with pytest.raises(NoAnswer) as caught:
             ProbeClient(None, 5).get(f"https://127.0.0.1:{port}/")
+        assert caught.value.code == "probe-ca-missing"
 
 
-def test_web_of_a_closed_port_says_that_it_is_shut() -> None:
-    """A host that refuses is there: that is more than silence."""
+def test_closed_port_is_reported_as_refused() -> None:
+    """A refused connection shows that the host is up."""
     port = free_port()
 
     with pytest.raises(NoAnswer, match="Connection refused") as caught:
@@ -66,28 +68,28 @@ def test_web_of_a_closed_port_says_that_it_is_shut() -> None:
 
 
 @pytest.mark.slow
-def test_web_of_a_silent_host_ends_in_time() -> None:
-    """Who accepts and says nothing is not waited for."""
-    with socket.create_server(("127.0.0.1", 0)) as line:
-        began = time.monotonic()
+def test_silent_server_times_out() -> None:
+    """A server that accepts the connection and sends nothing does not count as refusing it."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        started = time.monotonic()
         with pytest.raises(NoAnswer) as caught:
-            ProbeClient(KEYS, 0.3).get(f"http://127.0.0.1:{line.getsockname()[1]}/")
+            ProbeClient(KEYS, 0.3).get(f"http://127.0.0.1:{listener.getsockname()[1]}/")
 
-    assert time.monotonic() - began < 3
+    assert time.monotonic() - started < 3
     assert not caught.value.is_refused
 
 
-def test_web_of_an_address_where_nothing_answers_is_not_reached_and_soon_given_up() -> None:
-    """Whoever has other addresses has time left for them, and knows that nothing was sent."""
-    began = time.monotonic()
+def test_unreachable_address_raises_not_reached_quickly() -> None:
+    """The caller has time left for other addresses, and knows that nothing was sent."""
+    started = time.monotonic()
     with unreachable() as port, pytest.raises(NotReached):
         ProbeClient(KEYS, 5).post(f"https://127.0.0.1:{port}/", {}, RequestTimeouts(0.1, 5))
 
-    assert time.monotonic() - began < 1
+    assert time.monotonic() - started < 1
 
 
-def test_web_that_has_reached_a_host_waits_for_its_handshake() -> None:
-    """A busy host is not taken for a dark one: what is short is the time until the line stands, not what follows."""
+def test_connect_timeout_does_not_limit_the_tls_handshake() -> None:
+    """A busy host is not mistaken for an unreachable one."""
     with serving(echo, certified("127.0.0.1")) as port, socket.create_connection(("127.0.0.1", port)) as idler:
         Timer(0.4, idler.close).start()
         page = ProbeClient(KEYS, 5).post(f"https://127.0.0.1:{port}/x", {}, RequestTimeouts(0.1, 5))
@@ -95,7 +97,8 @@ def test_web_that_has_reached_a_host_waits_for_its_handshake() -> None:
     assert page.status == 200
 
 
-def test_web_of_a_page_that_is_no_json_is_no_answer() -> None:
-    """What cannot be read is not guessed at."""
-    with serving(lambda *_: (502, "<html>")) as port, pytest.raises(NoAnswer, match=r"\(502\) is not JSON"):
+def test_invalid_json_response_raises_no_answer() -> None:
+    """The message includes the HTTP status."""
+    with serving(lambda *_: (502, "<html>")) as port, pytest.raises(NoAnswer, match="502") as caught:
         ProbeClient(KEYS, 5).get(f"http://127.0.0.1:{port}/").parse_json()
+    assert caught.value.code == "probe-response-not-json"

@@ -1,4 +1,4 @@
-"""What Patroni says, as readings."""
+"""Parsing of Patroni's status response."""
 
 from __future__ import annotations
 
@@ -22,35 +22,35 @@ PRIMARY: dict[str, Any] = {
 }
 
 
-def test_parsed_primary_says_what_it_wrote_and_who_follows() -> None:
-    """A primary has a position and followers, and replays nothing."""
-    found = parse_patroni_status(PRIMARY, AT)
+def test_primary_status_has_its_wal_position_and_standbys() -> None:
+    """A primary has no replay position."""
+    reading = parse_patroni_status(PRIMARY, AT)
 
-    assert (found.role, found.state, found.written, found.replayed) == ("primary", "running", 83886408, None)
-    assert found.followers == (
+    assert (reading.role, reading.state, reading.written, reading.replayed) == ("primary", "running", 83886408, None)
+    assert reading.followers == (
         StreamingStandby("db-b-1", "streaming", "sync"),
         StreamingStandby("db-c-1", "streaming", "async"),
     )
-    assert (found.patroni, found.server, found.timeline, found.scope) == ("4.1.5", 150020, 1, "db")
+    assert (reading.patroni, reading.server, reading.timeline, reading.scope) == ("4.1.5", 150020, 1, "db")
 
 
-def test_parsed_replica_says_how_far_it_is() -> None:
-    """A copy has what it received and replayed, and the time of its newest transaction."""
+def test_replica_status_has_received_and_replayed_positions() -> None:
+    """It also has the time of the last replayed transaction."""
     log = {"received_location": 9, "replayed_location": 8, "replayed_timestamp": "2026-11-22 20:59:58.5+00:00"}
-    own = {"sync_standby": True, "replication_state": "streaming", "database_system_identifier": "77"}
-    found = parse_patroni_status({**PRIMARY, "role": "replica", "xlog": log, "replication": [], **own}, AT)
+    replica_fields = {"sync_standby": True, "replication_state": "streaming", "database_system_identifier": "77"}
+    reading = parse_patroni_status({**PRIMARY, "role": "replica", "xlog": log, "replication": [], **replica_fields}, AT)
 
-    assert (found.written, found.received, found.replayed, found.synchronous) == (None, 9, 8, True)
-    assert (found.streams, found.system) == (True, "77")
-    assert found.replayed_at
-    assert (AT - found.replayed_at).total_seconds() == 1.5
+    assert (reading.written, reading.received, reading.replayed, reading.synchronous) == (None, 9, 8, True)
+    assert (reading.streams, reading.system) == (True, "77")
+    assert reading.replayed_at
+    assert (AT - reading.replayed_at).total_seconds() == 1.5
 
 
-def test_parsed_of_a_server_that_starts_claims_nothing() -> None:
-    """What is missing is None or empty, never a zero that looks like a measurement."""
-    found = parse_patroni_status(
+def test_starting_server_has_no_positions() -> None:
+    """Missing values are None or empty, never a zero that looks like a measurement."""
+    reading = parse_patroni_status(
         {"state": "starting", "role": "replica", "patroni": {"version": "4.1.5", "scope": "db"}}, AT
     )
 
-    assert (found.written, found.replayed, found.replayed_at, found.timeline) == (None, None, None, None)
-    assert (found.synchronous, found.paused, found.followers) == (False, False, ())
+    assert (reading.written, reading.replayed, reading.replayed_at, reading.timeline) == (None, None, None, None)
+    assert (reading.synchronous, reading.paused, reading.followers) == (False, False, ())

@@ -1,4 +1,4 @@
-"""Statistics of a proxy, as readings."""
+"""Parsing of HAProxy's statistics page."""
 
 from __future__ import annotations
 
@@ -21,13 +21,14 @@ db-read,BACKEND,0,UP,1,
 """
 
 
-def test_parsed_statistics_name_the_servers_that_are_up() -> None:
-    """A server in maintenance or down takes nothing; sums are no servers."""
+def test_statistics_list_only_servers_that_are_up() -> None:
+    """Servers that are down or in maintenance, and summary rows, are left out."""
     assert parse_proxy_stats(PAGE).backends == {"db-write": ("db-b-1",), "db-read": ("db-a-1",)}
 
 
 @pytest.mark.parametrize("text", ["", "<html>no</html>\n<p>\n"])
-def test_parsed_of_another_page_is_no_answer(text: str) -> None:
-    """What is no statistics leads nowhere that we know of."""
-    with pytest.raises(NoAnswer, match="cannot be read"):
+def test_other_page_raises_no_answer(text: str) -> None:
+    """Such a page says nothing about where the proxy routes."""
+    with pytest.raises(NoAnswer) as caught:
         parse_proxy_stats(text)
+    assert caught.value.code == "proxy-stats-invalid"

@@ -1,4 +1,4 @@
-"""Proofs that are tried until they hold or the time is over."""
+"""Smoke tests are retried until they pass or time out."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from health.smoke_tests import runner
 from health.smoke_tests.runner import Disproved, SmokeTest, run_smoke_tests
 from health.verdicts import CheckResult, Verdict
 
-SAID = Text("so it is", "如此")
+MESSAGE = Text("so it is", "如此")
 
 
 @pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
+def short_intervals(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(runner, "RETRY_INTERVAL_S", 0.05)
     monkeypatch.setattr(runner, "GRACE_S", 0.2)
 
 
-class Late:
-    """Holds at the try of this number; before that it is disproved, or gives no answer."""
+class PassesLater:
+    """A smoke test that raises `error` until attempt number `holds_at`, and then passes."""
 
     def __init__(self, holds_at: int, error: Exception) -> None:
         self.tries, self.holds_at, self.error = 0, holds_at, error
@@ -32,43 +32,45 @@ class Late:
         self.tries += 1
         if self.tries < self.holds_at:
             raise self.error
-        return SAID
+        return MESSAGE
 
 
-def one(run: Late, seconds: float) -> CheckResult:
-    (row,) = run_smoke_tests((SmokeTest("V99", "service", "here", run),), seconds)
-    return row
+def run_single(run: PassesLater, seconds: float) -> CheckResult:
+    (result,) = run_smoke_tests((SmokeTest("V99", "service", "here", run),), seconds)
+    return result
 
 
-@pytest.mark.parametrize("error", [Disproved(*SAID), NoAnswer(SAID)])
-def test_proof_that_comes_right_in_time_passes(error: Exception) -> None:
-    """What settles after a change is waited for, and tried no more once it holds."""
-    run = Late(3, error)
+@pytest.mark.parametrize("error", [Disproved(*MESSAGE), NoAnswer(MESSAGE)])
+def test_smoke_test_that_recovers_in_time_passes(error: Exception) -> None:
+    """It is not run again after it has passed."""
+    run = PassesLater(3, error)
 
-    assert one(run, 5).verdict is Verdict.PASS
+    assert run_single(run, 5).verdict is Verdict.PASS
     assert run.tries == 3
 
 
-@pytest.mark.parametrize(("error", "verdict"), [(Disproved(*SAID), Verdict.FAIL), (NoAnswer(SAID), Verdict.UNKNOWN)])
-def test_proof_that_never_holds_says_why(error: Exception, verdict: Verdict) -> None:
-    """Disproved is a failure, no answer is unknown; neither passes."""
-    row = one(Late(10**9, error), 0.3)
+@pytest.mark.parametrize(
+    ("error", "verdict"), [(Disproved(*MESSAGE), Verdict.FAIL), (NoAnswer(MESSAGE), Verdict.UNKNOWN)]
+)
+def test_smoke_test_that_never_passes_reports_its_last_error(error: Exception, verdict: Verdict) -> None:
+    """Disproved gives the verdict `fail`, and NoAnswer gives `unknown`."""
+    result = run_single(PassesLater(10**9, error), 0.3)
 
-    assert (row.verdict, row.message, row.subject, row.where) == (verdict, SAID, "service", "here")
+    assert (result.verdict, result.message, result.subject, result.where) == (verdict, MESSAGE, "service", "here")
 
 
 @pytest.mark.slow
-def test_proof_that_hangs_is_unknown_and_holds_up_no_other() -> None:
-    """The whole ends in time."""
+def test_hanging_smoke_test_is_unknown_and_blocks_no_other() -> None:
+    """The run still ends in time."""
     hold = Event()
 
     def hang() -> Text:
         hold.wait(20)
-        return SAID
+        return MESSAGE
 
-    began = time.monotonic()
-    rows = run_smoke_tests((SmokeTest("V1", "a", "", hang), SmokeTest("V2", "b", "", lambda: SAID)), 0.5)
+    started = time.monotonic()
+    results = run_smoke_tests((SmokeTest("V1", "a", "", hang), SmokeTest("V2", "b", "", lambda: MESSAGE)), 0.5)
     hold.set()
 
-    assert [row.verdict for row in rows] == [Verdict.UNKNOWN, Verdict.PASS]
-    assert time.monotonic() - began < 5
+    assert [result.verdict for result in results] == [Verdict.UNKNOWN, Verdict.PASS]
+    assert time.monotonic() - started < 5

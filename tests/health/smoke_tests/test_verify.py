@@ -1,4 +1,4 @@
-"""Services that prove themselves, in a cloud of local servers; its databases answer from memory."""
+"""The smoke tests, against local fake servers and an in-memory database."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ NAME = "permits.testcity.internal"
 A, B, C = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 
 
-class Town:
-    """What the pretended cloud holds and says; tests make it wrong."""
+class FakeCloud:
+    """The state of a fake cloud, which tests change to inject faults."""
 
     def __init__(self) -> None:
         self.receipts: dict[str, str] = {}
@@ -70,7 +70,7 @@ class Town:
         *,
         writes: bool = False,
     ) -> tuple[Any, ...]:
-        """Answer for the databases of the town, as `query` of the readers does."""
+        """Replace `query_row` for the fake cloud's databases."""
         if writes:
             if not self.removable:
                 raise NoAnswer(Text("read-only", "只读"))
@@ -81,30 +81,30 @@ class Town:
         return (values[0] in self.receipts.values() and login.address not in self.lost,)
 
 
-def host(service: str, kind: str, site: str, address: str, **own: Any) -> dict[str, Any]:
+def host(service: str, kind: str, site: str, address: str, **variables: Any) -> dict[str, Any]:
     role = "dr" if site == "c" else "active"
     base = {"site": site, "service": service, "kind": kind, "address": address, "site_role": role}
-    return {f"govcloud_{name}": value for name, value in base.items()} | own
+    return {f"govcloud_{name}": value for name, value in base.items()} | variables
 
 
-def database(site: str, address: str, **own: Any) -> dict[str, Any]:
-    mine = {"patroni_scope": "db", "patroni_synchronous": True, "patroni_standby_of": []}
+def database(site: str, address: str, **variables: Any) -> dict[str, Any]:
+    defaults = {"patroni_scope": "db", "patroni_synchronous": True, "patroni_standby_of": []}
     named = {"patroni_databases": [{"name": "permits", "owner": "permits"}]}
-    return host("db", "postgresql", site, address, **{**mine, **named, **own})
+    return host("db", "postgresql", site, address, **{**defaults, **named, **variables})
 
 
 @pytest.fixture
-def town() -> Town:
-    return Town()
+def fake() -> FakeCloud:
+    return FakeCloud()
 
 
 @pytest.fixture
-def cloud(town: Town, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any]]:
-    """Serve the town at three addresses and return the variables of its hosts."""
+def cloud(fake: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any]]:
+    """Serve the fake cloud at three loopback addresses and return the variables of its hosts."""
     monkeypatch.setattr(runner, "RETRY_INTERVAL_S", 0.1)
     monkeypatch.setattr(replication, "SYNC_REPLAY_TIMEOUT_S", 0.3)
     monkeypatch.setattr(replication, "DR_REPLICATION_TIMEOUT_S", 0.3)
-    monkeypatch.setattr(context, "query_row", town.query)
+    monkeypatch.setattr(context, "query_row", fake.query)
     monkeypatch.setattr("health.kinds.app.read_postgres", lambda *_: SimpleNamespace(commits=[("SYSTEM", "on")]))
     with ExitStack() as stack:
 
@@ -115,12 +115,12 @@ def cloud(town: Town, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any
         def plain(handle: Any, address: str, port: int = 0) -> int:
             return stack.enter_context(serving(handle, address=address, port=port))
 
-        apps = {address: serve(town.app(site, address), address) for site, address in (("a", A), ("b", B))}
-        health = plain(town.app("a", A), A)
-        plain(town.app("b", B), B, health)
-        rest = serve(town.database("primary"), A)
-        serve(town.database("replica"), B, rest)
-        store, names = serve(town.member, A), stack.enter_context(answering({NAME: [A, B]}, address=A))
+        apps = {address: serve(fake.app(site, address), address) for site, address in (("a", A), ("b", B))}
+        health = plain(fake.app("a", A), A)
+        plain(fake.app("b", B), B, health)
+        rest = serve(fake.database("primary"), A)
+        serve(fake.database("replica"), B, rest)
+        store, names = serve(fake.member, A), stack.enter_context(answering({NAME: [A, B]}, address=A))
         index = serve(lambda *_: (200, "Package: a\n\nPackage: b\n"), C)
         metrics = plain(lambda *_: (200, PAGE), C)
         for module, port in ((patroni, rest), (etcd, store), (gslb, names), (exporter, metrics)):
@@ -131,112 +131,112 @@ def cloud(town: Town, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any
             "db-b-1": database("b", B),
             "db-c-1": database("c", C, patroni_scope="db-c", patroni_synchronous=False, patroni_standby_of=[{}]),
             "quorum-a-1": host("quorum", "etcd", "a", A, etcd_cluster="quorum", etcd_name="quorum-a-1"),
-            "door-a-1": _door(health),
+            "dns-a-1": _dns_server(health),
             "packages-c-1": host("packages", "repository", "c", f"{C}:{index}", repository_address=C),
             "files-c-1": host("files", "object-store", "c", C, backup_stanzas=[{"name": "db"}]),
         }
 
 
 def _app(site: str, address: str, port: int) -> dict[str, Any]:
-    way = [{"address": A, "port": 5000}]
-    own = {"app_port": port, "app_database": "permits", "app_database_user": "permits", "app_entrances": way}
-    return host("permits", "app", site, address, **own)
+    proxies = [{"name": "dns-a-1", "site": "a", "address": A, "port": 5000}]
+    variables = {"app_port": port, "app_database": "permits", "app_database_user": "permits", "app_entrances": proxies}
+    return host("permits", "app", site, address, **variables)
 
 
-def _door(health: int) -> dict[str, Any]:
+def _dns_server(health: int) -> dict[str, Any]:
     name = {"name": "permits", "port": health, "path": "/health", "groups": [[A, B], []]}
-    clusters = [{"service": "db", "write_port": 5000}]
-    own = {"dns_names": [name], "dns_domain": "testcity.internal", "haproxy_clusters": clusters}
-    return host("door", "dns", "a", A, **own)
+    clusters = [{"service": "db", "write_port": 5000, "read_port": 5001}]
+    variables = {"dns_names": [name], "dns_domain": "testcity.internal", "haproxy_clusters": clusters}
+    return host("dns", "dns", "a", A, **variables)
 
 
 def verdicts(report: VerifyReport, rule: str) -> dict[str, Verdict]:
-    return {row.where: row.verdict for row in report.rows if row.rule == rule}
+    return {result.where: result.verdict for result in report.rows if result.rule == rule}
 
 
-def wrong(report: VerifyReport) -> set[str]:
-    return {row.rule for row in report.rows if row.verdict is not Verdict.PASS}
+def failing_rules(report: VerifyReport) -> set[str]:
+    return {result.rule for result in report.rows if result.verdict is not Verdict.PASS}
 
 
-def test_verify_of_a_cloud_that_is_well_passes_every_proof(cloud: dict[str, Any], town: Town) -> None:
-    """Each row of the table is proved, and what was written is taken away."""
+def test_healthy_cloud_passes_every_smoke_test(cloud: dict[str, Any], fake: FakeCloud) -> None:
+    """Every smoke test runs, and the test data is deleted afterwards."""
     report = verify_services(cloud, KEYS, 10)
 
-    assert wrong(report) == set()
+    assert failing_rules(report) == set()
     elsewhere = {"V20", "V21", "V31", "V32", "V33"}  # in kinds/test_object_store.py and kinds/test_monitoring.py
-    assert {row.rule for row in report.rows} | elsewhere == {rule.id for rule in SMOKE_TESTS}
+    assert {result.rule for result in report.rows} | elsewhere == {rule.id for rule in SMOKE_TESTS}
     assert (report.exit_code, report.messages) == (0, ())
     assert verdicts(report, "V01") == {"a -> b": Verdict.PASS, "b -> a": Verdict.PASS}
-    assert sorted(town.deleted) == sorted(town.receipts)
+    assert sorted(fake.deleted) == sorted(fake.receipts)
 
 
 @pytest.mark.slow
-def test_verify_refuses_a_write_that_only_one_copy_holds(cloud: dict[str, Any], town: Town) -> None:
-    """Everything answers, the receipt is read at the other site, and still it is no proof."""
-    town.alone = True
+def test_write_without_a_synchronous_standby_fails(cloud: dict[str, Any], fake: FakeCloud) -> None:
+    """It fails although the receipt can be read at the other site."""
+    fake.alone = True
     report = verify_services(cloud, KEYS, 0.5)
 
     assert set(verdicts(report, "V01").values()) == {Verdict.FAIL}
-    assert "not synchronous" in next(row.message.en for row in report.rows if row.rule == "V01")
+    assert "db-a-1" in next(result.message.en for result in report.rows if result.rule == "V01")
     assert report.exit_code == 1
 
 
 @pytest.mark.slow
-def test_verify_of_a_write_that_does_not_arrive_fails_where_it_is_missing(cloud: dict[str, Any], town: Town) -> None:
-    """The other active site, the synchronous copy and the DR site are looked at, each for itself."""
-    town.lost = {"b"}
+def test_lost_write_fails_only_where_it_is_missing(cloud: dict[str, Any], fake: FakeCloud) -> None:
+    """The other active site, the synchronous standby and the DR site are checked separately."""
+    fake.lost = {"b"}
     assert verdicts(verify_services(cloud, KEYS, 0.5), "V01") == {"a -> b": Verdict.FAIL, "b -> a": Verdict.PASS}
 
-    town.lost = {B}
+    fake.lost = {B}
     report = verify_services(cloud, KEYS, 0.5)
     assert (verdicts(report, "V02"), verdicts(report, "V03")) == (
         {"db": Verdict.FAIL},
         {"db-c-1": Verdict.PASS},
     )
 
-    town.lost = {C}
+    fake.lost = {C}
     report = verify_services(cloud, KEYS, 0.5)
     assert (verdicts(report, "V02"), verdicts(report, "V03")) == ({"db": Verdict.PASS}, {"db-c-1": Verdict.FAIL})
 
 
 @pytest.mark.slow
-def test_verify_of_an_entrance_that_leads_astray_fails(cloud: dict[str, Any], town: Town) -> None:
-    """An address that answers and is not ready is no way in."""
-    town.states[B] = "draining"
+def test_dns_answer_with_an_unready_instance_fails(cloud: dict[str, Any], fake: FakeCloud) -> None:
+    """An instance that responds is not necessarily ready."""
+    fake.states[B] = "draining"
 
-    assert wrong(verify_services(cloud, KEYS, 0.5)) == {"V04"}
-
-
-@pytest.mark.slow
-def test_verify_of_a_proxy_to_a_replica_fails(cloud: dict[str, Any], town: Town) -> None:
-    """A proxy that leads to a server that takes no writes is of no use."""
-    town.writable = False
-
-    assert wrong(verify_services(cloud, KEYS, 0.5)) == {"V05"}
+    assert failing_rules(verify_services(cloud, KEYS, 0.5)) == {"V04"}
 
 
 @pytest.mark.slow
-def test_verify_of_a_shut_store_fails_and_of_some_services_asks_no_other(cloud: dict[str, Any]) -> None:
-    """Nobody listens at the member's port: that is a failure; what is not asked for is not proved."""
+def test_proxy_that_routes_to_a_replica_fails(cloud: dict[str, Any], fake: FakeCloud) -> None:
+    """The write port must lead to a server that accepts writes."""
+    fake.writable = False
+
+    assert failing_rules(verify_services(cloud, KEYS, 0.5)) == {"V05"}
+
+
+@pytest.mark.slow
+def test_closed_etcd_port_fails_and_only_selected_services_are_tested(cloud: dict[str, Any]) -> None:
+    """A refused connection is a failure rather than unknown."""
     cloud["quorum-a-1"]["govcloud_address"] = "127.0.0.9"
     report = verify_services(cloud, KEYS, 0.5, only=["quorum"])
 
-    assert [(row.rule, row.verdict) for row in report.rows] == [("V06", Verdict.FAIL)]
+    assert [(result.rule, result.verdict) for result in report.rows] == [("V06", Verdict.FAIL)]
 
 
-def test_verify_that_cannot_clean_up_says_what_remains(cloud: dict[str, Any], town: Town) -> None:
-    """Nobody is left to wonder where an application came from."""
-    town.removable = False
+def test_failed_cleanup_lists_the_remaining_test_data(cloud: dict[str, Any], fake: FakeCloud) -> None:
+    """The message has the key of every test submission."""
+    fake.removable = False
     report = verify_services(cloud, KEYS, 0.5, only=["permits"])
 
-    (row,) = [row for row in report.rows if row.rule == "V09"]
-    assert row.verdict is Verdict.UNKNOWN
-    assert all(key in row.message.en for key in town.receipts)
+    (result,) = [result for result in report.rows if result.rule == "V09"]
+    assert result.verdict is Verdict.UNKNOWN
+    assert all(key in result.message.en for key in fake.receipts)
     assert report.exit_code == 5
 
 
-def test_verify_message_names_the_proof_and_the_next_step() -> None:
-    """A user learns what failed, where, and what to do."""
+def test_failure_message_names_the_smoke_test_and_a_next_step() -> None:
+    """It also names the service and the host."""
     report = VerifyReport((CheckResult("V06", Verdict.FAIL, "quorum", "quorum-a-1", Text("lost", "丢失")),))
 
     (message,) = report.messages

@@ -27,13 +27,13 @@ def view(line="", **offered):
         ('govcloud_time_source{declared="1"} 0', ["S74"]),
     ],
 )
-def test_rules_fail_for_their_fault_only(line, rules):
-    """A sealed cloud may have no time server to declare."""
+def test_each_upkeep_rule_fails_only_for_its_own_fault(line, rules):
+    """An air-gapped cloud may have no time server to declare."""
     assert [rule.id for rule in UPKEEP_RULES for _ in rule.evaluate(view(line))] == rules
 
 
-def test_host_behind_or_half_patched_is_to_patch():
-    """Without a bundle it is not called up to date."""
+def test_outdated_or_partly_patched_host_needs_patching():
+    """Without a bundle to compare with, the number of outdated packages is unknown."""
     assert view(libc6="2.36-9").hosts_to_patch == []
     assert (
         view(libc6="2.36-10").hosts_to_patch

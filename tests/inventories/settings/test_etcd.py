@@ -1,4 +1,4 @@
-"""Timings of a consensus store follow the distance between its members."""
+"""The etcd timings depend on the round-trip time between the members."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from tests.inventories import clouds
 
 
 @given(st.floats(min_value=0, max_value=5000, allow_nan=False))
-def test_timings_for_any_distance_keep_the_rules(round_trip: float) -> None:
-    """Heartbeat at least a round trip and 100 ms, election at least ten of both."""
+def test_timings_respect_etcd_limits_for_any_round_trip(round_trip: float) -> None:
+    """The heartbeat is at least one round trip and 100 ms, and the election timeout at least ten heartbeats."""
     heartbeat, election = compute_etcd_timings(round_trip)
 
     assert heartbeat >= max(100, round_trip)
@@ -24,14 +24,15 @@ def test_timings_for_any_distance_keep_the_rules(round_trip: float) -> None:
     assert election <= 50_000
 
 
-def test_timings_beyond_what_etcd_takes_are_refused() -> None:
-    """A round trip of more than five seconds has no election timeout."""
-    with pytest.raises(InputInvalid, match="etcd takes at most 50000"):
+def test_round_trip_above_five_seconds_is_refused() -> None:
+    """The election timeout would exceed etcd's maximum."""
+    with pytest.raises(InputInvalid, match="50000") as caught:
         compute_etcd_timings(5001)
+    assert caught.value.code == "etcd-latency-too-high"
 
 
-def test_timings_of_distant_members_follow_the_farthest_pair() -> None:
-    """A line of 80 ms one way asks for a heartbeat of 160 ms."""
+def test_timings_follow_the_most_distant_members() -> None:
+    """A one-way latency of 80 ms requires a heartbeat of 160 ms."""
     data = clouds.topology()
     data["links"][1]["latency_ms"] = data["links"][2]["latency_ms"] = 80
     variables = derive_inventory(clouds.hosts(data)).variables["quorum-east-1"]
@@ -39,8 +40,8 @@ def test_timings_of_distant_members_follow_the_farthest_pair() -> None:
     assert (variables["etcd_heartbeat_ms"], variables["etcd_election_ms"]) == (160, 1600)
 
 
-def test_odd_of_an_even_number_leaves_the_last_out() -> None:
-    """Two voices decide no better than one."""
+def test_even_member_count_is_trimmed_to_odd() -> None:
+    """Two voting members tolerate no more failures than one."""
     hosts = clouds.hosts(quorum=clouds.service("etcd", 2, 0, 0)).of_service("quorum")
 
     assert [h.name for h in trim_to_odd_count(hosts)] == ["quorum-east-1"]

@@ -1,0 +1,266 @@
+"""Typed, read-only views of a host's Ansible variables: one view for each component that a host can run.
+
+`inventories.settings` writes the variables and this module reads them, so no other package needs their names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from enum import Enum
+from pathlib import Path
+from typing import Any, Generic, TypeVar
+
+T = TypeVar("T")
+Variables = Mapping[str, Any]
+
+
+class Component(Enum):
+    """Software that a host can run. A host runs it if the inventory variable named by the value is not empty."""
+
+    APP = "app_database"
+    BACKUP = "backup_address"
+    """pgBackRest, on database hosts and on backup repository hosts."""
+    BACKUP_REPOSITORY = "backup_stanzas"
+    DNS = "dns_domain"
+    ETCD = "etcd_cluster"
+    FAILOVER_AGENT = "failover_clusters"
+    MONITORING = "monitoring_address"
+    OBJECT_STORE = "object_store_port"
+    PACKAGE_REPOSITORY = "repository_address"
+    PATRONI = "patroni_scope"
+    POOLER = "patroni_pooler"
+    POSTGRESQL_EXPORTER = "telemetry_postgresql"
+    PROXY = "haproxy_clusters"
+    """HAProxy as the database proxy, with its lease agent."""
+
+
+@dataclass(frozen=True)
+class PeerHost:
+    """Another host that a component connects to."""
+
+    name: str
+    address: str
+
+
+@dataclass(frozen=True)
+class AppDatabase:
+    """An application's database in a PostgreSQL cluster, and the account that owns it."""
+
+    name: str
+    owner: str
+
+
+@dataclass(frozen=True)
+class ProxyEndpoint:
+    """A database proxy host, and the port on which it routes an application to the primary."""
+
+    name: str
+    site: str
+    address: str
+    port: int
+
+
+@dataclass(frozen=True)
+class ProxiedCluster:
+    """A database service behind a proxy, with the proxy's ports for it. `pool_port` is None without a pooler."""
+
+    service: str
+    write_port: int
+    read_port: int
+    pool_port: int | None
+
+
+@dataclass(frozen=True)
+class DnsName:
+    """The DNS name of an application service, with its health check port and its addresses at the active sites."""
+
+    service: str
+    fqdn: str
+    health_port: int
+    active_addresses: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class BackupStanza:
+    """A pgBackRest stanza, named after its Patroni scope. `full_backup` is "daily" or "weekly"."""
+
+    name: str
+    full_backup: str
+
+
+@dataclass(frozen=True)
+class ObservedCluster:
+    """A Patroni cluster that a failover agent observes, and the members of its etcd cluster."""
+
+    scope: str
+    etcd_members: tuple[PeerHost, ...]
+
+
+@dataclass(frozen=True)
+class ComponentView:
+    """Base class of the views. A variable is read on access, which raises KeyError if a required one is missing."""
+
+    _variables: Variables
+
+
+class _Variable(Generic[T]):
+    """An attribute of a view that returns one converted inventory variable; an `optional` one may be missing."""
+
+    def __init__(self, name: str, convert: Callable[[Any], T], *, optional: bool = False) -> None:
+        self._name, self._convert, self._optional = name, convert, optional
+
+    def __get__(self, view: ComponentView, owner: type | None = None) -> T:
+        variables = view._variables  # noqa: SLF001
+        return self._convert(variables.get(self._name) if self._optional else variables[self._name])
+
+
+def _parse_peers(peers: list[Variables]) -> tuple[PeerHost, ...]:
+    return tuple(PeerHost(peer["name"], peer["address"]) for peer in peers)
+
+
+def _parse_optional_text(value: str | None) -> str:
+    return value or ""
+
+
+class PatroniView(ComponentView):
+    """The settings of a database server."""
+
+    name = _Variable("patroni_name", str)
+    scope = _Variable("patroni_scope", str)
+    etcd_members = _Variable("patroni_etcd", _parse_peers)
+    is_synchronous = _Variable("patroni_synchronous", bool)
+    is_dr_standby = _Variable("patroni_standby_of", bool)
+    """Whether the topology declares the cluster as a standby cluster. A failover does not change this."""
+    standby_slot = _Variable("patroni_standby_slot", str)
+    """The replication slot that a DR standby cluster streams from; empty for other clusters."""
+    archive_command = _Variable("patroni_archive_command", _parse_optional_text, optional=True)
+    """Empty if the cluster has no backups."""
+
+    @property
+    def databases(self) -> tuple[AppDatabase, ...]:
+        return tuple(AppDatabase(entry["name"], entry["owner"]) for entry in self._variables["patroni_databases"])
+
+
+class EtcdMemberView(ComponentView):
+    """The settings of an etcd member. `members` includes the member itself."""
+
+    name = _Variable("etcd_name", str)
+    address = _Variable("etcd_address", str)
+    cluster = _Variable("etcd_cluster", str)
+    members = _Variable("etcd_members", _parse_peers)
+
+
+class AppInstanceView(ComponentView):
+    """The settings of an application instance."""
+
+    port = _Variable("app_port", int)
+    health_port = _Variable("app_health_port", int)
+    database = _Variable("app_database", str)
+    database_user = _Variable("app_database_user", str)
+    stores_scans = _Variable("app_scans", bool, optional=True)
+    """Whether the application keeps scanned documents in an object store."""
+
+    @property
+    def proxies(self) -> tuple[ProxyEndpoint, ...]:
+        """The database proxies, those of the local site first."""
+        return tuple(
+            ProxyEndpoint(proxy["name"], proxy["site"], proxy["address"], int(proxy["port"]))
+            for proxy in self._variables["app_entrances"]
+        )
+
+
+class DnsServerView(ComponentView):
+    """The settings of a DNS (GSLB) server."""
+
+    domain = _Variable("dns_domain", str)
+    ttl = _Variable("dns_ttl", int)
+
+    @property
+    def names(self) -> tuple[DnsName, ...]:
+        return tuple(
+            DnsName(entry["name"], f"{entry['name']}.{self.domain}", int(entry["port"]), tuple(entry["groups"][0]))
+            for entry in self._variables["dns_names"]
+        )
+
+
+class DatabaseProxyView(ComponentView):
+    """The settings of a database proxy."""
+
+    @property
+    def clusters(self) -> tuple[ProxiedCluster, ...]:
+        return tuple(
+            ProxiedCluster(entry["service"], int(entry["write_port"]), int(entry["read_port"]), entry.get("pool_port"))
+            for entry in self._variables["haproxy_clusters"]
+        )
+
+    @property
+    def services(self) -> tuple[str, ...]:
+        """The names of the database services that the proxy routes to."""
+        return tuple(entry["service"] for entry in self._variables["haproxy_clusters"])
+
+
+class BackupSettingsView(ComponentView):
+    """The pgBackRest settings of a host: `stanza` on a database server, `stanzas` on a backup repository host."""
+
+    stanza = _Variable("backup_stanza", str)
+
+    @property
+    def stanzas(self) -> tuple[BackupStanza, ...]:
+        return tuple(
+            BackupStanza(entry["name"], entry.get("full_backup", "weekly"))
+            for entry in self._variables["backup_stanzas"]
+        )
+
+
+class FailoverAgentView(ComponentView):
+    """The settings of a failover agent."""
+
+    @property
+    def clusters(self) -> tuple[ObservedCluster, ...]:
+        return tuple(
+            ObservedCluster(entry["scope"], _parse_peers(entry["etcd"]))
+            for entry in self._variables["failover_clusters"]
+        )
+
+
+class ObjectServerView(ComponentView):
+    """The settings of an object store server."""
+
+    port = _Variable("object_store_port", int)
+    quorum = _Variable("object_store_quorum", int)
+
+    @property
+    def replica_by_server(self) -> dict[str, int]:
+        """The number of the replica that each server of the object store holds, by host name."""
+        return {server["name"]: server["replica"] for server in self._variables["object_store_servers"]}
+
+
+class MonitoringServerView(ComponentView):
+    """The settings of a monitoring server. `webhook` is empty if alerts are not forwarded."""
+
+    cloud = _Variable("monitoring_cloud", str)
+    webhook = _Variable("monitoring_webhook", str)
+
+    @property
+    def targets(self) -> tuple[tuple[str, str], ...]:
+        """The host name and Prometheus job of each scrape target."""
+        labels = (target["labels"] for target in self._variables["monitoring_targets"])
+        return tuple((label["instance"], label["job"]) for label in labels)
+
+
+class PackageRepositoryView(ComponentView):
+    """The settings of a package repository."""
+
+    @property
+    def bundle(self) -> Path | None:
+        """The directory on the Ansible controller from which the repository is filled, if one was given."""
+        path = self._variables.get("repository_bundle")
+        return None if path is None else Path(path)
+
+
+class DataVolumeView(ComponentView):
+    """The settings of a host's data volume."""
+
+    path = _Variable("disk_path", _parse_optional_text, optional=True)
+    """The mount point; empty if the host has no data volume."""

@@ -1,0 +1,135 @@
+"""The hosts of a cloud, built from the inventory variables and selectable by what they run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Self
+
+from inventories import components
+from inventories.components import Component
+
+HostVariables = Mapping[str, Mapping[str, Any]]
+"""The inventory's variables by host."""
+
+
+@dataclass(frozen=True)
+class Host:
+    """One host of the inventory, with its site, its service and the settings of the components that it runs.
+
+    `active` means that the host is at an active site rather than at the DR site. Read a component's view, such as
+    `patroni`, only on a host that `runs` that component.
+    """
+
+    host: str
+    site: str
+    service: str
+    kind: str
+    address: str
+    active: bool
+    variables: Mapping[str, Any] = field(compare=False, repr=False)
+
+    def runs(self, *any_of: Component) -> bool:
+        """Return whether the host runs at least one of the components."""
+        return any(self.variables.get(component.value) for component in any_of)
+
+    @property
+    def app(self) -> components.AppInstanceView:
+        return components.AppInstanceView(self.variables)
+
+    @property
+    def backup(self) -> components.BackupSettingsView:
+        return components.BackupSettingsView(self.variables)
+
+    @property
+    def disk(self) -> components.DataVolumeView:
+        return components.DataVolumeView(self.variables)
+
+    @property
+    def dns(self) -> components.DnsServerView:
+        return components.DnsServerView(self.variables)
+
+    @property
+    def etcd(self) -> components.EtcdMemberView:
+        return components.EtcdMemberView(self.variables)
+
+    @property
+    def failover_agent(self) -> components.FailoverAgentView:
+        return components.FailoverAgentView(self.variables)
+
+    @property
+    def monitoring(self) -> components.MonitoringServerView:
+        return components.MonitoringServerView(self.variables)
+
+    @property
+    def object_store(self) -> components.ObjectServerView:
+        return components.ObjectServerView(self.variables)
+
+    @property
+    def package_repository(self) -> components.PackageRepositoryView:
+        return components.PackageRepositoryView(self.variables)
+
+    @property
+    def patroni(self) -> components.PatroniView:
+        return components.PatroniView(self.variables)
+
+    @property
+    def proxy(self) -> components.DatabaseProxyView:
+        return components.DatabaseProxyView(self.variables)
+
+
+@dataclass(frozen=True)
+class Fleet:
+    """All hosts of a cloud, in inventory order."""
+
+    hosts: tuple[Host, ...]
+
+    @classmethod
+    def from_variables(cls, variables: HostVariables, only: Collection[str] = ()) -> Self:
+        """Build a fleet from inventory variables: all hosts, or only those of the services in `only`."""
+        hosts = (
+            Host(
+                name,
+                str(host_vars["govcloud_site"]),
+                str(host_vars["govcloud_service"]),
+                str(host_vars["govcloud_kind"]),
+                str(host_vars["govcloud_address"]),
+                host_vars["govcloud_site_role"] == "active",
+                host_vars,
+            )
+            for name, host_vars in variables.items()
+        )
+        return cls(tuple(host for host in hosts if not only or host.service in only))
+
+    def get_host(self, name: str) -> Host:
+        """Return the host of this name. Raises KeyError if there is none."""
+        return {host.host: host for host in self.hosts}[name]
+
+    def running(self, *any_of: Component) -> tuple[Host, ...]:
+        """Return the hosts that run at least one of the components."""
+        return tuple(host for host in self.hosts if host.runs(*any_of))
+
+    def hosts_with(self, variable: str) -> tuple[Host, ...]:
+        """Return the hosts that define an inventory variable, which shows that they run the related component."""
+        return tuple(host for host in self.hosts if variable in host.variables)
+
+    def of_kind(self, kind: str) -> tuple[Host, ...]:
+        return tuple(host for host in self.hosts if host.kind == kind)
+
+    @property
+    def sites(self) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(host.site for host in self.hosts))
+
+    def patroni_clusters(self) -> dict[str, tuple[Host, ...]]:
+        """Return the database servers of each Patroni scope."""
+        return self._group_by(Component.PATRONI, lambda host: host.patroni.scope)
+
+    def etcd_clusters(self) -> dict[str, tuple[Host, ...]]:
+        """Return the members of each etcd cluster."""
+        return self._group_by(Component.ETCD, lambda host: host.etcd.cluster)
+
+    def _group_by(self, component: Component, key: Callable[[Host], str]) -> dict[str, tuple[Host, ...]]:
+        groups: dict[str, list[Host]] = {}
+        for host in self.running(component):
+            groups.setdefault(key(host), []).append(host)
+        return {name: tuple(hosts) for name, hosts in groups.items()}
