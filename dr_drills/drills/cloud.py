@@ -8,21 +8,23 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.lab_access import FindLab, LabAccess
+from dr_drills.drills.lab_access import FindLab, LabAccess, LabPowerControl
+from dr_drills.failover.executor import DatabaseDriver
 from dr_drills.failover.hosts.fallback_power import FallbackPowerControl
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.failover.hosts.ssh import SshCommandRunner
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.observer import ClusterObserver
+from dr_drills.failover.postgresql import PatroniDriver
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet
 from inventories.derive import derive_inventory
 from inventories.fences import SiteNetworks, site_networks
+from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.operator_credentials import issue_operator_credentials
@@ -107,6 +109,20 @@ def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]
         keys=ProbeCredentials.from_operator_keys(keys),
         observer=ClusterObserver(fleet, ProbeCredentials.from_operator_keys(keys), borders),
         lab=find_lab(cloud),
+    )
+
+
+def build_database_driver(connection: CloudConnection, note: Callable[[Text], None] = lambda _: None) -> DatabaseDriver:
+    """Return the driver for a cloud's databases. `note` receives the progress of long steps."""
+    return PatroniDriver(
+        connection.fleet,
+        connection.keys,
+        connection.observer,
+        fencer=connection.borders,
+        hosts=connection.hosts,
+        power=LabPowerControl(connection.lab.injector, connection.power) if connection.lab else connection.power,
+        attestations=connection.attestations,
+        show_progress=note,
     )
 
 

@@ -1,4 +1,4 @@
-"""Defines who decides to start each kind of plan: two observers, the cluster itself, or a person."""
+"""The detect and decide phases of a run. Two observers, the cluster itself, or a person decides to start a plan."""
 
 from __future__ import annotations
 
@@ -6,13 +6,21 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from dr_drills.drills.history import find_outage_start_s
+from dr_drills.drills.monitor import SiteObservers
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.detection.site_loss import REQUIRED_OBSERVERS, ObserverReport, is_site_lost
+from dr_drills.time_source import TimeSource
+from dr_drills.workloads.waiting import ClientWaiter
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from topology.planning.cluster_state import Tristate
 from topology.planning.steps import PlanKind
+
+DETECT_TIMEOUT_S = 30.0
+POLL_INTERVAL_S = 0.05
 
 
 @dataclass(frozen=True)
@@ -56,18 +64,25 @@ DECISION_POLICIES: Mapping[PlanKind, DecisionPolicy] = {
 }
 
 
-def choose_decision_policy(script: ResolvedScenario) -> DecisionPolicy | None:
+REACHABILITY_LABELS = {
+    Tristate.YES: Text("reaches", "可访问"),
+    Tristate.NO: Text("cannot reach", "无法访问"),
+    Tristate.UNKNOWN: Text("has no result for", "无法判断"),
+}
+
+
+def choose_decision_policy(resolved: ResolvedScenario) -> DecisionPolicy | None:
     """Return the strictest decision policy among a drill's plans, or None if it has no plans."""
-    rows = [DECISION_POLICIES[move.kind] for move in script.courses]
-    if script.scenario.recovery.decided == "person":
-        rows = [BY_PERSON for _ in rows]
-    return next((row for row in (TWO_OBSERVERS, BY_PERSON, BY_CLUSTER) if row in rows), None)
+    policies = [DECISION_POLICIES[request.kind] for request in resolved.courses]
+    if resolved.scenario.recovery.decided == "person":
+        policies = [BY_PERSON for _ in policies]
+    return next((policy for policy in (TWO_OBSERVERS, BY_PERSON, BY_CLUSTER) if policy in policies), None)
 
 
-def list_sites_to_confirm(script: ResolvedScenario) -> tuple[str, ...]:
+def list_sites_to_confirm(resolved: ResolvedScenario) -> tuple[str, ...]:
     """Return the sites that observers must confirm as unreachable before the drill continues."""
-    moves = (move for move in script.courses if DECISION_POLICIES[move.kind].needs_observers)
-    return tuple(dict.fromkeys(site for move in moves for site in move.case.lost))
+    requests = (request for request in resolved.courses if DECISION_POLICIES[request.kind].needs_observers)
+    return tuple(dict.fromkeys(site for request in requests for site in request.case.lost))
 
 
 def is_loss_confirmed(events: Sequence[Event]) -> bool:
@@ -77,25 +92,29 @@ def is_loss_confirmed(events: Sequence[Event]) -> bool:
 
 def are_all_sites_lost(reports: Mapping[str, Sequence[ObserverReport]]) -> bool:
     """Return whether the observers agree that every site is lost."""
-    return bool(reports) and all(is_site_lost(one) is Tristate.YES for one in reports.values())
+    return bool(reports) and all(is_site_lost(site_reports) is Tristate.YES for site_reports in reports.values())
 
 
 def serialize_observer_reports(reports: Mapping[str, Sequence[ObserverReport]]) -> list[dict[str, Any]]:
     """Return the observers' reports as JSON values."""
-    return [{"site": site, **one.document()} for site, rows in reports.items() for one in rows]
+    return [{"site": site, **report.document()} for site, site_reports in reports.items() for report in site_reports]
 
 
 def build_unconfirmed_error(reports: Mapping[str, Sequence[ObserverReport]], waited_s: float) -> GateRefused:
     en = "; ".join(
-        f"{one.where}: {REACHABILITY_LABELS[one.sees].en} {site}" for site, rows in reports.items() for one in rows
+        f"{report.where}: {REACHABILITY_LABELS[report.sees].en} {site}"
+        for site, site_reports in reports.items()
+        for report in site_reports
     )
     zh = "；".join(
-        f"{one.where}：{REACHABILITY_LABELS[one.sees].zh} {site}" for site, rows in reports.items() for one in rows
+        f"{report.where}：{REACHABILITY_LABELS[report.sees].zh} {site}"
+        for site, site_reports in reports.items()
+        for report in site_reports
     )
     return GateRefused(
         Text(
-            f"site loss was not confirmed by {REQUIRED_OBSERVERS} observers in different locations within {waited_s:.0f} s "
-            f"({en or 'no observers'})",
+            f"site loss was not confirmed by {REQUIRED_OBSERVERS} observers in different locations "
+            f"within {waited_s:.0f} s ({en or 'no observers'})",
             f"{waited_s:.0f} 秒内没有 {REQUIRED_OBSERVERS} 处观察点同时确认该中心不可达（{zh or '无观察点'}）",
         ),
         code="site-loss-unconfirmed",
@@ -107,8 +126,49 @@ def build_unconfirmed_error(reports: Mapping[str, Sequence[ObserverReport]], wai
     )
 
 
-REACHABILITY_LABELS = {
-    Tristate.YES: Text("reaches", "可访问"),
-    Tristate.NO: Text("cannot reach", "无法访问"),
-    Tristate.UNKNOWN: Text("has no result for", "无法判断"),
-}
+class FailoverDecider:
+    """Decides whether a run's plans may start. `operator` is recorded when the decision is a person's."""
+
+    def __init__(self, resolved: ResolvedScenario, log: RunLog, clock: TimeSource, operator: str) -> None:
+        self._resolved, self._log, self._clock, self._operator = resolved, log, clock, operator
+        self._decision = choose_decision_policy(resolved)
+
+    @property
+    def sites_to_confirm(self) -> tuple[str, ...]:
+        """The sites that observers must confirm as unreachable; empty if not required or already confirmed."""
+        observed = (
+            self._decision is not None and self._decision.needs_observers and not is_loss_confirmed(self._log.events)
+        )
+        return list_sites_to_confirm(self._resolved) if observed else ()
+
+    def decide(self, waiter: ClientWaiter, observers: SiteObservers) -> None:
+        """Block until the plans may start. Raises GateRefused if the observers do not confirm the site loss."""
+        if sites := self.sites_to_confirm:
+            self._wait_for_observers(sites, observers)
+            return
+        if self._resolved.faults and self._resolved.scenario.expect.outage != "none":
+            with self._log.phase("detect"):
+                waiter.wait_for_outage(DETECT_TIMEOUT_S)
+        if self._decision is not None and not self._decision.needs_observers:
+            self._record_decision(self._decision, passed=True, who=self._operator)
+
+    def _wait_for_observers(self, sites: Sequence[str], observers: SiteObservers) -> None:
+        began = self._clock.monotonic()
+        with self._log.phase("detect"):
+            while not (is_lost := are_all_sites_lost(reports := {site: observers.heard(site) for site in sites})):
+                if self._clock.monotonic() - began > DETECT_TIMEOUT_S:
+                    break
+                self._clock.sleep(POLL_INTERVAL_S)
+        since_fault = self._clock.monotonic() - (find_outage_start_s(self._log.events) or began)
+        facts = {
+            "sites": list(sites),
+            "seconds": round(since_fault, 3),
+            "observers": serialize_observer_reports(reports),
+        }
+        self._record_decision(TWO_OBSERVERS, passed=is_lost, **facts)
+        if not is_lost:
+            raise build_unconfirmed_error(reports, DETECT_TIMEOUT_S)
+
+    def _record_decision(self, decision: DecisionPolicy, *, passed: bool, **facts: Any) -> None:
+        with self._log.phase("decide"):
+            self._log.write(EventKind.GATE, decision.id, passed=passed, reason=decision.reason._asdict(), **facts)

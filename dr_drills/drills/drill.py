@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from threading import Event as Flag
-from typing import Any
 
-from dr_drills.drills.abandon import heal_run
 from dr_drills.drills.attestation import verify_attestations
-from dr_drills.drills.cloud import CloudConnection, build_fleet, build_ssh_hosts, connect_to_cloud
-from dr_drills.drills.cloud_operations import operations_of
+from dr_drills.drills.cloud import build_fleet, build_ssh_hosts, connect_to_cloud
+from dr_drills.drills.environment import EventCallback, NoteCallback
 from dr_drills.drills.gates import require_executable_plan, require_lab_for_faults
+from dr_drills.drills.healing import heal_run
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabCommandRunner, LabFaultInjector, OutOfBandAccess
 from dr_drills.drills.planning import DrillOptions, PlannedDrill, describe_operator
 from dr_drills.drills.remote_journals import (
@@ -23,8 +22,7 @@ from dr_drills.drills.remote_journals import (
     get_journal_replicas,
     load_journal_replicas,
 )
-from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run import RunApprovals, RunController
+from dr_drills.drills.run import ActiveRun, DrillResult
 from dr_drills.drills.run_approvals import authorize_break_glass, check_resume_approvals, check_start_approvals
 from dr_drills.drills.runs import (
     RecordedRun,
@@ -39,18 +37,12 @@ from dr_drills.drills.runs import (
 )
 from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.window import require_open_window
-from dr_drills.evidence.journal.etcd_client import build_etcd_clients
-from dr_drills.evidence.journal.event import Event
-from dr_drills.evidence.journal.failover_agents import permit_agents
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import ReplicationTargets
-from dr_drills.evidence.report.files import PAGE, write_report
-from dr_drills.evidence.report.publish import publish_metrics
 from dr_drills.failover.next_steps import STATUS_HINT, suggest_next_step
-from govcloud.errors import GovcloudError, WrongUsage
+from govcloud.errors import WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.interrupts import allow_interrupts
-from govcloud.text import Text
 from inventories.fences import site_networks
 from inventories.hosts import build_host_registry
 from inventories.loading import open_inventory_for_hosts
@@ -58,62 +50,20 @@ from stacks.store.sharing import hold_shared_state
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 
-NoteCallback = Callable[[Text], None]
-EventCallback = Callable[[Event], None]
-
-
-@dataclass(frozen=True)
-class DrillResult:
-    """The result of a finished run: its verdict and reasons, its directory, and its report as JSON and as a page."""
-
-    verdict: str
-    reasons: Sequence[Mapping[str, str]]
-    folder: Path
-    report: Mapping[str, Any]
-    page: Path
-
-
-@dataclass(frozen=True)
-class ActiveRun:
-    """A run that is ready to execute: it holds the cloud's drill lock, and signals are deferred until it ends."""
-
-    opened: CloudConnection
-    script: ResolvedScenario
-    journal: Journal
-    consents: RunApprovals
-
-    def execute(self, on_event: EventCallback, note: NoteCallback) -> DrillResult:
-        """Execute the rest of the drill. The report is written even if the run fails or is interrupted."""
-        journal, page = self.journal, self.journal.folder / PAGE
-        try:
-            if self.script.scenario.recovery.by == "agent":
-                permit_agents(build_etcd_clients(self.opened.fleet, self.opened.keys)[0])
-            operations = operations_of(self.opened, journal.folder.name, on_event, note)
-            verdict = RunController(self.script, operations, journal, self.consents).run()
-        except BaseException:
-            with suppress(GovcloudError, OSError):  # If the disk is full, `report show` can regenerate the report.
-                write_report(journal.folder, journal.flush())
-                note(Text(f"report: {page}", f"报告：{page}"))
-            raise
-        reasons = tuple(journal.events[-1].data.get("reasons", ()))
-        return DrillResult(verdict, reasons, journal.folder, write_report(journal.folder, journal.flush()), page)
-
-    def publish_results(self, note: NoteCallback) -> None:
-        """Publish the results of the cloud's drills to its monitoring hosts."""
-        if hosts := self.opened.hosts:
-            publish_metrics(
-                self.opened.home, hosts, (place.host for place in self.opened.fleet.of_kind("monitoring")), note
-            )
+__all__ = ["ActiveRun", "DrillResult", "HealResult", "heal_runs", "resume_run", "start_run"]
 
 
 @contextmanager
-def _hold_drill_lock(home: StateDirectory, command: str, note: NoteCallback) -> Iterator[Path]:
+def _hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCallback) -> Iterator[Path]:
     """Hold the cloud's drill lock, locally and in the state backend, and yield the directory of its runs.
 
     An unreachable state backend does not block the run, because it may be at the lost site.
     """
-    folder = get_drills_directory(home)
-    with hold_local_drill_lock(folder, command), hold_shared_state(home, command, note, Flag(), needed=False):
+    folder = get_drills_directory(state_directory)
+    with (
+        hold_local_drill_lock(folder, command),
+        hold_shared_state(state_directory, command, note, Flag(), needed=False),
+    ):
         yield folder
 
 
@@ -122,19 +72,19 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
     """Check the gates, then start a run and yield it. Raises GateRefused if a gate refuses."""
     require_lab_for_faults(planned)
     require_executable_plan(planned, options.plan)
-    consents = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
+    approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
     require_open_window(options.window)
-    opened, name = planned.opened, planned.script.scenario.scenario
-    opened.attestations = verify_attestations(opened, options.attestation_files)
-    with _hold_drill_lock(opened.home, f"govcloud drill run {name}", note) as folder:
+    connection, name = planned.opened, planned.script.scenario.scenario
+    connection.attestations = verify_attestations(connection, options.attestation_files)
+    with _hold_drill_lock(connection.home, f"govcloud drill run {name}", note) as folder:
         require_no_open_run(folder)
         # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
         run, facts = generate_run_name(name), planned.build_facts()
         with (
             allow_interrupts(0),
-            Journal.begin(folder / run, run, facts, targets=get_journal_replicas(opened)) as journal,
+            Journal.begin(folder / run, run, facts, targets=get_journal_replicas(connection)) as journal,
         ):
-            yield ActiveRun(opened, planned.script, journal, consents)
+            yield ActiveRun(connection, planned.script, journal, approvals)
 
 
 @contextmanager
@@ -142,20 +92,20 @@ def resume_run(
     path: Path, name: str, options: DrillOptions, find_lab: FindLab, note: NoteCallback
 ) -> Iterator[ActiveRun]:
     """Reopen a run whose controller died and yield it. Actions with an unknown outcome are not blindly repeated."""
-    opened = connect_to_cloud(path, find_lab, note)
-    with _hold_drill_lock(opened.home, "govcloud drill resume", note) as folder:
-        elsewhere, etcd_unavailable = get_journal_replicas(opened), None
+    connection = connect_to_cloud(path, find_lab, note)
+    with _hold_drill_lock(connection.home, "govcloud drill resume", note) as folder:
+        replicas, etcd_unavailable = get_journal_replicas(connection), None
         if options.break_glass:
-            authorize_break_glass(opened, folder, name, options.signature_files)
+            authorize_break_glass(connection, folder, name, options.signature_files)
         else:
-            etcd_unavailable = fetch_open_runs(elsewhere, folder, name, note)
-        found = _require_run(folder, name, etcd_unavailable)
-        script = read_run_scenario(found)
-        require_current_plan(found, opened.digest, options.plan)
-        consents = check_resume_approvals(opened, found, options.approval)
-        opened.attestations = verify_attestations(opened, options.attestation_files)
-        with allow_interrupts(0), Journal.resume(found.folder, describe_operator(), targets=elsewhere) as journal:
-            yield ActiveRun(opened, script, journal, consents)
+            etcd_unavailable = fetch_open_runs(replicas, folder, name, note)
+        recorded = _require_run(folder, name, etcd_unavailable)
+        resolved = read_run_scenario(recorded)
+        require_current_plan(recorded, connection.digest, options.plan)
+        approvals = check_resume_approvals(connection, recorded, options.approval)
+        connection.attestations = verify_attestations(connection, options.attestation_files)
+        with allow_interrupts(0), Journal.resume(recorded.folder, describe_operator(), targets=replicas) as journal:
+            yield ActiveRun(connection, resolved, journal, approvals)
 
 
 @dataclass(frozen=True)
@@ -174,9 +124,9 @@ def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback,
     """Undo the faults of one run, or of all unfinished runs, and end them. Works even if only the lab is reachable."""
     cloud = load_cloud(path)
     hosts = build_host_registry(cloud, load_address_plan(cloud, path))
-    elsewhere, lab = load_journal_replicas(path, hosts, note), find_lab(cloud)
+    replicas, lab = load_journal_replicas(path, hosts, note), find_lab(cloud)
     with _hold_drill_lock(get_state_directory(cloud.name, os.environ), "govcloud drill heal", note) as folder:
-        etcd_unavailable = fetch_open_runs(elsewhere, folder, name, note)
+        etcd_unavailable = fetch_open_runs(replicas, folder, name, note)
         chosen = (
             [_require_run(folder, name, etcd_unavailable)]
             if name
@@ -192,7 +142,7 @@ def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback,
                 else build_ssh_hosts(open_inventory_for_hosts(hosts, path, os.environ, note))
             ),
         )
-        left = {fault for run in chosen for fault in _heal_one_run(run, out_of_band, lab, elsewhere, on_event, note)}
+        left = {fault for run in chosen for fault in _heal_one_run(run, out_of_band, lab, replicas, on_event, note)}
         left |= LabFaultInjector(lab).in_force()
     return HealResult(tuple(one.name for one in chosen), tuple(sorted(left)), None if chosen else etcd_unavailable)
 
@@ -201,13 +151,13 @@ def _heal_one_run(
     run: RecordedRun,
     out_of_band: OutOfBandAccess,
     lab: LabAccess | None,
-    elsewhere: ReplicationTargets,
+    replicas: ReplicationTargets,
     on_event: EventCallback,
     note: NoteCallback,
 ) -> tuple[ActiveFault, ...]:
-    with allow_interrupts(0), Journal.resume(run.folder, describe_operator(), targets=elsewhere) as journal:
-        script = read_run_scenario(run)
-        left = heal_run(journal, LabFaultInjector(lab), out_of_band, script, on_event)
+    with allow_interrupts(0), Journal.resume(run.folder, describe_operator(), targets=replicas) as journal:
+        resolved = read_run_scenario(run)
+        left = heal_run(journal, LabFaultInjector(lab), out_of_band, resolved, on_event)
         if (advice := suggest_next_step(journal.events)) != STATUS_HINT:
             note(advice)
     return left

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from dr_drills.drills.resolution import PlannedFault, PlanRequest, ResolvedScenario
+from dr_drills.drills.resolution import PlannedFault, ResolvedScenario
 from dr_drills.evidence.phases import PHASE_BY_ACTION
+from dr_drills.failover.executor import PlanRequest
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, Tristate
 from topology.planning.plan import build_plan, find_rule_index
 from topology.planning.steps import PlanRefusal, PlanStep, RequiredApproval

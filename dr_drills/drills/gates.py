@@ -1,14 +1,19 @@
-"""Gates that stop a drill before it starts: a stale plan, a plan that cannot run, or faults outside a lab."""
+"""Gates that stop a drill before it starts: a stale or impossible plan, faults outside a lab, an unhealthy cloud."""
 
 from __future__ import annotations
 
-from dr_drills.drills.cloud_operations import refuse_lacking
+from collections.abc import Sequence
+
+from dr_drills.drills.cloud import build_database_driver
 from dr_drills.drills.lab_access import build_no_lab_error
 from dr_drills.drills.planning import PlannedDrill
+from dr_drills.drills.scenarios.faults import FaultInjector
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 from stacks.access import read_site_access
 from topology.derived.timings import has_fast_failover
+
+MAX_FINDINGS_SHOWN = 5
 
 
 def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
@@ -30,14 +35,14 @@ def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
             where=planned.opened.cloud.name,
         )
     _require_failover_agents(planned)
-    refuse_lacking(planned.opened, planned.steps)
-    for one in planned.steps:
-        if one.refused:
-            step, why, status = one.step.id, one.refused.unmet, f"govcloud status {planned.opened.path}"
+    _check_step_requirements(planned)
+    for predicted in planned.steps:
+        if predicted.refused:
+            step, why, status = predicted.step.id, predicted.refused.unmet, f"govcloud status {planned.opened.path}"
             raise GateRefused(
                 Text(f"step {step} would be refused: {why.en}", f"步骤 {step} 将被拒绝：{why.zh}"),
                 code="step-guard-unmet",
-                where=one.service,
+                where=predicted.service,
                 fix=Text(
                     f"check `{status}` and retry once the condition is met; standbys need a moment after a fault",
                     f"请查看 `{status}`，待条件满足后重试；故障之后备库需要片刻才能恢复",
@@ -45,13 +50,21 @@ def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
             )
 
 
+def _check_step_requirements(planned: PlannedDrill) -> None:
+    for service in dict.fromkeys(predicted.service for predicted in planned.steps):
+        steps = [predicted.step for predicted in planned.steps if predicted.service == service]
+        build_database_driver(planned.opened).check_requirements(service, steps)
+
+
 def _require_failover_agents(planned: PlannedDrill) -> None:
-    cloud, script = planned.opened.cloud, planned.script
-    if script.scenario.recovery.by == "agent" and not any(has_fast_failover(cloud, name) for name in script.services):
+    cloud, resolved = planned.opened.cloud, planned.script
+    if resolved.scenario.recovery.by == "agent" and not any(
+        has_fast_failover(cloud, name) for name in resolved.services
+    ):
         raise GateRefused(
             Text("this drill needs a database with `failover: fast`", "该演练需要有使用 `failover: fast` 的数据库"),
             code="fast-failover-required",
-            where=script.scenario.scenario,
+            where=resolved.scenario.scenario,
             fix=Text(
                 "set it in the database's tier and deploy, or run site-network-loss",
                 "请在数据库的等级中设置该项并部署，或改为运行 site-network-loss",
@@ -66,12 +79,12 @@ def require_lab_for_faults(planned: PlannedDrill) -> None:
     if planned.opened.lab is None:
         raise build_no_lab_error(planned.script.faults[0].id)
     for site in planned.opened.lab.sites():
-        found = _read_auth_url(site.entry)
-        if found and found.rstrip("/") != site.auth_url.rstrip("/"):
+        auth_url = _read_auth_url(site.entry)
+        if auth_url and auth_url.rstrip("/") != site.auth_url.rstrip("/"):
             raise GateRefused(
                 Text(
-                    f"clouds.yaml points to {found}, which is not the lab; faults can only be injected into a lab",
-                    f"clouds.yaml 指向 {found}，并非实验环境：只能对实验环境注入故障",
+                    f"clouds.yaml points to {auth_url}, which is not the lab; faults can only be injected into a lab",
+                    f"clouds.yaml 指向 {auth_url}，并非实验环境：只能对实验环境注入故障",
                 ),
                 code="cloud-not-lab",
                 where=f"{site.name}: {site.entry}",
@@ -88,3 +101,24 @@ def _read_auth_url(entry: str) -> str:
         return read_site_access(entry).auth_url
     except InputInvalid:
         return ""
+
+
+def describe_active_faults(injector: FaultInjector) -> tuple[str, ...]:
+    """Return one line for each injected fault that is still active."""
+    return tuple(f"active fault: {f.fault} {f.kind} {f.name}" for f in sorted(injector.in_force()))
+
+
+def require_no_findings(findings: Sequence[str]) -> None:
+    """Raise GateRefused if there is any finding or active fault."""
+    if findings:
+        summary = "; ".join(findings[:MAX_FINDINGS_SHOWN]) + (
+            f" (+{len(findings) - MAX_FINDINGS_SHOWN})" if len(findings) > MAX_FINDINGS_SHOWN else ""
+        )
+        raise GateRefused(
+            Text(f"a drill can only start on a healthy cloud: {summary}", f"只能在健康的云上开始演练：{summary}"),
+            code="drill-cloud-unhealthy",
+            fix=Text(
+                "see `govcloud status`; undo leftover faults with `govcloud drill heal`",
+                "请查看 `govcloud status`；用 `govcloud drill heal` 撤除遗留故障",
+            ),
+        )

@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable, Sequence
+from typing import Protocol
 
 from dr_drills.drills.history import (
     FENCE_RULE,
+    has_run_ended,
     list_open_fences,
     list_unhealed_faults,
     may_have_promoted,
+    may_have_taken_over,
     may_lack_last_events,
     serialize_fault,
 )
-from dr_drills.drills.operations import OutOfBand
-from dr_drills.drills.resolution import PlannedFault
+from dr_drills.drills.resolution import PlannedFault, ResolvedScenario
 from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, ActiveFault, FaultInjector
-from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.run_log import RunLog
 from govcloud.errors import GovcloudError
+from govcloud.interrupts import allow_interrupts
 from govcloud.text import Text
 
 UNFENCE_TEXT = Text("the other sites lift the fence around the site", "其他中心解除对该中心的隔离")
@@ -26,6 +31,27 @@ FENCE_KEPT_REASON = (
 )
 HEAL_ATTEMPTS = 3
 RETRY_DELAY_S = 2.0
+ABANDONED_REASON = {
+    "rule": "D04",
+    "en": "the faults were healed and the run was not resumed",
+    "zh": "已撤除故障，未继续演练",
+}
+
+
+class OutOfBand(Protocol):
+    """Access to a site's databases and fence that works while its links are down. See `OutOfBandAccess`.
+
+    Every method is idempotent and raises GovcloudError if it fails.
+    """
+
+    def stop_databases(self, site: str) -> None:
+        """Stop the site's databases so that they do not start automatically when the site returns."""
+
+    def is_shut_out(self, site: str) -> bool:
+        """Return whether the firewall of any reachable host blocks the site."""
+
+    def let_in(self, site: str) -> None:
+        """Lift the site's fence on every reachable host."""
 
 
 def adopt_unrecorded_faults(log: RunLog, injector: FaultInjector, planned: Iterable[PlannedFault]) -> None:
@@ -51,16 +77,16 @@ def heal_all_faults(
     The `stopped` sites do not know that another site took over, so their databases are stopped first. If that fails,
     the faults stay active to prevent split-brain.
     """
-    open_now = list_unhealed_faults(log.events)
-    if open_now:
+    unhealed = list_unhealed_faults(log.events)
+    if unhealed:
         try:
             for site in stopped:
                 out_of_band.stop_databases(site)
         except GovcloudError as error:
-            for fault in open_now:
+            for fault in unhealed:
                 _record_heal_failure(log, fault, f"healing would risk split-brain: {error.say('en')}")
-            return open_now
-    for fault in open_now:
+            return unhealed
+    for fault in unhealed:
         _heal_fault(log, injector, fault, sleep)
     return list_unhealed_faults(log.events)
 
@@ -114,3 +140,26 @@ def _heal_fault(log: RunLog, injector: FaultInjector, fault: ActiveFault, sleep:
 
 def _record_heal_failure(log: RunLog, fault: ActiveFault, trouble: str) -> None:
     log.write(EventKind.HEALED, fault.fault, **serialize_fault(fault), ok=False, trouble=trouble)
+
+
+def heal_run(
+    journal: Journal,
+    injector: FaultInjector,
+    out_of_band: OutOfBand,
+    resolved: ResolvedScenario,
+    on_event: Callable[[Event], None],
+    sleep: Callable[[float], None] = time.sleep,
+) -> tuple[ActiveFault, ...]:
+    """Heal the run's faults, lift its fences, and return those that remain. An unfinished run ends as `unknown`.
+
+    Signals are deferred until healing is complete.
+    """
+    log = RunLog(journal, on_event, time.monotonic)
+    log.start_rollback()
+    with allow_interrupts(0), log.phase("heal"):
+        adopt_unrecorded_faults(log, injector, resolved.faults)
+        stopped = resolved.lost_sites if may_have_taken_over(log.events) else ()
+        left = heal_all_faults(log, injector, out_of_band, stopped, sleep) + lift_fences(log, out_of_band)
+    if not has_run_ended(log.events):
+        log.write(EventKind.RUN_ENDED, "", verdict="unknown", reasons=[ABANDONED_REASON])
+    return left

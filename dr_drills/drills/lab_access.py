@@ -8,13 +8,14 @@ from functools import cache
 from typing import Protocol
 
 from dr_drills.drills.scenarios.faults import ActiveFault
-from dr_drills.failover.actions.tools import CommandRunner, PowerControl
 from dr_drills.failover.hosts.fences import HostFirewallFencer
+from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.fleet import Fleet
+from inventories.components import Component
 from inventories.fences import SiteNetworks
+from inventories.fleet import Fleet
 from topology.model import Cloud
 
 
@@ -98,7 +99,7 @@ class OutOfBandAccess:
     def stop_databases(self, site: str) -> None:
         if self._lab is None:
             raise build_no_lab_error(site)
-        for place in self._fleet.hosts_with("patroni_scope"):
+        for place in self._fleet.running(Component.PATRONI):
             if place.site == site:
                 self._lab.injector.hold_down(place.host)
 

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.cloud import CloudConnection, connect_to_cloud
-from dr_drills.drills.facts import build_run_facts
 from dr_drills.drills.forecast import PredictedStep, predict_steps
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
@@ -19,9 +19,11 @@ from dr_drills.drills.scenarios.scenario import DrillLevel, Scenario
 from dr_drills.evidence.approvals.approvers_file import get_signed_approvers_digest
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.report.history import collect_step_durations, read_drill_reports
+from dr_drills.evidence.report.site_map import describe_sites_and_links
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from topology.load import load_cloud
+from topology.model import Cloud
 from topology.planning.cluster_state import ClusterState
 
 
@@ -126,3 +128,33 @@ def _require_supported_level(scenario: Scenario, level: str) -> None:
             code="drill-level-unsupported",
             fix=Text(f"choose one of: {levels}", f"可用级别：{levels}"),
         )
+
+
+def build_run_facts(cloud: Cloud, script: ResolvedScenario, steps: Sequence[PredictedStep]) -> dict[str, Any]:
+    """Return the fields of the `run-began` event that come from the topology, the scenario and the plan."""
+    scenario = script.scenario
+    return {
+        "cloud": cloud.name,
+        "scenario": scenario.scenario,
+        "title": scenario.title.model_dump(),
+        "meaning": scenario.meaning.model_dump(),
+        "level": script.level,
+        "target": script.choice.document(),
+        "versions": _read_versions(),
+        "expect": {
+            "outage": scenario.expect.outage,
+            "rto_s": script.outage_limit_s,
+            "rpo_s": script.rpo_s,
+            "rpo_rows": 0 if scenario.expect.rows == "none" else None,
+        },
+        "steps": [one.document() for one in steps],
+        **describe_sites_and_links(cloud),
+        "script": script.document(),
+    }
+
+
+def _read_versions() -> dict[str, str]:
+    try:
+        return {"govcloud": version("govcloud")}
+    except PackageNotFoundError:
+        return {}

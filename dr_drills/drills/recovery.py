@@ -8,12 +8,13 @@ from dataclasses import dataclass, replace
 
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.planning import PlannedDrill, plan_resolved_scenario
-from dr_drills.drills.resolution import PlanRequest, build_single_plan_scenario, require_known_site
+from dr_drills.drills.resolution import build_single_plan_scenario, require_known_site
 from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario, require_no_open_run
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.evidence.approvals.approvers import strip_party
 from dr_drills.evidence.approvals.approvers_file import load_approvers
 from dr_drills.evidence.approvals.operator_identity import get_operator_names
+from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT
 from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, estimate_data_loss
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage

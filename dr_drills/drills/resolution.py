@@ -8,6 +8,7 @@ from typing import Any, Self
 
 from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, DrillLevel, Scenario, ScenarioPlan, SymbolicTarget
+from dr_drills.failover.executor import PlanRequest
 from govcloud.errors import GateRefused, WrongUsage
 from govcloud.text import Text
 from topology.derived.links import link_names
@@ -55,14 +56,6 @@ class PlannedFault:
     def key(self) -> ActiveFault:
         """The (fault, kind, name) tuple by which an injector identifies this fault."""
         return ActiveFault(self.fault, self.kind, self.name)
-
-
-@dataclass(frozen=True)
-class PlanRequest:
-    """A request to execute one kind of plan, with the lost sites and the target site."""
-
-    kind: PlanKind
-    case: PlanContext
 
 
 @dataclass(frozen=True)

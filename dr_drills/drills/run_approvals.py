@@ -11,7 +11,6 @@ from pathlib import Path
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.planning import PlannedDrill, describe_operator
 from dr_drills.drills.remote_journals import get_journal_replicas
-from dr_drills.drills.run import RunApprovals
 from dr_drills.drills.runs import RecordedRun, get_drills_directory, list_runs
 from dr_drills.evidence.approvals.approval import (
     Approval,
@@ -38,6 +37,20 @@ from govcloud.errors import GateRefused, InputInvalid
 from govcloud.home import get_state_directory
 from govcloud.text import Text
 from topology.load import cloud_of, read
+
+
+@dataclass(frozen=True)
+class RunApprovals:
+    """The operator of a run and, if there is one, a second person's verified approval of data loss."""
+
+    operator: str
+    agreement: VerifiedApproval | None = None
+    allow_data_loss: bool = False
+
+    @property
+    def allows_data_loss_steps(self) -> bool:
+        approval = self.agreement
+        return approval is not None and self.operator not in {approval.who, *approval.names} and self.allow_data_loss
 
 
 @dataclass(frozen=True)

@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Protocol
 
-from dr_drills.drills.operations import Operations
-from dr_drills.drills.resolution import PlanRequest
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.phases import PHASE_BY_ACTION
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.next_steps import STATUS_HINT
 from dr_drills.failover.observe.progress import ProgressWatch, join_texts
+from dr_drills.failover.step import StepResult
+from dr_drills.time_source import TimeSource
 from govcloud.errors import GateRefused, OutcomeUnknown
 from govcloud.text import Text
-from topology.planning.cluster_state import Tristate
+from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.plan import build_plan, find_rule_index
-from topology.planning.steps import Plan, PlanRefusal, PlanStep, RequiredApproval, StepAction
+from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, RequiredApproval, StepAction
 
 GUARD_TIMEOUT_S = 60.0
 """How long a step's guard may stay unmet without progress. Right after a fault, much of the state is still unknown."""
@@ -29,14 +31,44 @@ SHARED_ACTIONS = frozenset(
 )
 
 
+@dataclass(frozen=True)
+class PlanRequest:
+    """A request to execute one kind of plan, with the lost sites and the target site."""
+
+    kind: PlanKind
+    case: PlanContext
+
+
+class DatabaseDriver(Protocol):
+    """Everything that the executor and a run know about a database engine.
+
+    The implementation is `PatroniDriver` in dr_drills/failover/postgresql.py.
+    """
+
+    def observe_services(self) -> Mapping[str, ClusterState]:
+        """Return the current state of every database service, by name."""
+
+    def check_requirements(self, service: str, steps: Iterable[PlanStep]) -> None:
+        """Raise GateRefused if any of the steps lacks the access or the components that it needs."""
+
+    def run_step(self, service: str, step: PlanStep, context: PlanContext) -> StepResult:
+        """Run one step for a service. The answer is YES only if the step's effect was observed."""
+
+    def watch_step(self, service: str, step: PlanStep) -> ProgressWatch:
+        """Return a progress watch on the servers that a step or its guard waits for."""
+
+    def watch_services(self) -> Sequence[ProgressWatch]:
+        """Return one progress watch for each database service, covering all of its servers."""
+
+
 class PlanExecutor:
     """Executes failover plans step by step and records each step in the journal.
 
     `approved` says whether a second person approved the steps that can lose data.
     """
 
-    def __init__(self, log: RunLog, ops: Operations, *, approved: bool) -> None:
-        self._log, self._ops, self._approved = log, ops, approved
+    def __init__(self, log: RunLog, driver: DatabaseDriver, clock: TimeSource, *, approved: bool) -> None:
+        self._log, self._driver, self._clock, self._approved = log, driver, clock, approved
 
     def execute_plans(self, requests: Sequence[PlanRequest], services: Sequence[str], only_phase: str = "") -> None:
         """Run the remaining steps of each requested plan for each service. Completed steps are not repeated.
@@ -57,14 +89,14 @@ class PlanExecutor:
         watches: dict[str, ProgressWatch] = {}
         tries = Counter[tuple[str, str]]()
         while True:
-            states = self._ops.observe()
+            states = self._driver.observe_services()
             plans = {service: build_plan(request.kind, states[service], request.case) for service in services}
-            due = {name: one.steps[0] for name, one in plans.items() if isinstance(one, Plan) and one.steps}
-            refused = [(name, one) for name, one in plans.items() if isinstance(one, PlanRefusal)]
+            due = {name: plan.steps[0] for name, plan in plans.items() if isinstance(plan, Plan) and plan.steps}
+            refused = [(name, plan) for name, plan in plans.items() if isinstance(plan, PlanRefusal)]
             if refused:
                 due = {name: step for name, step in due.items() if step.rule.action not in SHARED_ACTIONS}
             if due:
-                service, step = min(due.items(), key=lambda row: find_rule_index(request.kind, row[1]))
+                service, step = min(due.items(), key=lambda item: find_rule_index(request.kind, item[1]))
                 refused_since, watches = None, {}
                 tries[service, step.id] += 1
                 if tries[service, step.id] > MAX_STEP_ATTEMPTS:
@@ -72,12 +104,14 @@ class PlanExecutor:
                 self._log.enter_phase(only_phase or PHASE_BY_ACTION[step.rule.action])
                 self._execute_step(service, step, request)
             elif refused:
-                watches |= {name: self._ops.watch_step(name, one.step) for name, one in refused if name not in watches}
+                watches |= {
+                    name: self._driver.watch_step(name, plan.step) for name, plan in refused if name not in watches
+                }
                 advanced = [watch.has_advanced() for watch in watches.values()]
-                refused_since = self._ops.seconds() if refused_since is None or any(advanced) else refused_since
-                if self._ops.seconds() - refused_since > GUARD_TIMEOUT_S:
+                refused_since = self._clock.monotonic() if refused_since is None or any(advanced) else refused_since
+                if self._clock.monotonic() - refused_since > GUARD_TIMEOUT_S:
                     raise _build_guard_error(*refused[0], watches[refused[0][0]].describe_stall())
-                self._ops.sleep(POLL_INTERVAL_S)
+                self._clock.sleep(POLL_INTERVAL_S)
             else:
                 return
 
@@ -89,7 +123,7 @@ class PlanExecutor:
         costs = {"predicted_s": rule.predicted_s, "budget_s": rule.timeout_s, "consent": str(rule.consent)}
         why = {"reason": rule.reason._asdict(), "serves": rule.serves}
         self._log.write(EventKind.STEP_INTENT, rule.id, **facts, **costs, **why)
-        result = self._ops.act(service, step, request.case)
+        result = self._driver.run_step(service, step, request.case)
         done = result.answer is Tristate.YES
         self._log.write(
             EventKind.STEP_DONE if done else EventKind.STEP_DOUBT,

@@ -16,8 +16,9 @@ from dr_drills.workloads.markers import (
 )
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 
 def build_test_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> tuple[WorkloadClient, ...]:
@@ -31,50 +32,49 @@ def build_test_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> tuple[
 
 def _build_database_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
     sites = {place.address: place.site for place in fleet.hosts}
-    for app in list_active_applications(fleet):
+    for instance in list_active_applications(fleet):
         variants = (
-            (ClientKind.WRITER, build_marker_insert(run), _list_write_logins(app)),
-            (ClientKind.READER, READ_QUERY, _list_read_logins(fleet, app)),
+            (ClientKind.WRITER, build_marker_insert(run), _list_write_logins(instance)),
+            (ClientKind.READER, READ_QUERY, _list_read_logins(fleet, instance)),
         )
         for kind, statement, logins in variants:
             if logins:
                 pool = ConnectionPool(logins, keys, writes=kind.writes)
-                yield DatabaseClient(f"{app.service}-{kind}-{app.site}", kind, app.service, pool, statement, sites)
+                yield DatabaseClient(
+                    f"{instance.service}-{kind}-{instance.site}", kind, instance.service, pool, statement, sites
+                )
 
 
 def _build_application_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
-    for app in {app.service: app for app in list_active_applications(fleet)}.values():
+    for instance in {instance.service: instance for instance in list_active_applications(fleet)}.values():
         servers = [
-            p for p in fleet.hosts_with("dns_names") if any(n["name"] == app.service for n in p.variables["dns_names"])
+            host
+            for host in fleet.running(Component.DNS)
+            if any(name.service == instance.service for name in host.dns.names)
         ]
         if not servers:
             continue
-        fqdn = f"{app.service}.{servers[0].variables['dns_domain']}"
+        fqdn = f"{instance.service}.{servers[0].dns.domain}"
         sites = {server.address: server.site for server in servers}
-        yield DnsClient(f"{app.service}-{ClientKind.RESOLVER}", servers[0].service, sites, fqdn)
+        yield DnsClient(f"{instance.service}-{ClientKind.RESOLVER}", servers[0].service, sites, fqdn)
         name, web, port = (
-            f"{app.service}-{ClientKind.CITIZEN}",
+            f"{instance.service}-{ClientKind.CITIZEN}",
             ProbeClient(keys, ATTEMPT_TIMEOUT_S),
-            int(app.variables["app_port"]),
+            instance.app.port,
         )
-        yield ApplicationClient(name, app.service, tuple(sites), fqdn, web, get_marker_table_name(run), port)
+        yield ApplicationClient(name, instance.service, tuple(sites), fqdn, web, get_marker_table_name(run), port)
 
 
-def _list_write_logins(app: Host) -> tuple[DatabaseLogin, ...]:
-    return tuple(
-        build_proxy_login(app, str(proxy["address"]), int(proxy["port"])) for proxy in app.variables["app_entrances"]
-    )
+def _list_write_logins(instance: Host) -> tuple[DatabaseLogin, ...]:
+    return tuple(build_proxy_login(instance, proxy.address, proxy.port) for proxy in instance.app.proxies)
 
 
-def _list_read_logins(fleet: Fleet, app: Host) -> tuple[DatabaseLogin, ...]:
+def _list_read_logins(fleet: Fleet, instance: Host) -> tuple[DatabaseLogin, ...]:
     """Return the logins for the read port of each database proxy, which routes to the replicas."""
     ports = {
-        (place.address, int(cluster["write_port"])): int(cluster["read_port"])
-        for place in fleet.hosts_with("haproxy_clusters")
-        for cluster in place.variables["haproxy_clusters"]
+        (place.address, cluster.write_port): cluster.read_port
+        for place in fleet.running(Component.PROXY)
+        for cluster in place.proxy.clusters
     }
-    pairs = (
-        (str(proxy["address"]), ports.get((str(proxy["address"]), int(proxy["port"]))))
-        for proxy in app.variables["app_entrances"]
-    )
-    return tuple(build_proxy_login(app, address, port) for address, port in pairs if port)
+    pairs = ((proxy.address, ports.get((proxy.address, proxy.port))) for proxy in instance.app.proxies)
+    return tuple(build_proxy_login(instance, address, port) for address, port in pairs if port)

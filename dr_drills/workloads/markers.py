@@ -14,7 +14,8 @@ from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, open_connection
-from health.probes.fleet import Fleet, Host
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 DATABASE_TIMEOUT_S = 10.0
 """The timeout for connecting through each proxy, and for each statement."""
@@ -41,7 +42,7 @@ def build_marker_insert(run: str) -> bytes:
 
 def list_active_applications(fleet: Fleet) -> tuple[Host, ...]:
     """Return one application instance for each service and active site."""
-    found = {(p.service, p.site): p for p in reversed(fleet.hosts_with("app_database")) if p.active}
+    found = {(p.service, p.site): p for p in reversed(fleet.running(Component.APP)) if p.active}
     return tuple(reversed(found.values()))
 
 
@@ -55,17 +56,19 @@ class MarkerTables:
 
     def prepare(self) -> None:
         """Create the run's marker table in each database; the clients need it. Raises NoAnswer."""
-        for app in self._databases():
-            self._run_on_primary(app, lambda connection: connection.execute(CREATE_TABLE.format(self._table)))
+        for instance in self._databases():
+            self._run_on_primary(instance, lambda connection: connection.execute(CREATE_TABLE.format(self._table)))
 
     def present(self) -> frozenset[str]:
         """Return the markers now on the primaries. Raises NoAnswer if any database cannot be read."""
-        return frozenset(marker for app in self._databases() for marker in self._run_on_primary(app, self._read))
+        return frozenset(
+            marker for instance in self._databases() for marker in self._run_on_primary(instance, self._read)
+        )
 
     def forget(self) -> None:
         """Delete the run's table and rows. Idempotent. Raises NoAnswer."""
-        for app in self._databases():
-            self._run_on_primary(app, self._remove)
+        for instance in self._databases():
+            self._run_on_primary(instance, self._remove)
 
     @property
     def _table(self) -> sql.Identifier:
@@ -73,7 +76,7 @@ class MarkerTables:
 
     def _databases(self) -> tuple[Host, ...]:
         """Return one application for each database."""
-        return tuple({app.variables["app_database"]: app for app in list_active_applications(self.fleet)}.values())
+        return tuple({instance.app.database: instance for instance in list_active_applications(self.fleet)}.values())
 
     def _read(self, connection: Connection) -> list[str]:
         """Return the markers in one database. If the marker table itself was lost, it counts as empty."""
@@ -86,11 +89,11 @@ class MarkerTables:
         connection.execute(DROP_TABLE.format(self._table))
         connection.execute(DELETE_REQUESTS, [get_marker_table_name(self.run)])
 
-    def _run_on_primary(self, app: Host, work: Callable[[Connection], Result]) -> Result:
+    def _run_on_primary(self, instance: Host, work: Callable[[Connection], Result]) -> Result:
         """Call `work` with a connection to the primary, through the first proxy that works, and return its result."""
         reason = Text("no database proxy routes to a primary", "没有数据库代理可路由到主库")
-        for proxy in app.variables["app_entrances"]:
-            login = build_proxy_login(app, str(proxy["address"]), int(proxy["port"]))
+        for proxy in instance.app.proxies:
+            login = build_proxy_login(instance, proxy.address, proxy.port)
             try:
                 with open_connection(
                     login, self.keys, DATABASE_TIMEOUT_S, writes=True, target_session_attrs="read-write"
@@ -98,12 +101,11 @@ class MarkerTables:
                     return work(connection)
             except (psycopg.Error, NotReached) as error:
                 message = " ".join(str(error).split())
-                reason = Text(f"through {proxy['name']}: {message}", f"经由 {proxy['name']}：{message}")
-        what = Text(f"{app.variables['app_database']}: {reason.en}", f"{app.variables['app_database']}：{reason.zh}")
+                reason = Text(f"through {proxy.name}: {message}", f"经由 {proxy.name}：{message}")
+        what = Text(f"{instance.app.database}: {reason.en}", f"{instance.app.database}：{reason.zh}")
         raise NoAnswer(what, code="marker-database-unavailable")
 
 
-def build_proxy_login(app: Host, address: str, port: int) -> DatabaseLogin:
+def build_proxy_login(instance: Host, address: str, port: int) -> DatabaseLogin:
     """Return the login for an application's database through the proxy at this address and port."""
-    own = app.variables
-    return DatabaseLogin(address, str(own["app_database"]), str(own["app_database_user"]), port=port, proxied=True)
+    return DatabaseLogin(address, instance.app.database, instance.app.database_user, port=port, proxied=True)

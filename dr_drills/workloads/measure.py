@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from hashlib import sha256
 from itertools import pairwise
+from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.operations import Counted
 from dr_drills.workloads.attempt_log import read_attempt_log
 from dr_drills.workloads.attempts import Attempt, ClientKind, WorkloadClient
 from dr_drills.workloads.ledger import build_write_ledger
@@ -25,16 +26,38 @@ SPLIT_BRAIN_WINDOW_S = 0.5
 """Two changes of the acknowledging site within this time count as split-brain."""
 
 
-def compute_measurements(clients: Iterable[WorkloadClient], counted: Counted) -> dict[str, Any]:
+@dataclass(frozen=True)
+class Counted:
+    """What a run knows when it measures its outcome. Times are on the controller's monotonic clock.
+
+    `record` is the attempt log. `begun_s` is the run's first action, and `fault_s` the first one that may interrupt
+    service. `before` holds the markers in the databases at `before_s`, before the lost site returned, and `after` those
+    at the end; each is None if it could not be read. `rejoin_s` is the duration of the rejoin phase.
+    """
+
+    record: Path
+    begun_s: float | None
+    fault_s: float | None
+    hold_s: float
+    before: frozenset[str] | None
+    before_s: float
+    after: frozenset[str] | None
+    rejoin_s: float | None
+
+
+def compute_measurements(clients: Iterable[WorkloadClient], inputs: Counted) -> dict[str, Any]:
     """Compute the data of the journal's `measured` event. Values that cannot be determined are None."""
-    attempts = read_attempt_log(counted.record)
+    attempts = read_attempt_log(inputs.record)
     client_by_name = {client.name: client for client in clients}
-    document: dict[str, Any] = {"outages": [], "whole": None, "early": [], "ledger": None, "rejoin_s": counted.rejoin_s}
-    if counted.fault_s is not None:
+    document: dict[str, Any] = {"outages": [], "whole": None, "early": [], "ledger": None, "rejoin_s": inputs.rejoin_s}
+    if inputs.fault_s is not None:
         by_name = {name: [a for a in attempts if a.client == name] for name in client_by_name}
-        found = {name: compute_client_outage(tried, counted.fault_s, counted.hold_s) for name, tried in by_name.items()}
+        found = {
+            name: compute_client_outage(client_attempts, inputs.fault_s, inputs.hold_s)
+            for name, client_attempts in by_name.items()
+        }
         document["early"] = [
-            span._asdict() for span in _find_early_interruptions(by_name.values(), counted.begun_s, counted.fault_s)
+            span._asdict() for span in _find_early_interruptions(by_name.values(), inputs.begun_s, inputs.fault_s)
         ]
         if found:
             overall = combine_outages(list(found.values()))
@@ -43,12 +66,12 @@ def compute_measurements(clients: Iterable[WorkloadClient], counted: Counted) ->
                 _build_outage_entry(client_by_name[name], restrict_to_overall_outage(one, overall))
                 for name, one in found.items()
             ]
-    if counted.after is not None:
-        before = counted.after if counted.before is None else counted.before
-        document["ledger"] = build_write_ledger(attempts, before, counted.after, before_s=counted.before_s).document()
+    if inputs.after is not None:
+        before = inputs.after if inputs.before is None else inputs.before
+        document["ledger"] = build_write_ledger(attempts, before, inputs.after, before_s=inputs.before_s).document()
     # Only writers can detect split-brain: an application's response does not say which database served it.
     writers = {name: client.service for name, client in client_by_name.items() if client.kind is ClientKind.WRITER}
-    document["attempts_sha256"] = sha256(counted.record.read_bytes()).hexdigest()
+    document["attempts_sha256"] = sha256(inputs.record.read_bytes()).hexdigest()
     document["watcher"] = count_split_brain_samples(
         *([a for a in attempts if writers.get(a.client) == one] for one in set(writers.values()))
     )
@@ -56,13 +79,16 @@ def compute_measurements(clients: Iterable[WorkloadClient], counted: Counted) ->
 
 
 def _find_early_interruptions(
-    tried: Iterable[Sequence[Attempt]], begun_s: float | None, fault_s: float
+    client_attempts: Iterable[Sequence[Attempt]], begun_s: float | None, fault_s: float
 ) -> tuple[OutageSpan, ...]:
     """Return the interruptions that began before the first fault or disruptive step, when none was expected."""
     if begun_s is None or begun_s >= fault_s:
         return ()
     return merge_spans(
-        span for one in tried for span in compute_client_outage(one, begun_s, 0.0).spans if span.began_s < fault_s
+        span
+        for one in client_attempts
+        for span in compute_client_outage(one, begun_s, 0.0).spans
+        if span.began_s < fault_s
     )
 
 

@@ -17,9 +17,9 @@ from dr_drills.workloads.ledger import MAX_LISTED_MARKERS
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.parallel import NoAnswer, NotReached
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.probes.objects import delete_object, get_local_object, list_object_stores, put_object
+from inventories.fleet import Fleet, Host
 
 Result = TypeVar("Result")
 UPLOADS_PER_SECOND = 1.0
@@ -65,7 +65,7 @@ class ObjectUploader:
         """Read every acknowledged object at every site and return the counts. An unreachable site is not a loss."""
         markers = [one.marker for one in attempts if one.acknowledged]
         sites = {server.site: server for server in self._servers}
-        needed = min(len(sites), int(self._servers[0].variables["object_store_quorum"]))
+        needed = min(len(sites), self._servers[0].object_store.quorum)
         answers = [_call_for_each_marker(self._has_object, server, markers) for server in sites.values()]
         held = Counter(marker for site in answers for marker, exists in site.items() if exists)
         unreachable = Counter(marker for site in answers for marker in markers if marker not in site)

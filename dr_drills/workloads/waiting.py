@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any, Protocol
 
-from dr_drills.drills.operations import Tried, Watching
+from dr_drills.workloads.attempts import Attempt
 
 ACKNOWLEDGED = "acknowledged"
 CUT_OFF_AFTER_S = 1.0
@@ -13,18 +14,28 @@ CUT_OFF_AFTER_S = 1.0
 POLL_INTERVAL_S = 0.2
 
 
-def find_last_acknowledged_time(attempts: Sequence[Tried]) -> float | None:
+class RunningClients(Protocol):
+    """The test clients while they run. The implementation is `WorkloadRunner`."""
+
+    def rates(self) -> Mapping[str, Any]:
+        """Return the live statistics of each client, by name."""
+
+    def attempts(self, name: str) -> Sequence[Attempt]:
+        """Return one client's attempts so far, in the order in which they ended."""
+
+
+def find_last_acknowledged_time(attempts: Sequence[Attempt]) -> float | None:
     """Return when the last acknowledged attempt ended, None when there is none."""
     return next((a.ended_s for a in reversed(attempts) if a.outcome == ACKNOWLEDGED), None)
 
 
-def list_cut_off_clients(watching: Watching, now: float) -> tuple[str, ...]:
+def list_cut_off_clients(clients: RunningClients, now: float) -> tuple[str, ...]:
     """Return the clients that have had no acknowledgement for CUT_OFF_AFTER_S."""
-    ends = {name: find_last_acknowledged_time(watching.attempts(name)) for name in watching.rates()}
+    ends = {name: find_last_acknowledged_time(clients.attempts(name)) for name in clients.rates()}
     return tuple(name for name, end in ends.items() if end is None or now - end > CUT_OFF_AFTER_S)
 
 
-def find_healthy_since(attempts: Sequence[Tried], now: float) -> float | None:
+def find_healthy_since(attempts: Sequence[Attempt], now: float) -> float | None:
     """Return when the client's current streak of acknowledged attempts began; None if it is failing now."""
     began: float | None = None
     for attempt in reversed(attempts):
@@ -38,7 +49,7 @@ def find_healthy_since(attempts: Sequence[Tried], now: float) -> float | None:
 class ClientWaiter:
     """Polls the test clients' results. If `needs_clients` is false, a cloud without clients counts as healthy."""
 
-    watching: Watching
+    clients: RunningClients
     seconds: Callable[[], float]
     sleep: Callable[[float], None]
     needs_clients: bool = True
@@ -46,13 +57,13 @@ class ClientWaiter:
     def wait_for_outage(self, limit_s: float) -> tuple[str, ...]:
         """Wait until some client is cut off and return the names of all that are; empty after `limit_s`."""
         end = self.seconds() + limit_s
-        while not (found := list_cut_off_clients(self.watching, self.seconds())) and self.seconds() < end:
+        while not (cut_off := list_cut_off_clients(self.clients, self.seconds())) and self.seconds() < end:
             self.sleep(POLL_INTERVAL_S)
-        return found
+        return cut_off
 
     def wait_until_healthy(self, hold_s: float, limit_s: float) -> bool:
         """Wait until every client has been served continuously for `hold_s` from now. Return False after `limit_s`."""
-        if not self.needs_clients and not self.watching.rates():
+        if not self.needs_clients and not self.clients.rates():
             return True
         began = self.seconds()
         while not self._are_all_healthy(hold_s, began):
@@ -63,5 +74,5 @@ class ClientWaiter:
 
     def _are_all_healthy(self, hold_s: float, since: float) -> bool:
         now = self.seconds()
-        begins = [find_healthy_since(self.watching.attempts(name), now) for name in self.watching.rates()]
+        begins = [find_healthy_since(self.clients.attempts(name), now) for name in self.clients.rates()]
         return bool(begins) and all(begin is not None and now - max(begin, since) >= hold_s for begin in begins)

@@ -20,7 +20,10 @@ from topology.planning.steps import PlanContext, PlanStep
 
 CALL_TIMEOUT_S = 20.0
 """Timeout for one SSH call. The work continues on the host, and the step polls again."""
-RUN_SCRIPT = f'{POSTGRESQL_PATHS_SCRIPT}verb=$1 history=$2; shift 2; exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$history"'
+RUN_SCRIPT = (
+    f"{POSTGRESQL_PATHS_SCRIPT}verb=$1 history=$2; shift 2; "
+    'exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$history"'
+)
 REPORTED_FIELDS = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
 DivergenceReports = Mapping[str, Mapping[str, Any]]
 """The JSON output of hosts/diverged.py, by host."""

@@ -5,13 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 from dr_drills.failover.actions.errors import Refused
-from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools, CommandRunner
+from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
+from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.observe.keys import read_from_first_member
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.etcd import call_etcd
-from health.probes.fleet import Host
+from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -48,19 +49,28 @@ START_COMMAND = ("systemctl", "start", "--no-block", "etcd")
 def force_new_etcd_cluster(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Back up the target site's first etcd member and restart it as a new cluster; wipe the site's other members.
 
-    Raises Refused if a member is at another site that is not declared lost, OutsideFailed if etcd does not start, and
-    NoAnswer if the outcome is unknown.
+    Raises Refused if the site has no member or another site that is not declared lost has one, OutsideFailed if etcd
+    does not start, and NoAnswer if the outcome is unknown.
     """
     del state
     members = tools.database.city.members
     site_members = [place for place in members if place.site == step.target]
     alive = sorted({place.site for place in members} - {step.target, *context.lost})
-    if not site_members or alive:
-        names = ", ".join(alive) or str(len(site_members))
+    if not site_members:
         raise Refused(
             Text(
-                f"forcing a new etcd cluster needs a member here and none at other surviving sites; found: {names}",
-                f"强制重建 etcd 集群要求本中心有成员，且其他存活中心没有成员；实际为：{names}",
+                "cannot force a new etcd cluster: this site has no etcd member",
+                "无法强制重建 etcd 集群：本中心没有 etcd 成员",
+            ),
+            code="etcd-member-absent",
+            where=step.target,
+        )
+    if alive:
+        names = ", ".join(alive)
+        raise Refused(
+            Text(
+                f"cannot force a new etcd cluster: sites that are not declared lost still have members: {names}",
+                f"无法强制重建 etcd 集群：以下中心未被判定失联，且仍有 etcd 成员：{names}",
             ),
             code="etcd-force-unsafe",
             where=step.target,
@@ -113,11 +123,11 @@ def _add_member(tools: ActionTools, context: PlanContext, place: Host) -> None:
 def build_initial_cluster(rows: list[dict[str, Any]], place: Host) -> str:
     """Return ETCD_INITIAL_CLUSTER for a new member: exactly the current members and itself."""
     known = [f"{row['name']}={url}" for row in rows for url in row.get("peerURLs", ())]
-    return ",".join([*known, f"{place.variables['etcd_name']}={build_peer_url(place)}"])
+    return ",".join([*known, f"{place.etcd.name}={build_peer_url(place)}"])
 
 
 def build_peer_url(place: Host) -> str:
-    return f"https://{place.variables['etcd_address']}:{PEER_PORT}"
+    return f"https://{place.etcd.address}:{PEER_PORT}"
 
 
 def _list_site_members(tools: ActionTools, site: str) -> list[Host]:

@@ -41,7 +41,7 @@ def release_lease(tools: ActionTools, state: ClusterState, context: PlanContext,
             where=city.scope,
         )
     chosen = choose_candidate(city, keys, context.to, synchronous=True)
-    if not run_transaction(web, address, build_release_transaction(keys, str(chosen.variables["patroni_name"]))):
+    if not run_transaction(web, address, build_release_transaction(keys, chosen.patroni.name)):
         raise Refused(
             Text(
                 "the leader lease or the synchronous standbys changed concurrently; nothing was changed",
@@ -64,7 +64,7 @@ def _nominate_successor(tools: ActionTools, context: PlanContext, address: str, 
     last = tools.database.find_member(keys.sync_state[0])
     if last is None or last.site not in context.lost:
         return  # The last primary is not fenced, so the election is left to Patroni.
-    member = str(choose_candidate(tools.database.city, keys, context.to, synchronous=True).variables["patroni_name"])
+    member = choose_candidate(tools.database.city, keys, context.to, synchronous=True).patroni.name
     if keys.get_text("failover") != _build_failover_value(keys, member):
         # A failed comparison usually means that the standby has just taken the lease: the step observes again.
         run_transaction(tools.create_client(API_TIMEOUT_S), address, build_release_transaction(keys, member))

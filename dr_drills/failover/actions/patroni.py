@@ -14,9 +14,9 @@ from dr_drills.failover.observe.services import PatroniCluster
 from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
 from health.kinds.postgresql import LEADER_ROLES
-from health.probes.fleet import Host
 from health.probes.patroni import PORT, PatroniReading, read_patroni
 from inventories.clusters import sql_identifier
+from inventories.fleet import Host
 from topology.planning.cluster_state import NO_SITE, ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -51,6 +51,10 @@ def send_patroni_request(
     )
 
 
+def wait_for_patroni(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Do nothing: Patroni acquires the lease, or a standby joins, without intervention."""
+
+
 def switch_over(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Switch the primary over to a synchronous standby at the target site."""
     del state, step
@@ -59,7 +63,7 @@ def switch_over(tools: ActionTools, state: ClusterState, context: PlanContext, s
 
 def _move_leader(tools: ActionTools, cluster: PatroniCluster, site: str, *, synchronous: bool) -> None:
     _, keys = read_from_first_member(tools.create_client(API_TIMEOUT_S), cluster, site)
-    leader = next((place for place in cluster.places if place.variables["patroni_name"] == keys.leader), None)
+    leader = next((place for place in cluster.places if place.patroni.name == keys.leader), None)
     if leader is None:
         raise Refused(
             Text("cannot switch over: no server holds the leader lease", "无法切换：没有服务器持有主库租约"),
@@ -69,7 +73,7 @@ def _move_leader(tools: ActionTools, cluster: PatroniCluster, site: str, *, sync
     if leader.site == site:
         return
     wanted = choose_candidate(cluster, keys, site, synchronous=synchronous)
-    body = {"leader": keys.leader, "candidate": wanted.variables["patroni_name"]}
+    body = {"leader": keys.leader, "candidate": wanted.patroni.name}
     send_patroni_request(tools, leader, "POST", "/switchover", body, 60.0)
 
 
@@ -77,11 +81,7 @@ def choose_candidate(cluster: PatroniCluster, keys: PatroniKeys, site: str, *, s
     """Return the server to promote at a site; with `synchronous`, only a synchronous standby. Raises Refused."""
     leader, standbys = keys.sync_state
     here = [place for place in cluster.places if place.site == site]
-    eligible = [
-        p
-        for p in here
-        if not synchronous or (keys.leader in {leader, NO_SITE} and p.variables["patroni_name"] in standbys)
-    ]
+    eligible = [p for p in here if not synchronous or (keys.leader in {leader, NO_SITE} and p.patroni.name in standbys)]
     if not eligible:
         names = ", ".join(sorted(standbys)) or "-"
         raise Refused(
@@ -113,10 +113,9 @@ def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, ste
     """Turn the DR cluster back into a standby cluster of the city, as the inventory declares it."""
     del state, context
     cluster = tools.get_cluster_at(step.target)
-    variables = cluster.places[0].variables
     source = {
         **build_standby_source(tools.database.city),
-        "primary_slot_name": variables["patroni_standby_slot"] or None,
+        "primary_slot_name": cluster.places[0].patroni.standby_slot or None,
     }
     send_patroni_request(
         tools, _pick_responding_member(tools, cluster), "PATCH", "/config", {"standby_cluster": source}, API_TIMEOUT_S

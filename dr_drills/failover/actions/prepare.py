@@ -11,7 +11,7 @@ from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from dr_drills.failover.observe.progress import read_replays
 from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
-from health.probes.fleet import Host
+from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState, NodeRole
 from topology.planning.steps import PlanContext, PlanStep
 

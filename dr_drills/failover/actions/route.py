@@ -6,7 +6,8 @@ from functools import partial
 
 from dr_drills.failover.actions.tools import ActionTools
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
-from health.probes.fleet import Host
+from inventories.components import Component
+from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterSide, ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -43,8 +44,4 @@ def route_proxies(tools: ActionTools, state: ClusterState, context: PlanContext,
 
 def list_proxy_hosts(tools: ActionTools) -> tuple[Host, ...]:
     """Return the hosts that run a proxy for the database service."""
-    return tuple(
-        place
-        for place in tools.fleet.hosts_with("haproxy_clusters")
-        if any(row["service"] == tools.database.name for row in place.variables["haproxy_clusters"])
-    )
+    return tuple(place for place in tools.fleet.running(Component.PROXY) if tools.database.name in place.proxy.services)

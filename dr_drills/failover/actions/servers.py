@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 from functools import partial
 
 from dr_drills.failover.actions.tools import ActionTools
@@ -13,7 +14,7 @@ from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import NOTHING, Text
 from health.probes.etcd import delete
-from health.probes.fleet import Host
+from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep, RequiredApproval
 
@@ -30,7 +31,8 @@ DROP_IN_DIRECTORY = STOP_DROP_IN.rpartition("/")[0]
 STOP_SCRIPT = (
     f"mkdir -p {DROP_IN_DIRECTORY} && "
     "printf '# kept down by a plan, until the plan that takes it back starts it\\n[Unit]\\nAssertPathExists=!%s\\n' "
-    f"{STOP_DROP_IN} > {STOP_DROP_IN} && sync {STOP_DROP_IN} {DROP_IN_DIRECTORY} {DROP_IN_DIRECTORY}/.. && systemctl daemon-reload || exit 1; "
+    f"{STOP_DROP_IN} > {STOP_DROP_IN} && sync {STOP_DROP_IN} {DROP_IN_DIRECTORY} {DROP_IN_DIRECTORY}/.. && "
+    "systemctl daemon-reload || exit 1; "
     "systemctl disable --now patroni; "
     f"{POSTGRESQL_PATHS_SCRIPT}if [ -e $data/postmaster.pid ]; then runuser -u postgres -- "
     "$bin/pg_ctl -D $data -m fast -w -t 30 stop; fi; "
@@ -42,10 +44,18 @@ WIPE_SCRIPT = f"{POSTGRESQL_PATHS_SCRIPT}{CHECK_STOPPED_SCRIPT} && rm -f -- $dat
 START_SCRIPT = (
     f"rm -f {STOP_DROP_IN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "
     "systemctl enable --now patroni && "
-    f"for folder in {DROP_IN_DIRECTORY} {DROP_IN_DIRECTORY}/../multi-user.target.wants; do [ ! -d $folder ] || sync $folder; done"
+    f"for folder in {DROP_IN_DIRECTORY} {DROP_IN_DIRECTORY}/../multi-user.target.wants; "
+    "do [ ! -d $folder ] || sync $folder; done"
 )
 STOPPED_TEXT = Text("Patroni is disabled and PostgreSQL is not running", "Patroni 已停用，且 PostgreSQL 未运行")
 POWERED_OFF_TEXT = Text("the server is powered off", "云服务器已关机")
+
+
+@dataclass(frozen=True)
+class _StopFailure:
+    """A reachable host's failure to stop its database. `call_parallel` would turn a bare error into Unknown."""
+
+    error: OutsideFailed
 
 
 def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
@@ -69,8 +79,8 @@ def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanC
         },
         CONFIRM_OFF_TIMEOUT_S,
     )
-    if still_running := next((result for result in results.values() if isinstance(result, OutsideFailed)), None):
-        raise still_running
+    if failure := next((result for result in results.values() if isinstance(result, _StopFailure)), None):
+        raise failure.error
     proofs = [result for result in results.values() if isinstance(result, OffProof)]
     if len(proofs) == len(results):
         tools.record_evidence(tools.service_evidence.with_off_proof(step.target, proofs[0]))
@@ -90,7 +100,7 @@ def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanC
     )
 
 
-def _stop_or_power_off(tools: ActionTools, place: Host, *, may_power_off: bool) -> OffProof | OutsideFailed:
+def _stop_or_power_off(tools: ActionTools, place: Host, *, may_power_off: bool) -> OffProof | _StopFailure:
     """Return proof that the database is down, or the host's error if stopping it failed, which overrides any proof."""
     try:
         return _stop_over_ssh(tools, place)
@@ -100,7 +110,7 @@ def _stop_or_power_off(tools: ActionTools, place: Host, *, may_power_off: bool) 
             raise
         return OffProof(OffProofKind.POWER, place.site, POWERED_OFF_TEXT)
     except OutsideFailed as error:
-        return error
+        return _StopFailure(error)
 
 
 def _stop_over_ssh(tools: ActionTools, place: Host) -> OffProof:

@@ -2,40 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Protocol
 
 from dr_drills.failover.hosts.fencer import SiteFencer
+from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
 from dr_drills.failover.observe.evidence import OffProof, StepEvidence
 from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster, find_databases
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 
 API_TIMEOUT_S = 5.0
-
-
-class CommandRunner(Protocol):
-    """Runs commands on hosts as root, each with a timeout."""
-
-    def run(self, host: str, words: Sequence[str], seconds: float) -> str:
-        """Return a command's output. Raises NoAnswer if the login fails, OutsideFailed if the command fails."""
-
-
-class PowerControl(Protocol):
-    """Controls the power of hosts through their cloud's API. Every call raises OutsideFailed if the API is down."""
-
-    def off(self, host: str) -> bool:
-        """Return whether a host's server is shut off."""
-
-    def shut_off(self, host: str) -> bool:
-        """Shut a host's server off, and return whether it is."""
-
-    def start(self, host: str) -> None:
-        """Start a host's server unless it is already running."""
 
 
 @dataclass
@@ -90,7 +71,5 @@ class ActionTools:
     @property
     def app_hosts(self) -> tuple[Host, ...]:
         """The application hosts that use this database service."""
-        names = {row["name"] for place in self.database.places for row in place.variables["patroni_databases"]}
-        return tuple(
-            place for place in self.fleet.hosts_with("app_database") if place.variables["app_database"] in names
-        )
+        names = {database.name for place in self.database.places for database in place.patroni.databases}
+        return tuple(place for place in self.fleet.running(Component.APP) if place.app.database in names)

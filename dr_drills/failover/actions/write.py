@@ -14,7 +14,8 @@ from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, open_connection
-from health.probes.fleet import Host
+from inventories.components import ProxyEndpoint
+from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -63,14 +64,14 @@ def _write_on_host(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
 
 def _write_through_proxies(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
     """Write through the proxies of the surviving sites; prefer the result from the target site's proxy."""
-    app = tools.app_hosts[0]
-    all_proxies = sorted(app.variables["app_entrances"], key=lambda proxy: proxy["site"] != context.to)
+    instance = tools.app_hosts[0]
+    all_proxies = sorted(instance.app.proxies, key=lambda proxy: proxy.site != context.to)
     proxies = [
-        proxy for proxy in all_proxies if proxy["site"] == context.to or proxy["site"] not in context.lost
+        proxy for proxy in all_proxies if proxy.site == context.to or proxy.site not in context.lost
     ] or all_proxies
     results = call_parallel(
         {
-            n: partial(make_test_write, _build_login(app, proxy), tools.keys, WRITE_TIMEOUT_S)
+            n: partial(make_test_write, _build_login(instance, proxy), tools.keys, WRITE_TIMEOUT_S)
             for n, proxy in enumerate(proxies)
         },
         WRITE_TIMEOUT_S + 1,
@@ -94,12 +95,12 @@ def make_test_write(login: DatabaseLogin, keys: ProbeCredentials, seconds: float
     """Make one test write. Raises NoAnswer if it fails, or if no synchronous standby confirms the commit."""
     warnings: list[str] = []
 
-    def heard(said: Diagnostic) -> None:
-        warnings.append(said.message_primary or "")
+    def record_warning(notice: Diagnostic) -> None:
+        warnings.append(notice.message_primary or "")
 
     try:
         with open_connection(login, keys, seconds, writes=True) as connection:
-            connection.add_notice_handler(heard)
+            connection.add_notice_handler(record_warning)
             row = connection.execute(TEST_WRITE_SQL).fetchone()
     except psycopg.Error as error:
         detail = " ".join(str(error).split())
@@ -117,6 +118,5 @@ def make_test_write(login: DatabaseLogin, keys: ProbeCredentials, seconds: float
     return AcknowledgedWrite(str(row[0]), int(row[1], 16))
 
 
-def _build_login(app: Host, proxy: dict[str, object]) -> DatabaseLogin:
-    database, user = str(app.variables["app_database"]), str(app.variables["app_database_user"])
-    return DatabaseLogin(str(proxy["address"]), database, user, int(str(proxy["port"])), proxied=True)
+def _build_login(instance: Host, proxy: ProxyEndpoint) -> DatabaseLogin:
+    return DatabaseLogin(proxy.address, instance.app.database, instance.app.database_user, proxy.port, proxied=True)

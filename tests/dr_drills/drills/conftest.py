@@ -1,4 +1,4 @@
-"""The consensus store in which a drill's journal is found."""
+"""Fixtures for the etcd cluster that holds a drill's journal."""
 
 from __future__ import annotations
 

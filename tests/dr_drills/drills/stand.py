@@ -1,19 +1,20 @@
-"""A stand-in cloud for rehearsals: the true world of three sites, kept on disk, on a clock of its own."""
+"""A simulated three-site cloud for testing runs. It has its own clock and saves its state to disk."""
 
 from __future__ import annotations
 
 import pickle
 import shutil
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from itertools import count
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.operations import Counted, Operations
-from dr_drills.drills.resolution import PlannedFault, PlanRequest, ResolvedScenario, TargetSelection
-from dr_drills.drills.run import RunApprovals, RunController
+from dr_drills.drills.environment import RunEnvironment, RunListener
+from dr_drills.drills.resolution import PlannedFault, ResolvedScenario, TargetSelection
+from dr_drills.drills.run import RunController
+from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.approvals.approval import Approval, VerifiedApproval
@@ -22,7 +23,11 @@ from dr_drills.evidence.journal.clock import JournalClock
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.failover.detection.site_loss import ObserverReport
+from dr_drills.failover.executor import PlanRequest
+from dr_drills.failover.observe.progress import ProgressWatch
+from dr_drills.failover.step import StepResult
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
+from dr_drills.workloads.measure import Counted
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import NOTHING, Text
@@ -42,6 +47,8 @@ TOGETHER = RunApprovals("operator", SECOND, allow_data_loss=True)
 
 @dataclass(frozen=True)
 class Done:
+    """The fields of a `StepResult` that the executor reads."""
+
     answer: Tristate
     seconds: float = 0.1
     detail: Text = NOTHING
@@ -51,7 +58,7 @@ class Done:
 
 @dataclass
 class Stand:
-    """`after_act` is called when something has changed the world; whoever reads `folder` again sees the same world."""
+    """A simulated cloud that plays every part of a `RunEnvironment`. It saves each change to `folder`."""
 
     folder: Path
     seat: str = "b"
@@ -65,10 +72,11 @@ class Stand:
     seeing: frozenset[str] = frozenset()
     after_act: Callable[[], None] = lambda: None
     on_sleep: Callable[[], None] = lambda: None
+    objects: None = None
 
     @classmethod
     def again(cls, folder: Path, seat: str = "b") -> Stand:
-        """Return the world as the last one who changed it left it."""
+        """Load the simulated cloud from its last saved state."""
         now, truth, applied = pickle.loads((folder / "world").read_bytes())
         return cls(folder, seat, now + 60.0, truth, applied)
 
@@ -93,7 +101,7 @@ class Stand:
 
     def _reached(self, kind: str, name: str, *, there: bool) -> Truth:
         assert kind == "site"
-        if there:  # a plan may have had it powered off meanwhile
+        if there:  # A plan may have powered the site off meanwhile.
             return replace(self.truth, cut=self.truth.cut - {name}, up=self.truth.up | {name})
         return replace(self.truth, cut=self.truth.cut | {name})
 
@@ -110,19 +118,44 @@ class Stand:
         if not (self.truth.primary_of_city() or self.truth.dr_leads):
             raise NoAnswer(Text("no way leads to a primary", "没有通往主库的途径"))
 
-    def look(self) -> Mapping[str, ClusterState]:
+    def observe_services(self) -> Mapping[str, ClusterState]:
         return {SERVICE: self.truth.observe(self.seat)}
 
-    def act(self, _service: str, step: PlanStep, case: PlanContext) -> Done:
+    def run_step(self, _service: str, step: PlanStep, case: PlanContext) -> StepResult:
         after = self.truth.act(step, case, self.seat)
         if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(case.to):
             after = replace(after, excused=after.excused | (after.acked - set(after.log(case.to))))
         self.save(after)
         self.after_act()
         self.sleep(1.0)
-        return Done(step.rule.done(self.truth.observe(self.seat), case, step.target))
+        state = self.truth.observe(self.seat)
+        return StepResult(step.rule.done(state, case, step.target), 0.1, NOTHING, state, acted=True)
 
-    def unwell(self) -> Sequence[str]:
+    def check_requirements(self, _service: str, _steps: Iterable[PlanStep]) -> None:
+        """Accept every step."""
+
+    def watch_step(self, _service: str, _step: PlanStep) -> ProgressWatch:
+        return ProgressWatch()
+
+    def watch_services(self) -> Sequence[ProgressWatch]:
+        return ()
+
+    def read_markers(self) -> frozenset[str]:
+        return frozenset()
+
+    def delete_markers(self) -> None:
+        """Do nothing: the simulated clients store no markers."""
+
+    def measure(self, inputs: Counted) -> Mapping[str, Any]:
+        return {"outages": [], "whole": None, "ledger": None, "rejoin_s": inputs.rejoin_s, "fault_s": inputs.fault_s}
+
+    def compute_verdict(self, _events: Sequence[Event]) -> tuple[str, Sequence[Mapping[str, str]]]:
+        return "pass", ()
+
+    def monotonic(self) -> float:
+        return self.now
+
+    def list_findings(self) -> Sequence[str]:
         world = self.truth.observe(self.seat)
         dark = [site for site in SITES if world.sites[site].reached is not Tristate.YES or self.truth.cut & {site}]
         return (
@@ -132,7 +165,7 @@ class Stand:
         )
 
     def sleep(self, seconds: float) -> None:
-        """Let time pass: the cluster does what it does by itself, the clients go on trying."""
+        """Advance the clock while the cluster reacts and the clients keep making attempts."""
         end, before = self.now + seconds, self.truth.minds
         while self.now < end:
             self.now += min(TICK_S, end - self.now)
@@ -154,15 +187,15 @@ class Stand:
         return self.tried
 
     @contextmanager
-    def watch(self, _record: Path) -> Iterator[Stand]:
+    def run_clients(self, _record: Path) -> Iterator[Stand]:
         yield self
 
     @contextmanager
-    def sight(self, _sites: Sequence[str]) -> Iterator[Stand]:
+    def observe_sites(self, _sites: Sequence[str]) -> Iterator[Stand]:
         yield self
 
     def heard(self, site: str) -> Sequence[ObserverReport]:
-        """Every other place sees a site unless it is cut; who is `blind` never does, who is `seeing` always does."""
+        """Return the observers' reports. Observers in `blind` never reach the site; those in `seeing` always do."""
         there = ("operator", *(other for other in SITES if other != site and other not in self.truth.cut))
         return [self._word(place, site) for place in there]
 
@@ -172,24 +205,9 @@ class Stand:
             "test", place, Tristate.YES if sees else Tristate.NO, 0 if sees else 3, 0.0 if sees else 1.1
         )
 
-    def operations(self, tell: Callable[[Event], None] = lambda _: None) -> Operations:
-        return Operations(
-            injector=self,
-            out_of_band=self,
-            observe=self.look,
-            act=self.act,
-            unwell=self.unwell,
-            watch=self.watch,
-            sight=self.sight,
-            prepare=self.prepare,
-            present=frozenset,
-            forget=lambda: None,
-            measure=measure,
-            judge=lambda _: ("pass", ()),
-            tell=tell,
-            seconds=lambda: self.now,
-            sleep=self.sleep,
-        )
+    def build_environment(self, listener: RunListener | None = None) -> RunEnvironment:
+        """Return an environment in which this object plays every part."""
+        return RunEnvironment(self, self, self, self, self, listener or RunListener(), self)
 
     def clock(self) -> JournalClock:
         return JournalClock(lambda: self.now)
@@ -208,17 +226,13 @@ class Stand:
         tell: Callable[[Event], None] = lambda _: None,
         consents: RunApprovals = TOGETHER,
     ) -> str:
-        return RunController(script, self.operations(tell), journal, consents).run()
-
-
-def measure(counted: Counted) -> Mapping[str, Any]:
-    return {"outages": [], "whole": None, "ledger": None, "rejoin_s": counted.rejoin_s, "fault_s": counted.fault_s}
+        return RunController(script, self.build_environment(RunListener(tell)), journal, consents).run()
 
 
 def script(
     name: str, cut: Sequence[str], courses: Sequence[PlanRequest], afterwards: Sequence[PlanRequest] = ()
 ) -> ResolvedScenario:
-    """Return a script over the sites of the true world."""
+    """Return a resolved scenario that cuts off the given simulated sites."""
     faults = tuple(PlannedFault("cut", "site", site, 0.0, None) for site in cut)
     return ResolvedScenario(
         load_named_scenario(name),
@@ -270,9 +284,9 @@ def stand(folder: Path, script: ResolvedScenario) -> Stand:
 
 
 def copied(folder: Path, script: ResolvedScenario, moment: str, truth: Truth | None = None) -> list[Path]:
-    """Run once and return what lies on the disk after each event or act: what a run that is killed then leaves.
+    """Run once, and return a copy of the files after each event or action, as a killed run would leave them.
 
-    `truth` is the world in which it begins, where that is not a healthy one.
+    `truth` is the initial state if it is not the healthy one.
     """
     whole = folder / "whole"
     whole.mkdir()

@@ -1,4 +1,4 @@
-"""The word of a person who saw a site off: whose counts, for what, and for how long."""
+"""Power-off attestations: who may sign one, what it covers, and how long it is valid."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ from dr_drills.failover.observe.evidence import OffProofKind
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.home import get_state_directory
 from tests.dr_drills import city
+from tests.dr_drills.drills.raising import raises_code
 
 
 @pytest.fixture
-def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
-    """Quanzhou, operated by lin.wei, with an approvers file that lists him and chen.jing."""
+def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
+    """Quanzhou, operated by lin.wei, with an approvers file that lists lin.wei and chen.jing."""
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "lin.wei")
     lines = []
@@ -36,58 +37,64 @@ def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return SimpleNamespace(path=tmp_path / "city.yaml", cloud=city.cloud(), home=home)
 
 
-def said(opened: Any, who: str = "chen.jing", site: str = "donghai") -> Path:
-    folder = cast("Path", opened.path.parent)
-    return sign_attestation(opened.path, site, who, folder / who, folder)
+def said(connection: Any, who: str = "chen.jing", site: str = "donghai") -> Path:
+    folder = cast("Path", connection.path.parent)
+    return sign_attestation(connection.path, site, who, folder / who, folder)
 
 
-def test_word_of_a_person_who_saw_a_site_off_is_a_proof_by_name(opened: Any) -> None:
-    """Of that site alone; without a file nobody vouches for anything."""
-    proofs = verify_attestations(opened, (said(opened),))
+def test_valid_attestation_proves_site_is_off(connection: Any) -> None:
+    """The proof names the signer and covers only that site."""
+    proofs = verify_attestations(connection, (said(connection),))
 
     assert {site: (proof.kind, proof.by) for site, proof in proofs.items()} == {
         "donghai": (OffProofKind.PERSON, "chen.jing")
     }
-    assert verify_attestations(opened, ()) == {}
+    assert verify_attestations(connection, ()) == {}
 
 
-def test_word_of_the_operator_himself_does_not_count(opened: Any) -> None:
-    """Who gives a site up needs somebody else who saw it."""
-    with pytest.raises(GateRefused, match="second person"):
-        verify_attestations(opened, (said(opened, "lin.wei"),))
+def test_attestation_signed_by_operator_is_rejected(connection: Any) -> None:
+    """A second person must confirm that the site is off."""
+    with raises_code(GateRefused, "attestation-rejected", "operator"):
+        verify_attestations(connection, (said(connection, "lin.wei"),))
 
 
 @pytest.mark.parametrize(
-    ("changes", "why"),
+    ("changes", "code", "detail"),
     [
-        ({"signed_at": (datetime.now(UTC) - timedelta(hours=2)).isoformat(timespec="seconds")}, "stale"),
-        ({"cloud": "hangzhou"}, "for the cloud hangzhou"),
-        ({"who": "li.na"}, "not one of li.na's"),
+        (
+            {"signed_at": (datetime.now(UTC) - timedelta(hours=2)).isoformat(timespec="seconds")},
+            "attestation-rejected",
+            "1 hour",
+        ),
+        ({"cloud": "hangzhou"}, "attestation-rejected", "hangzhou"),
+        ({"who": "li.na"}, "approver-not-authorized", "li.na"),
     ],
 )
-def test_word_that_is_old_or_of_something_else_does_not_count(opened: Any, changes: dict[str, str], why: str) -> None:
-    """Its signature is good, and it does not say that this site is off now."""
-    file = said(opened)
+def test_expired_or_mismatched_attestation_is_rejected(
+    connection: Any, changes: dict[str, str], code: str, detail: str
+) -> None:
+    """The signature is valid, but the time, the cloud or the signer is wrong."""
+    file = said(connection)
     text = replace(PowerOffAttestation.parse(read_approval(file).statement), **changes).text
-    file.write_text(Approval(text, sign_text(text, opened.path.parent / "chen.jing")).text, encoding="utf-8")
+    file.write_text(Approval(text, sign_text(text, connection.path.parent / "chen.jing")).text, encoding="utf-8")
 
-    with pytest.raises(GateRefused, match=why):
-        verify_attestations(opened, (file,))
+    with raises_code(GateRefused, code, detail):
+        verify_attestations(connection, (file,))
 
 
-def test_word_that_was_changed_after_it_was_signed_is_forged(opened: Any) -> None:
-    """Another site is another word."""
-    file = said(opened)
+def test_attestation_edited_after_signing_is_rejected(connection: Any) -> None:
+    """Changing the site breaks the signature, and an empty statement is malformed."""
+    file = said(connection)
     file.write_text(file.read_text(encoding="utf-8").replace("donghai", "anxi"), encoding="utf-8")
-    with pytest.raises(GateRefused, match="forged"):
-        verify_attestations(opened, (file,))
+    with raises_code(GateRefused, "approval-signature-invalid"):
+        verify_attestations(connection, (file,))
 
     file.write_text('{"statement": "{}", "signature": ""}', encoding="utf-8")
-    with pytest.raises(InputInvalid, match="nobody vouches"):
-        verify_attestations(opened, (file,))
+    with raises_code(InputInvalid, "attestation-malformed"):
+        verify_attestations(connection, (file,))
 
 
-def test_site_there_is_not_is_not_vouched_for(opened: Any) -> None:
-    """A slip of the hand is told at once, with the names there are."""
-    with pytest.raises(WrongUsage, match="no site is called"):
-        said(opened, site="donghia")
+def test_attestation_for_unknown_site_is_refused(connection: Any) -> None:
+    """A misspelled site is reported before anything is signed."""
+    with raises_code(WrongUsage, "site-unknown"):
+        said(connection, site="donghia")

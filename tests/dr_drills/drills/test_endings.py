@@ -1,4 +1,4 @@
-"""Whatever ends a drill but kill -9, its faults are undone: signals, a closed terminal, a full disk."""
+"""A drill heals its faults after signals, a closed terminal or a full disk; only kill -9 prevents it."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.console import Console
 from govcloud.errors import OutsideFailed
 from govcloud.interrupts import SIGNALS, allow_interrupts, install_signal_handlers
+from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.drills.stand import CITY_LOST, RUN, Stand, stand
 
 PHASES = (
@@ -33,7 +34,7 @@ INTERRUPTED = 130
 
 
 def drill(folder: Path, tell: Callable[[Event], None]) -> int:
-    """Run a drill in a process of its own, as the command line begins one, and return how it ended."""
+    """Run a drill in a child process, as the command line does, and return how it ended."""
     folder.mkdir()
     child = os.fork()
     if not child:
@@ -62,7 +63,7 @@ def assert_undone(folder: Path) -> None:
 
 
 def sent_from(phase: str, number: signal.Signals) -> Callable[[Event], None]:
-    """Return a listener that sends its own process a signal when a phase begins, and at each event after that."""
+    """Return a listener that signals its own process when a phase begins, and at every later event."""
     begun = False
 
     def tell(event: Event) -> None:
@@ -75,25 +76,23 @@ def sent_from(phase: str, number: signal.Signals) -> Callable[[Event], None]:
 
 
 @pytest.mark.parametrize("number", SIGNALS, ids=lambda number: number.name)
-def test_drill_ended_by_a_signal_in_any_phase_leaves_nothing_in_force(tmp_path: Path, number: signal.Signals) -> None:
-    """The signal comes again and again while the faults are undone, as a lost terminal's does, and hinders nothing."""
+def test_signal_in_any_phase_leaves_no_active_fault(tmp_path: Path, number: signal.Signals) -> None:
+    """Repeated signals do not interrupt healing."""
     for phase in PHASES:
         assert drill(tmp_path / phase, sent_from(phase, number)) == INTERRUPTED, phase
         assert_undone(tmp_path / phase)
 
 
-def test_drill_ended_by_kill_9_leaves_its_fault_in_force(tmp_path: Path) -> None:
-    """Negative control: in these phases there is something to undo."""
+def test_sigkill_leaves_fault_active(tmp_path: Path) -> None:
+    """This control case shows that these phases have a fault to heal."""
     for phase in BROKEN:
         assert drill(tmp_path / phase, sent_from(phase, signal.SIGKILL)) == -signal.SIGKILL
         assert Stand.again(tmp_path / phase).in_force()
         assert list_unhealed_faults(read_events(tmp_path / phase / RUN))
 
 
-def test_signal_while_an_event_is_written_leaves_the_journal_whole(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The event is on the disk and known before the drill is interrupted, whichever event it is."""
+def test_signal_during_event_write_leaves_journal_intact(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each event is written and recorded before the interruption takes effect."""
     real, written = os.fsync, 0
 
     def sync(file: int) -> None:
@@ -111,8 +110,8 @@ def test_signal_while_an_event_is_written_leaves_the_journal_whole(
 
 
 @pytest.mark.parametrize("phase", BROKEN)
-def test_drill_whose_terminal_is_closed_leaves_nothing_in_force(tmp_path: Path, phase: str) -> None:
-    """The kernel sends SIGHUP, and whatever is printed after that fails with EIO."""
+def test_closed_terminal_leaves_no_active_fault(tmp_path: Path, phase: str) -> None:
+    """The kernel sends SIGHUP, and all later output fails with EIO."""
     ours, theirs = pty.openpty()
     told: list[DrillProgressPrinter] = []
 
@@ -120,11 +119,11 @@ def test_drill_whose_terminal_is_closed_leaves_nothing_in_force(tmp_path: Path, 
         if not told:
             os.setsid()
             os.close(ours_again)
-            os.close(os.open(os.ttyname(theirs), os.O_RDWR))  # a session's first terminal is its own
+            os.close(os.open(os.ttyname(theirs), os.O_RDWR))  # Makes it the controlling terminal.
             told.append(DrillProgressPrinter(Console("en", err=os.fdopen(theirs, "w")), lambda: None))
         told[0].print_event(event)
         if event.data.get("phase") == phase:
-            signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})  # or it could come before it is waited for
+            signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})  # It could arrive before the wait starts.
             os.kill(os.getppid(), signal.SIGUSR1)
             came = signal.sigtimedwait({signal.SIGHUP}, 10)
             signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGHUP})
@@ -144,10 +143,8 @@ def test_drill_whose_terminal_is_closed_leaves_nothing_in_force(tmp_path: Path, 
 
 
 @pytest.mark.parametrize("taken", [False, True], ids=["with its reserve", "of which others took the reserve"])
-def test_drill_on_a_disk_that_fills_up_leaves_nothing_in_force(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, taken: bool
-) -> None:
-    """It is stopped and told why; what is undone is written into the room that was kept for it."""
+def test_full_disk_leaves_no_active_fault(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, taken: bool) -> None:
+    """The drill stops with an error, and records its healing in the reserved space."""
     cloud, real = stand(tmp_path, CITY_LOST), os.write
 
     def write(file: int, raw: bytes) -> int:
@@ -160,7 +157,7 @@ def test_drill_on_a_disk_that_fills_up_leaves_nothing_in_force(
 
     cloud.full, cloud.after_act = False, fill
     monkeypatch.setattr("dr_drills.evidence.journal.local.os.write", write)
-    with cloud.begin(CITY_LOST) as journal, pytest.raises(OutsideFailed, match="disk is full"):
+    with cloud.begin(CITY_LOST) as journal, raises_code(OutsideFailed, "local-disk-full"):
         cloud.rehearse(CITY_LOST, journal)
 
     assert not cloud.in_force()

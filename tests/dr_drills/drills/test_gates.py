@@ -1,4 +1,4 @@
-"""What keeps a drill from beginning or going on: stale plans, signatures that do not count, a cloud that is no lab."""
+"""Gates that stop a drill from starting or resuming: stale plans, invalid approvals, faults outside a lab."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from dr_drills.drills.forecast import predict_steps
 from dr_drills.drills.gates import require_executable_plan, require_lab_for_faults
 from dr_drills.drills.lab_access import LabAccess
 from dr_drills.drills.planning import PlannedDrill
-from dr_drills.drills.resolution import PlanRequest, ResolvedScenario
+from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import (
     approve_plan,
     authorize_break_glass,
@@ -28,11 +28,13 @@ from dr_drills.evidence.approvals import operator_identity
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import ReplicationTargets
+from dr_drills.failover.executor import PlanRequest
 from govcloud.errors import GateRefused
 from govcloud.home import StateDirectory, get_state_directory
 from lab.layout import resolve_layout
 from lab.up import plan_sites
 from tests.dr_drills import city
+from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.drills.stand import CITY_LOST, FAST, script
 from tests.dr_drills.evidence.approvals.conftest import keys, public
 from topology.load import load_cloud, read
@@ -46,7 +48,7 @@ NAME = "gatetown"
 
 @dataclass(frozen=True)
 class Opened:
-    """As much of an open cloud as gates look at."""
+    """The fields of a `CloudConnection` that the gates read."""
 
     path: Path
     cloud: Cloud
@@ -56,7 +58,7 @@ class Opened:
 
 
 @pytest.fixture
-def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
+def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     """Quanzhou under a name that no lab has, operated by lin.wei, with an approvers file that lists chen.jing."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("HOME", str(tmp_path))
@@ -83,52 +85,57 @@ def world() -> ClusterState:
     return ClusterState(sites, nodes, city=("a", "b"), dr="c", holder="a", copies=frozenset({"b"}))
 
 
-def planned(opened: Opened, script: ResolvedScenario = CITY_LOST) -> Any:
+def planned(connection: Opened, script: ResolvedScenario = CITY_LOST) -> Any:
     steps = predict_steps(script, {"citizen-db": world()})
-    digest = compute_plan_digest(script, [one.document() for one in steps], opened.digest)
-    return PlannedDrill(cast("Any", opened), script, steps, digest)
+    digest = compute_plan_digest(script, [one.document() for one in steps], connection.digest)
+    return PlannedDrill(cast("Any", connection), script, steps, digest)
 
 
-def approved(opened: Opened, plan: str, who: str = "chen.jing") -> Path:
-    to = opened.path.parent / f"{who}.approval"
-    return approve_plan(opened.path, plan, who, opened.path.parent / "key", to, lambda _: None)[0]
+def approved(connection: Opened, plan: str, who: str = "chen.jing") -> Path:
+    to = connection.path.parent / f"{who}.approval"
+    return approve_plan(connection.path, plan, who, connection.path.parent / "key", to, lambda _: None)[0]
 
 
-def begun(opened: Opened, script: ResolvedScenario = CITY_LOST, **approval: Any) -> RecordedRun:
-    """Return a run that died after it began, and after it was approved where that is given."""
-    found, folder = planned(opened, script), get_drills_directory(opened.home)
+def begun(connection: Opened, script: ResolvedScenario = CITY_LOST, **approval: Any) -> RecordedRun:
+    """Return a run that was interrupted after its start, and after its approval if one is given."""
+    found, folder = planned(connection, script), get_drills_directory(connection.home)
     steps = [one.document() for one in found.steps]
-    facts = {"script": script.document(), "steps": steps, "plan_sha256": found.digest, "topology_sha256": opened.digest}
+    facts = {
+        "script": script.document(),
+        "steps": steps,
+        "plan_sha256": found.digest,
+        "topology_sha256": connection.digest,
+    }
     with Journal.begin(folder / "run-1", "run-1", facts) as journal:
         if approval:
             journal.append(EventKind.APPROVAL, "second-person", **approval)
     return find_run(folder, "run-1")
 
 
-def test_approval_of_the_plan_lets_a_run_begin(opened: Opened) -> None:
-    """Who signed, with which key, goes into the run; without --allow-data-loss nothing may be lost all the same."""
-    found = planned(opened)
-    file = approved(opened, found.digest)
+def test_valid_approval_allows_data_loss_steps(connection: Opened) -> None:
+    """Both the approval and --allow-data-loss are required."""
+    found = planned(connection)
+    file = approved(connection, found.digest)
     consents = check_start_approvals(found, file, allow_data_loss=True)
 
     assert consents.allows_data_loss_steps
     assert consents.agreement is not None
     assert consents.agreement.who == "chen.jing"
-    with pytest.raises(GateRefused, match="second person"):
+    with raises_code(GateRefused, "approval-required"):
         check_start_approvals(found, file, allow_data_loss=False)
-    with pytest.raises(GateRefused, match="second person"):
+    with raises_code(GateRefused, "approval-required"):
         check_start_approvals(found, None, allow_data_loss=True)
 
 
-def test_approval_in_a_folder_is_found_by_its_plan(opened: Opened) -> None:
-    """What a timer is given: other plans' approvals and other files there neither count nor stop a run."""
-    found, folder = planned(opened), opened.path.parent / "approvals"
+def test_approval_in_directory_is_found_by_plan_digest(connection: Opened) -> None:
+    """Approvals of other plans and unrelated files in the directory are ignored."""
+    found, folder = planned(connection), connection.path.parent / "approvals"
     folder.mkdir()
     (folder / "notes.txt").write_text("call chen.jing", encoding="utf-8")
-    approved(opened, "e" * 64).rename(folder / "other.approval")
-    with pytest.raises(GateRefused, match="second person"):
+    approved(connection, "e" * 64).rename(folder / "other.approval")
+    with raises_code(GateRefused, "approval-required"):
         check_start_approvals(found, folder, allow_data_loss=True)
-    approve_plan(opened.path, found.digest, "chen.jing", opened.path.parent / "key", folder, lambda _: None)
+    approve_plan(connection.path, found.digest, "chen.jing", connection.path.parent / "key", folder, lambda _: None)
     consents = check_start_approvals(found, folder, allow_data_loss=True)
 
     assert consents.agreement is not None
@@ -136,53 +143,53 @@ def test_approval_in_a_folder_is_found_by_its_plan(opened: Opened) -> None:
     assert len(list(folder.iterdir())) == 3
 
 
-def test_approval_of_another_topology_is_refused(opened: Opened) -> None:
-    """The same words with another line in the topology are another plan."""
-    found = planned(opened)
-    file = approved(opened, found.digest)
-    other = planned(replace(opened, digest="e" * 64))
+def test_approval_for_other_topology_is_refused(connection: Opened) -> None:
+    """A changed topology gives the same scenario a different plan digest."""
+    found = planned(connection)
+    file = approved(connection, found.digest)
+    other = planned(replace(connection, digest="e" * 64))
 
     assert other.digest != found.digest
-    with pytest.raises(GateRefused, match="stale"):
+    with raises_code(GateRefused, "approval-rejected", "different plan"):
         check_start_approvals(other, file, allow_data_loss=True)
 
 
-def test_approval_by_the_operator_is_refused(opened: Opened, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Neither by name, nor with a key that lies in the operator's own folder of keys."""
-    found = planned(opened)
-    file = approved(opened, found.digest)
-    (opened.path.parent / ".ssh").mkdir()
-    (opened.path.parent / ".ssh" / "mine.pub").write_bytes((opened.path.parent / "key.pub").read_bytes())
-    with pytest.raises(GateRefused, match="own"):
+def test_approval_by_operator_is_refused(connection: Opened, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The operator is recognised by name, and by the keys in ~/.ssh."""
+    found = planned(connection)
+    file = approved(connection, found.digest)
+    (connection.path.parent / ".ssh").mkdir()
+    (connection.path.parent / ".ssh" / "mine.pub").write_bytes((connection.path.parent / "key.pub").read_bytes())
+    with raises_code(GateRefused, "approval-rejected", "own keys"):
         check_start_approvals(found, file, allow_data_loss=True)
     monkeypatch.setenv("LOGNAME", "chen.jing")
-    with pytest.raises(GateRefused, match="operator"):
+    with raises_code(GateRefused, "approval-rejected", "signer"):
         check_start_approvals(found, file, allow_data_loss=True)
 
 
-def test_approval_in_the_journal_of_a_dead_run_is_checked_again(opened: Opened) -> None:
-    """It counts for the run that goes on, for no other one, and not when somebody wrote it in."""
-    file = approved(opened, planned(opened).digest)
+def test_recorded_approval_is_valid_only_for_its_run(connection: Opened) -> None:
+    """It is accepted when that run resumes, and refused for a new run."""
+    file = approved(connection, planned(connection).digest)
     kept = json.loads(file.read_text(encoding="utf-8"))
-    run = begun(opened, **kept)
+    run = begun(connection, **kept)
 
-    assert check_resume_approvals(cast("Any", opened), run, None).allows_data_loss_steps
-    with pytest.raises(GateRefused, match="another run"):
-        check_start_approvals(planned(opened), file, allow_data_loss=True)
+    assert check_resume_approvals(cast("Any", connection), run, None).allows_data_loss_steps
+    with raises_code(GateRefused, "approval-rejected", "another run"):
+        check_start_approvals(planned(connection), file, allow_data_loss=True)
 
 
-def test_approval_written_into_a_journal_by_hand_is_refused(opened: Opened) -> None:
-    """A dead run that nobody approved goes on without a second person; a forged line stops it."""
-    file = approved(opened, planned(opened).digest)
+def test_tampered_approval_in_journal_is_refused(connection: Opened) -> None:
+    """The signature is verified again when the run resumes."""
+    file = approved(connection, planned(connection).digest)
     kept = json.loads(file.read_text(encoding="utf-8"))
-    run = begun(opened, **{**kept, "statement": kept["statement"].replace("chen.jing", "chen.jin")})
+    run = begun(connection, **{**kept, "statement": kept["statement"].replace("chen.jing", "chen.jin")})
 
-    with pytest.raises(GateRefused, match="forged"):
-        check_resume_approvals(cast("Any", opened), run, None)
+    with raises_code(GateRefused, "approval-signature-invalid"):
+        check_resume_approvals(cast("Any", connection), run, None)
 
 
 class Broken:
-    """Takes the place of a store without a majority; `signed` and `facts` are what it was asked with."""
+    """A fake etcd without quorum. `signed` and `facts` record the arguments of the break-glass request."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.signed: list[Any] = []
@@ -195,98 +202,102 @@ class Broken:
         return self
 
     def close(self) -> None:
-        """Nothing is open."""
+        """Do nothing."""
 
 
-def test_two_who_break_the_glass_are_two_and_not_the_operator(
-    opened: Opened, keys: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
+def test_break_glass_counts_distinct_signers_and_refuses_operator(
+    connection: Opened, keys: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A second line or key makes no second person of anybody, and the operator is refused by name."""
+    """A person with two keys counts once."""
     lines = {"li.na": "li.na", "li.na@office": "other", "lin.wei": "lin.wei"}
-    with (opened.path.parent / "city.approvers").open("a", encoding="utf-8") as file:
+    with (connection.path.parent / "city.approvers").open("a", encoding="utf-8") as file:
         file.writelines(f"{who} {public(keys(key))}\n" for who, key in lines.items())
-    broken, city = Broken(monkeypatch), cast("Any", opened)
+    broken, city = Broken(monkeypatch), cast("Any", connection)
 
     def signed(who: str) -> Path:
-        to = opened.path.parent / f"{who}.approval"
-        return approve_plan(opened.path, "d" * 64, who, keys(lines[who]), to, lambda _: None)[0]
+        to = connection.path.parent / f"{who}.approval"
+        return approve_plan(connection.path, "d" * 64, who, keys(lines[who]), to, lambda _: None)[0]
 
-    honest = [approved(opened, "d" * 64), signed("li.na")]
-    authorize_break_glass(city, get_drills_directory(opened.home), "run-1", honest)
+    honest = [approved(connection, "d" * 64), signed("li.na")]
+    authorize_break_glass(city, get_drills_directory(connection.home), "run-1", honest)
     assert [one.who for one in broken.signed] == ["chen.jing", "li.na"]
     assert [one["who"] for one in broken.facts["signatures"]] == ["chen.jing", "li.na"]
-    authorize_break_glass(city, get_drills_directory(opened.home), "run-1", [signed("li.na"), signed("li.na@office")])
+    authorize_break_glass(
+        city, get_drills_directory(connection.home), "run-1", [signed("li.na"), signed("li.na@office")]
+    )
     assert [one.who for one in broken.signed] == ["li.na"]
-    with pytest.raises(GateRefused, match="the operator") as refused:
-        authorize_break_glass(city, get_drills_directory(opened.home), "run-1", [*honest, signed("lin.wei")])
+    with raises_code(GateRefused, "approval-rejected", "signer") as refused:
+        authorize_break_glass(city, get_drills_directory(connection.home), "run-1", [*honest, signed("lin.wei")])
     assert refused.value.where == "lin.wei"
 
 
-def test_root_without_a_name_runs_nothing_that_may_lose(opened: Opened, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What loses nothing he may run."""
+def test_anonymous_root_cannot_run_data_loss_plan(connection: Opened, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Plans that cannot lose data are still allowed."""
     for name in ("LOGNAME", "USER", "LNAME", "USERNAME"):
         monkeypatch.setenv(name, "root")
     monkeypatch.delenv("SUDO_USER", raising=False)
     monkeypatch.setattr(operator_identity, "LOGINUID_FILE", Path("/none"))
     monkeypatch.setattr("os.getuid", lambda: 0)
 
-    with pytest.raises(GateRefused, match="not a person"):
-        check_start_approvals(planned(opened), None, allow_data_loss=True)
-    assert check_start_approvals(planned(opened, FAST), None, allow_data_loss=False).operator == "root"
+    with raises_code(GateRefused, "operator-anonymous"):
+        check_start_approvals(planned(connection), None, allow_data_loss=True)
+    assert check_start_approvals(planned(connection, FAST), None, allow_data_loss=False).operator == "root"
 
 
-def test_run_that_nobody_approved_goes_on_without_a_second_person(opened: Opened) -> None:
-    """Nothing is assumed."""
-    assert not check_resume_approvals(cast("Any", opened), begun(opened), None).allows_data_loss_steps
+def test_unapproved_run_resumes_without_data_loss_steps(connection: Opened) -> None:
+    """Resuming does not imply an approval."""
+    assert not check_resume_approvals(cast("Any", connection), begun(connection), None).allows_data_loss_steps
 
 
-def test_run_of_a_stale_plan_does_not_go_on(opened: Opened) -> None:
-    """Another topology, another plan named, other steps or other rules: each is refused, the same plan is not."""
-    run = begun(opened, FAST)
+def test_run_with_stale_plan_cannot_resume(connection: Opened) -> None:
+    """A different topology, plan digest or step list is refused."""
+    run = begun(connection, FAST)
     plan = str(run.events[0].data["plan_sha256"])
-    require_current_plan(run, opened.digest)
-    require_current_plan(run, opened.digest, plan)
-    with pytest.raises(GateRefused, match="topology"):
+    require_current_plan(run, connection.digest)
+    require_current_plan(run, connection.digest, plan)
+    with raises_code(GateRefused, "plan-stale", "topology"):
         require_current_plan(run, "e" * 64)
-    with pytest.raises(GateRefused, match="named"):
-        require_current_plan(run, opened.digest, "e" * 64)
+    with raises_code(GateRefused, "plan-stale", "--plan"):
+        require_current_plan(run, connection.digest, "e" * 64)
     first = run.events[0]
     changed = replace(first, data={**first.data, "steps": first.data["steps"][1:]})
-    with pytest.raises(GateRefused, match="digest"):
-        require_current_plan(replace(run, events=(changed,)), opened.digest)
+    with raises_code(GateRefused, "plan-stale", "digest"):
+        require_current_plan(replace(run, events=(changed,)), connection.digest)
 
 
-def test_drill_that_mends_is_refused_where_there_is_nothing_to_put_right(opened: Opened) -> None:
-    """The other site is a copy already: no step is left, and nothing is claimed to have been done."""
+def test_recovery_without_steps_is_refused(connection: Opened) -> None:
+    """The other site is already a synchronous standby."""
     mending = script("reprotect", (), [PlanRequest(PlanKind.REPROTECT, PlanContext(("b",), "a"))])
 
-    with pytest.raises(GateRefused, match="nothing to put right"):
-        require_executable_plan(planned(opened, mending), "")
+    with raises_code(GateRefused, "nothing-to-recover"):
+        require_executable_plan(planned(connection, mending), "")
 
 
-def test_faults_without_a_lab_on_this_machine_are_refused(opened: Opened) -> None:
-    """A drill that breaks nothing is not asked for a lab."""
-    with pytest.raises(GateRefused, match="lab"):
-        require_lab_for_faults(planned(opened))
+def test_faults_without_local_lab_are_refused(connection: Opened) -> None:
+    """A drill without faults does not need a lab."""
+    with raises_code(GateRefused, "lab-required"):
+        require_lab_for_faults(planned(connection))
     calm = replace(
         FAST, faults=(), courses=(replace(FAST.courses[0], kind=PlanKind.SWITCHOVER, case=PlanContext((), "b")),)
     )
-    require_lab_for_faults(planned(opened, calm))
+    require_lab_for_faults(planned(connection, calm))
 
 
 @pytest.mark.parametrize(("url", "refused"), [("https://keystone.example:5000/v3", True), ("", False)])
-def test_faults_with_credentials_of_another_cloud_are_refused(
-    opened: Opened, monkeypatch: pytest.MonkeyPatch, url: str, *, refused: bool
+def test_faults_are_refused_when_credentials_point_elsewhere(
+    connection: Opened, monkeypatch: pytest.MonkeyPatch, url: str, *, refused: bool
 ) -> None:
-    """An entry of the topology's that leads elsewhere stops the drill; no credentials at all lead nowhere."""
-    entries = {site.openstack: {"auth": {"auth_url": url}} for site in opened.cloud.sites.values()} if url else {}
-    clouds = opened.path.parent / "clouds.yaml"
+    """A clouds.yaml entry for another cloud stops the drill; a missing entry does not."""
+    entries = {site.openstack: {"auth": {"auth_url": url}} for site in connection.cloud.sites.values()} if url else {}
+    clouds = connection.path.parent / "clouds.yaml"
     clouds.write_text(json.dumps({"clouds": entries}), encoding="utf-8")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(clouds))
-    sites = plan_sites(opened.cloud, resolve_layout(NAME), 9, {name: n for n, name in enumerate(opened.cloud.sites)})
-    here = planned(replace(opened, lab=LabAccess(cast("Any", None), lambda: sites)))
+    sites = plan_sites(
+        connection.cloud, resolve_layout(NAME), 9, {name: n for n, name in enumerate(connection.cloud.sites)}
+    )
+    here = planned(replace(connection, lab=LabAccess(cast("Any", None), lambda: sites)))
     if not refused:
         require_lab_for_faults(here)
         return
-    with pytest.raises(GateRefused, match="not the lab"):
+    with raises_code(GateRefused, "cloud-not-lab", "keystone.example"):
         require_lab_for_faults(here)

@@ -1,4 +1,4 @@
-"""What a lab's host says when a command is run there, and what it means when none could be."""
+"""Running commands on lab hosts, and out-of-band access to fences."""
 
 from __future__ import annotations
 
@@ -10,21 +10,22 @@ from typing import cast
 import pytest
 
 from dr_drills.drills.lab_access import LabCommandRunner, LabInjector, OutOfBandAccess
-from dr_drills.failover.hosts.fences import FENCING_HOST_VARIABLES
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import NoAnswer
+from inventories.components import Component
 from inventories.fences import site_networks
 from lab.commands import run_command
 from tests.dr_drills import city
+from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.failover.actions.hostlike import Said
 
 HOSTS = [
-    place.host for place in city.everyone().hosts if any(part in place.variables for part in FENCING_HOST_VARIABLES)
+    host.host for host in city.everyone().running(Component.PATRONI, Component.ETCD, Component.PROXY, Component.APP)
 ]
 
 
 class Host:
-    """Enters this machine instead of a host; implements what is used of the lab's injector."""
+    """A fake lab injector that runs commands on this machine."""
 
     def __init__(self, *, off: bool = False) -> None:
         self._off = off
@@ -40,8 +41,8 @@ def hosts(*, off: bool = False) -> LabCommandRunner:
     return LabCommandRunner(cast("LabInjector", Host(off=off)))
 
 
-def test_command_that_ran_and_failed_is_a_failure() -> None:
-    """The host was entered and says so: that is an answer."""
+def test_failed_command_is_not_no_answer() -> None:
+    """The host responded, so the outcome is known."""
     with pytest.raises(OutsideFailed, match="exit code 3") as told:
         hosts().run("db-1", (sys.executable, "-c", "raise SystemExit(3)"), 10)
     assert not isinstance(told.value, NoAnswer)
@@ -52,23 +53,23 @@ def test_command_that_ran_and_failed_is_a_failure() -> None:
     ("off", "words"),
     [(True, ("true",)), (False, ("/nowhere/command",)), (False, (sys.executable, "-c", "import time; time.sleep(9)"))],
 )
-def test_command_that_did_not_run_or_end_is_no_answer(off: bool, words: tuple[str, ...]) -> None:  # noqa: FBT001 - a parameter of the test
-    """Nobody knows what the host would have said."""
+def test_unstarted_or_unfinished_command_is_no_answer(off: bool, words: tuple[str, ...]) -> None:  # noqa: FBT001 - a parameter of the test
+    """The outcome of the command is unknown."""
     with pytest.raises(NoAnswer):
         hosts(off=off).run("db-1", words, 0.5)
 
 
-def test_site_of_which_nobody_says_whether_it_is_shut_out_is_not_let_in() -> None:
-    """Silence is not an open way: the fence stays in the journal, and healing again looks again."""
+def test_fence_state_is_unknown_when_no_host_responds() -> None:
+    """The fence stays open in the journal, so the next heal checks it again."""
     silent = Said(dark=frozenset(HOSTS))
     away = OutOfBandAccess(city.everyone(), site_networks(city.hosts()), None, lambda: silent)
 
-    with pytest.raises(OutsideFailed, match="do not say"):
+    with raises_code(OutsideFailed, "fence-state-unknown"):
         away.is_shut_out("donghai")
 
 
-def test_fence_that_a_run_has_left_is_lifted_where_no_lab_is() -> None:
-    """By the way into its hosts, which is opened only when a fence is asked for; databases are not stopped there."""
+def test_fence_is_lifted_without_lab() -> None:
+    """Host access is opened on first use; stopping databases still needs a lab."""
     listed = Said(dict.fromkeys(HOSTS, json.dumps({"nftables": []})))
     ways = iter((listed,))
     away = OutOfBandAccess(city.everyone(), site_networks(city.hosts()), None, lambda: next(ways))

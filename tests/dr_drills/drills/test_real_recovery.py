@@ -1,4 +1,4 @@
-"""Whatever a run that did not come to its end has left, a drill that mends puts it right."""
+"""A real recovery restores the cloud from any state that an interrupted run can leave."""
 
 from __future__ import annotations
 
@@ -7,12 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.abandon import heal_run
-from dr_drills.drills.resolution import PlanRequest, ResolvedScenario
+from dr_drills.drills.environment import RunListener
+from dr_drills.drills.healing import heal_run
+from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run import RunController
 from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.journal.event import EventKind, find_outage_start_event
 from dr_drills.evidence.journal.file import read_events
+from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT, STATUS_HINT, suggest_next_step
 from tests.dr_drills.drills.stand import (
     BY_LEASE,
@@ -49,17 +51,17 @@ MOST = 3
 
 
 def whole(cloud: Stand) -> bool:
-    """Tell whether the city leads with a copy, the DR site follows, and nobody is shut out or stopped."""
+    """Return whether an active site is primary with a standby, the DR site follows, and nothing is fenced or stopped."""
     truth = cloud.truth
     copies = truth.observe("b").copies
     return bool(truth.primary_of_city() and truth.dr_follows and copies and not truth.fences and not truth.stopped)
 
 
 def put_right(cloud: Stand) -> list[str]:
-    """Do what is advised again and again, from outside the sites; return which plans that took."""
+    """Run the recommended plan until there is none, and return the plans that ran."""
     ran: list[str] = []
     cloud.seat = OPERATOR
-    while (found := diagnose_service(cloud.look()[SERVICE]).plan) and len(ran) < MOST:
+    while (found := diagnose_service(cloud.observe_services()[SERVICE]).plan) and len(ran) < MOST:
         (cloud.folder / RUN).rename(cloud.folder / f"before-{len(ran)}")
         ran.append(str(found.kind))
         mending = script(str(found.kind), (), [PlanRequest(found.kind, found.case)])
@@ -71,10 +73,10 @@ def put_right(cloud: Stand) -> list[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("moment", ["act", "event"])
 @pytest.mark.parametrize("broken", BROKEN.values(), ids=list(BROKEN))
-def test_city_that_a_healed_run_left_is_put_right_by_what_is_advised(
+def test_recommended_plans_restore_cloud_after_healed_run(
     tmp_path: Path, broken: ResolvedScenario, moment: str
 ) -> None:
-    """Killed anywhere and only healed, whoever leads then: plans without a fault, and the city leads with a copy."""
+    """Wherever the run was killed, the plans restore a primary and its standby."""
     ran = []
     for folder in copied(tmp_path, broken, moment):
         cloud = Stand.again(folder, SEATS.get(broken.scenario.scenario, "b"))
@@ -88,8 +90,8 @@ def test_city_that_a_healed_run_left_is_put_right_by_what_is_advised(
 
 
 @pytest.mark.parametrize("begun", [True, False])
-def test_way_back_of_a_run_that_did_nothing_is_to_look(tmp_path: Path, *, begun: bool) -> None:
-    """Something is to be led out of where a step was begun, and only there."""
+def test_recover_is_suggested_only_after_a_step_started(tmp_path: Path, *, begun: bool) -> None:
+    """A run that started no step suggests `status` instead."""
     cloud = Stand(tmp_path, DR)
     with cloud.begin(CITY_LOST) as journal:
         if begun:
@@ -98,8 +100,8 @@ def test_way_back_of_a_run_that_did_nothing_is_to_look(tmp_path: Path, *, begun:
         assert suggest_next_step(journal.events) == (RECOVER_HINT if begun else STATUS_HINT)
 
 
-def test_plan_that_mends_begins_where_all_is_not_well_and_something_is_in_force(tmp_path: Path) -> None:
-    """What is not well is what it is for; its guards, not a gate, keep it from doing harm."""
+def test_recovery_starts_on_unhealthy_cloud_with_active_fault(tmp_path: Path) -> None:
+    """A recovery skips the health gate and relies on the guards of its steps."""
     cloud = Stand(tmp_path, OPERATOR, unhealthy=("S01 citizen-db: there is no primary",))
     cloud.save(
         replace(cloud.truth, stopped=frozenset(CITY), minds=frozenset()), frozenset({ActiveFault("cut", "link", "x")})
@@ -115,14 +117,14 @@ def test_plan_that_mends_begins_where_all_is_not_well_and_something_is_in_force(
     assert whole(cloud)
 
 
-def test_drill_that_takes_over_does_not_wait_for_the_sites_it_gave_up(tmp_path: Path) -> None:
-    """The city is out on purpose: the run passes, and says which drill brings it back."""
+def test_dr_failover_does_not_wait_for_lost_sites(tmp_path: Path) -> None:
+    """The run passes with the active sites still fenced, and suggests `recover`."""
     mending = CITY_FAILOVER
     cloud = Stand(tmp_path, DR, truth=replace(Stand(tmp_path).truth, cut=frozenset(CITY)))
     notes: list[str] = []
     with cloud.begin(mending) as journal:
-        ops = replace(cloud.operations(), note=lambda text: notes.append(text.en))
-        verdict = RunController(mending, ops, journal, TOGETHER).run()
+        environment = cloud.build_environment(RunListener(note=lambda text: notes.append(text.en)))
+        verdict = RunController(mending, environment, journal, TOGETHER).run()
 
     assert (verdict, cloud.truth.dr_leads) == ("pass", True)
     assert {shut for _, shut in cloud.truth.fences} == set(CITY)
@@ -132,7 +134,7 @@ def test_drill_that_takes_over_does_not_wait_for_the_sites_it_gave_up(tmp_path: 
 
 
 def led_from_afar(folder: Path) -> Truth:
-    """Return the world in which the DR site leads, and the sites it gave up are reached again."""
+    """Return the state in which the DR site is primary and the lost sites are reachable again."""
     cloud = Stand(folder, DR, truth=replace(Stand(folder).truth, cut=frozenset(CITY)))
     with cloud.begin(CITY_FAILOVER) as journal:
         cloud.rehearse(CITY_FAILOVER, journal)
@@ -142,8 +144,8 @@ def led_from_afar(folder: Path) -> Truth:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("moment", ["act", "event"])
-def test_drill_that_mends_killed_anywhere_goes_on_where_it_died(tmp_path: Path, moment: str) -> None:
-    """Every phase of its plan is one that a resumed run goes on with, and never do two sides write."""
+def test_recovery_killed_anywhere_can_be_resumed(tmp_path: Path, moment: str) -> None:
+    """It resumes from every phase without split-brain."""
     mending = FAILBACK
     for folder in copied(tmp_path, mending, moment, led_from_afar(tmp_path)):
         cloud = Stand.again(folder, DR)
@@ -152,8 +154,8 @@ def test_drill_that_mends_killed_anywhere_goes_on_where_it_died(tmp_path: Path, 
         assert whole(cloud), (folder.name, cloud.truth)
 
 
-def test_outages_of_a_failback_count_from_where_the_dr_site_is_demoted(tmp_path: Path) -> None:
-    """It serves while the city is stopped, compared and attached, so nobody need miss anything until then."""
+def test_failback_outage_counts_from_dr_demotion(tmp_path: Path) -> None:
+    """The DR site serves clients during all earlier steps."""
     cloud = Stand(tmp_path, DR, truth=led_from_afar(tmp_path))
     with cloud.begin(FAILBACK) as journal:
         verdict = cloud.rehearse(FAILBACK, journal)
@@ -164,8 +166,8 @@ def test_outages_of_a_failback_count_from_where_the_dr_site_is_demoted(tmp_path:
     assert (found.kind, found.row) == (EventKind.STEP_INTENT, "demote-dr")
 
 
-def test_outages_of_a_plan_that_finds_all_done_count_from_when_the_clients_were_watched(tmp_path: Path) -> None:
-    """The copy came back by itself meanwhile: nothing was interrupted, and that is known."""
+def test_outage_of_plan_without_steps_counts_from_client_start(tmp_path: Path) -> None:
+    """The standby rejoined by itself, so the outage is measured as zero."""
     cloud, mending = (
         Stand(tmp_path, OPERATOR),
         script("reprotect", (), [PlanRequest(PlanKind.REPROTECT, PlanContext(("b",), "a"))]),

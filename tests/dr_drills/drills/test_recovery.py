@@ -1,4 +1,4 @@
-"""What `recover` takes for the state of a cloud."""
+"""How `recover` observes the state of a cloud."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from topology.planning.cluster_state import NodeRole, Tristate
 from topology.planning.recovery import diagnose_service
 
 
-def test_primary_that_is_slow_to_answer_is_not_taken_for_lost():
-    """Two looks agree that nobody leads, and both are wrong."""
+def test_slow_primary_is_not_considered_lost():
+    """Polling continues although two observations in a row show no primary."""
     well = Truth().observe(OPERATOR)
     slow = well.with_nodes({well.holder: NodeRole.UNKNOWN})
     worlds = iter({"db": world} for world in (slow, slow, well, well))
-    opened = SimpleNamespace(observer=SimpleNamespace(look=lambda: next(worlds)), borders=None)
+    opened = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: next(worlds)), borders=None)
 
     assert diagnose_service(slow).situation == "nobody-leads"
     assert diagnose_service(observe_stable_states(opened, lambda _: None)["db"]).is_healthy
@@ -32,10 +32,10 @@ def test_primary_that_is_slow_to_answer_is_not_taken_for_lost():
         ({"db-b": False, "etcd-c": True}, "take-over-left"),
     ],
 )
-def test_host_that_is_down_is_not_taken_for_a_fence(hosts, situation):
-    """A fence that only some hosts list still counts."""
+def test_unreachable_host_does_not_indicate_fence(hosts, situation):
+    """A fence that only some hosts report still counts."""
     world = Truth().observe(OPERATOR).with_site("a", fenced=Tristate.UNKNOWN)
-    borders = SimpleNamespace(fenced=lambda: {"a": hosts})
-    opened = SimpleNamespace(observer=SimpleNamespace(look=lambda: {"db": world}), borders=borders)
+    borders = SimpleNamespace(read_fences=lambda: {"a": hosts})
+    opened = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": world}), borders=borders)
 
     assert diagnose_service(observe_stable_states(opened, lambda _: None)["db"]).situation == situation

@@ -1,4 +1,4 @@
-"""A drill's journal in the store of its cloud, as commands find it: heads to verify by, runs to take over."""
+"""Drill journals in etcd: verifying against their heads, and fetching unfinished runs."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ CLOUD, RUN = "testcity", "switchover-20261122T020000Z"
 
 @pytest.fixture
 def run(trio: Trio, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Return the folder of a run that is over, of a cloud whose store answers."""
+    """Return the directory of a finished run whose etcd is available."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     keys = OperatorCredentials(AUTHORITY.certificate, OPERATOR, {})
@@ -46,15 +46,13 @@ def verify(run: Path) -> int:
     return run_cli(cli.app, ["report", "verify", str(run), "--head-from", "etcd"])
 
 
-def test_verify_with_the_head_of_the_store_passes(run: Path) -> None:
-    """What was written is what is there."""
+def test_intact_journal_verifies_against_etcd_head(run: Path) -> None:
+    """The local journal matches the replicated head."""
     assert verify(run) == 0
 
 
-def test_verify_of_a_shortened_journal_with_the_head_of_the_store_fails(
-    run: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """Who drops the end and the head beside it is found out by the head that the sites keep."""
+def test_truncated_journal_fails_against_etcd_head(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The head in etcd exposes the truncation even if the local head is removed."""
     first, _ = (run / JOURNAL).read_bytes().splitlines(keepends=True)
     (run / JOURNAL).write_bytes(first)
     (run / HEAD).unlink()
@@ -63,8 +61,8 @@ def test_verify_of_a_shortened_journal_with_the_head_of_the_store_fails(
     assert "1 dropped from the end" in capsys.readouterr().out
 
 
-def test_verify_of_a_journal_written_anew_with_the_head_of_the_store_fails(run: Path) -> None:
-    """A whole chain with the same name, made afterwards, is another one."""
+def test_rewritten_journal_fails_against_etcd_head(run: Path) -> None:
+    """A valid hash chain with the same run name has a different head."""
     began, ended = read_events(run)
     forged = build_next_event(began, ended.at, ended.clock_s, EventKind.RUN_ENDED, "", {"verdict": "fail"})
     (run / JOURNAL).write_bytes(began.to_line() + forged.to_line())
@@ -73,41 +71,41 @@ def test_verify_of_a_journal_written_anew_with_the_head_of_the_store_fails(run: 
     assert verify(run) == 1
 
 
-def test_verify_without_a_store_that_answers_ends_with_5(run: Path, trio: Trio) -> None:
-    """No head is no proof."""
+def test_verify_exits_5_when_etcd_is_unavailable(run: Path, trio: Trio) -> None:
+    """Verification cannot pass without a head."""
     trio.stop(0, 1)
 
     assert verify(run) == 5
 
 
 @pytest.mark.parametrize("facts", [{}, {"cloud": "../elsewhere"}, {"cloud": CLOUD, "stores": 7}])
-def test_verify_of_a_journal_without_stores_ends_with_3(facts: dict[str, object], run: Path) -> None:
-    """A journal that names no store, or a cloud that is none of this machine's, is told."""
+def test_verify_exits_3_when_journal_has_no_replicas(facts: dict[str, object], run: Path) -> None:
+    """The journal names no replica, or its cloud is unknown on this machine."""
     first = build_next_event(None, "2026-11-22T02:00:00.000Z", 1.0, EventKind.RUN_BEGAN, "", {"run": RUN, **facts})
     (run / JOURNAL).write_bytes(first.to_line())
 
     assert verify(run) == 3
 
 
-def test_fetch_without_a_majority_tells_what_a_member_remembers(trio: Trio, tmp_path: Path) -> None:
-    """Nothing that heals is held up by a store that is dark, and nobody may take its silence for none."""
+def test_fetch_without_quorum_reports_runs_known_to_one_member(trio: Trio, tmp_path: Path) -> None:
+    """Missing quorum neither blocks healing nor counts as "no open runs"."""
     told: list[Text] = []
     Journal.begin(tmp_path / "lost" / RUN, RUN, {"cloud": CLOUD}, targets=trio.elsewhere()).close()
     trio.stop(0, 1)
 
     unasked = fetch_open_runs(trio.elsewhere(), tmp_path / "new", "", told.append)
 
-    assert ["no runs could be fetched" in text.en for text in told] == [True]
+    assert ["cannot fetch" in text.en for text in told] == [True]
     assert unasked is not None
     assert unasked.remembered == (RUN,)
     assert f"govcloud drill resume TOPOLOGY {RUN} --break-glass" in unasked.build_error().fix.en
     assert fetch_open_runs(replace(trio.elsewhere(), quorum=None), tmp_path, "", told.append) is None
 
 
-def test_elsewhere_of_without_credentials_is_nowhere(
+def test_cloud_without_credentials_has_no_replicas(
     topology_of_nobody: Path, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """A cloud that was never configured has no store, and that is no failure."""
+    """An unconfigured cloud is not an error."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     cloud = load_cloud(topology_of_nobody)
     hosts = build_host_registry(cloud, load_address_plan(cloud, topology_of_nobody))

@@ -1,4 +1,4 @@
-"""What a drill may be told."""
+"""Validation of the target options of a drill."""
 
 from __future__ import annotations
 
@@ -12,25 +12,26 @@ from dr_drills.drills.resolution import ResolutionContext, TargetSelection, reso
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.drills.scenarios.scenario import Scenario
 from govcloud.errors import WrongUsage
+from tests.dr_drills.drills.raising import raises_code
 from topology.load import load_cloud
 
 
 @pytest.mark.parametrize(
-    ("scenario", "choice", "told"),
+    ("scenario", "choice", "code", "detail"),
     [
-        ("host-crash", TargetSelection(host="citizen-db-anxi-1"), "does not ask which host"),
-        ("one-line-cut", TargetSelection(site="anxi"), "does not ask which site"),
-        ("site-network-loss", TargetSelection(), "needs to be told which site"),
-        ("site-network-loss", TargetSelection(site="atlantis"), "no site is called atlantis"),
+        ("host-crash", TargetSelection(host="citizen-db-anxi-1"), "drill-target-unused", "host"),
+        ("one-line-cut", TargetSelection(site="anxi"), "drill-target-unused", "site"),
+        ("site-network-loss", TargetSelection(), "drill-target-missing", "site"),
+        ("site-network-loss", TargetSelection(site="atlantis"), "drill-target-unknown", "atlantis"),
     ],
 )
-def test_name_that_is_missing_unknown_or_of_no_use_is_refused(
-    scenario: str, choice: TargetSelection, told: str
+def test_missing_unknown_or_unused_target_is_refused(
+    scenario: str, choice: TargetSelection, code: str, detail: str
 ) -> None:
-    """Who names a host gets that host, or is told that the scenario finds its own."""
+    """A target option is never silently ignored."""
     cloud = load_cloud(Path(topology.__path__[0]) / "quanzhou.yaml")
 
-    with pytest.raises(WrongUsage, match=told):
+    with raises_code(WrongUsage, code, detail):
         resolve_scenario(load_named_scenario(scenario), ResolutionContext(cloud, {}, {}, choice), "full")
 
 
@@ -45,8 +46,8 @@ expect: {outage: tier}
 """
 
 
-def test_any_host_of_the_cloud_can_be_hit_not_only_a_database() -> None:
-    """A host there is not is told from those there are."""
+def test_host_target_accepts_any_existing_host() -> None:
+    """It need not be a database server, but an unknown name is refused."""
     cloud = load_cloud(Path(topology.__path__[0]) / "quanzhou.yaml")
     scenario = Scenario.model_validate(yaml.safe_load(ANY_HOST))
     there = ("quorum-anxi-1", "citizen-db-anxi-1")
@@ -56,7 +57,7 @@ def test_any_host_of_the_cloud_can_be_hit_not_only_a_database() -> None:
     )
 
     assert [fault.id for fault in script.faults] == ["power/host/quorum-anxi-1"]
-    with pytest.raises(WrongUsage, match="no host is called quorum-anxi-2"):
+    with raises_code(WrongUsage, "drill-target-unknown", "quorum-anxi-2"):
         resolve_scenario(
             scenario, ResolutionContext(cloud, {}, {}, TargetSelection(host="quorum-anxi-2"), there), "full"
         )

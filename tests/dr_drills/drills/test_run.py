@@ -1,4 +1,4 @@
-"""A rehearsal over the true world of three sites: it heals and ends whatever happens to it, and goes on where it died."""
+"""A run on a simulated cloud always heals its faults and ends, and can be resumed after being killed."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from dr_drills.drills.abandon import heal_run
+from dr_drills.drills.healing import heal_run
 from dr_drills.drills.history import has_run_ended, list_unhealed_faults, may_have_promoted
 from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run import RunApprovals
+from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.journal.event import EventKind
@@ -43,7 +43,7 @@ KILLED = 9
 
 @pytest.fixture
 def tmp_path() -> Iterator[Path]:
-    """A folder in memory: hundreds of runs write each of their events to the disk."""
+    """A directory in memory, because hundreds of runs sync every event."""
     shared = Path("/dev/shm")
     with TemporaryDirectory(dir=shared if shared.is_dir() else None) as folder:
         yield Path(folder)
@@ -54,7 +54,7 @@ def kinds(folder: Path) -> list[str]:
 
 
 def forget(run: Path, faults: int) -> None:
-    """Leave of a run what a store has that kept its first faults and then nothing: no head lies beside it."""
+    """Truncate a run's journal after its first faults and remove its head, like a replica that fell behind."""
     lines = (run / JOURNAL).read_bytes().splitlines(keepends=True)
     meant = [at for at, line in enumerate(lines) if b'"fault-intent"' in line]
     (run / JOURNAL).write_bytes(b"".join(lines[: meant[faults] if faults < len(meant) else meant[-1] + 1]))
@@ -62,7 +62,7 @@ def forget(run: Path, faults: int) -> None:
 
 
 def killed(folder: Path, script: ResolvedScenario, at: int, moment: str) -> None:
-    """Run in a process of its own that dies at once, as of kill -9, after so many events or acts."""
+    """Run in a child process that exits abruptly after the given number of events or actions."""
     child = os.fork()
     if not child:
         try:
@@ -74,8 +74,8 @@ def killed(folder: Path, script: ResolvedScenario, at: int, moment: str) -> None
 
 
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=list(SCRIPTS))
-def test_rehearsal_left_alone_heals_and_comes_to_its_end(tmp_path: Path, script: ResolvedScenario) -> None:
-    """All faults are healed, everything is well, and the last event is the end of the run."""
+def test_uninterrupted_run_heals_and_ends(tmp_path: Path, script: ResolvedScenario) -> None:
+    """The cloud is healthy afterwards, and the last event ends the run."""
     cloud = stand(tmp_path, script)
     with cloud.begin(script) as journal:
         verdict = cloud.rehearse(script, journal)
@@ -85,11 +85,11 @@ def test_rehearsal_left_alone_heals_and_comes_to_its_end(tmp_path: Path, script:
     assert has_run_ended(events)
     assert not list_unhealed_faults(events)
     assert not cloud.in_force()
-    assert not cloud.unwell()
+    assert not cloud.list_findings()
 
 
-def test_rehearsal_by_lease_writes_its_phases_in_order(tmp_path: Path) -> None:
-    """Every fault is meant before it is done, and done before anything else goes on."""
+def test_lease_failover_records_phases_in_order(tmp_path: Path) -> None:
+    """Each fault's intent is recorded before its injection."""
     cloud = stand(tmp_path, BY_LEASE)
     with cloud.begin(BY_LEASE) as journal:
         cloud.rehearse(BY_LEASE, journal)
@@ -106,10 +106,10 @@ def test_rehearsal_by_lease_writes_its_phases_in_order(tmp_path: Path) -> None:
 @pytest.mark.parametrize("way", ["resume", "heal"])
 @pytest.mark.parametrize("moment", ["event", "act"])
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=list(SCRIPTS))
-def test_rehearsal_killed_anywhere_leaves_no_fault_once_taken_up(
+def test_run_killed_anywhere_leaves_no_fault_after_resume_or_heal(
     tmp_path: Path, script: ResolvedScenario, moment: str, way: str
 ) -> None:
-    """After kill -9 behind every event and every act, resume and heal leave nothing in force and break nothing."""
+    """The run is killed after every event and every action."""
     moments = copied(tmp_path, script, moment)
     for folder in moments:
         cloud = Stand.again(folder, SEATS.get(script.scenario.scenario, "b"))
@@ -127,7 +127,7 @@ def test_rehearsal_killed_anywhere_leaves_no_fault_once_taken_up(
         cloud.sleep(60)
         guard_invariants(cloud.truth, kinds(folder))
         if way == "resume":
-            assert not cloud.unwell(), (folder.name, kinds(folder))
+            assert not cloud.list_findings(), (folder.name, kinds(folder))
             assert not cloud.truth.fences, (folder.name, kinds(folder))
     assert len(moments) >= 2, "the run was killed nowhere"
 
@@ -136,10 +136,10 @@ def test_rehearsal_killed_anywhere_leaves_no_fault_once_taken_up(
 @pytest.mark.parametrize("way", ["resume", "heal"])
 @pytest.mark.parametrize(("lost", "faults"), [("glass", 0), ("store", 0), ("store", 1), ("store", 2)])
 @pytest.mark.parametrize("script", [CITY_LOST, SURVIVOR], ids=["city lost", "survivor"])
-def test_rehearsal_of_which_only_the_beginning_is_known_heals_and_lets_no_two_sides_write(
+def test_run_with_truncated_journal_heals_without_split_brain(
     tmp_path: Path, script: ResolvedScenario, lost: str, faults: int, way: str
 ) -> None:
-    """Glass was broken, or a store kept no more: faults, fences, a promotion may be there that nobody wrote down."""
+    """Faults, fences or a promotion may exist that the journal does not show."""
     moments = copied(tmp_path, script, "act")
     for folder in moments:
         forget(folder / RUN, faults)
@@ -153,7 +153,7 @@ def test_rehearsal_of_which_only_the_beginning_is_known_heals_and_lets_no_two_si
             else:
                 heal_run(journal, cloud, cloud, script, lambda _: None, cloud.sleep)
         assert not cloud.in_force(), (folder.name, kinds(folder))
-        assert way == "heal" or not dark or not cloud.unwell(), (folder.name, kinds(folder))
+        assert way == "heal" or not dark or not cloud.list_findings(), (folder.name, kinds(folder))
         cloud.sleep(60)
         guard_invariants(cloud.truth, kinds(folder))
     assert len(moments) >= 2, "the run was killed nowhere"
@@ -161,10 +161,8 @@ def test_rehearsal_of_which_only_the_beginning_is_known_heals_and_lets_no_two_si
 
 @pytest.mark.parametrize("moment", ["event", "act"])
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=list(SCRIPTS))
-def test_rehearsal_really_killed_leaves_what_was_copied_at_that_moment(
-    tmp_path: Path, script: ResolvedScenario, moment: str
-) -> None:
-    """The copies stand for kill -9: journal and world of a process that died are the same, and its lock is free."""
+def test_killed_process_leaves_same_files_as_snapshot(tmp_path: Path, script: ResolvedScenario, moment: str) -> None:
+    """This shows that the snapshots in other tests are equivalent to kill -9."""
     (tmp_path / "dead").mkdir()
     moments = copied(tmp_path, script, moment)
     at = len(moments) // 2
@@ -177,8 +175,8 @@ def test_rehearsal_really_killed_leaves_what_was_copied_at_that_moment(
     dead.resume().close()
 
 
-def test_rehearsal_interrupted_by_ctrl_c_heals_and_passes_the_interruption_on(tmp_path: Path) -> None:
-    """The fault is gone before the command ends, and the run is no pass."""
+def test_interrupted_run_heals_and_reraises(tmp_path: Path) -> None:
+    """The fault is healed before the command exits, and the run does not pass."""
     cloud = stand(tmp_path, BY_LEASE)
 
     def interrupt() -> None:
@@ -197,8 +195,8 @@ def test_rehearsal_interrupted_by_ctrl_c_heals_and_passes_the_interruption_on(tm
 
 
 @pytest.mark.parametrize("flaw", ["unhealthy", "in force"])
-def test_rehearsal_on_an_unhealthy_cloud_is_refused_and_breaks_nothing(tmp_path: Path, flaw: str) -> None:
-    """Neither a remark nor a fault that is in force lets a drill begin."""
+def test_run_on_unhealthy_cloud_is_refused(tmp_path: Path, flaw: str) -> None:
+    """A finding or an active fault stops the drill before it changes anything."""
     cloud = stand(tmp_path, BY_LEASE)
     if flaw == "unhealthy":
         cloud.unhealthy = ("S02 citizen-db: nobody is synchronous",)
@@ -213,8 +211,8 @@ def test_rehearsal_on_an_unhealthy_cloud_is_refused_and_breaks_nothing(tmp_path:
     assert kinds(tmp_path)[-1] == "run-ended"
 
 
-def test_rehearsal_whose_fault_cannot_be_healed_says_so_and_is_no_pass(tmp_path: Path) -> None:
-    """The fault stays open in the journal, so that a later heal knows of it."""
+def test_run_with_unhealable_fault_does_not_pass(tmp_path: Path) -> None:
+    """The fault stays open in the journal for a later heal."""
     cloud = stand(tmp_path, BY_LEASE)
     cloud.stubborn = True
     with cloud.begin(BY_LEASE) as journal, pytest.raises(OutsideFailed):
@@ -239,8 +237,8 @@ def test_rehearsal_whose_fault_cannot_be_healed_says_so_and_is_no_pass(tmp_path:
     ],
     ids=["nobody", "the operator", "the operator's key", "no loss allowed"],
 )
-def test_rehearsal_without_a_second_person_promotes_nobody(tmp_path: Path, consents: RunApprovals) -> None:
-    """One who approves his own drill is no second person; the city is healed and leads again."""
+def test_run_without_second_person_promotes_nothing(tmp_path: Path, consents: RunApprovals) -> None:
+    """The operator's own approval does not count, and the faults are healed."""
     cloud = stand(tmp_path, CITY_LOST)
     with cloud.begin(CITY_LOST) as journal:
         verdict = cloud.rehearse(CITY_LOST, journal, consents=consents)
@@ -250,8 +248,8 @@ def test_rehearsal_without_a_second_person_promotes_nobody(tmp_path: Path, conse
     assert not cloud.in_force()
 
 
-def test_rehearsal_that_is_begun_twice_is_refused(tmp_path: Path) -> None:
-    """A second controller does not get the run's journal."""
+def test_second_start_of_same_run_is_refused(tmp_path: Path) -> None:
+    """A second controller cannot open the run's journal."""
     cloud = stand(tmp_path, BY_LEASE)
     with cloud.begin(BY_LEASE), pytest.raises(GateRefused):
         cloud.resume()
@@ -262,10 +260,10 @@ def test_rehearsal_that_is_begun_twice_is_refused(tmp_path: Path) -> None:
     [((), True), (("c",), False), (("operator",), False)],
     ids=["all miss it", "the third site sees it", "only the seat sees it"],
 )
-def test_rehearsal_of_a_fast_failover_acts_only_when_observers_agree(
+def test_fast_failover_acts_only_when_observers_agree(
     tmp_path: Path, seeing: tuple[str, ...], *, decided: bool
 ) -> None:
-    """Who sees the site keeps everybody from acting: nothing is fenced, and the run is no pass."""
+    """If one observer reaches the site, nothing is fenced and the run does not pass."""
     cloud = stand(tmp_path, FAST)
     cloud.seeing = frozenset(seeing)
     with cloud.begin(FAST) as journal:
@@ -280,8 +278,8 @@ def test_rehearsal_of_a_fast_failover_acts_only_when_observers_agree(
     assert gate.data["seconds"] < 2 if decided else gate.data["seconds"] >= 30
 
 
-def test_rehearsal_of_a_fast_failover_on_one_blind_observer_alone_does_nothing(tmp_path: Path) -> None:
-    """A false alarm of one place costs nothing at all."""
+def test_fast_failover_ignores_single_failing_observer(tmp_path: Path) -> None:
+    """A false alarm from one location changes nothing."""
     alarm = replace(FAST, faults=())
     cloud = stand(tmp_path, alarm)
     cloud.blind = frozenset({"operator"})
@@ -291,8 +289,8 @@ def test_rehearsal_of_a_fast_failover_on_one_blind_observer_alone_does_nothing(t
     assert not any(event.kind == "step-intent" and event.row == "fence" for event in read_events(tmp_path / RUN))
 
 
-def test_rehearsal_decided_by_a_person_does_not_ask_observers(tmp_path: Path) -> None:
-    """A drill of a false alarm goes on although everybody sees the site, and its journal says who decided."""
+def test_failover_decided_by_person_skips_observers(tmp_path: Path) -> None:
+    """The drill continues although the site is reachable, and the journal records who decided."""
     alarm = replace(FAST, faults=(), scenario=load_named_scenario("false-alarm"))
     cloud = stand(tmp_path, alarm)
     with cloud.begin(alarm) as journal:
@@ -303,8 +301,8 @@ def test_rehearsal_decided_by_a_person_does_not_ask_observers(tmp_path: Path) ->
     assert any(e.row == "fence" for e in events if e.kind == "step-done")
 
 
-def test_rehearsal_with_a_second_person_writes_the_signature_down_once(tmp_path: Path) -> None:
-    """Signer, key, plan and signature stand in the journal before anything that needs them."""
+def test_approval_is_recorded_once_before_use(tmp_path: Path) -> None:
+    """The journal holds the signer, key, plan and signature before any step needs them."""
     cloud = stand(tmp_path, CITY_LOST)
     with cloud.begin(CITY_LOST) as journal:
         cloud.rehearse(CITY_LOST, journal)

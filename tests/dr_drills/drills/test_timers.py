@@ -1,4 +1,4 @@
-"""Units of systemd from a topology: how text is kept whole, and which drills look for a signature."""
+"""systemd units for scheduled drills: quoting, and which drills need an approval."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ ODD = UnitEnvironment(Path("/opt/a b/govcloud"), "operator", Path("/srv"), {"GOV
 LOSING = {"both-active-lost", "city-failover", "failback", "full-failback", "survivor-alone", "takeover"}
 
 
-def test_units_with_odd_paths_keep_them_whole() -> None:
-    """What systemd would expand is doubled, what the line would split is quoted."""
+def test_units_escape_special_characters_in_paths() -> None:
+    """Specifiers are doubled and spaces are quoted."""
     cloud = load_cloud(city.QUANZHOU)
     text = render_drill_units(
         cloud, Path("/srv/a b/100%/$HOME.yaml"), ODD, {"quarterly-city-loss": Path("/var/100%/approvals")}
@@ -29,7 +29,7 @@ def test_units_with_odd_paths_keep_them_whole() -> None:
 
 
 @pytest.mark.parametrize("name", list_scenario_names())
-def test_drill_may_lose_rows_where_a_step_asks_for_a_second_person(name: str) -> None:
-    """Told from the plans a scenario has; a table top does nothing, so nobody has to sign."""
+def test_drill_may_lose_data_when_step_needs_second_person(name: str) -> None:
+    """A tabletop drill changes nothing, so it needs no approval."""
     assert needs_approval(Drill(scenario=name, level="full"), load_named_scenario(name)) == (name in LOSING)
     assert not needs_approval(Drill(scenario=name, level="tabletop"), load_named_scenario(name))

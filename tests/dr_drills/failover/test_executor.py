@@ -1,4 +1,4 @@
-"""Plans of several databases advance together, because they share fences, the store and the route."""
+"""The plan executor: several databases advance together, and waits and retries are bounded."""
 
 from __future__ import annotations
 
@@ -7,19 +7,25 @@ from dataclasses import replace
 import pytest
 
 from dr_drills.drills.forecast import predict_steps
-from dr_drills.drills.resolution import PlanRequest
 from dr_drills.evidence.run_log import RunLog
-from dr_drills.failover.executor import PlanExecutor
-from govcloud.errors import GateRefused
+from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor, PlanRequest
+from govcloud.errors import GateRefused, OutcomeUnknown
 from tests.dr_drills.drills.stand import A_LOST, FAST, SERVICE, Done, Stand
+from tests.dr_drills.failover.actions.scripted import Advancing
 from topology.planning.cluster_state import Tristate
 from topology.planning.steps import PlanKind, StepAction
 
 
+def execute_failover(cloud, services=(SERVICE,)):
+    with cloud.begin(FAST) as journal:
+        executor = PlanExecutor(RunLog(journal, lambda _: None, cloud.monotonic), cloud, cloud, approved=False)
+        executor.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], services)
+
+
 def fail_over(folder, done, **first):
-    """Fail two databases over, each in a world that does what its steps expect; `first` changes the first one's."""
+    """Fail over two databases whose steps all succeed; `first` overrides fields of the first one's state."""
     cloud = Stand(folder, "b")
-    worlds = {"one": replace(cloud.look()[SERVICE], **first), "two": cloud.look()[SERVICE]}
+    worlds = {"one": replace(cloud.observe_services()[SERVICE], **first), "two": cloud.observe_services()[SERVICE]}
     foreseen = predict_steps(replace(FAST, services=tuple(worlds), afterwards=()), worlds)
 
     def act(service, step, case):
@@ -27,15 +33,13 @@ def fail_over(folder, done, **first):
         worlds[service] = step.rule.expect(worlds[service], case, step.target)
         return Done(Tristate.YES)
 
-    ops = replace(cloud.operations(), observe=lambda: worlds, act=act)
-    with cloud.begin(FAST) as journal:
-        courses = PlanExecutor(RunLog(journal, ops.tell, ops.seconds), ops, approved=False)
-        courses.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], tuple(worlds))
+    cloud.observe_services, cloud.run_step = lambda: worlds, act
+    execute_failover(cloud, tuple(worlds))
     return [(one.step.rule.id, one.service) for one in foreseen]
 
 
-def test_each_step_is_taken_for_all_databases_before_the_next(tmp_path):
-    """The plan that is shown beforehand has the same order."""
+def test_each_step_runs_for_all_databases_before_next(tmp_path):
+    """The predicted plan has the same order."""
     done = []
     foreseen = fail_over(tmp_path, done)
 
@@ -43,8 +47,8 @@ def test_each_step_is_taken_for_all_databases_before_the_next(tmp_path):
     assert foreseen == done
 
 
-def test_database_that_is_refused_does_not_hold_up_another(tmp_path):
-    """The first has no synchronous copy; that is said once the second one serves."""
+def test_blocked_database_does_not_delay_another(tmp_path):
+    """The first has no synchronous standby, which is reported once the second has failed over."""
     done = []
     with pytest.raises(GateRefused, match="release-lease"):
         fail_over(tmp_path, done, copies=frozenset())
@@ -52,11 +56,37 @@ def test_database_that_is_refused_does_not_hold_up_another(tmp_path):
     assert done == [("fence", "two"), ("release-lease", "two"), ("verify-write", "two")]
 
 
-def test_database_that_is_refused_holds_up_a_shared_step(tmp_path, monkeypatch):
-    """The same plans, with a step of them counted as shared."""
+def test_blocked_database_delays_shared_step(tmp_path, monkeypatch):
+    """The plans are the same, but one of their actions is marked as shared."""
     monkeypatch.setattr("dr_drills.failover.executor.SHARED_ACTIONS", {StepAction.RELEASE_LEASE})
     done = []
     with pytest.raises(GateRefused):
         fail_over(tmp_path, done, copies=frozenset())
 
     assert done == [("fence", "two")]
+
+
+@pytest.mark.parametrize("polls", [0, 20])
+def test_unmet_guard_is_awaited_until_progress_ends(polls, tmp_path):
+    """The timeout counts from the last progress."""
+    cloud = Stand(tmp_path, "b")
+    states, began = {SERVICE: replace(cloud.observe_services()[SERVICE], copies=None)}, cloud.now
+
+    def sleep(_seconds):
+        cloud.now += 10
+
+    cloud.observe_services, cloud.sleep, cloud.watch_step = lambda: states, sleep, lambda *_: Advancing(polls)
+    with pytest.raises(GateRefused):
+        execute_failover(cloud)
+    assert cloud.now - began == pytest.approx(10 * polls + GUARD_TIMEOUT_S, abs=10)
+
+
+@pytest.mark.parametrize(("is_final", "attempts"), [(True, 1), (False, 3)])
+def test_step_with_final_failure_is_not_retried(is_final, attempts, tmp_path):
+    """Any other failed step is attempted three times."""
+    cloud, calls = Stand(tmp_path, "b"), []
+    cloud.run_step = lambda *_: calls.append(1) or Done(Tristate.UNKNOWN, is_final=is_final)
+
+    with pytest.raises(OutcomeUnknown):
+        execute_failover(cloud)
+    assert len(calls) == attempts

@@ -1,4 +1,4 @@
-"""Attempts of clients, as short as a test wants to write them."""
+"""Helpers that build client attempts for tests."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def attempt(
 def paced(
     until_s: float, down: Iterable[tuple[float, float]] = (), began_s: float = 0.0, took_s: float = 0.01
 ) -> list[Attempt]:
-    """Return attempts of each tenth of a second, refused while they are in one of the times [from, to)."""
+    """Return one attempt per 0.1 s; those in one of the intervals [from, to) are refused."""
     times = [began_s + number / 10 for number in range(round((until_s - began_s) * 10) + 1)]
     gone = tuple(down)
     return [attempt(at, BAD if any(a <= at < b for a, b in gone) else GOOD, took_s) for at in times]

@@ -1,4 +1,4 @@
-"""A real PostgreSQL with the cloud's certificate, for as long as a test needs it."""
+"""A temporary real PostgreSQL server that uses the cloud's certificate."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ APPLICATIONS = "CREATE TABLE applications (number text PRIMARY KEY, client_key t
 
 @dataclass
 class Server:
-    """`folder` holds its data and socket; it listens at 127.0.0.1."""
+    """A running server on 127.0.0.1. `folder` holds its data and socket."""
 
     folder: Path
     port: int
@@ -41,18 +41,18 @@ class Server:
             return cursor.fetchall() if cursor.description else []
 
     def account(self, database: str) -> psycopg.Connection[Any]:
-        """Return a connection of the superuser, whose commits wait for nobody."""
+        """Return a superuser connection whose commits do not wait for a standby."""
         words = f"host={self.folder} port={self.port} user={ACCOUNT} dbname={database} connect_timeout=10"
         return psycopg.connect(words, options="-c synchronous_commit=local", autocommit=True)
 
     def wait_for_nobody(self, *, wanted: bool) -> None:
-        """Let commits of sessions that begin from now on wait for a copy that does not exist, or no more."""
+        """Set whether the commits of new sessions wait for a synchronous standby that does not exist."""
         self.admin(f"ALTER ROLE {USER} SET synchronous_commit = '{'on' if wanted else 'local'}'")
 
     def wait_until(self, question: str, answer: Any) -> None:
-        """Return as soon as a question has its answer; an assertion fails when it has not after 5 s.
+        """Poll until a query returns the expected result; fail after 5 s.
 
-        The last look begins after that, so that a machine that stood still meanwhile is not taken for a wrong answer.
+        The last poll starts after the deadline, so that a stalled machine does not cause a false failure.
         """
         until, late = time.monotonic() + 5, False
         while (told := self.admin(question)) != [(answer,)]:
@@ -67,7 +67,7 @@ class Server:
         self._control("stop", "-m", "immediate")
 
     def become_copy(self) -> None:
-        """Restart as a copy that takes no writes; pg_promote() makes it a primary again."""
+        """Restart as a read-only standby; pg_promote() makes it a primary again."""
         self.stop()
         (self.folder / "data" / "standby.signal").touch()
         self.start()
@@ -83,7 +83,7 @@ def running(pair: CertificatePair) -> Iterator[Server]:
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin")) or [Path(shutil.which("initdb") or "/none/initdb").parent]
     if not (found[-1] / "initdb").exists():
         pytest.skip("no PostgreSQL server is installed here")
-    # its account must reach the folder, which is below no folder of root's alone
+    # The server's account must reach the directory, so no parent may be private to root.
     with tempfile.TemporaryDirectory(prefix="govcloud-pg-", dir=_memory(), ignore_cleanup_errors=True) as name:
         folder = Path(name)
         server = Server(folder, free_port(), found[-1])
@@ -97,7 +97,7 @@ def running(pair: CertificatePair) -> Iterator[Server]:
 
 
 def _memory() -> Path | None:
-    """Return a folder in memory when there is room for a database: a busy disk makes the tests wait."""
+    """Return a directory in memory if it has room for a database, because a busy disk slows the tests."""
     shared = Path("/dev/shm")
     return shared if shared.is_dir() and shutil.disk_usage(shared).free > ROOM else None
 

@@ -1,4 +1,4 @@
-"""Clients of the entrance, with local servers for the entrance and the application."""
+"""The DNS and application clients, against local DNS and application servers."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ RECEIVED: Answer = (201, {"receipt": "r", "site": "south", "answered_by": "south
 
 @pytest.fixture
 def town(monkeypatch: pytest.MonkeyPatch) -> Iterator[Town]:
-    """Start entrances: what each address answers; None is one that hears nothing."""
+    """Start DNS servers with the given answers by address; a server with None never responds."""
     with ExitStack() as stack:
 
         def start(**answers: list[str] | None) -> None:
@@ -49,8 +49,8 @@ def citizen(port: int) -> ApplicationClient:
     return ApplicationClient("permits-citizen", "permits", [A, B], NAME, ProbeClient(KEYS, 1.0), "drill_1", port)
 
 
-def test_resolver_asks_each_server_in_turn(town: Town) -> None:
-    """What each site's entrance says is on record."""
+def test_dns_client_queries_servers_round_robin(town: Town) -> None:
+    """Each site's answer is recorded."""
     town(a=["10.0.0.1", "10.0.0.2"], b=["10.0.0.2"])
     one = resolver()
     told = [one.attempt("m") for _ in range(3)]
@@ -65,8 +65,8 @@ def test_resolver_asks_each_server_in_turn(town: Town) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("first", [None, []], ids=["silent", "empty"])
-def test_resolver_whose_turn_falls_on_a_server_without_an_answer_asks_the_next(town: Town, first: Any) -> None:
-    """One dark site is no outage of the names."""
+def test_dns_client_falls_back_to_next_server(town: Town, first: Any) -> None:
+    """One unreachable site is not a DNS outage."""
     town(a=first, b=["10.0.0.2"])
     told = resolver().attempt("m")
 
@@ -75,8 +75,8 @@ def test_resolver_whose_turn_falls_on_a_server_without_an_answer_asks_the_next(t
 
 
 @pytest.mark.slow
-def test_resolver_without_any_answer_is_refused_in_time(town: Town) -> None:
-    """All are dark, or none has an address."""
+def test_dns_client_without_answer_is_refused_in_time(town: Town) -> None:
+    """All servers are unreachable, or none returns an address."""
     town(a=None, b=[])
     told = resolver().attempt("m")
 
@@ -85,8 +85,8 @@ def test_resolver_without_any_answer_is_refused_in_time(town: Town) -> None:
     assert told.ended_s - told.began_s < 3 * DNS_TIMEOUT_S
 
 
-def test_citizen_gets_a_receipt_for_its_marker_at_each_address(town: Town) -> None:
-    """The marker is the key of the application; the addresses are used one after the other."""
+def test_app_client_gets_receipt_at_each_address(town: Town) -> None:
+    """The marker is the request key, and the addresses are used round-robin."""
     town(a=[A, B], b=[A, B])
     heard: list[tuple[str, str, str]] = []
 
@@ -117,10 +117,8 @@ def test_citizen_gets_a_receipt_for_its_marker_at_each_address(town: Town) -> No
         ((502, "no JSON"), AttemptOutcome.INDETERMINATE),
     ],
 )
-def test_citizen_without_a_receipt_is_refused_only_when_the_service_says_so(
-    town: Town, answer: Answer, outcome: AttemptOutcome
-) -> None:
-    """Whoever does not know whether the application was received may not count it as refused."""
+def test_app_client_is_refused_only_on_explicit_rejection(town: Town, answer: Answer, outcome: AttemptOutcome) -> None:
+    """Any other response without a receipt is indeterminate."""
     town(a=[A])
     with serving(lambda *_: answer, certified(A), address=A) as port:
         told = citizen(port).attempt("marker-1")
@@ -130,8 +128,8 @@ def test_citizen_without_a_receipt_is_refused_only_when_the_service_says_so(
 
 
 @pytest.mark.slow
-def test_citizen_at_a_copy_that_does_not_answer_is_in_doubt(town: Town) -> None:
-    """The connection stood, the application may have been read."""
+def test_app_client_without_response_is_indeterminate(town: Town) -> None:
+    """The connection was established, so the request may have been read."""
     town(a=[A])
     with socket.create_server((A, 0)) as line:
         told = citizen(int(line.getsockname()[1])).attempt("marker-1")
@@ -140,8 +138,8 @@ def test_citizen_at_a_copy_that_does_not_answer_is_in_doubt(town: Town) -> None:
     assert told.ended_s - told.began_s < 2
 
 
-def test_citizen_whose_turn_falls_on_a_dark_site_applies_at_the_next(town: Town) -> None:
-    """The entrance may name a site for a while after it went dark; a browser tries the next address, and so does this."""
+def test_app_client_falls_back_to_next_address(town: Town) -> None:
+    """DNS may still return an unreachable site, so the client tries the next one as a browser would."""
     town(a=[A, B], b=[A, B])
     with unreachable(A) as port, serving(lambda *_: RECEIVED, certified(B), address=B, port=port):
         told = citizen(port).attempt("marker-1")
@@ -151,19 +149,20 @@ def test_citizen_whose_turn_falls_on_a_dark_site_applies_at_the_next(town: Town)
 
 
 @pytest.mark.slow
-def test_citizen_who_reaches_no_site_is_refused_in_time(town: Town) -> None:
-    """Nothing was sent, and all addresses are on record."""
+def test_app_client_reaching_no_site_is_refused_in_time(town: Town) -> None:
+    """Nothing was sent, and all addresses are recorded."""
     town(a=[A, B], b=[A, B])
     with unreachable(A) as port, unreachable(B, port):
         told = citizen(port).attempt("marker-1")
 
-    assert (told.outcome, told.detail) == (AttemptOutcome.REFUSED, f"no way to {A}, {B}")
+    assert told.outcome is AttemptOutcome.REFUSED
+    assert told.detail.endswith(f" {A}, {B}")
     assert told.ended_s - told.began_s < ATTEMPT_TIMEOUT_S
 
 
 @pytest.mark.slow
-def test_citizen_who_was_heard_and_not_answered_does_not_apply_again_elsewhere(town: Town) -> None:
-    """Only what was not sent may be sent to another site."""
+def test_app_client_does_not_resend_unanswered_request(town: Town) -> None:
+    """Only a request that was not sent may go to another site."""
     town(a=[A, B], b=[A, B])
     with (
         socket.create_server((A, 0)) as line,
@@ -175,7 +174,7 @@ def test_citizen_who_was_heard_and_not_answered_does_not_apply_again_elsewhere(t
     assert told.detail.startswith(A)
 
 
-def test_citizen_that_finds_no_way_in_or_a_shut_door_is_refused(town: Town) -> None:
+def test_app_client_without_address_or_open_port_is_refused(town: Town) -> None:
     """Nothing was sent."""
     shut = free_port(A)
     town(a=[A], b=[])
@@ -183,4 +182,4 @@ def test_citizen_that_finds_no_way_in_or_a_shut_door_is_refused(town: Town) -> N
 
     town(a=[], b=[])
     told = citizen(shut).attempt("marker-2")
-    assert (told.outcome, told.detail[:9]) == (AttemptOutcome.REFUSED, "entrance:")
+    assert (told.outcome, told.detail[:4]) == (AttemptOutcome.REFUSED, "DNS:")

@@ -1,4 +1,4 @@
-"""The record of attempts outlives its writer."""
+"""The attempt log survives the death of its writer."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from tests.dr_drills.workloads.attempting import BAD, GOOD, attempt
 FOREVER = """
 import sys, time
 from pathlib import Path
-from dr_drills.workloads.attempt_log import Record
+from dr_drills.workloads.attempt_log import AttemptLog
 from tests.dr_drills.workloads.attempting import attempt
-record = Record(Path(sys.argv[1]))
+record = AttemptLog(Path(sys.argv[1]))
 for number in range(50):
     record.append(attempt(number, marker=f"m{number}"))
 print("written", flush=True)
@@ -30,8 +30,8 @@ time.sleep(60)
 """
 
 
-def test_record_read_again_is_what_was_written(tmp_path: Path) -> None:
-    """In the order of the lines, whatever is in the texts."""
+def test_log_round_trips_its_attempts(tmp_path: Path) -> None:
+    """The order and any special characters are preserved."""
     attempts = (attempt(1.5, GOOD, marker="a"), attempt(2.25, BAD, marker="b", client="见证\n"))
     with AttemptLog(tmp_path / "attempts.jsonl") as record:
         for one in attempts:
@@ -40,8 +40,8 @@ def test_record_read_again_is_what_was_written(tmp_path: Path) -> None:
     assert read_attempt_log(tmp_path / "attempts.jsonl") == attempts
 
 
-def test_record_with_a_torn_last_line_is_read_without_it_and_goes_on_after_it(tmp_path: Path) -> None:
-    """A line that was being written when the power went is no attempt; what follows is not glued to it."""
+def test_log_skips_torn_last_line_and_appends_after_it(tmp_path: Path) -> None:
+    """A partial line is ignored, and the next attempt starts on a new line."""
     path = tmp_path / "attempts.jsonl"
     for number in range(2):
         with AttemptLog(path) as record:
@@ -52,10 +52,8 @@ def test_record_with_a_torn_last_line_is_read_without_it_and_goes_on_after_it(tm
 
 @pytest.mark.slow
 @given(st.integers(0, 400))
-def test_record_cut_anywhere_is_a_beginning_of_what_was_written(
-    tmp_path_factory: pytest.TempPathFactory, at: int
-) -> None:
-    """Wherever a write was torn, what is read is true."""
+def test_log_truncated_anywhere_yields_a_prefix(tmp_path_factory: pytest.TempPathFactory, at: int) -> None:
+    """Only complete attempts are read."""
     attempts = tuple(attempt(number, marker=f"m{number}") for number in range(3))
     path = tmp_path_factory.mktemp("cut") / "attempts.jsonl"
     with AttemptLog(path) as record:
@@ -67,8 +65,8 @@ def test_record_cut_anywhere_is_a_beginning_of_what_was_written(
     assert read_attempt_log(path) == attempts[: whole[:at].count(b"\n")]
 
 
-def test_record_of_a_killed_writer_has_every_attempt(tmp_path: Path) -> None:
-    """Nothing waits in the memory of a process that may be killed."""
+def test_log_of_killed_writer_has_every_attempt(tmp_path: Path) -> None:
+    """Attempts are not buffered in the process."""
     path = tmp_path / "attempts.jsonl"
     with subprocess.Popen([sys.executable, "-c", FOREVER, str(path)], stdout=subprocess.PIPE) as writer:
         assert writer.stdout
@@ -78,8 +76,8 @@ def test_record_of_a_killed_writer_has_every_attempt(tmp_path: Path) -> None:
     assert len(read_attempt_log(path)) == 50
 
 
-def test_record_written_by_many_threads_has_whole_lines(tmp_path: Path) -> None:
-    """No line is cut by another."""
+def test_log_written_by_many_threads_has_whole_lines(tmp_path: Path) -> None:
+    """Lines do not interleave."""
 
     def write() -> None:
         for _ in range(100):
@@ -96,8 +94,8 @@ def test_record_written_by_many_threads_has_whole_lines(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("line", [b"{}\n", b"no json\n", b'{"outcome":"perhaps"}\n', b"[1]\n"])
-def test_record_with_a_changed_line_is_refused_with_its_number(tmp_path: Path, line: bytes) -> None:
-    """Evidence that was changed is none."""
+def test_corrupt_log_line_is_refused_with_its_number(tmp_path: Path, line: bytes) -> None:
+    """A damaged log cannot serve as evidence."""
     path = tmp_path / "attempts.jsonl"
     with AttemptLog(path) as record:
         record.append(attempt(1.0))
@@ -108,8 +106,8 @@ def test_record_with_a_changed_line_is_refused_with_its_number(tmp_path: Path, l
     assert caught.value.where == f"{path}:2"
 
 
-def test_record_that_cannot_be_opened_or_read_says_where(tmp_path: Path) -> None:
-    """A folder that is not there."""
+def test_unusable_log_error_names_its_path(tmp_path: Path) -> None:
+    """The directory does not exist."""
     path = tmp_path / "none" / "attempts.jsonl"
     for use in (AttemptLog, read_attempt_log):
         with pytest.raises(GovcloudError) as caught:
@@ -117,8 +115,8 @@ def test_record_that_cannot_be_opened_or_read_says_where(tmp_path: Path) -> None
         assert str(path) in caught.value.where
 
 
-def test_record_on_a_full_disk_says_so_in_the_end(tmp_path: Path) -> None:
-    """Clients go on, but nobody takes the record for whole."""
+def test_log_on_full_disk_raises_on_close(tmp_path: Path) -> None:
+    """The clients keep running, but the log is not taken as complete."""
     record = AttemptLog(tmp_path / "attempts.jsonl")
     full = os.open("/dev/full", os.O_WRONLY)
     os.dup2(full, record._file)

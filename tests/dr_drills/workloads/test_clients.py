@@ -1,4 +1,4 @@
-"""Who uses Quanzhou from outside during a drill."""
+"""The test clients that a drill builds for Quanzhou."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from tests.dr_drills.city import everyone
 from tests.dr_drills.pretence import KEYS
 
 
-def test_clients_of_a_city_are_of_every_kind_from_each_active_site() -> None:
-    """The DR site has none of its own: nobody lives there while the city stands."""
+def test_every_client_kind_is_built_for_active_sites() -> None:
+    """The DR site has no clients of its own."""
     found = {client.name: (client.kind, client.service) for client in build_test_clients(everyone(), KEYS, "run")}
 
     assert found == {
@@ -29,8 +29,8 @@ def test_clients_of_a_city_are_of_every_kind_from_each_active_site() -> None:
     }
 
 
-def test_clients_of_a_database_know_every_proxy_their_own_first() -> None:
-    """The way at DR too: after a failover of the city it is the one that is left."""
+def test_database_clients_use_all_proxies_local_first() -> None:
+    """The DR site's proxy is included, because only it remains after a failover to DR."""
     found = {c.name: c for c in build_test_clients(everyone(), KEYS, "run") if isinstance(c, DatabaseClient)}
     writer, reader = (
         found[f"certificates-{kind}-anxi"].pool._logins for kind in (ClientKind.WRITER, ClientKind.READER)
@@ -45,16 +45,16 @@ def test_clients_of_a_database_know_every_proxy_their_own_first() -> None:
     assert all(way.proxied for way in (*writer, *reader))
 
 
-def test_clients_of_a_cloud_without_applications_are_none() -> None:
-    """Then there is nothing that an outside client could use."""
+def test_cloud_without_applications_has_no_clients() -> None:
+    """There is no service for a client to use."""
     places = tuple(place for place in everyone().hosts if place.kind != "app")
 
     assert build_test_clients(Fleet(places), KEYS, "run") == ()
 
 
 @given(st.text(max_size=80))
-def test_table_of_any_run_is_a_plain_name(run: str) -> None:
-    """A run's name is data; what is made of it fits a table and an applicant."""
+def test_marker_table_name_is_valid_for_any_run(run: str) -> None:
+    """The name is safe both as a table name and as an applicant."""
     name = get_marker_table_name(run)
 
     assert name.replace("_", "a").isalnum()
@@ -63,8 +63,8 @@ def test_table_of_any_run_is_a_plain_name(run: str) -> None:
 
 
 @pytest.mark.parametrize("kind", ClientKind)
-def test_kind_that_writes_nothing_has_nothing_in_doubt(kind: ClientKind) -> None:
-    """A question that was not answered changed nothing."""
+def test_read_only_client_is_never_indeterminate(kind: ClientKind) -> None:
+    """An unanswered read changes nothing."""
     writes = kind in {ClientKind.WRITER, ClientKind.CITIZEN, ClientKind.UPLOADER}
 
     assert kind.writes == writes

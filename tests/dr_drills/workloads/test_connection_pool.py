@@ -1,4 +1,4 @@
-"""The ways of a client to its database, when some of them lead nowhere."""
+"""A client's connection pool when some of its proxies are unreachable."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ WAYS = tuple(DatabaseLogin(f"10.9.{number}.1", "records", "app") for number in r
 
 @dataclass
 class Line:
-    """A session that knows only where it leads."""
+    """A fake session that only knows its proxy."""
 
     login: DatabaseLogin
     closed: bool = False
@@ -36,7 +36,7 @@ class Line:
 
 
 class Exchange:
-    """Answers at the ways that are lit; a dark one is silent for as long as one waits, a held one until it is let go."""
+    """A fake network of proxies, each of which responds, stays silent, or blocks until released."""
 
     def __init__(self, dark: set[DatabaseLogin]) -> None:
         self.dark, self.held = dark, dict[DatabaseLogin, Event]()
@@ -52,11 +52,11 @@ class Exchange:
             raise Away(Text("the database system is shutting down", "数据库正在停止"))
         if way in self.held:
             self.held[way].wait(seconds)
-        return cast("Session", Line(way))
+        return cast("DatabaseSession", Line(way))
 
 
 def lines(exchange: Exchange) -> ConnectionPool:
-    return ConnectionPool(WAYS, KEYS, writes=True, connect=cast("Callable[..., Session]", exchange))
+    return ConnectionPool(WAYS, KEYS, writes=True, connect=cast("Callable[..., DatabaseSession]", exchange))
 
 
 def take(asked: ConnectionPool) -> Any:
@@ -64,8 +64,8 @@ def take(asked: ConnectionPool) -> Any:
 
 
 @pytest.mark.slow
-def test_attempt_that_a_database_sends_away_dials_no_other_way() -> None:
-    """Every proxy leads to the same one, which has better to do than to send clients away twice."""
+def test_rejected_attempt_tries_no_other_proxy() -> None:
+    """Every proxy leads to the same database, so a retry would only add load."""
     exchange = Exchange(set())
     asked, slow = lines(exchange), Event()
     exchange.held[WAYS[0]], exchange.away = slow, {WAYS[1]}
@@ -82,8 +82,8 @@ def test_attempt_that_a_database_sends_away_dials_no_other_way() -> None:
 
 
 @pytest.mark.slow
-def test_attempt_beside_a_slow_one_that_tries_a_dark_way_ends_at_the_usual_one() -> None:
-    """That another proxy is dark is no failure of a service that its own leads to."""
+def test_attempt_falls_back_from_unreachable_proxy() -> None:
+    """Another proxy being unreachable is not an outage while the usual one works."""
     exchange = Exchange({WAYS[1], WAYS[2]})
     asked, slow = lines(exchange), Event()
     exchange.held[WAYS[0]] = slow
@@ -100,8 +100,8 @@ def test_attempt_beside_a_slow_one_that_tries_a_dark_way_ends_at_the_usual_one()
 
 
 @pytest.mark.slow
-def test_attempt_whose_ways_are_all_dark_fails_in_time() -> None:
-    """There is no service: it is told within the time of one attempt."""
+def test_attempt_without_reachable_proxy_fails_in_time() -> None:
+    """The failure is reported within the timeout of one attempt."""
     asked, began_s = lines(Exchange(set(WAYS))), time.monotonic()
 
     with pytest.raises(NoAnswer):
@@ -110,15 +110,15 @@ def test_attempt_whose_ways_are_all_dark_fails_in_time() -> None:
 
 
 @pytest.mark.slow
-def test_dark_way_is_left_for_the_next_and_takes_only_its_own_lines_along() -> None:
-    """What is kept through another proxy did nothing wrong."""
+def test_unreachable_proxy_drops_only_its_own_sessions() -> None:
+    """Sessions through other proxies are kept."""
     exchange = Exchange({WAYS[0]})
     asked = lines(exchange)
     with pytest.raises(NoAnswer):
         take(asked)
     kept, lost = take(asked), Line(WAYS[2])
     asked.release(kept)
-    asked.discard(cast("Session", lost))
+    asked.discard(cast("DatabaseSession", lost))
 
     assert kept.login == WAYS[1]
     assert lost.closed
@@ -126,8 +126,8 @@ def test_dark_way_is_left_for_the_next_and_takes_only_its_own_lines_along() -> N
     assert take(asked).login == WAYS[1]
 
 
-def test_client_keeps_a_pool_from_its_first_success_on() -> None:
-    """An attempt beside a slow one has a line at hand when the way goes dark for a moment."""
+def test_pool_is_filled_after_first_success() -> None:
+    """A concurrent attempt has a spare session if the proxy is briefly unreachable."""
     exchange = Exchange(set())
     asked = lines(exchange)
     first = take(asked)

@@ -1,4 +1,4 @@
-"""Writers and readers at a real PostgreSQL, and what they leave there."""
+"""Database clients and their markers, against a real PostgreSQL."""
 
 from __future__ import annotations
 
@@ -50,13 +50,13 @@ def server(installed: Server) -> Iterator[Server]:
 
 @pytest.fixture
 def silent() -> Iterator[int]:
-    """A port that takes connections and says nothing, like a proxy in a site that went dark."""
+    """A port that accepts connections and never responds, like a proxy at a failed site."""
     with socket.create_server((HERE, 0)) as line:
         yield int(line.getsockname()[1])
 
 
 def town(*ports: int) -> Fleet:
-    """Return a city whose one application reaches its database at these ports, and reads there too."""
+    """Return a fleet with one application that reads and writes through proxies at these ports."""
     common = {"govcloud_site": "north", "govcloud_site_role": "active"}
     ways = [{"site": "north", "name": f"door-{port}", "address": HERE, "port": port} for port in ports]
     app = {"app_database": DATABASE, "app_database_user": USER, "app_entrances": ways, "app_port": 443}
@@ -74,13 +74,13 @@ def client(kind: ClientKind, *ports: int) -> WorkloadClient:
 
 
 def writer(*ports: int) -> WorkloadClient:
-    """Return a writer whose table is there."""
+    """Return a writer whose marker table exists."""
     MarkerTables(town(*ports[-1:]), KEYS, RUN).prepare()
     return client(ClientKind.WRITER, *ports)
 
 
-def test_writer_is_acknowledged_and_its_marker_is_there(server: Server) -> None:
-    """The site of the server that answered is told; its pool is used again and again, until it is parted with."""
+def test_acknowledged_write_stores_its_marker(server: Server) -> None:
+    """The attempt names the responding site, and connections are reused until the client closes."""
     one = writer(server.port)
     ((before,),) = server.admin("SELECT now()")
     told = [one.attempt(f"m{number}") for number in range(5)]
@@ -94,8 +94,8 @@ def test_writer_is_acknowledged_and_its_marker_is_there(server: Server) -> None:
     server.wait_until(mine, 0)
 
 
-def test_writer_whose_commit_was_let_go_with_a_warning_is_in_doubt(server: Server) -> None:
-    """The server says success; the row is there, and no copy has it."""
+def test_commit_with_replication_warning_is_indeterminate(server: Server) -> None:
+    """The server reports success, but no standby has the row."""
     one = writer(server.port)
     server.wait_for_nobody(wanted=True)
     told = _meanwhile(one, lambda: _each_waiting(server, "pg_cancel_backend"))
@@ -106,8 +106,8 @@ def test_writer_whose_commit_was_let_go_with_a_warning_is_in_doubt(server: Serve
     assert MarkerTables(town(server.port), KEYS, RUN).present() == {"m1"}
 
 
-def test_writer_whose_session_ends_in_the_commit_is_in_doubt(server: Server) -> None:
-    """The connection goes after the commit was written: nobody may call that refused."""
+def test_session_lost_during_commit_is_indeterminate(server: Server) -> None:
+    """The commit was already written, so the attempt must not count as refused."""
     one = writer(server.port)
     server.wait_for_nobody(wanted=True)
     told = _meanwhile(one, lambda: _each_waiting(server, "pg_terminate_backend"))
@@ -116,8 +116,8 @@ def test_writer_whose_session_ends_in_the_commit_is_in_doubt(server: Server) -> 
     assert MarkerTables(town(server.port), KEYS, RUN).present() == {"m1"}
 
 
-def test_writer_whose_commit_hangs_gives_up_in_time_and_leaves_nobody_waiting(server: Server) -> None:
-    """A probe that is not answered for long must not use up the connections of the service."""
+def test_hanging_commit_times_out_and_frees_its_session(server: Server) -> None:
+    """Unanswered attempts must not exhaust the database's connections."""
     one = writer(server.port)
     server.wait_for_nobody(wanted=True)
     with ThreadPoolExecutor(2) as pool:
@@ -128,8 +128,8 @@ def test_writer_whose_commit_hangs_gives_up_in_time_and_leaves_nobody_waiting(se
     server.wait_until("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", 0)
 
 
-def test_writer_that_is_told_no_is_refused(server: Server) -> None:
-    """Its table is not there: nothing was done, and that is certain; then it is there."""
+def test_rejected_write_is_refused(server: Server) -> None:
+    """The table is missing, so the write certainly had no effect; it succeeds once the table exists."""
     one = client(ClientKind.WRITER, server.port)
     before = one.attempt("m1")
     MarkerTables(town(server.port), KEYS, RUN).prepare()
@@ -139,16 +139,16 @@ def test_writer_that_is_told_no_is_refused(server: Server) -> None:
     assert one.attempt("m2").outcome is AttemptOutcome.ACKNOWLEDGED
 
 
-def test_writer_before_a_shut_proxy_takes_the_next(server: Server) -> None:
-    """The first attempt is refused, as nothing was sent; from then on the way that does well is kept."""
+def test_writer_skips_proxy_that_refuses_connections(server: Server) -> None:
+    """The first attempt is refused, and later ones keep to the working proxy."""
     one = writer(free_port(), server.port)
     told = [one.attempt(f"m{number}").outcome for number in range(3)]
 
     assert told == [AttemptOutcome.REFUSED, AttemptOutcome.ACKNOWLEDGED, AttemptOutcome.ACKNOWLEDGED]
 
 
-def test_writer_before_a_silent_proxy_is_not_blind(server: Server, silent: int) -> None:
-    """While one attempt hangs at the dark proxy, the next goes another way and finds the service."""
+def test_writer_bypasses_silent_proxy(server: Server, silent: int) -> None:
+    """While one attempt hangs, the next uses another proxy."""
     one = writer(silent, server.port)
     told: list[Attempt] = []
     hanging = Thread(target=lambda: told.append(one.attempt("m1")))
@@ -163,8 +163,8 @@ def test_writer_before_a_silent_proxy_is_not_blind(server: Server, silent: int) 
     assert 0.9 < told[0].ended_s - told[0].began_s < 1.5
 
 
-def test_writer_does_not_trust_a_foreign_server(server: Server) -> None:
-    """A server that another authority vouches for is none of ours."""
+def test_writer_rejects_untrusted_server(server: Server) -> None:
+    """The server's certificate is signed by another CA."""
     MarkerTables(town(server.port), KEYS, RUN).prepare()
     stranger = ProbeCredentials(certified(HERE).certificate, passwords=KEYS.passwords)
     (one,) = [c for c in build_test_clients(town(server.port), stranger, RUN) if c.kind is ClientKind.WRITER]
@@ -174,16 +174,16 @@ def test_writer_does_not_trust_a_foreign_server(server: Server) -> None:
     assert "certificate" in told.detail
 
 
-def test_reader_is_answered_and_leaves_nothing(server: Server) -> None:
-    """It has no marker, so that no ledger misses it."""
+def test_reader_is_acknowledged_without_marker(server: Server) -> None:
+    """The ledger therefore never counts a read as lost."""
     told = client(ClientKind.READER, server.port).attempt("m1")
 
     assert (told.outcome, told.where, told.marker) == (AttemptOutcome.ACKNOWLEDGED, "north", "")
     assert client(ClientKind.READER, free_port()).attempt("m1").outcome is AttemptOutcome.REFUSED
 
 
-def test_markers_of_a_run_are_read_and_forgotten_without_those_of_others(server: Server) -> None:
-    """Rows of its writers and applications of its citizens; the table goes, and going twice is well."""
+def test_markers_are_read_and_deleted_per_run(server: Server) -> None:
+    """Other runs' markers are kept, and deletion is idempotent."""
     mine, other = MarkerTables(town(server.port), KEYS, RUN), MarkerTables(town(server.port), KEYS, "another")
     for markers in (mine, other, mine):
         markers.prepare()
@@ -203,8 +203,8 @@ def test_markers_of_a_run_are_read_and_forgotten_without_those_of_others(server:
     server.admin("DELETE FROM applications")
 
 
-def test_markers_are_read_through_any_way_and_never_taken_for_none(server: Server) -> None:
-    """A dead proxy is passed by; when no way leads there, nobody may say that all is lost."""
+def test_markers_are_read_through_any_working_proxy(server: Server) -> None:
+    """Without one, reading raises instead of returning no markers."""
     writer(server.port).attempt("m1")
 
     assert MarkerTables(town(free_port(), server.port), KEYS, RUN).present() == {"m1"}
@@ -212,8 +212,8 @@ def test_markers_are_read_through_any_way_and_never_taken_for_none(server: Serve
         MarkerTables(town(free_port()), KEYS, RUN).present()
 
 
-def test_markers_are_not_read_at_a_server_that_takes_no_writes(server: Server) -> None:
-    """What a copy holds is not what the primary holds; a reader takes it."""
+def test_markers_are_not_read_from_standby(server: Server) -> None:
+    """A standby may lack rows of the primary, although a reader may use it."""
     writer(server.port).attempt("m1")
     markers = MarkerTables(town(server.port), KEYS, RUN)
     server.become_copy()
@@ -227,10 +227,8 @@ def test_markers_are_not_read_at_a_server_that_takes_no_writes(server: Server) -
     assert markers.present() == {"m1"}
 
 
-def test_watch_of_a_writer_and_a_reader_agrees_with_the_database(
-    server: Server, tmp_path_factory: pytest.TempPathFactory
-) -> None:
-    """Every acknowledged marker is there, and nothing else."""
+def test_runner_results_match_database_contents(server: Server, tmp_path_factory: pytest.TempPathFactory) -> None:
+    """The database holds exactly the acknowledged markers."""
     record = tmp_path_factory.mktemp("watch") / "attempts.jsonl"
     with WorkloadRunner([writer(server.port), client(ClientKind.READER, server.port)], 40, record) as watch:
         time.sleep(0.7)
@@ -251,15 +249,15 @@ def _meanwhile(one: WorkloadClient, act: Callable[[], None]) -> Attempt:
 
 
 def _each_waiting(server: Server, verb: str) -> None:
-    """Do something to the one session that waits for a copy, once it waits."""
+    """Wait until a session is blocked on synchronous replication, then apply an SQL function to it."""
     question = f"SELECT {verb}(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
     until = time.monotonic() + 0.8
     while not server.admin(question) and time.monotonic() < until:
         time.sleep(0.02)
 
 
-def test_clients_log_in_with_either_password_of_a_renewal(server: Server) -> None:
-    """A drill or a recovery may begin while the database has not got the new password yet."""
+def test_clients_accept_either_password_during_rotation(server: Server) -> None:
+    """A run may begin before the database has the new password."""
     login = DatabaseLogin(HERE, DATABASE, USER, server.port)
     only_new = ProbeCredentials(AUTHORITY.certificate, passwords={USER: "not rolled out"})
     uses = (

@@ -1,4 +1,4 @@
-"""Acknowledged, lost, recovered, unexpected, indeterminate."""
+"""The write ledger classifies markers as acknowledged, lost, recovered, unexpected or indeterminate."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ FOUND = st.frozensets(MARKERS)
 
 
 def test_ledger_counts_each_class_of_marker() -> None:
-    """One of each."""
+    """The input has one marker of each class."""
     tried = {
         "kept": GOOD,
         "lost": GOOD,
@@ -42,13 +42,13 @@ def test_ledger_counts_each_class_of_marker() -> None:
     assert (found.unexpected, found.indeterminate_present, found.indeterminate_absent) == (1, 1, 1)
 
 
-def test_ledger_leaves_out_what_was_not_to_be_written() -> None:
-    """A reader is acknowledged and has no marker."""
+def test_ledger_ignores_attempts_without_marker() -> None:
+    """A reader is acknowledged but writes nothing."""
     assert build_write_ledger([attempt(1.0)], set(), set()).acknowledged == 0
 
 
-def test_ledger_of_clients_that_went_on_does_not_miss_what_came_after_a_reading() -> None:
-    """A row written after the first reading is not recovered, one written after the last is not lost."""
+def test_ledger_handles_writes_after_each_reading() -> None:
+    """A row written after the first reading is not recovered, and one after the last is not lost."""
     attempts = [attempt(at, GOOD, marker=f"at {at:g}") for at in (1, 10, 20)]
     naive = build_write_ledger(attempts, before={"at 1"}, after={"at 1", "at 10"})
     right = build_write_ledger(attempts, before={"at 1"}, after={"at 1", "at 10"}, before_s=5, after_s=15)
@@ -57,8 +57,8 @@ def test_ledger_of_clients_that_went_on_does_not_miss_what_came_after_a_reading(
     assert (right.recovered, right.lost, right.acknowledged) == (0, 0, 2)
 
 
-def test_ledger_shows_some_of_many_losses_and_counts_all() -> None:
-    """A report stays readable."""
+def test_ledger_lists_some_losses_and_counts_all() -> None:
+    """This keeps the report readable."""
     found = build_write_ledger([attempt(1.0, GOOD, marker=f"m{number:03d}") for number in range(100)], set(), set())
 
     assert (found.lost, len(found.lost_markers), found.lost_markers[0]) == (100, MAX_LISTED_MARKERS, "m000")
@@ -66,8 +66,8 @@ def test_ledger_shows_some_of_many_losses_and_counts_all() -> None:
 
 @pytest.mark.slow
 @given(ATTEMPTS, FOUND, FOUND)
-def test_ledger_of_anything_adds_up(attempts: list[Attempt], before: frozenset[str], after: frozenset[str]) -> None:
-    """Each marker is in one class, and what is lost is what was promised and is not there."""
+def test_ledger_classes_always_add_up(attempts: list[Attempt], before: frozenset[str], after: frozenset[str]) -> None:
+    """Each marker is in one class, and the lost ones are those acknowledged but absent."""
     found = build_write_ledger(attempts, before, after)
     good = {a.marker for a in attempts if a.outcome is GOOD}
     doubt = {a.marker for a in attempts if a.outcome is DOUBT} - good
@@ -81,8 +81,8 @@ def test_ledger_of_anything_adds_up(attempts: list[Attempt], before: frozenset[s
 
 
 @given(ATTEMPTS, FOUND)
-def test_ledger_of_a_database_that_kept_everything_has_no_loss(attempts: list[Attempt], more: frozenset[str]) -> None:
-    """What is found beside it never counts against it."""
+def test_ledger_has_no_loss_when_all_rows_exist(attempts: list[Attempt], more: frozenset[str]) -> None:
+    """Additional rows never count as a loss."""
     kept = more | {a.marker for a in attempts if a.outcome is GOOD}
 
     assert (build_write_ledger(attempts, kept, kept).lost, build_write_ledger(attempts, kept, kept).missing_before) == (

@@ -1,4 +1,4 @@
-"""What counts as two sides that acknowledge, and what is a mere take-over."""
+"""Telling split-brain from a normal failover, and measuring early interruptions."""
 
 from __future__ import annotations
 
@@ -7,47 +7,46 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.operations import Counted
 from dr_drills.workloads.attempt_log import AttemptLog
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome, ClientKind
-from dr_drills.workloads.measure import compute_measurements, count_split_brain_samples
+from dr_drills.workloads.measure import Counted, compute_measurements, count_split_brain_samples
 
 
 def told(rows: Iterable[tuple[float, str]]) -> list[Attempt]:
     return [Attempt("writer", f"m{at}", at - 0.01, at, AttemptOutcome.ACKNOWLEDGED, where) for at, where in rows]
 
 
-def test_sides_that_follow_one_another_are_a_take_over() -> None:
-    """One change of place, however quick, is no second side; a switch back later is another one."""
+def test_single_site_change_is_not_split_brain() -> None:
+    """Neither a quick change of site nor a later switch back counts."""
     rows = [*((n / 10, "a") for n in range(50)), *((n / 10, "b") for n in range(50, 100)), (10.5, "a"), (10.6, "a")]
 
     assert count_split_brain_samples(told(rows))["dual_acknowledging"] == 0
 
 
-def test_sides_that_acknowledge_in_turn_are_two() -> None:
-    """Acknowledgements that alternate come from two sides at once; each such sample counts."""
+def test_alternating_sites_are_split_brain() -> None:
+    """Each sample with alternating acknowledgements is counted."""
     found = count_split_brain_samples(told((n / 10, "ab"[n % 2]) for n in range(20)))
 
     assert found["dual_acknowledging"] > 15
     assert found["samples"] == 20
 
 
-def test_two_databases_that_lead_at_different_sites_are_no_two_sides() -> None:
-    """Each has its own primary."""
+def test_databases_at_different_sites_are_not_split_brain() -> None:
+    """Each database has its own primary."""
     one, other = (told((n / 10, site) for n in range(20)) for site in "ab")
 
     assert count_split_brain_samples(one, other) == {"dual_acknowledging": 0, "samples": 20}
 
 
-def test_sides_without_a_name_say_nothing() -> None:
-    """A refusal has no place, and no acknowledgement is no sample."""
+def test_attempts_without_site_yield_no_samples() -> None:
+    """Only acknowledged attempts that name a site are sampled."""
     refused = [Attempt("writer", "m", 1.0, 1.1, AttemptOutcome.REFUSED, "a")]
 
     assert count_split_brain_samples(refused) == {"dual_acknowledging": 0, "samples": 0}
 
 
 class Writer:
-    """A client that is only named: what it tried is in the record."""
+    """A placeholder client whose attempts come from the attempt log."""
 
     name, service, kind = "writer", "citizen-db", ClientKind.WRITER
 
@@ -55,16 +54,16 @@ class Writer:
         raise AssertionError(f"nobody tries {marker} any more")
 
     def close(self) -> None:
-        """It has nothing open."""
+        """Do nothing."""
 
 
 @pytest.mark.parametrize(
     ("fails", "early", "seconds"), [(14.0, 0, 4.5), (6.0, 1, 0.0), (None, 0, 0.0)], ids=["when due", "early", "never"]
 )
-def test_interruption_counts_from_what_may_interrupt_and_an_earlier_one_is_told_too(
+def test_interruption_before_fault_is_reported_separately(
     tmp_path: Path, fails: float | None, early: int, seconds: float
 ) -> None:
-    """The drill acts from 5 s on, and from 10 s on nobody need be served; a client fails for half a second."""
+    """The drill acts from 5 s and may interrupt from 10 s; a client fails for half a second."""
     with AttemptLog(tmp_path / "record") as record:
         for n in range(300):
             at = n / 10

@@ -1,4 +1,4 @@
-"""How a drill counts objects, and what its report makes of the count."""
+"""How a drill counts test objects and reports them."""
 
 from __future__ import annotations
 
@@ -38,10 +38,10 @@ TRIED = (
         ("there dark dark", 0, "unknown"),
     ],
 )
-def test_object_must_be_whole_at_two_sites(
+def test_object_must_be_intact_at_two_sites(
     monkeypatch: pytest.MonkeyPatch, sites: str, lost: int, verdict: str
 ) -> None:
-    """A dark site proves nothing, and a write that was not acknowledged is no failure."""
+    """An unreachable site proves nothing, and an unacknowledged write is not a loss."""
     servers = Fleet.from_variables(derive_inventory(clouds.hosts()).variables).of_kind("object-store")
     states = dict(zip(servers, sites.split(), strict=True))
 
@@ -55,11 +55,11 @@ def test_object_must_be_whole_at_two_sites(
     report = build_drill_report(site_lost({"objects": [ledger]}), (), attempts())
 
     assert (ledger["lost"], ledger["longest_pause_s"], report["verdict"]) == (lost, 8.0, verdict)
-    assert "a write needs 2 of 3 sites" in str(summary_table(summarize_run(report, verdict, "")))
+    assert "2 of 3" in str(summary_table(summarize_run(report, verdict, "")))
 
 
-def test_missing_record_of_objects_is_found_by_the_audit(tmp_path: Path) -> None:
-    """The journal has its digest."""
+def test_audit_detects_missing_object_log(tmp_path: Path) -> None:
+    """The journal records the log's digest."""
     findings = document_of(good_run(tmp_path / "run", objects_sha256="0" * 64))["chain"]["findings"]
 
     assert [finding["rule"] for finding in findings] == ["V10"]

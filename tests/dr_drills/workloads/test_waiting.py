@@ -1,4 +1,4 @@
-"""Waiting for what outside clients say, on a clock that only moves when one waits."""
+"""Waiting for the test clients, on a simulated clock."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class Attempt:
 
 @dataclass
 class Clients:
-    """One client that tries ten times a second and is refused while `dark`, two moments."""
+    """One client that makes ten attempts a second, which are refused during the interval `dark`."""
 
     dark: tuple[float, float] = (0.0, 0.0)
     now: float = 100.0
@@ -44,16 +44,16 @@ class Clients:
         return ClientWaiter(self, self.seconds, self.sleep)
 
 
-def test_hold_is_counted_from_its_own_begin() -> None:
-    """That the client was served for minutes before says nothing of the fault that has just begun."""
+def test_hold_counts_from_start_of_wait() -> None:
+    """Earlier successes say nothing about a fault that has just begun."""
     clients = Clients()
 
     assert clients.waiter().wait_until_healthy(10, 60)
     assert 110 <= clients.now < 111
 
 
-def test_hold_begins_again_after_a_break() -> None:
-    """An interruption late in the hold makes it last longer."""
+def test_hold_restarts_after_interruption() -> None:
+    """A late interruption makes the wait longer."""
     clients = Clients(dark=(108.0, 109.0))
 
     assert clients.waiter().wait_until_healthy(10, 60)
@@ -61,16 +61,16 @@ def test_hold_begins_again_after_a_break() -> None:
 
 
 @pytest.mark.slow
-def test_hold_without_service_ends_at_its_limit() -> None:
-    """A service that does not come back is not waited for without end."""
+def test_hold_without_service_ends_at_limit() -> None:
+    """The wait is bounded even if the service never returns."""
     clients = Clients(dark=(101.0, 1000.0))
 
     assert not clients.waiter().wait_until_healthy(10, 60)
     assert 160 <= clients.now < 161
 
 
-def test_trouble_is_told_by_who_is_cut_off() -> None:
-    """A second without an answer is enough, and nobody is named after the limit when all is well."""
+def test_outage_wait_returns_cut_off_clients() -> None:
+    """One second without acknowledgement is enough; healthy clients give an empty result."""
     cut, well = Clients(dark=(100.5, 1000.0)), Clients()
 
     assert cut.waiter().wait_for_outage(30) == list_cut_off_clients(cut, cut.now) == ("writer",)

@@ -1,4 +1,4 @@
-"""Clients at an even pace, from real threads."""
+"""Running clients at a fixed rate in real threads."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 
 class Somebody:
-    """A client that does what a test wants for its n-th attempt, and counts how many are open."""
+    """A client with scripted behaviour for each attempt, which counts its concurrent attempts."""
 
     service = "permits"
 
@@ -53,8 +53,8 @@ class Somebody:
         self.closed = True
 
 
-def test_watch_keeps_its_pace_though_each_attempt_takes_its_time(tmp_path: Path) -> None:
-    """The pace is of absolute deadlines: what an attempt takes is not added to it."""
+def test_runner_keeps_rate_despite_slow_attempts(tmp_path: Path) -> None:
+    """Attempts follow absolute deadlines, so their durations do not add up."""
     one, other = Somebody(lambda _: time.sleep(0.03)), Somebody(name="x")
     with WorkloadRunner([one, other], 20, tmp_path / "r") as watch:
         time.sleep(1.0)
@@ -67,8 +67,8 @@ def test_watch_keeps_its_pace_though_each_attempt_takes_its_time(tmp_path: Path)
     assert (rates["w"].latency_s or 0) >= 0.03
 
 
-def test_watch_with_a_hanging_call_goes_on_beside_it(tmp_path: Path) -> None:
-    """One call that hangs leaves no gap in the attempts."""
+def test_runner_continues_beside_hanging_call(tmp_path: Path) -> None:
+    """One hanging call leaves no gap in the attempts."""
     hang = Event()
     one = Somebody(lambda number: hang.wait(5) if number == 3 else None)
     with WorkloadRunner([one], 20, tmp_path / "r"):
@@ -79,8 +79,8 @@ def test_watch_with_a_hanging_call_goes_on_beside_it(tmp_path: Path) -> None:
     assert len(one.began) >= 9
 
 
-def test_watch_whose_calls_all_hang_opens_a_few_and_then_goes_on_in_step(tmp_path: Path) -> None:
-    """No more are open than allowed, and turns that passed meanwhile are not made up for in a burst."""
+def test_runner_limits_concurrent_hanging_calls(tmp_path: Path) -> None:
+    """Skipped attempts are not made up for in a burst."""
     hang = Event()
     one = Somebody(lambda number: hang.wait(5) if 2 <= number < 2 + MAX_CONCURRENT_ATTEMPTS else None)
     with WorkloadRunner([one], 50, tmp_path / "r"):
@@ -94,8 +94,8 @@ def test_watch_whose_calls_all_hang_opens_a_few_and_then_goes_on_in_step(tmp_pat
     assert blind < len(one.began) <= blind + 0.3 * 50 + 4
 
 
-def test_watch_at_its_usual_pace_is_not_slowed_by_calls_that_all_take_a_second(tmp_path: Path) -> None:
-    """An outage is seen as finely as service is."""
+def test_runner_keeps_default_rate_with_one_second_calls(tmp_path: Path) -> None:
+    """An outage is sampled as often as normal service."""
     over = Event()
     one = Somebody(lambda _: over.wait(1.0))
     with WorkloadRunner([one], 10, tmp_path / "r"):
@@ -106,8 +106,8 @@ def test_watch_at_its_usual_pace_is_not_slowed_by_calls_that_all_take_a_second(t
     assert max(after - before for before, after in pairwise(sorted(one.began))) < 0.3
 
 
-def test_watch_gives_each_marker_once_and_not_again_when_it_resumes(tmp_path: Path) -> None:
-    """Two watches of the same client after each other, as when a controller died; the record has both."""
+def test_resumed_runner_never_reuses_markers(tmp_path: Path) -> None:
+    """Two runners of the same client append to one log, as after a controller crash."""
     one = Somebody()
     for _ in range(2):
         with WorkloadRunner([one], 50, tmp_path / "r"):
@@ -120,8 +120,8 @@ def test_watch_gives_each_marker_once_and_not_again_when_it_resumes(tmp_path: Pa
     assert all(re.fullmatch(r"[A-Za-z0-9_-]{8,64}", marker) for marker in one.markers)
 
 
-def test_watch_of_a_client_that_raises_counts_a_doubt_and_goes_on(tmp_path: Path) -> None:
-    """An answer that nobody thought of is no acknowledgement; who writes nothing leaves no marker."""
+def test_client_exception_counts_as_indeterminate(tmp_path: Path) -> None:
+    """The runner continues, and a read-only client leaves no marker."""
 
     def stumble(_: int) -> None:
         raise KeyError("receipt")
@@ -139,8 +139,8 @@ def test_watch_of_a_client_that_raises_counts_a_doubt_and_goes_on(tmp_path: Path
     assert (rates["w"].acknowledged, rates["w"].failed >= 4) == (0, True)
 
 
-def test_watch_that_ends_keeps_what_is_still_open_as_a_doubt(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It may have been done; when its answer comes after all, it is not counted twice."""
+def test_open_attempt_at_shutdown_is_indeterminate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A late response is not counted a second time."""
     monkeypatch.setattr("dr_drills.workloads.workload_runner.SHUTDOWN_WAIT_S", 0.1)
     hang = Event()
     one = Somebody(lambda number: hang.wait(5) if number == 0 else None)
@@ -157,8 +157,8 @@ def test_watch_that_ends_keeps_what_is_still_open_as_a_doubt(tmp_path: Path, mon
     assert sorted(read_attempt_log(tmp_path / "r"), key=lambda a: a.marker) == sorted(told, key=lambda a: a.marker)
 
 
-def test_watch_has_each_attempt_in_its_record_as_soon_as_it_ended(tmp_path: Path) -> None:
-    """Whoever kills the controller finds what was seen until then."""
+def test_runner_logs_each_attempt_immediately(tmp_path: Path) -> None:
+    """A killed controller leaves all finished attempts in the log."""
     with WorkloadRunner([Somebody()], 20, tmp_path / "r") as watch:
         time.sleep(0.4)
         known = watch.attempts("w")

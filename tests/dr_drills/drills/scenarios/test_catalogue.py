@@ -1,4 +1,4 @@
-"""The scenarios that come with govcloud: each can be read, aimed at Quanzhou, and foreseen."""
+"""The built-in scenarios can each be loaded, resolved against the Quanzhou topology, and planned."""
 
 from __future__ import annotations
 
@@ -59,15 +59,15 @@ def written(name: str, holder: str = "donghai", site: str = "donghai") -> Resolv
     return resolve_scenario(scenario, stage(chosen, holder), scenario.levels[-1])
 
 
-def test_catalogue_of_scenarios_has_all_that_were_promised() -> None:
-    """Each is a file of its own, named as the scenario in it."""
+def test_catalogue_contains_every_documented_scenario() -> None:
+    """Each scenario has its own file, named after it."""
     assert set(list_scenario_names()) == ISSUED | MENDING
     assert {name for name in list_scenario_names() if load_named_scenario(name).mends} == MENDING
     assert all(load_named_scenario(name).scenario == name for name in list_scenario_names())
 
 
-def test_topology_knows_of_every_scenario_what_it_needs_and_takes_away() -> None:
-    """The language is below the drills and cannot ask them; none that mends can be had by the clock."""
+def test_topology_scenario_table_matches_catalogue() -> None:
+    """The topology package cannot import the drills, so it keeps a table; it omits real recoveries."""
 
     def known(name: str) -> ScenarioRequirements:
         scenario = load_named_scenario(name)
@@ -80,8 +80,8 @@ def test_topology_knows_of_every_scenario_what_it_needs_and_takes_away() -> None
 @pytest.mark.parametrize("site", ["donghai", "anxi"])
 @pytest.mark.parametrize("holder", ["donghai", "anxi"])
 @pytest.mark.parametrize("name", sorted(ISSUED))
-def test_scenario_aimed_at_quanzhou_can_be_foreseen(name: str, holder: str, site: str) -> None:
-    """Every target has a name there, every fault exists, and no step of its plan would be refused, whoever leads."""
+def test_scenario_resolves_and_plans_on_quanzhou(name: str, holder: str, site: str) -> None:
+    """Every target and fault exists, and no step is refused, whichever site is primary."""
     script = written(name, holder, site)
     steps = predict_steps(script, {"citizen-db": healthy(holder)})
 
@@ -92,23 +92,23 @@ def test_scenario_aimed_at_quanzhou_can_be_foreseen(name: str, holder: str, site
 
 
 @pytest.mark.parametrize("name", CATALOGUE)
-def test_script_written_down_and_read_again_is_the_same(name: str) -> None:
-    """What a dead controller was to do can be read from its journal."""
+def test_resolved_scenario_survives_json_round_trip(name: str) -> None:
+    """A resumed run reads its scenario from the journal."""
     script = written(name)
 
     assert ResolvedScenario.parse(script.document()) == script
 
 
-def test_scenario_without_what_it_needs_is_wrong_usage() -> None:
-    """The message says which option is missing."""
+def test_scenario_without_required_target_is_wrong_usage() -> None:
+    """The message names the missing option."""
     with pytest.raises(WrongUsage) as refused:
         resolve_scenario(load_named_scenario("site-network-loss"), stage(), "full")
 
     assert "--site" in refused.value.fix.en
 
 
-def test_scenario_for_a_site_there_is_not_names_those_there_are() -> None:
-    """A slip of the hand is told from the topology's names."""
+def test_unknown_site_error_lists_known_sites() -> None:
+    """The hint lists the sites of the topology."""
     with pytest.raises(WrongUsage) as refused:
         resolve_scenario(load_named_scenario("site-network-loss"), stage(TargetSelection(site="dongai")), "full")
 
@@ -117,8 +117,8 @@ def test_scenario_for_a_site_there_is_not_names_those_there_are() -> None:
 
 @pytest.mark.parametrize("name", ["host-crash", "disk-full", "frozen-primary"])
 @pytest.mark.parametrize(("holder", "other"), [("donghai", "anxi"), ("anxi", "donghai")])
-def test_scenario_that_hits_the_primary_is_refused_for_another_site(name: str, holder: str, other: str) -> None:
-    """Whoever names one site must not break a host at the other; without a name, or with the right one, it goes on."""
+def test_primary_scenario_is_refused_for_other_site(name: str, holder: str, other: str) -> None:
+    """Naming one site must not crash a host at another; the right site or none is accepted."""
     with pytest.raises(GateRefused) as refused:
         resolve_scenario(load_named_scenario(name), stage(TargetSelection(site=other), holder), "full")
 
@@ -133,8 +133,8 @@ def test_scenario_that_hits_the_primary_is_refused_for_another_site(name: str, h
     assert (unnamed.faults, unnamed.courses) == (rightly.faults, rightly.courses)
 
 
-def test_scenario_that_hits_the_primary_and_a_site_takes_any_site() -> None:
-    """The site that is named is what one of its faults hits, wherever the primary is."""
+def test_scenario_with_primary_and_site_faults_accepts_any_site() -> None:
+    """The named site is the target of one fault, wherever the primary is."""
     scenario = load_named_scenario("host-crash")
     both = scenario.model_copy(update={"faults": (*scenario.faults, *load_named_scenario("site-network-loss").faults)})
 
@@ -143,8 +143,8 @@ def test_scenario_that_hits_the_primary_and_a_site_takes_any_site() -> None:
 
 
 @pytest.mark.parametrize("name", ["both-active-lost", "failback", "full-failback", "restart", "takeover"])
-def test_scenario_whose_plans_lead_through_active_sites_is_refused_for_the_dr_site(name: str) -> None:
-    """The DR site cannot be the one of the city that is to lead, or was lost."""
+def test_active_site_scenario_is_refused_for_dr_site(name: str) -> None:
+    """The DR site cannot be the lost site or the target of a plan between active sites."""
     with pytest.raises(WrongUsage) as refused:
         resolve_scenario(
             load_named_scenario(name), stage(TargetSelection(site="changle")), load_named_scenario(name).levels[-1]
@@ -154,8 +154,8 @@ def test_scenario_whose_plans_lead_through_active_sites_is_refused_for_the_dr_si
     assert "donghai, anxi" in refused.value.fix.en
 
 
-def test_fault_that_can_hit_the_dr_site_takes_its_name() -> None:
-    """No plan is carried out: its OpenStack may be broken as any other."""
+def test_scenario_without_plan_accepts_dr_site() -> None:
+    """No plan is executed, so the DR site's OpenStack can be the target too."""
     assert (
         resolve_scenario(load_named_scenario("api-outage"), stage(TargetSelection(site="changle")), "full")
         .faults[0]
@@ -164,24 +164,24 @@ def test_fault_that_can_hit_the_dr_site_takes_its_name() -> None:
     )
 
 
-def test_scenario_of_no_name_is_answered_with_near_ones() -> None:
-    """The suggestion is one of the catalogue."""
+def test_unknown_scenario_error_suggests_similar_names() -> None:
+    """The suggestion comes from the catalogue."""
     with pytest.raises(WrongUsage) as refused:
         find_scenario_file("site-netwrk-loss")
 
     assert "site-network-loss" in refused.value.fix.en
 
 
-def test_aim_at_the_primary_follows_who_is_primary_now() -> None:
-    """A host is chosen from what is observed, never from the file."""
+def test_primary_target_resolves_to_current_primary() -> None:
+    """The host is chosen from the observed state, not from the topology file."""
     assert resolve_target(SymbolicTarget.PRIMARY_HOST, stage()) == ("citizen-db-donghai-1",)
     assert resolve_target(SymbolicTarget.PRIMARY_HOST, stage(holder="anxi")) == ("citizen-db-anxi-1",)
     assert resolve_target(SymbolicTarget.SYNC_HOST, stage(holder="anxi")) == ("citizen-db-donghai-1",)
     assert resolve_target(SymbolicTarget.OTHER_SITE, stage(holder="anxi")) == ("donghai",)
 
 
-def test_aim_at_lines_means_those_between_or_beyond_the_active_sites() -> None:
-    """Direct lines join active sites, DR lines lead away; together they are all lines."""
+def test_link_targets_partition_all_links() -> None:
+    """Direct links join the active sites, DR links lead to the DR site, and there are no others."""
     direct, away = (
         resolve_target(SymbolicTarget.DIRECT_LINKS, stage()),
         resolve_target(SymbolicTarget.DR_LINKS, stage()),
@@ -191,8 +191,8 @@ def test_aim_at_lines_means_those_between_or_beyond_the_active_sites() -> None:
     assert len(direct) + len(away) == len(city.cloud().links)
 
 
-def test_aim_at_a_primary_nobody_knows_is_refused() -> None:
-    """Unknown is not the first site of the file."""
+def test_primary_target_is_refused_when_primary_is_unknown() -> None:
+    """There is no fallback to the first site of the topology."""
     unknown = ResolutionContext(
         city.cloud(), {"citizen-db": ClusterState({}, {}, (), "", "?", None)}, HOSTS, TargetSelection()
     )
@@ -201,6 +201,6 @@ def test_aim_at_a_primary_nobody_knows_is_refused() -> None:
         resolve_target(SymbolicTarget.PRIMARY_HOST, unknown)
 
 
-def test_aims_that_can_be_written_all_have_a_kind() -> None:
-    """No aim of the language is without a kind of target."""
+def test_every_symbolic_target_has_a_kind() -> None:
+    """Each target that a scenario file may name maps to a target kind."""
     assert set(KIND_BY_TARGET) == set(SymbolicTarget)

@@ -1,4 +1,4 @@
-"""Scenario files with mistakes: each is told with its place."""
+"""Errors in scenario files are reported with their location."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ MISTAKES = {
 }
 
 
-def test_scenario_file_of_ones_own_is_read(tmp_path: Path) -> None:
-    """Negative control: without a mistake it is a scenario."""
+def test_valid_custom_scenario_file_is_loaded(tmp_path: Path) -> None:
+    """This is the control case for the invalid files."""
     (tmp_path / "mine.yaml").write_text(GOOD, encoding="utf-8")
 
     assert load_scenario(tmp_path / "mine.yaml").scenario == "mine"
 
 
 @pytest.mark.parametrize("mistake", MISTAKES)
-def test_scenario_file_with_a_mistake_names_its_line(tmp_path: Path, mistake: str) -> None:
-    """File and line are told, in both languages."""
+def test_invalid_scenario_file_error_names_its_line(tmp_path: Path, mistake: str) -> None:
+    """The error gives the file and line, and has a Chinese text."""
     right, wrong, line = MISTAKES[mistake]
     path = tmp_path / "mine.yaml"
     path.write_text(GOOD.replace(right, wrong, 1), encoding="utf-8")

@@ -1,4 +1,4 @@
-"""A real consensus store of one member, with the cloud's certificates."""
+"""Fixtures for a real single-member etcd that uses the cloud's certificates."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def member(etcd_program: str, tmp_path_factory: pytest.TempPathFactory) -> Itera
 
 @pytest.fixture
 def store(member: int, monkeypatch: pytest.MonkeyPatch) -> ProbeClient:
-    """Return a client; the member answers at HOME, and holds nothing of a cluster."""
+    """Return a client for the member at HOME, which holds no cluster keys."""
     monkeypatch.setattr(etcd, "PORT", member)
     web, until = ProbeClient(KEYS, 5), time.monotonic() + 20
     while True:
@@ -49,7 +49,7 @@ def store(member: int, monkeypatch: pytest.MonkeyPatch) -> ProbeClient:
 
 
 def member_words(folder: Path, client: int, peer: int) -> list[str]:
-    """Return what a store of one member is started with."""
+    """Return the command line of a single-member etcd."""
     pair = certified("localhost", HOME)
     for name, text in (("ca", AUTHORITY.certificate), ("host", pair.certificate), ("key", pair.key)):
         (folder / name).write_text(text, encoding="ascii")

@@ -1,4 +1,4 @@
-"""Hosts that exist only as what they say, and borders that only keep their rules."""
+"""Fakes for running commands, controlling power and fencing sites."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ OTHERS = {"donghai": ("anxi", "changle"), "anxi": ("donghai", "changle"), "chang
 
 @dataclass
 class Said:
-    """`dark` hosts cannot be entered, on `failing` ones every command fails; `said` is what the others print."""
+    """A fake command runner. `dark` hosts are unreachable, commands on `failing` ones fail, others print `said`."""
 
     said: Mapping[str, str] = field(default_factory=dict)
     dark: frozenset[str] = frozenset()
@@ -33,7 +33,7 @@ class Said:
 
 @dataclass
 class Cloud:
-    """Its servers are off when somebody shut them off; a `stuck` one goes on."""
+    """A fake power control. If `stuck` is set, shutting off has no effect."""
 
     is_off: bool = False
     stuck: bool = False
@@ -51,7 +51,7 @@ class Cloud:
 
 @dataclass
 class Rules:
-    """`deaf` borders take no order."""
+    """A fake fencer. The firewalls of `deaf` sites ignore all changes."""
 
     deaf: frozenset[str] = frozenset()
     refused: set[tuple[str, str]] = field(default_factory=set)

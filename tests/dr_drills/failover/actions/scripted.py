@@ -1,4 +1,4 @@
-"""Worlds in a row, one for each look, and steps with their time cut short."""
+"""Scripted cluster states, fake actions, and steps with short timeouts."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ from itertools import chain, repeat
 
 import pytest
 
-from dr_drills.failover.actions.registry import ACTION_SPECS, ActionSpec
 from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.observe.evidence import StepEvidence
+from dr_drills.failover.observe.progress import ProgressWatch
+from dr_drills.failover.postgresql import ACTION_SPECS, ActionSpec
 from tests.dr_drills import city
 from tests.dr_drills.pretence import KEYS
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite, Tristate
@@ -44,14 +45,26 @@ def tools() -> ActionTools:
 
 
 def looks(*worlds: ClusterState) -> Callable[[], ClusterState]:
-    """Return what sees these worlds, the last one for ever."""
+    """Return an observe function that yields these states in order, then repeats the last."""
     row: Iterator[ClusterState] = chain(worlds, repeat(worlds[-1]))
     return lambda: next(row)
 
 
+class Advancing(ProgressWatch):
+    """Reports progress for a number of polls, and none after that."""
+
+    def __init__(self, polls: int) -> None:
+        super().__init__()
+        self.polls = polls
+
+    def has_advanced(self) -> bool:
+        self.polls -= 1
+        return self.polls >= 0
+
+
 @dataclass
 class Calls:
-    """Counts what an action does instead of its own; raises what it is given."""
+    """A fake action that counts its calls and raises `failure`, if set."""
 
     failure: Exception | None = None
     count: int = 0
@@ -64,7 +77,7 @@ class Calls:
 
 @contextmanager
 def acting(patch: pytest.MonkeyPatch, action: StepAction, failure: Exception | None = None) -> Iterator[Calls]:
-    """Put a counter in the place of an action."""
+    """Replace an action with a call counter."""
     calls = Calls(failure)
     with patch.context() as inner:
         inner.setitem(ACTION_SPECS, action, ActionSpec(calls, repeats=ACTION_SPECS[action].repeats))

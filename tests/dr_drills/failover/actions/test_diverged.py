@@ -1,4 +1,4 @@
-"""Which city servers are copied before a failback, and what ends the step."""
+"""Saving the diverged writes of the active sites' servers before a failback."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class CountingHosts:
     ids=["no-commit", "one-history", "two-histories", "wal-missing"],
 )
 def test_each_history_with_commits_is_copied_once(primary, standby, copied):
-    """WAL without a commit needs no copy, unless some of it could not be read."""
+    """WAL without commits needs no copy, unless part of it is unreadable."""
     made = tools()
     made.hosts = CountingHosts({PRIMARY: primary, STANDBY: standby})
     save_diverged_writes(made, LOST, CASE, step(SAVE_DIVERGED))
@@ -55,8 +55,8 @@ def test_each_history_with_commits_is_copied_once(primary, standby, copied):
 @pytest.mark.parametrize(
     ("outcome", "error"), [({"busy": True}, NoAnswer), ({"error": "full", "needed": 9, "free": 1}, NeedsOperator)]
 )
-def test_unfinished_copy_is_no_evidence_of_saving(outcome, error):
-    """A busy host is asked again; one without space ends the plan."""
+def test_unfinished_copy_does_not_count_as_saved(outcome, error):
+    """A busy host is polled again; one without disk space aborts the plan."""
     made = tools()
     made.hosts = CountingHosts({PRIMARY: counted(5, 900), STANDBY: {}}, outcome)
 

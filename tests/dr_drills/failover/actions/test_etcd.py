@@ -1,4 +1,4 @@
-"""A real store of three members, of which two are lost for good and taken in again."""
+"""Restoring a real three-member etcd cluster after two members are lost."""
 
 from __future__ import annotations
 
@@ -22,11 +22,12 @@ from dr_drills.failover.actions.etcd import (
 from dr_drills.failover.actions.tools import ActionTools
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
-from health.probes import etcd
+from health.probes import etcd as etcd_probe
 from health.probes.etcd import call_etcd, get, put
 from health.probes.fleet import Host
+from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.failover.actions.hostlike import Said
-from tests.dr_drills.failover.actions.scripted import LOST, step, tools
+from tests.dr_drills.failover.actions.scripted import LOST, SITES, step, tools
 from tests.dr_drills.failover.actions.units import Units, install
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.ports import free_port
@@ -40,7 +41,7 @@ CASE = PlanContext(("donghai", "changle"), "anxi")
 
 @dataclass
 class Store:
-    """The store's hosts by site, their units, and tools that enter them."""
+    """A real etcd cluster: its hosts by site, their fake systemd units, and the action tools."""
 
     places: dict[str, Host]
     units: Units
@@ -62,9 +63,9 @@ class Store:
 
 @pytest.fixture
 def store(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
-    """Run three members, each at a loopback address of its own."""
+    """Run three members, each on its own loopback address."""
     client, peers = _ports()
-    monkeypatch.setattr(etcd, "PORT", client)
+    monkeypatch.setattr(etcd_probe, "PORT", client)
     monkeypatch.setattr(etcd, "PEER_PORT", peers)
     made = tools()
     members = tuple(
@@ -88,8 +89,8 @@ def store(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
                 found.systemctl(site, "stop")
 
 
-def test_store_of_a_survivor_is_forced_then_takes_both_others_in_again(store: Store) -> None:
-    """It keeps what it had; the next start is an ordinary one; the second to join is refused for some seconds."""
+def test_forced_cluster_readmits_both_lost_members(store: Store) -> None:
+    """The data is kept, and a later restart does not force a new cluster again."""
     put(store.tools.create_client(3), store.address("anxi"), "key", "kept")
     for site in CASE.lost:
         store.systemctl(site, "stop")
@@ -120,8 +121,8 @@ def test_store_of_a_survivor_is_forced_then_takes_both_others_in_again(store: St
     assert len(store.members("anxi")) == 3
 
 
-def test_survivor_with_two_members_forces_one_and_takes_the_other_in_later(store: Store) -> None:
-    """A store of five has two members at a site of the city."""
+def test_site_with_two_members_forces_one_and_readds_other(store: Store) -> None:
+    """A five-member cluster has two members at each active site."""
     city = store.tools.database.city
     moved = tuple(replace(p, site="anxi") if p.site == "changle" else p for p in city.members)
     store.tools.database = replace(store.tools.database, city=replace(city, members=moved))
@@ -134,8 +135,8 @@ def test_survivor_with_two_members_forces_one_and_takes_the_other_in_later(store
     assert len(store.members("changle")) == 3
 
 
-def test_member_with_data_of_another_store_is_not_added(store: Store) -> None:
-    """What was not wiped stays out, and the running store does not wait for it."""
+def test_member_with_other_clusters_data_is_not_added(store: Store) -> None:
+    """A member that was not wiped stays out, and the cluster keeps its quorum."""
     for site in CASE.lost:
         store.systemctl(site, "stop")
     force_new_etcd_cluster(store.tools, LOST, CASE, step(FORCE_ETCD, "anxi"))
@@ -145,18 +146,28 @@ def test_member_with_data_of_another_store_is_not_added(store: Store) -> None:
     assert store.members("anxi") == {"quorum-anxi-1"}
 
 
-def test_store_is_not_forced_while_a_member_elsewhere_is_not_given_up() -> None:
-    """The third member and the lost one may be the majority."""
+def test_force_is_refused_while_other_site_has_member() -> None:
+    """That member and the lost one may still form a quorum."""
     made = tools()
     made.hosts = hosts = Said()
 
-    with pytest.raises(Refused, match="changle"):
+    with raises_code(Refused, "etcd-force-unsafe", "changle"):
         force_new_etcd_cluster(made, LOST, PlanContext(("donghai",), "anxi"), step(FORCE_ETCD, "anxi"))
     assert not hosts.ran
 
 
-def test_member_joins_those_that_are_there_and_no_others() -> None:
-    """One that was declared and is not in the store would make the new one refuse to start."""
+def test_force_is_refused_at_site_without_member() -> None:
+    """The error differs from the one for members at other surviving sites."""
+    action_tools = tools()
+    action_tools.hosts = hosts = Said()
+
+    with raises_code(Refused, "etcd-member-absent"):
+        force_new_etcd_cluster(action_tools, LOST, PlanContext(SITES, "other"), step(FORCE_ETCD, "other"))
+    assert not hosts.ran
+
+
+def test_initial_cluster_lists_only_current_members() -> None:
+    """The new member refuses to start if the list names a member that is not in the cluster."""
     place = next(p for p in tools().database.city.members if p.site == "changle")
     rows = [{"name": "quorum-anxi-1", "peerURLs": ["https://a:2380"]}]
 
@@ -167,7 +178,7 @@ def test_member_joins_those_that_are_there_and_no_others() -> None:
 
 
 def _add(store: Store, site: str) -> None:
-    """Try as the executor does, within the step's budget."""
+    """Retry adding the member until the step's timeout, as the executor does."""
     until = time.monotonic() + ADD_MEMBER.timeout_s
     while True:
         try:
@@ -197,7 +208,7 @@ def _await_majority(store: Store) -> None:
 
 
 def _lay(folder: Path, place: Host, members: tuple[Host, ...], program: str, client: int, peers: int) -> None:
-    """Lay a host out as the role does: its settings, its key, and the token of its first start."""
+    """Set up a host as the Ansible role does: settings, key and first-start file."""
     install(folder)
     (folder / "tls").mkdir()
     address = str(place.variables["etcd_address"])

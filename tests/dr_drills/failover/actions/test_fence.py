@@ -1,18 +1,17 @@
-"""Fences count when the borders' rules are read back."""
+"""A fence counts only when the firewall rules are read back."""
 
 from __future__ import annotations
 
-import pytest
-
 from dr_drills.failover.actions.fence import fence_site, unfence_site
 from govcloud.errors import OutsideFailed
+from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.failover.actions.hostlike import Rules
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
 from topology.planning.shared_rules import FENCE, UNFENCE
 
 
-def test_fence_is_there_when_every_border_says_so() -> None:
-    """It can be asked for twice, and lifted."""
+def test_fence_succeeds_when_every_firewall_confirms() -> None:
+    """Fencing is idempotent and can be undone."""
     made, rules = tools(), Rules()
     made.borders = rules
     for _ in range(2):
@@ -23,10 +22,10 @@ def test_fence_is_there_when_every_border_says_so() -> None:
     assert not rules.refused
 
 
-def test_fence_that_one_border_did_not_take_is_none() -> None:
-    """A border that was told is no proof; it is named."""
+def test_fence_fails_when_one_firewall_does_not_confirm() -> None:
+    """The error names the site that did not apply it."""
     made = tools()
     made.borders = Rules(deaf=frozenset({"changle"}))
 
-    with pytest.raises(OutsideFailed, match="lets it in: changle"):
+    with raises_code(OutsideFailed, "fence-not-confirmed", ": changle$"):
         fence_site(made, LOST, CASE, step(FENCE, "donghai"))

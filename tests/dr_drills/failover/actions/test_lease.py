@@ -1,4 +1,4 @@
-"""The lease of a lost primary, in a real store: handed over as a whole, or not touched."""
+"""Releasing a lost primary's lease in a real etcd: all keys change atomically, or none does."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_fr
 from health.probes.etcd import put
 from health.probes.http_client import ProbeClient
 from tests.dr_drills import city
+from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.failover.actions.conftest import HOME
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
 from topology.planning.city_rules import RELEASE_LEASE
@@ -31,7 +32,7 @@ def hold(web: ProbeClient, scope: str = SCOPE, **keys: Any) -> None:
 
 
 def at_home() -> ActionTools:
-    """Return tools whose store is the member of the test."""
+    """Return action tools that use the test's etcd member."""
     made = tools()
     made.database = replace(made.database, city=replace(made.database.city, etcd_addresses=(HOME,), members=()))
     return made
@@ -45,8 +46,8 @@ def held(web: ProbeClient) -> PatroniKeys:
     return read_patroni_keys(web, HOME, SCOPE)
 
 
-def test_release_hands_the_lease_to_the_copy(store: ProbeClient) -> None:
-    """The lease is gone, and the order names the old holder and the new: all in one revision."""
+def test_release_hands_lease_to_synchronous_standby(store: ProbeClient) -> None:
+    """One revision deletes the lease and writes the failover key."""
     hold(store, leader=city.PRIMARY, sync=SYNC)
     before = held(store).revision
     take()
@@ -66,35 +67,35 @@ def test_release_hands_the_lease_to_the_copy(store: ProbeClient) -> None:
         {"leader": None, "sync_standby": None},
     ],
 )
-def test_release_to_one_who_is_no_copy_touches_nothing(sync: dict[str, Any], store: ProbeClient) -> None:
-    """It may lack an acknowledged write; a record of another holder is no proof."""
+def test_release_to_asynchronous_standby_changes_nothing(sync: dict[str, Any], store: ProbeClient) -> None:
+    """It may lack acknowledged writes, and a sync key of another leader proves nothing."""
     hold(store, leader=city.PRIMARY, sync=sync)
     before = held(store)
 
-    with pytest.raises(Refused, match="synchronous copy"):
+    with raises_code(Refused, "sync-standby-missing"):
         take()
     assert held(store) == before
 
 
-def test_release_of_a_lease_without_any_record_touches_nothing(store: ProbeClient) -> None:
-    """A cluster that was never synchronous has no copy to promote."""
+def test_release_without_sync_key_changes_nothing(store: ProbeClient) -> None:
+    """A cluster that was never synchronous has no standby to promote."""
     hold(store, leader=city.PRIMARY)
 
-    with pytest.raises(Refused, match="synchronous copy"):
+    with raises_code(Refused, "sync-standby-missing"):
         take()
 
 
-def test_release_of_a_lease_that_is_not_given_up_touches_nothing(store: ProbeClient) -> None:
-    """Only the lease of a lost site may be taken."""
+def test_release_is_refused_when_holder_is_not_lost(store: ProbeClient) -> None:
+    """Only the lease of a lost site may be released."""
     hold(store, leader=city.PRIMARY, sync=SYNC)
     before = held(store)
 
-    with pytest.raises(Refused, match="not given up"):
+    with raises_code(Refused, "lease-holder-not-lost"):
         take(PlanContext(("changle",), "anxi"))
     assert held(store) == before
 
 
-def test_release_after_the_lease_expired_names_the_synchronous_standby(store: ProbeClient) -> None:
+def test_release_after_expiry_names_synchronous_standby(store: ProbeClient) -> None:
     """A standby that lags on uncommitted WAL is promoted only if the failover key names it."""
     hold(store, sync=SYNC)
     take()
@@ -111,8 +112,8 @@ def test_release_after_the_lease_expired_refuses_an_asynchronous_standby(store: 
     assert "failover" not in held(store).entries
 
 
-def test_release_after_the_lease_expired_leaves_an_unfenced_primary_alone(store: ProbeClient) -> None:
-    """The last primary's site was not given up, so it may take the lease again."""
+def test_release_after_expiry_leaves_unfenced_primary_alone(store: ProbeClient) -> None:
+    """The last primary's site is not declared lost, so it may acquire the lease again."""
     hold(store, sync=SYNC)
     take(PlanContext(("changle",), "anxi"))
 
@@ -132,8 +133,8 @@ def test_transaction_without_a_holder_fails_after_a_change(changed: dict[str, An
 
 
 @pytest.mark.parametrize("leader", [city.PRIMARY, city.STANDBY])
-def test_release_again_does_nothing(leader: str, store: ProbeClient) -> None:
-    """The lease is on its way, or has arrived."""
+def test_repeated_release_changes_nothing(leader: str, store: ProbeClient) -> None:
+    """The handover is already in progress or complete."""
     hold(store, sync=SYNC, leader=leader)
     take()
     before = held(store)
@@ -143,8 +144,8 @@ def test_release_again_does_nothing(leader: str, store: ProbeClient) -> None:
 
 
 @pytest.mark.parametrize("changed", [{"sync": {**SYNC, "sync_standby": ""}}, {"leader": city.PRIMARY}, {"leader": "x"}])
-def test_transaction_on_what_changed_meanwhile_is_not_done(changed: dict[str, Any], store: ProbeClient) -> None:
-    """Copies and lease must be as they were read, even where the same text was written again."""
+def test_transaction_fails_when_keys_changed(changed: dict[str, Any], store: ProbeClient) -> None:
+    """The sync key and the lease must have the revisions that were read, even if their values are equal."""
     hold(store, leader=city.PRIMARY, sync=SYNC)
     read = held(store)
     hold(store, **changed)
@@ -154,15 +155,15 @@ def test_transaction_on_what_changed_meanwhile_is_not_done(changed: dict[str, An
     assert held(store) == before
 
 
-def test_transaction_on_what_is_as_it_was_is_done(store: ProbeClient) -> None:
-    """The control of the test above: nothing changed, so it is done."""
+def test_transaction_succeeds_when_keys_are_unchanged(store: ProbeClient) -> None:
+    """This is the control case for the previous test."""
     hold(store, leader=city.PRIMARY, sync=SYNC)
 
     assert run_transaction(store, HOME, build_release_transaction(held(store), city.STANDBY))
 
 
-def test_keys_of_another_cluster_with_the_same_beginning_are_not_read(store: ProbeClient) -> None:
-    """The DR site's cluster has a name that begins with the city's."""
+def test_keys_of_cluster_with_same_prefix_are_not_read(store: ProbeClient) -> None:
+    """The DR cluster's name starts with the name of the active sites' cluster."""
     hold(store, leader=city.PRIMARY)
     hold(store, "citizen-db-changle", leader=city.REMOTE)
 
@@ -170,8 +171,8 @@ def test_keys_of_another_cluster_with_the_same_beginning_are_not_read(store: Pro
     assert held(store).members == ("alone",)
 
 
-def test_keys_are_those_of_the_member_that_answers(store: ProbeClient) -> None:
-    """A member that does not answer is made up for by one that does."""
+def test_keys_are_read_from_responding_member(store: ProbeClient) -> None:
+    """An unreachable member is skipped."""
     hold(store, leader=city.PRIMARY)
     cluster = replace(at_home().database.city, etcd_addresses=("127.0.0.9", HOME))
 
@@ -180,8 +181,8 @@ def test_keys_are_those_of_the_member_that_answers(store: ProbeClient) -> None:
     assert told.leader == city.PRIMARY
 
 
-def test_attached_cluster_follows_and_is_led_by_nobody(store: ProbeClient) -> None:
-    """Its other settings stay; lease and old orders go."""
+def test_attached_cluster_becomes_standby_without_leader(store: ProbeClient) -> None:
+    """The lease and old failover keys are deleted, and other settings are kept."""
     hold(store, config={"ttl": 20}, leader=city.PRIMARY, failover={"leader": "x"}, sync=SYNC)
     read = held(store)
 

@@ -1,4 +1,4 @@
-"""Changes through Patroni's REST interface, at a server that says what a test wants."""
+"""Changes through Patroni's REST API, against a scripted server."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from dr_drills.failover.observe.keys import EtcdValue, PatroniKeys
 from govcloud.parallel import NoAnswer
 from health.probes import patroni as probe
 from tests.dr_drills import city
+from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, WELL, step, tools
 from tests.dr_drills.pretence import certified, serving
 from topology.planning.city_rules import SWITCH
@@ -27,7 +28,7 @@ SYNC = f'{{"leader": "{city.PRIMARY}", "sync_standby": "{city.STANDBY}"}}'
 
 @contextmanager
 def at_home(patch: pytest.MonkeyPatch, status: int = 200) -> Iterator[tuple[ActionTools, list[tuple[str, str, Any]]]]:
-    """Lend tools whose servers are all one that is here, and the changes it was asked for."""
+    """Yield action tools whose servers all point to one local server, and the requests that it receives."""
     asked: list[tuple[str, str, Any]] = []
 
     def handle(method: str, path: str, body: Any) -> tuple[int, Any]:
@@ -51,8 +52,8 @@ def held(leader: str = city.PRIMARY) -> PatroniKeys:
     return PatroniKeys("citizen-db", 9, {"leader": EtcdValue(leader, 3), "sync": EtcdValue(SYNC, 4)})
 
 
-def test_promoted_dr_cluster_is_told_to_follow_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What was compared before says nothing of the history that begins."""
+def test_dr_promotion_removes_standby_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Earlier timeline comparisons are discarded, because a new timeline begins."""
     with at_home(monkeypatch) as (made, asked):
         made.record_evidence(made.service_evidence.with_fork_result(forked=False))
         patroni.promote_dr(made, LOST, CASE, step(PROMOTE_DR, "changle"))
@@ -63,8 +64,8 @@ def test_promoted_dr_cluster_is_told_to_follow_nobody(monkeypatch: pytest.Monkey
     assert made.service_evidence.forked is None
 
 
-def test_demoted_dr_cluster_follows_as_it_was_declared(monkeypatch: pytest.MonkeyPatch) -> None:
-    """All servers of the city are its source, and its place there is kept by a slot."""
+def test_dr_demotion_restores_declared_standby_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It replicates from all servers at the active sites, through a slot."""
     with at_home(monkeypatch) as (made, asked):
         patroni.demote_dr(made, LOST, CASE, step(DEMOTE_DR, "changle"))
 
@@ -74,19 +75,17 @@ def test_demoted_dr_cluster_follows_as_it_was_declared(monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize(("status", "failure"), [(401, Refused), (412, Refused), (503, NoAnswer)])
-def test_change_that_patroni_refuses_is_told_in_its_words(
+def test_patroni_error_is_reported_with_its_message(
     status: int, failure: type[Exception], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What it will not do is over; what it cannot do just now may still happen."""
+    """A rejection is final, but after a server error the outcome is unknown."""
     with at_home(monkeypatch, status) as (made, _), pytest.raises(failure, match="because"):
         patroni.promote_dr(made, LOST, CASE, step(PROMOTE_DR, "changle"))
 
 
 @pytest.mark.parametrize(("leader", "wanted"), [(city.PRIMARY, 1), (city.STANDBY, 0)])
-def test_switch_names_both_sides_and_is_not_asked_twice(
-    leader: str, wanted: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Once the new site leads there is nothing to hand over."""
+def test_switchover_names_leader_and_candidate_once(leader: str, wanted: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """No request is sent once the target site is primary."""
     monkeypatch.setattr(patroni, "read_from_first_member", lambda *_: ("", held(leader)))
     with at_home(monkeypatch) as (made, asked):
         patroni.switch_over(made, WELL, PlanContext((), "anxi"), step(SWITCH))
@@ -95,7 +94,7 @@ def test_switch_names_both_sides_and_is_not_asked_twice(
     assert asked == [("POST", "/switchover", order)] * wanted
 
 
-def test_candidate_at_a_site_without_a_copy_is_refused() -> None:
-    """The copies are named."""
-    with pytest.raises(Refused, match=f"copies: {city.STANDBY}"):
+def test_candidate_without_synchronous_standby_is_refused() -> None:
+    """The error names the synchronous standbys."""
+    with raises_code(Refused, "sync-standby-missing", f": {city.STANDBY}"):
         patroni.choose_candidate(tools().database.city, held(), "donghai", synchronous=True)

@@ -1,4 +1,4 @@
-"""A planned move is prepared only when the standby that takes over replays and is close."""
+"""A switchover is prepared only when the target standby is replaying and nearly caught up."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ CLOSE, FAR = ReplayStatus(100, 4096), ReplayStatus(100, 1 << 30)
 
 
 def attempt(made, replays, monkeypatch):
-    """Try the step once; the DR server gives these answers in turn, and None is no answer."""
+    """Run the action once. The DR server gives these responses in order; None means no response."""
     answers = iter(replays)
     monkeypatch.setattr(prepare, "CATCH_UP_TIMEOUT_S", -1)
     monkeypatch.setattr(prepare, "read_replays", lambda *_: {city.REMOTE: one} if (one := next(answers)) else {})
@@ -26,8 +26,8 @@ def attempt(made, replays, monkeypatch):
 
 
 @pytest.mark.parametrize("replay", [FAR, ReplayStatus(100, 0, paused=True), None])
-def test_move_is_not_prepared_for_a_standby_that_is_behind_paused_or_down(replay, monkeypatch):
-    """The error names the host, and the primary is not touched."""
+def test_preparation_fails_for_lagging_paused_or_down_standby(replay, monkeypatch):
+    """The error names the host, and the primary is not changed."""
     made = tools()
     made.hosts = Said()
 

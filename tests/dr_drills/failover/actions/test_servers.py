@@ -1,4 +1,4 @@
-"""Databases stopped for good, and who may say so."""
+"""Stopping and starting a site's databases, the proofs that they are off, and proxy routes."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ VOUCHED = OffProof(OffProofKind.PERSON, "li", Text("seen", "已确认"))
 DARK = Said(dark=frozenset({city.PRIMARY}))
 
 
-def test_proof_of_the_host_counts_when_its_database_was_stopped() -> None:
-    """The host stopped it, and says that nothing runs."""
+def test_stop_over_ssh_proves_site_is_off() -> None:
+    """The host stops the database and confirms that nothing is running."""
     made = tools()
     made.hosts = Said()
     ensure_databases_off(made, LOST, CASE, step(PROVE_OFF, "donghai"))
@@ -37,8 +37,8 @@ def test_proof_of_the_host_counts_when_its_database_was_stopped() -> None:
     assert made.service_evidence.off["donghai"].kind is OffProofKind.HOST
 
 
-def test_server_of_a_dark_host_is_shut_off_and_its_cloud_vouches_for_it() -> None:
-    """A server that is shut off runs no database; once it is started, nobody vouches any more."""
+def test_unreachable_host_is_powered_off_as_proof() -> None:
+    """The proof is discarded when the server is started again."""
     made = tools()
     made.hosts, made.power = DARK, Cloud()
     ensure_databases_off(made, LOST, CASE, step(PROVE_OFF, "donghai"))
@@ -50,8 +50,8 @@ def test_server_of_a_dark_host_is_shut_off_and_its_cloud_vouches_for_it() -> Non
     assert not made.service_evidence.off
 
 
-def test_server_that_nobody_agreed_to_shut_off_is_only_looked_at() -> None:
-    """A host that is coming back does not answer at once: it must not lose its power for that."""
+def test_unapproved_step_does_not_power_off_host() -> None:
+    """A host that is still booting must not be powered off for not responding."""
     made = tools()
     made.hosts, made.power = DARK, Cloud()
     with pytest.raises(OutcomeUnknown):
@@ -63,8 +63,8 @@ def test_server_that_nobody_agreed_to_shut_off_is_only_looked_at() -> None:
     assert made.service_evidence.off["donghai"].kind is OffProofKind.POWER
 
 
-def test_proof_of_a_person_counts_when_nobody_else_can_tell() -> None:
-    """He vouched for this site, by name."""
+def test_attestation_counts_when_no_other_proof_exists() -> None:
+    """The host is unreachable and cannot be powered off."""
     made = tools()
     made.hosts, made.power, made.attestations = DARK, Cloud(stuck=True), {"donghai": VOUCHED}
     ensure_databases_off(made, LOST, CASE, step(PROVE_OFF, "donghai"))
@@ -81,10 +81,8 @@ def test_proof_of_a_person_counts_when_nobody_else_can_tell() -> None:
         (DARK, None, {"anxi": VOUCHED}),
     ],
 )
-def test_site_that_nobody_proves_off_is_not(
-    hosts: Said | None, power: Cloud | None, vouched: dict[str, OffProof]
-) -> None:
-    """Dark is not off, and another site's proof is none."""
+def test_site_without_proof_is_not_off(hosts: Said | None, power: Cloud | None, vouched: dict[str, OffProof]) -> None:
+    """Neither an unreachable host nor another site's attestation is proof."""
     made = tools()
     made.hosts, made.power, made.attestations = hosts, power, vouched
 
@@ -93,8 +91,8 @@ def test_site_that_nobody_proves_off_is_not(
     assert not made.service_evidence.off
 
 
-def test_host_whose_database_goes_on_is_believed_before_anyone_else() -> None:
-    """It was entered and says so; neither its cloud nor a person can know better."""
+def test_failed_stop_overrides_power_state_and_attestation() -> None:
+    """A reachable host that cannot stop its database outweighs every other proof."""
     made = tools()
     made.hosts, made.power = Said(failing=frozenset({city.PRIMARY})), Cloud(is_off=True)
     made.attestations = {"donghai": VOUCHED}
@@ -104,8 +102,8 @@ def test_host_whose_database_goes_on_is_believed_before_anyone_else() -> None:
     assert not made.service_evidence.off
 
 
-def test_site_that_is_started_is_proven_off_no_more() -> None:
-    """What was proven counts until the database may run again, also where starting it failed."""
+def test_starting_site_discards_off_proof() -> None:
+    """The proof is discarded even if the start fails."""
     made = tools()
     made.record_evidence(
         made.service_evidence.with_off_proof("donghai", VOUCHED)
@@ -119,11 +117,11 @@ def test_site_that_is_started_is_proven_off_no_more() -> None:
     assert made.hosts.ran == [(city.PRIMARY, START_SCRIPT)]
 
 
-def test_database_that_a_plan_stopped_refuses_to_start_until_a_plan_starts_it(tmp_path: Path) -> None:
-    """Also for a play that configures its host: the unit has an assertion that fails while the file is there."""
+def test_stopped_database_starts_only_through_plan(tmp_path: Path) -> None:
+    """A unit assertion also blocks a start by Ansible while the drop-in file exists."""
     install(tmp_path, "#!/bin/sh\n[ $1 != is-active ]\n")
     hosts, kept = Units({city.PRIMARY: tmp_path}), tmp_path / "units/patroni.service.d/govcloud-stopped.conf"
-    with suppress(OutsideFailed):  # whether a PostgreSQL runs on this machine is not the point
+    with suppress(OutsideFailed):  # The script fails if a PostgreSQL happens to run on this machine.
         hosts.run(city.PRIMARY, ("sh", "-c", STOP_SCRIPT), 10)
 
     assert kept.read_text(encoding="utf-8").splitlines()[1:] == ["[Unit]", f"AssertPathExists=!{kept}"]
@@ -132,8 +130,8 @@ def test_database_that_a_plan_stopped_refuses_to_start_until_a_plan_starts_it(tm
 
 
 @pytest.mark.parametrize(("to", "word"), [("changle", ClusterSide.DR), ("anxi", ClusterSide.CITY)])
-def test_route_leads_every_proxy_to_the_side_of_the_new_primary(to: str, word: ClusterSide) -> None:
-    """One word in one file, replaced as a whole; a proxy of a lost site may be dark."""
+def test_route_points_every_proxy_to_new_primary(to: str, word: ClusterSide) -> None:
+    """The route file is replaced atomically; a lost site's proxy may be unreachable."""
     made, dark = tools(), "entrance-donghai-1"
     hosts = Said(dark=frozenset({dark}))
     made.hosts = hosts
@@ -143,8 +141,8 @@ def test_route_leads_every_proxy_to_the_side_of_the_new_primary(to: str, word: C
     assert all(f"echo {word} >" in said for _, said in hosts.ran)
 
 
-def test_route_does_not_wait_for_proxies_of_a_site_that_is_given_up() -> None:
-    """Citizens wait for the others."""
+def test_route_does_not_wait_for_lost_sites() -> None:
+    """Waiting for their proxies would prolong the outage."""
 
     class Stuck(Said):
         def run(self, host: str, words: Sequence[str], seconds: float) -> str:
@@ -158,8 +156,8 @@ def test_route_does_not_wait_for_proxies_of_a_site_that_is_given_up() -> None:
     assert time.monotonic() - began < 15
 
 
-def test_route_that_a_proxy_was_not_told_is_no_answer() -> None:
-    """A proxy of a site that is not given up must be told."""
+def test_route_fails_when_surviving_proxy_is_unreachable() -> None:
+    """Every proxy outside the lost sites must be updated."""
     made = tools()
     made.hosts = Said(dark=frozenset({"entrance-anxi-1"}))
 

@@ -1,4 +1,4 @@
-"""Where histories part, from the files of both sides."""
+"""Finding where the timelines of two clusters diverge."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ Latest checkpoint's PrevTimeLineID:   2
 DR = TimelineHistory(3, {2: (FIRST,), 3: (FIRST, (2, "0/5000148"))})
 
 
-def test_parsed_files_tell_where_each_timeline_was_left() -> None:
-    """The files count before the first checkpoint of a new timeline does."""
+def test_history_files_give_timeline_switch_points() -> None:
+    """The files are valid before the first checkpoint on a new timeline."""
     assert parse_timeline_history(TEXT.format(now=2)) == DR
 
 
-def test_parsed_of_a_server_without_data_is_no_history() -> None:
-    """A wiped server has nothing that could differ."""
+def test_server_without_data_has_no_history() -> None:
+    """A wiped server cannot have diverged."""
     assert parse_timeline_history("") == TimelineHistory(0, {})
     assert not has_diverged(TimelineHistory(0, {}), DR)
 
@@ -59,14 +59,14 @@ def test_parsed_of_a_server_without_data_is_no_history() -> None:
         (TimelineHistory(4, {2: (FIRST,), 4: (FIRST, (2, "0/5000148"))}), True),
     ],
 )
-def test_parted_histories_are_told_by_positions_and_numbers(server: TimelineHistory, *, wanted: bool) -> None:
-    """One that stayed behind can be rewound; one that has a timeline of the DR site's number made its own."""
+def test_divergence_is_found_by_position_and_timeline(server: TimelineHistory, *, wanted: bool) -> None:
+    """A server that is behind can be rewound; one that reuses the DR site's timeline number cannot."""
     assert has_diverged(server, DR) is wanted
 
 
 @pytest.mark.parametrize(("now", "wanted"), [(2, Tristate.NO), (3, Tristate.YES)])
-def test_compared_forks_are_kept_as_evidence(now: int, wanted: Tristate) -> None:
-    """What was compared is what the next look tells."""
+def test_compared_forks_are_recorded_as_evidence(now: int, wanted: Tristate) -> None:
+    """The next observation includes the result."""
     made = tools()
     behind = "".join(TEXT.partition("## 00000003")[0]) + f"Latest checkpoint's TimeLineID:       {now}\n"
     made.hosts = Said({city.PRIMARY: behind, city.STANDBY: behind, city.REMOTE: TEXT.format(now=3)})
@@ -76,8 +76,8 @@ def test_compared_forks_are_kept_as_evidence(now: int, wanted: Tristate) -> None
 
 
 @pytest.mark.parametrize("hosts", [Said(dark=frozenset({city.PRIMARY})), Said()])
-def test_compare_without_a_server_s_files_is_no_answer(hosts: Said) -> None:
-    """A city server that cannot be entered, or a DR server that tells nothing, leaves it open."""
+def test_comparison_without_history_files_is_no_answer(hosts: Said) -> None:
+    """An unreachable server or an empty DR response leaves the result unknown."""
     made = tools()
     made.hosts = hosts
 
@@ -86,8 +86,8 @@ def test_compare_without_a_server_s_files_is_no_answer(hosts: Said) -> None:
     assert made.service_evidence.forked is None
 
 
-def test_server_that_is_shut_off_is_started_for_it_with_its_cluster_paused(store: ProbeClient) -> None:
-    """Patroni starts no database while it is: nobody in the city leads beside the DR site."""
+def test_powered_off_server_starts_with_cluster_paused(store: ProbeClient) -> None:
+    """A paused Patroni starts no database, which prevents a second primary."""
     made, cloud = at_home(), Cloud(is_off=True)
     made.hosts, made.power = Said(dark=frozenset({city.PRIMARY, city.STANDBY})), cloud
     hold(store, config={"ttl": 20})

@@ -1,4 +1,4 @@
-"""A write that leaves nothing behind, at a real PostgreSQL."""
+"""The test write, which leaves no data, against a real PostgreSQL."""
 
 from __future__ import annotations
 
@@ -73,15 +73,15 @@ def login(number: int) -> DatabaseLogin:
     return DatabaseLogin("127.0.0.1", USER, USER, number, proxied=True)
 
 
-def test_write_is_acknowledged_and_tells_who_took_it(server: tuple[Path, int]) -> None:
-    """The owner of a database needs no other right for it."""
+def test_write_is_acknowledged_and_names_its_server(server: tuple[Path, int]) -> None:
+    """The database owner needs no further privileges."""
     written = make_test_write(login(server[1]), KEYS, 5)
 
     assert (written.address, written.timeline) == ("127.0.0.1", 1)
 
 
-def test_write_moves_the_log_and_leaves_no_row(server: tuple[Path, int]) -> None:
-    """It is a transaction with a number, as a client's write is."""
+def test_write_advances_wal_and_leaves_no_row(server: tuple[Path, int]) -> None:
+    """It gets a transaction id, like a client's write."""
     words = f"host=127.0.0.1 port={server[1]} user={USER} password=secret dbname={USER}"
     with psycopg.connect(words, autocommit=True) as connection:
         count = "SELECT pg_snapshot_xmax(pg_current_snapshot())::text::bigint"
@@ -94,8 +94,8 @@ def test_write_moves_the_log_and_leaves_no_row(server: tuple[Path, int]) -> None
     assert after[0] == before[0] + 1
 
 
-def test_write_that_no_copy_confirmed_is_no_answer(server: tuple[Path, int]) -> None:
-    """The server says success when a wait for the copies is cancelled; it warns, and that counts."""
+def test_unreplicated_write_is_no_answer(server: tuple[Path, int]) -> None:
+    """PostgreSQL reports success with only a warning when the replication wait is cancelled."""
     folder, number = server
     ask(folder, number, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'")
     ask(folder, number, "SELECT pg_reload_conf()")
@@ -115,8 +115,8 @@ def test_write_that_no_copy_confirmed_is_no_answer(server: tuple[Path, int]) -> 
         ask(folder, number, "SELECT pg_reload_conf()")
 
 
-def test_write_that_the_server_refuses_is_no_answer(server: tuple[Path, int]) -> None:
-    """Its own words say why."""
+def test_rejected_write_is_no_answer(server: tuple[Path, int]) -> None:
+    """The error includes the server's message."""
     folder, number = server
     ask(folder, number, f"ALTER ROLE {USER} PASSWORD 'another'")
     try:
@@ -126,8 +126,8 @@ def test_write_that_the_server_refuses_is_no_answer(server: tuple[Path, int]) ->
         ask(folder, number, f"ALTER ROLE {USER} PASSWORD 'secret'")
 
 
-def test_database_without_an_application_is_written_to_on_its_host(server, monkeypatch):
-    """Its failover can be proven like any other."""
+def test_database_without_application_is_written_over_ssh(server, monkeypatch):
+    """Its failover can be verified like any other."""
     folder, port = server
 
     class Here:

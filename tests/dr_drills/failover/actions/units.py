@@ -1,4 +1,4 @@
-"""Hosts with a real etcd each, kept by a small script that does what the role's unit does."""
+"""Fake hosts that each run a real etcd, through a script that imitates the systemd unit."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
 TOOLS = Path(__file__).parents[4] / "playbooks" / "roles" / "etcd" / "files"
-# It reads the token at each start, starts again whatever ends, and refuses to start with neither data nor token.
+# It reads the first-start file at each start, restarts etcd on exit, and refuses to start with neither that nor data.
 UNIT = """#!/bin/sh
 cd "$(dirname "$0")/.."
 keep() {
@@ -45,7 +45,7 @@ RUN_TOOL = (
 
 @dataclass
 class Units:
-    """`folders` by host; implements Hosts. Where the role lays things, each host has them in its folder."""
+    """A `CommandRunner` that maps each host's system paths into its directory in `folders`."""
 
     folders: Mapping[str, Path]
 
@@ -80,7 +80,7 @@ class Units:
 
 
 def install(folder: Path, unit: str = UNIT) -> None:
-    """Give a host its `systemctl`."""
+    """Install the fake `systemctl` for a host."""
     (folder / "bin").mkdir(parents=True)
     (folder / "bin" / "systemctl").write_text(unit, encoding="utf-8")
     (folder / "bin" / "systemctl").chmod(0o755)

@@ -1,10 +1,12 @@
-"""Maps every plan action to the function that implements it and to its requirements."""
+"""The PostgreSQL driver: maps each plan action to its implementation for Patroni and etcd, and to its requirements."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
+from functools import partial
+from typing import Any
 
 from dr_drills.failover.actions import (
     attach,
@@ -17,12 +19,19 @@ from dr_drills.failover.actions import (
     route,
     servers,
     timelines,
-    waits,
     write,
 )
 from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.hosts.fencer import SiteFencer
+from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
+from dr_drills.failover.observe.evidence import OffProof
+from dr_drills.failover.observe.observer import ClusterObserver
+from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
+from dr_drills.failover.step import BoundAction, StepResult, run_step
 from govcloud.errors import GateRefused
 from govcloud.text import Text
+from health.probes.credentials import ProbeCredentials
+from inventories.fleet import Fleet
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep, StepAction
 
@@ -61,8 +70,8 @@ class ActionSpec:
 REST_DR = frozenset({ActionRequirement.REST, ActionRequirement.DR})
 HOSTS_DR = frozenset({ActionRequirement.HOSTS, ActionRequirement.DR})
 ACTION_SPECS: dict[StepAction, ActionSpec] = {
-    StepAction.AWAIT_LEASE: ActionSpec(waits.wait_for_patroni, watched=WatchedServers.TARGET),
-    StepAction.AWAIT_COPY: ActionSpec(waits.wait_for_patroni, watched=WatchedServers.CITY),
+    StepAction.AWAIT_LEASE: ActionSpec(patroni.wait_for_patroni, watched=WatchedServers.TARGET),
+    StepAction.AWAIT_COPY: ActionSpec(patroni.wait_for_patroni, watched=WatchedServers.CITY),
     StepAction.SWITCH: ActionSpec(
         patroni.switch_over, frozenset({ActionRequirement.REST}), watched=WatchedServers.CITY
     ),
@@ -117,6 +126,82 @@ REQUIREMENT_CHECKS: dict[ActionRequirement, tuple[Callable[[ActionTools], bool],
         Text("the database has no cluster at a DR site", "该数据库在灾备中心没有集群"),
     ),
 }
+
+
+@dataclass(frozen=True)
+class PatroniDriver:
+    """The `DatabaseDriver` for PostgreSQL clusters that Patroni manages. ACTION_SPECS names the code of each step.
+
+    `attestations` holds the power-off attestations by site. `show_progress` prints the progress of a long step.
+    """
+
+    fleet: Fleet
+    credentials: ProbeCredentials
+    observer: ClusterObserver
+    fencer: SiteFencer | None = None
+    hosts: CommandRunner | None = None
+    power: PowerControl | None = None
+    attestations: Mapping[str, OffProof] = field(default_factory=dict)
+    show_progress: Callable[[Text], None] = lambda _: None
+
+    def observe_services(self) -> Mapping[str, ClusterState]:
+        return self.observer.observe_unless_fresh()
+
+    def check_requirements(self, service: str, steps: Iterable[PlanStep]) -> None:
+        check_action_requirements(steps, self._build_tools(service))
+
+    def run_step(self, service: str, step: PlanStep, context: PlanContext) -> StepResult:
+        tools, state = self._build_tools(service), self.observe_services()[service]
+        observe = partial(self.observer.observe_service, service)
+        return run_step(step, context, bind_action(tools, step, context), observe, state)
+
+    def watch_step(self, service: str, step: PlanStep) -> ProgressWatch:
+        return watch_progress(self._build_tools(service), step)
+
+    def watch_services(self) -> Sequence[ProgressWatch]:
+        return [
+            watch_servers(self.credentials, self.hosts, database.places, database.places, self.show_progress)
+            for database in self.observer.databases.values()
+        ]
+
+    def _build_tools(self, service: str) -> ActionTools:
+        return replace(
+            ActionTools.for_service(self.fleet, service, self.credentials),
+            borders=self.fencer,
+            hosts=self.hosts,
+            power=self.power,
+            attestations=self.attestations,
+            evidence=self.observer.evidence,
+            show=self.show_progress,
+        )
+
+
+def bind_action(tools: ActionTools, step: PlanStep, context: PlanContext) -> BoundAction:
+    """Look up the action of a step in ACTION_SPECS and bind it to one database service."""
+    spec = ACTION_SPECS[step.rule.action]
+    action = BoundAction(lambda state: spec.act(tools, state, context, step), spec.repeats, watch_progress(tools, step))
+    if step.rule.action is StepAction.SAVE_DIVERGED:
+        return replace(action, describe_success=partial(_describe_saved_copies, tools))
+    return action
+
+
+def _describe_saved_copies(tools: ActionTools) -> tuple[Text, Mapping[str, Any]]:
+    copies = list(tools.service_evidence.saved or ())
+    return diverged.describe_saved_writes(copies), {"saved": copies}
+
+
+def watch_progress(tools: ActionTools, step: PlanStep) -> ProgressWatch:
+    """Return a progress watch on the servers that a step or its guard waits for."""
+    database = tools.database
+    watched = {
+        WatchedServers.NONE: (),
+        WatchedServers.TARGET: database.list_hosts_at(step.target),
+        WatchedServers.CITY: database.city.places,
+        WatchedServers.ALL: database.places,
+    }[ACTION_SPECS[step.rule.action].watched]
+    if not watched:
+        return ProgressWatch()
+    return watch_servers(tools.keys, tools.hosts, database.places, watched, tools.show)
 
 
 def check_action_requirements(steps: Iterable[PlanStep], tools: ActionTools) -> None:

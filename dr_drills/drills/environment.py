@@ -1,0 +1,67 @@
+"""The objects through which a run acts on a cloud and observes it. Tests replace them with simulations."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from dr_drills.drills.cloud import CloudConnection, build_database_driver
+from dr_drills.drills.healing import OutOfBand
+from dr_drills.drills.lab_access import LabFaultInjector, OutOfBandAccess
+from dr_drills.drills.monitor import CloudMonitor, ProbingMonitor
+from dr_drills.drills.scenarios.faults import FaultInjector
+from dr_drills.drills.workload import CloudWorkload, Workload
+from dr_drills.evidence.journal.event import Event
+from dr_drills.failover.executor import DatabaseDriver
+from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.failover.postgresql import NO_SSH_TEXT
+from dr_drills.time_source import TimeSource
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text
+
+EventCallback = Callable[[Event], None]
+NoteCallback = Callable[[Text], None]
+
+
+@dataclass(frozen=True)
+class RunListener:
+    """Receives the output of a run: each journal event as it is written, and notes for the operator."""
+
+    on_event: EventCallback = lambda _: None
+    note: NoteCallback = lambda _: None
+
+
+@dataclass(frozen=True)
+class RunEnvironment:
+    """Everything outside the journal that a run depends on."""
+
+    driver: DatabaseDriver
+    workload: Workload
+    monitor: CloudMonitor
+    injector: FaultInjector
+    out_of_band: OutOfBand
+    listener: RunListener
+    clock: TimeSource
+
+
+def build_run_environment(connection: CloudConnection, run: str, listener: RunListener) -> RunEnvironment:
+    """Return the environment of the named run on a deployed cloud."""
+    return RunEnvironment(
+        driver=build_database_driver(connection, listener.note),
+        workload=CloudWorkload(connection, run),
+        monitor=ProbingMonitor(connection),
+        injector=LabFaultInjector(connection.lab),
+        out_of_band=OutOfBandAccess(
+            connection.fleet, connection.networks, connection.lab, partial(_require_ssh, connection)
+        ),
+        listener=listener,
+        clock=time,
+    )
+
+
+def _require_ssh(connection: CloudConnection) -> CommandRunner:
+    if connection.hosts is None:
+        raise OutsideFailed(NO_SSH_TEXT, code="ssh-access-missing", where=connection.cloud.name)
+    return connection.hosts

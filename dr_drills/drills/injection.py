@@ -1,0 +1,44 @@
+"""The inject phase of a drill: injects each fault on schedule, and heals those that have a fixed duration."""
+
+from __future__ import annotations
+
+from dr_drills.drills.history import serialize_fault
+from dr_drills.drills.resolution import PlannedFault
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.run_log import RunLog
+from dr_drills.time_source import TimeSource
+
+
+def inject_faults(log: RunLog, injector: FaultInjector, faults: tuple[PlannedFault, ...], clock: TimeSource) -> None:
+    """Run the inject phase, unless there are no faults. Each action is recorded in the journal before it is taken."""
+    if not faults:
+        return
+    with log.phase("inject"):
+        began = clock.monotonic()
+        for offset_s, fault, is_injection in sorted(_build_fault_schedule(faults), key=lambda entry: entry[0]):
+            clock.sleep(max(0.0, began + offset_s - clock.monotonic()))
+            if is_injection:
+                _inject_fault(log, injector, fault, clock)
+            else:
+                _heal_timed_fault(log, injector, fault)
+
+
+def _build_fault_schedule(faults: tuple[PlannedFault, ...]) -> list[tuple[float, PlannedFault, bool]]:
+    """Return (seconds from the start, fault, is_injection) for each injection and each timed healing."""
+    injections = [(fault.after_s, fault, True) for fault in faults]
+    return injections + [(f.after_s + f.lasts_s, f, False) for f in faults if f.lasts_s is not None]
+
+
+def _inject_fault(log: RunLog, injector: FaultInjector, fault: PlannedFault, clock: TimeSource) -> None:
+    facts = {**serialize_fault(fault.key), "meaning": FAULTS_BY_ID[fault.fault].meaning._asdict()}
+    event = log.write(EventKind.FAULT_INTENT, fault.fault, **facts)
+    injector.inject(*fault.key)
+    log.write(EventKind.FAULT_INJECTED, fault.fault, **facts, seconds=round(clock.monotonic() - event.clock_s, 3))
+
+
+def _heal_timed_fault(log: RunLog, injector: FaultInjector, fault: PlannedFault) -> None:
+    facts = serialize_fault(fault.key)
+    log.write(EventKind.HEAL_INTENT, fault.fault, **facts, meaning=FAULTS_BY_ID[fault.fault].healing._asdict())
+    injector.heal(*fault.key)
+    log.write(EventKind.HEALED, fault.fault, **facts, ok=True)

@@ -1,0 +1,84 @@
+"""The test workload of a run: clients that use the services, the markers they write, and the resulting verdict."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from pathlib import Path
+from typing import Any, Protocol
+
+from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.runs import get_drills_directory
+from dr_drills.evidence.journal.event import Event
+from dr_drills.evidence.report.assemble import compute_final_verdict
+from dr_drills.evidence.report.files import attempts_of
+from dr_drills.workloads.clients import build_test_clients
+from dr_drills.workloads.markers import MarkerTables
+from dr_drills.workloads.measure import Counted, compute_measurements
+from dr_drills.workloads.objects import ObjectWorkload
+from dr_drills.workloads.waiting import RunningClients
+from dr_drills.workloads.workload_runner import WorkloadRunner
+
+ATTEMPTS_PER_SECOND = 10.0
+
+
+class Workload(Protocol):
+    """The test traffic by which a run measures outages and data loss. The implementation is `CloudWorkload`."""
+
+    @property
+    def objects(self) -> ObjectWorkload | None:
+        """The test uploads, or None if the cloud has no object store."""
+
+    def prepare(self) -> None:
+        """Create the tables that the clients write their markers to."""
+
+    def run_clients(self, attempt_log: Path) -> AbstractContextManager[RunningClients]:
+        """Run the clients for the duration of the `with` block, and log their attempts to a file."""
+
+    def read_markers(self) -> frozenset[str]:
+        """Return the markers that are now in the databases."""
+
+    def delete_markers(self) -> None:
+        """Delete all markers of this run."""
+
+    def measure(self, inputs: Counted) -> Mapping[str, Any]:
+        """Return the data of the journal's `measured` event."""
+
+    def compute_verdict(self, events: Sequence[Event]) -> tuple[str, Sequence[Mapping[str, str]]]:
+        """Return the run's verdict and the reasons for it."""
+
+
+class CloudWorkload:
+    """The `Workload` of one run on a deployed cloud."""
+
+    def __init__(self, connection: CloudConnection, run: str) -> None:
+        self._connection = connection
+        self._clients = build_test_clients(connection.fleet, connection.keys, run)
+        self._markers = MarkerTables(connection.fleet, connection.keys, run)
+        self._folder = get_drills_directory(connection.home) / run
+        objects = ObjectWorkload(connection.fleet, connection.keys, self._folder)
+        self.objects = objects if objects.clients else None
+
+    def prepare(self) -> None:
+        self._markers.prepare()
+
+    @contextmanager
+    def run_clients(self, attempt_log: Path) -> Iterator[WorkloadRunner]:
+        with WorkloadRunner(self._clients, ATTEMPTS_PER_SECOND, attempt_log) as runner:
+            self._connection.watch = runner
+            try:
+                yield runner
+            finally:
+                self._connection.watch = None
+
+    def read_markers(self) -> frozenset[str]:
+        return self._markers.present()
+
+    def delete_markers(self) -> None:
+        self._markers.forget()
+
+    def measure(self, inputs: Counted) -> Mapping[str, Any]:
+        return compute_measurements(self._clients, inputs)
+
+    def compute_verdict(self, events: Sequence[Event]) -> tuple[str, Sequence[Mapping[str, str]]]:
+        return compute_final_verdict(events, attempts_of(self._folder))

@@ -1,0 +1,12 @@
+"""The time source of a run, which tests replace so that they need not wait."""
+
+from __future__ import annotations
+
+from typing import Protocol
+
+
+class TimeSource(Protocol):
+    """A monotonic clock that can also sleep. The `time` module satisfies this protocol."""
+
+    def monotonic(self) -> float: ...
+    def sleep(self, seconds: float, /) -> None: ...
