@@ -21,14 +21,15 @@ from commands.registration import (
     run_and_exit,
 )
 from commands.secrets_group import secrets
+from commands.state_group import state
 from commands.terminal import create_terminal
 from govcloud.console import Console
 from govcloud.text import Text
 
 app = create_app(ROOT_HELP)
-state, report = create_group("state"), create_group("report")
-for _part in (state, secrets, drill, lab, report):
-    app.add_typer(_part)
+report = create_group("report")
+for _group in (state, secrets, drill, lab, report):
+    app.add_typer(_group)
 
 
 def main() -> None:
@@ -103,9 +104,10 @@ def plan(
     delete: o.Delete = [],
     parallel: o.Parallel = 4,
 ) -> int:
+    from commands.deployment import deployment_plan_tables
     from commands.drills import warn_active_faults
-    from commands.maintenance import DeploymentPlan, Maintenance
     from commands.plays import create_play_terminal
+    from operations.deploy import Maintenance
     from stacks.rollout.deploy import preview
     from stacks.rollout.options import RunOptions
 
@@ -113,7 +115,7 @@ def plan(
     options = RunOptions(tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel)
     stacks = preview(path, options, create_terminal(console))
     return console.print_report(
-        Maintenance(path, create_play_terminal(console)).build_plan(stacks, options), DeploymentPlan.tables
+        Maintenance(path, create_play_terminal(console)).build_plan(stacks, options), deployment_plan_tables
     )
 
 
@@ -148,10 +150,11 @@ def deploy(
     reimage: m.Reimage = False,
     no_patch: m.NoPatch = False,
 ) -> int:
-    from commands.deployment import HostOptions, deploy_tables
-    from commands.deployment import deploy as run
+    from commands.deployment import deploy_tables
     from commands.drills import warn_active_faults
     from commands.plays import create_play_terminal
+    from operations.deploy import HostOptions
+    from operations.deploy import deploy as run
     from stacks.rollout.options import RunOptions
 
     warn_active_faults(console, path)
@@ -190,10 +193,10 @@ def recover(
     from commands import recover as c
     from dr_drills.drills.planning import DrillOptions
 
-    asked = DrillOptions(
+    drill_options = DrillOptions(
         approval=approval, allow_data_loss=allow_data_loss, plan=plan, attestation_files=tuple(vouched)
     )
-    return c.recover(console, path, c.RecoverOptions(asked, to, plan_only, watch, yes))
+    return c.recover(console, path, c.RecoverOptions(drill_options, to, plan_only, watch, yes))
 
 
 @command(app, "switchover")
@@ -231,20 +234,23 @@ def restore(
     from operations.restore.service import open_service
     from operations.restore.target_time import parse_target_time
 
-    what = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
-    what |= {"--rebuild": rebuild}
-    c.check_usage({**what, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule, "--to": to})
-    moment = parse_target_time(at, datetime.now(UTC)) if at else None
-    with open_service(path, service, repository, console.note) as opened:
+    restore_flags = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
+    restore_flags |= {"--rebuild": rebuild}
+    c.check_usage({**restore_flags, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule, "--to": to})
+    target_time = parse_target_time(at, datetime.now(UTC)) if at else None
+    with open_service(path, service, repository, console.note) as database_service:
         if rebuild:
-            return c.rebuild_cluster(console, opened, moment, approval, yes=yes)
-        if moment:
+            return c.rebuild_cluster(console, database_service, target_time, approval, yes=yes)
+        if target_time:
             return c.restore_to_time(
-                console, opened, RestoreRequest(moment, database or "", table or "", put_back, keep, approval), yes=yes
+                console,
+                database_service,
+                RestoreRequest(target_time, database or "", table or "", put_back, keep, approval),
+                yes=yes,
             )
         if schedule:
-            return c.schedule_restore_test(console, opened, schedule, repository, to or Path())
-        return c.run_restore_test(console, opened) if rehearse else c.list_backups(console, opened)
+            return c.schedule_restore_test(console, database_service, schedule, repository, to or Path())
+        return c.run_restore_test(console, database_service) if rehearse else c.list_backups(console, database_service)
 
 
 @command(app, "migrate")
@@ -317,61 +323,6 @@ def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
     from inventories.routes import list_routes
 
     return console.print_report(list_routes(path, site, os.environ, console.note), routes_tables)
-
-
-@command(state, "list", "state")
-def state_list(console: Console, path: o.MaybeTopology = None) -> int:
-    from commands.tables import stack_tables
-    from stacks.rollout.states import list_states
-
-    return console.print_report(list_states(path), stack_tables)
-
-
-@command(state, "export", "state")
-def state_export(console: Console, stack: o.StackName) -> None:
-    from stacks.rollout.states import export_state
-
-    console.print_json_text(export_state(stack))
-
-
-@command(state, "import", "state")
-def state_import(
-    console: Console,
-    stack: o.StackName,
-    file: o.StateFile,
-    engine: o.ImportEngine = o.StateEngine.EMBEDDED,
-    yes: o.Yes = False,
-) -> int:
-    from commands.tables import stack_tables
-    from stacks.rollout.states import import_state
-
-    return console.print_report(
-        import_state(stack, file, create_terminal(console), yes=yes, engine=engine), stack_tables
-    )
-
-
-@command(state, "recover", "state")
-def state_recover(
-    console: Console,
-    path: o.Topology,
-    site: o.Sites = [],
-    key: o.FallbackKeys = [],
-    yes: o.Yes = False,
-    parallel: o.Parallel = 4,
-) -> int:
-    from commands import state_recover as c
-    from stacks.rollout.options import RunOptions
-
-    options = RunOptions(tuple(site), parallel=parallel, yes=yes)
-    return console.print_report(c.recover_state(path, options, key, create_terminal(console)), c.recover_tables)
-
-
-@command(state, "verify", "state")
-def state_verify(console: Console, path: o.MaybeTopology = None) -> int:
-    from commands.tables import verify_tables
-    from stacks.rollout.states import verify_states
-
-    return console.print_report(verify_states(path), verify_tables)
 
 
 @command(report, "show", "report")

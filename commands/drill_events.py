@@ -88,12 +88,12 @@ def _format_fault(data: Mapping[str, Any]) -> Text:
 
 
 def _make_fault_formatter(en: str, zh: str) -> Callable[[Mapping[str, Any]], Text]:
-    def told(data: Mapping[str, Any]) -> Text:
+    def format_data(data: Mapping[str, Any]) -> Text:
         aimed, took = _format_fault(data), data.get("seconds")
         more = Text(f" ({took:.1f} s)", f"（{took:.1f} 秒）") if isinstance(took, float) else NOTHING
         return Text(f"{en}: {aimed.en}{more.en}", f"{zh}：{aimed.zh}{more.zh}")
 
-    return told
+    return format_data
 
 
 def _format_healed(data: Mapping[str, Any]) -> Text:

@@ -119,14 +119,14 @@ def drill_resume(
     from commands import drills as c
     from dr_drills.drills.planning import DrillOptions
 
-    asked = DrillOptions(
+    options = DrillOptions(
         approval=approval,
         plan=plan,
         break_glass=break_glass,
         signature_files=tuple(signed),
         attestation_files=tuple(vouched),
     )
-    return c.resume_drill(console, path, run, asked)
+    return c.resume_drill(console, path, run, options)
 
 
 @command(drill, "heal", "drill")

@@ -62,11 +62,11 @@ def show_scenario(console: Console, name: str) -> int:
     return 0
 
 
-def show_drill_plan(console: Console, path: Path, name: str, asked: DrillOptions) -> int:
+def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptions) -> int:
     """Show a drill's steps and predicted times without changing anything."""
     from dr_drills.drills.planning import plan_drill
 
-    planned = plan_drill(path, name, asked, find_lab, console.note)
+    planned = plan_drill(path, name, options, find_lab, console.note)
     refused = [one for one in planned.steps if one.refused]
     steps = [one.document() for one in planned.steps]
     console.print_document(
@@ -86,14 +86,14 @@ def show_drill_plan(console: Console, path: Path, name: str, asked: DrillOptions
     return GateRefused.exit_code if refused else 0
 
 
-def run_drill(console: Console, path: Path, name: str, asked: DrillOptions) -> int:
+def run_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
     """Run a drill and write its report. The exit code reflects the verdict."""
     from dr_drills.drills.drill import start_run
     from dr_drills.drills.planning import plan_drill
 
-    if asked.level == "tabletop":
-        return show_drill_plan(console, path, name, asked)
-    with start_run(plan_drill(path, name, asked, find_lab, console.note), asked, console.note) as open_run:
+    if options.level == "tabletop":
+        return show_drill_plan(console, path, name, options)
+    with start_run(plan_drill(path, name, options, find_lab, console.note), options, console.note) as open_run:
         return _execute_run(console, open_run)
 
 
@@ -117,11 +117,11 @@ def write_attestation(console: Console, path: Path, site: str, who: str, key: Pa
     return 0
 
 
-def resume_drill(console: Console, path: Path, name: str, asked: DrillOptions) -> int:
+def resume_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
     """Resume a run whose controller died."""
     from dr_drills.drills.drill import resume_run
 
-    with resume_run(path, name, asked, find_lab, console.note) as open_run:
+    with resume_run(path, name, options, find_lab, console.note) as open_run:
         return _execute_run(console, open_run)
 
 

@@ -6,7 +6,8 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 
-EXAMPLE_TOPOLOGY = "topology/quanzhou.yaml"
+_EXAMPLE = "topology/quanzhou.yaml"
+_SIGNER = "--as li.na --key ~/.ssh/id_ed25519"
 
 
 class CommandHelp(NamedTuple):
@@ -21,7 +22,7 @@ ROOT_HELP = CommandHelp(
         "Deploy, monitor and test a government cloud: two same-city active sites and one remote DR site.",
         "部署、监控和演练“同城双活、异地灾备”的政务云。",
     ),
-    ("govcloud init mycity", f"govcloud deploy {EXAMPLE_TOPOLOGY}", f"govcloud status {EXAMPLE_TOPOLOGY} --json"),
+    ("govcloud init mycity", f"govcloud deploy {_EXAMPLE}", f"govcloud status {_EXAMPLE} --json"),
 )
 
 GROUP_HELP: dict[str, CommandHelp] = {
@@ -30,25 +31,25 @@ GROUP_HELP: dict[str, CommandHelp] = {
             "List, export, import and verify the deployment state (Pulumi format).",
             "列出、导出、导入和校验部署状态（Pulumi 格式）。",
         ),
-        (f"govcloud state list {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud state list {_EXAMPLE}",),
     ),
     "secrets": CommandHelp(
         Text("List and renew certificates, passwords and keys.", "查看并轮换证书、口令与密钥。"),
-        (f"govcloud secrets list {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud secrets list {_EXAMPLE}",),
     ),
     "drill": CommandHelp(
         Text(
             "Run failure drills: inject faults, measure from the clients, always undo the faults, and write a report.",
             "演练各类故障：从外部测量，无论如何都会撤除故障，并出具报告。",
         ),
-        (f"govcloud drill run {EXAMPLE_TOPOLOGY} site-network-loss --site donghai",),
+        (f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",),
     ),
     "lab": CommandHelp(
         Text(
             "Run the sites of a topology as real OpenStack clouds on this machine.",
             "在本机上将拓扑中的数据中心运行为真实的 OpenStack 云。",
         ),
-        (f"govcloud lab up {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud lab up {_EXAMPLE}",),
     ),
     "report": CommandHelp(
         Text(
@@ -75,41 +76,35 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Validate topologies: report all errors at once, then warn about risky design choices.",
             "校验拓扑文件：一次列出全部错误，再对有风险的设计给出警告。",
         ),
-        (
-            f"govcloud validate {EXAMPLE_TOPOLOGY} --strict",
-            f"govcloud validate {EXAMPLE_TOPOLOGY} --to findings.sarif --to tests.xml",
-        ),
+        (f"govcloud validate {_EXAMPLE} --strict", f"govcloud validate {_EXAMPLE} --to findings.sarif --to tests.xml"),
     ),
     "assess": CommandHelp(
         Text(
             "Report which failures the design survives, which it does not and why, without deploying anything.",
             "在建设之前说明各中心能承受哪些故障、不能承受哪些及其原因。",
         ),
-        (
-            f"govcloud assess {EXAMPLE_TOPOLOGY} --open",
-            f"govcloud assess {EXAMPLE_TOPOLOGY} --base origin/main --to comment.md",
-        ),
+        (f"govcloud assess {_EXAMPLE} --open", f"govcloud assess {_EXAMPLE} --base origin/main --to comment.md"),
     ),
     "plan": CommandHelp(
         Text(
             "Show what deploy would change in each stack, without changing anything.",
             "逐个堆栈显示部署将做的变更；不做任何修改。",
         ),
-        (f"govcloud plan {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud plan {_EXAMPLE}",),
     ),
     "preflight": CommandHelp(
         Text(
             "Check that the sites meet the requirements for deploying the cloud.",
             "在首次变更之前，检查各数据中心是否具备建设条件。",
         ),
-        (f"govcloud preflight {EXAMPLE_TOPOLOGY}", f"govcloud preflight {EXAMPLE_TOPOLOGY} --site donghai --json"),
+        (f"govcloud preflight {_EXAMPLE}", f"govcloud preflight {_EXAMPLE} --site donghai --json"),
     ),
     "bundle": CommandHelp(
         Text(
             "Download all packages that hosts without internet access need. Run it on a machine that is online.",
             "在联网机器上收集无法访问互联网的主机所需的全部软件包。",
         ),
-        (f"govcloud bundle {EXAMPLE_TOPOLOGY}", f"govcloud bundle {EXAMPLE_TOPOLOGY} --refresh"),
+        (f"govcloud bundle {_EXAMPLE}", f"govcloud bundle {_EXAMPLE} --refresh"),
     ),
     "deploy": CommandHelp(
         Text(
@@ -117,9 +112,9 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "部署整个云：创建资源、配置主机，并验证每项服务。",
         ),
         (
-            f"govcloud deploy {EXAMPLE_TOPOLOGY}",
-            f"govcloud deploy {EXAMPLE_TOPOLOGY} --site donghai --until build --yes",
-            f"govcloud deploy {EXAMPLE_TOPOLOGY} --limit quorum --refresh",
+            f"govcloud deploy {_EXAMPLE}",
+            f"govcloud deploy {_EXAMPLE} --site donghai --until build --yes",
+            f"govcloud deploy {_EXAMPLE} --limit quorum --refresh",
         ),
     ),
     "status": CommandHelp(
@@ -127,21 +122,21 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Show the health of sites, services and WAN links. Anything unreachable is reported as unknown.",
             "显示数据中心、服务与线路的健康状态；不可达的对象显示为未知。",
         ),
-        (f"govcloud status {EXAMPLE_TOPOLOGY}", f"govcloud status {EXAMPLE_TOPOLOGY} --watch"),
+        (f"govcloud status {_EXAMPLE}", f"govcloud status {_EXAMPLE} --watch"),
     ),
     "recover": CommandHelp(
         Text(
             "Diagnose failures and their client impact; after confirmation, repair them or run the recovery plan.",
             "指出故障组件及其对客户端的影响；确认后执行修复或恢复方案。",
         ),
-        (f"govcloud recover {EXAMPLE_TOPOLOGY} --plan-only", f"govcloud recover {EXAMPLE_TOPOLOGY}"),
+        (f"govcloud recover {_EXAMPLE} --plan-only", f"govcloud recover {_EXAMPLE}"),
     ),
     "switchover": CommandHelp(
         Text(
             "Move the database primary to another site without data loss, for planned maintenance.",
             "计划内切换：由另一数据中心接替主库，不丢失数据。",
         ),
-        (f"govcloud switchover {EXAMPLE_TOPOLOGY} --to anxi",),
+        (f"govcloud switchover {_EXAMPLE} --to anxi",),
     ),
     "restore": CommandHelp(
         Text(
@@ -150,10 +145,10 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "将集群、数据库或单个表按时间点恢复到临时实例，与现网比对，并可回写到现网。",
         ),
         (
-            f"govcloud restore {EXAMPLE_TOPOLOGY}",
-            f"govcloud restore {EXAMPLE_TOPOLOGY} --at '10m ago' --table applications --put-back",
-            f"govcloud restore {EXAMPLE_TOPOLOGY} --rebuild",
-            f"govcloud restore {EXAMPLE_TOPOLOGY} --rehearse",
+            f"govcloud restore {_EXAMPLE}",
+            f"govcloud restore {_EXAMPLE} --at '10m ago' --table applications --put-back",
+            f"govcloud restore {_EXAMPLE} --rebuild",
+            f"govcloud restore {_EXAMPLE} --rehearse",
         ),
     ),
     "migrate": CommandHelp(
@@ -161,18 +156,18 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Move an application's data to another database service, such as the next major version.",
             "将应用的数据迁移到另一个数据库服务，例如下一个主版本。",
         ),
-        (f"govcloud migrate {EXAMPLE_TOPOLOGY} certificates --to citizen-db-17",),
+        (f"govcloud migrate {_EXAMPLE} certificates --to citizen-db-17",),
     ),
     "drift": CommandHelp(
         Text(
             "Compare the deployed resources with the topology, and the departments across sites.",
             "比对现网与拓扑，以及各数据中心之间部门的一致性。",
         ),
-        (f"govcloud drift {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud drift {_EXAMPLE}",),
     ),
     "destroy": CommandHelp(
         Text("Delete all resources that were deployed for this cloud.", "删除为该云部署的全部资源。"),
-        (f"govcloud destroy {EXAMPLE_TOPOLOGY}", f"govcloud destroy {EXAMPLE_TOPOLOGY} --site changle --yes"),
+        (f"govcloud destroy {_EXAMPLE}", f"govcloud destroy {_EXAMPLE} --site changle --yes"),
     ),
     "inventory": CommandHelp(
         Text(
@@ -180,9 +175,9 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "按 Ansible 动态清单协议输出主机组、主机及其变量（JSON）。",
         ),
         (
-            f"govcloud inventory {EXAMPLE_TOPOLOGY} --list",
-            f"govcloud inventory {EXAMPLE_TOPOLOGY} --host quorum-donghai-1",
-            f"govcloud inventory {EXAMPLE_TOPOLOGY} --out by-hand",
+            f"govcloud inventory {_EXAMPLE} --list",
+            f"govcloud inventory {_EXAMPLE} --host quorum-donghai-1",
+            f"govcloud inventory {_EXAMPLE} --out by-hand",
         ),
     ),
     "routes": CommandHelp(
@@ -190,27 +185,27 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "List the department subnets and their next hops, for the network team to configure routes.",
             "列出各部门子网及其下一跳，供网络管理方配置路由。",
         ),
-        (f"govcloud routes {EXAMPLE_TOPOLOGY}", f"govcloud routes {EXAMPLE_TOPOLOGY} --site donghai --json"),
+        (f"govcloud routes {_EXAMPLE}", f"govcloud routes {_EXAMPLE} --site donghai --json"),
     ),
     "secrets list": CommandHelp(
         Text("List the certificates and their expiry dates.", "列出各证书的到期日。"),
-        (f"govcloud secrets list {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud secrets list {_EXAMPLE}",),
     ),
     "secrets authority": CommandHelp(
         Text("Print the CA certificates that clients must trust.", "输出客户端须信任的 CA 证书。"),
-        (f"govcloud secrets authority {EXAMPLE_TOPOLOGY} > ca.crt",),
+        (f"govcloud secrets authority {_EXAMPLE} > ca.crt",),
     ),
     "secrets renew": CommandHelp(
         Text("Rotate secrets while the services keep running.", "在服务运行期间轮换密钥。"),
-        (f"govcloud secrets renew {EXAMPLE_TOPOLOGY}", f"govcloud secrets renew {EXAMPLE_TOPOLOGY} all"),
+        (f"govcloud secrets renew {_EXAMPLE}", f"govcloud secrets renew {_EXAMPLE} all"),
     ),
     "secrets schedule": CommandHelp(
         Text("Write a daily systemd timer that renews expiring certificates.", "生成每日续期到期证书的定时器。"),
-        (f"govcloud secrets schedule {EXAMPLE_TOPOLOGY} --to timers",),
+        (f"govcloud secrets schedule {_EXAMPLE} --to timers",),
     ),
     "state list": CommandHelp(
         Text("List the stacks of one cloud or of all clouds.", "列出某个云或所有云的堆栈。"),
-        ("govcloud state list", f"govcloud state list {EXAMPLE_TOPOLOGY}"),
+        ("govcloud state list", f"govcloud state list {_EXAMPLE}"),
     ),
     "state export": CommandHelp(
         Text(
@@ -229,8 +224,8 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "在没有状态的机器上，依据现网重建状态。",
         ),
         (
-            f"govcloud state recover {EXAMPLE_TOPOLOGY}",
-            f"govcloud state recover {EXAMPLE_TOPOLOGY} --site donghai --key ~/.ssh/id_ed25519",
+            f"govcloud state recover {_EXAMPLE}",
+            f"govcloud state recover {_EXAMPLE} --site donghai --key ~/.ssh/id_ed25519",
         ),
     ),
     "state verify": CommandHelp(
@@ -238,7 +233,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Check that every stack's state is readable, complete and has no pending operations.",
             "校验所有状态可读、完整且没有未完成的操作。",
         ),
-        ("govcloud state verify", f"govcloud state verify {EXAMPLE_TOPOLOGY}"),
+        ("govcloud state verify", f"govcloud state verify {_EXAMPLE}"),
     ),
     "join": CommandHelp(
         Text(
@@ -249,7 +244,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "drill list": CommandHelp(
         Text("List the available drill scenarios.", "列出全部演练场景。"),
-        ("govcloud drill list", f"govcloud drill list {EXAMPLE_TOPOLOGY}"),
+        ("govcloud drill list", f"govcloud drill list {_EXAMPLE}"),
     ),
     "drill show": CommandHelp(
         Text("Print the YAML source of a scenario.", "显示一个场景的 YAML 原文。"),
@@ -260,7 +255,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Show the steps and predicted times of a drill without running it (tabletop exercise).",
             "显示演练将执行的步骤与预计时间；不做任何操作（桌面推演）。",
         ),
-        (f"govcloud drill plan {EXAMPLE_TOPOLOGY} site-network-loss --site donghai",),
+        (f"govcloud drill plan {_EXAMPLE} site-network-loss --site donghai",),
     ),
     "drill run": CommandHelp(
         Text(
@@ -269,9 +264,9 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "执行演练：门禁检查、测量基线、注入故障、恢复、稳定观察、撤除故障、重新加入、核对数据、生成报告。",
         ),
         (
-            f"govcloud drill run {EXAMPLE_TOPOLOGY} site-network-loss --site donghai",
-            f"govcloud drill run {EXAMPLE_TOPOLOGY} both-active-lost --approval li.na.approval --allow-data-loss",
-            f"govcloud drill run {EXAMPLE_TOPOLOGY} failback --site donghai",
+            f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",
+            f"govcloud drill run {_EXAMPLE} both-active-lost --approval li.na.approval --allow-data-loss",
+            f"govcloud drill run {_EXAMPLE} failback --site donghai",
         ),
     ),
     "drill approve": CommandHelp(
@@ -279,9 +274,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Sign, as the second approver, a plan that may lose data. The run checks it against the approvers file.",
             "作为第二人对可能丢失数据的计划签名；执行时依据批准人文件核验。",
         ),
-        (
-            f"govcloud drill approve {EXAMPLE_TOPOLOGY} --plan SHA256 --as li.na --key ~/.ssh/id_ed25519 --to li.na.approval",
-        ),
+        (f"govcloud drill approve {_EXAMPLE} --plan SHA256 {_SIGNER} --to li.na.approval",),
     ),
     "drill vouch": CommandHelp(
         Text(
@@ -289,90 +282,82 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Needed when both its hosts and its OpenStack API are unreachable.",
             "签署断电确认，证明失效中心的数据库已关闭；在其主机与云平台均不可达时使用。",
         ),
-        (
-            f"govcloud drill vouch {EXAMPLE_TOPOLOGY} --site donghai --as li.na --key ~/.ssh/id_ed25519 --to donghai.off",
-        ),
+        (f"govcloud drill vouch {_EXAMPLE} --site donghai {_SIGNER} --to donghai.off",),
     ),
     "drill resume": CommandHelp(
         Text(
             "Resume a run whose controller died. Steps with an unknown outcome are checked against the cloud first.",
             "继续执行因控制程序终止而中断的演练；结果未知的步骤会先到现网核实。",
         ),
-        (f"govcloud drill resume {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud drill resume {_EXAMPLE}",),
     ),
     "drill heal": CommandHelp(
         Text(
             "Undo the faults of one run, or of all unfinished runs. Safe to repeat.",
             "撤除一次或所有未结束演练的全部故障；可重复执行。",
         ),
-        (f"govcloud drill heal {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud drill heal {_EXAMPLE}",),
     ),
     "drill history": CommandHelp(
         Text("List the drill runs and automatic failovers of a cloud.", "列出某个云的历次演练与自动切换记录。"),
-        (f"govcloud drill history {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud drill history {_EXAMPLE}",),
     ),
     "drill schedule": CommandHelp(
         Text(
             "Write systemd timers for the topology's drills. A missed drill runs late only within its time window.",
             "为拓扑中的演练生成 systemd 定时器；错过的演练仅在时间窗口内补做。",
         ),
-        (f"govcloud drill schedule {EXAMPLE_TOPOLOGY} --to timers",),
+        (f"govcloud drill schedule {_EXAMPLE} --to timers",),
     ),
     "lab check": CommandHelp(
         Text(
             "Check whether this machine can run the lab, and list what is missing.",
             "检查本机能否运行实验环境，并指出缺少什么。",
         ),
-        (f"govcloud lab check {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud lab check {_EXAMPLE}",),
     ),
     "lab up": CommandHelp(
         Text(
             "Start the sites of a topology as real OpenStack clouds and write clouds.yaml.",
             "把拓扑中的数据中心建成真实的 OpenStack，并写出 clouds.yaml。",
         ),
-        (f"govcloud lab up {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud lab up {_EXAMPLE}",),
     ),
     "lab down": CommandHelp(
         Text("Stop the lab and remove everything it created.", "拆除实验环境，并清除其创建的全部内容。"),
-        (f"govcloud lab down {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud lab down {_EXAMPLE}",),
     ),
     "lab status": CommandHelp(
         Text("Show which parts of the lab are running.", "显示实验环境的运行情况。"),
-        (f"govcloud lab status {EXAMPLE_TOPOLOGY}",),
+        (f"govcloud lab status {_EXAMPLE}",),
     ),
     "lab cut": CommandHelp(
         Text(
             "Disconnect sites, links, carriers or hosts. Traffic within a disconnected site is not affected.",
             "切断数据中心、线路、运营商或主机；数据中心内部不受影响。",
         ),
-        (
-            f"govcloud lab cut {EXAMPLE_TOPOLOGY} --site donghai",
-            f"govcloud lab cut {EXAMPLE_TOPOLOGY} --link donghai-anxi-unicom",
-        ),
+        (f"govcloud lab cut {_EXAMPLE} --site donghai", f"govcloud lab cut {_EXAMPLE} --link donghai-anxi-unicom"),
     ),
     "lab slow": CommandHelp(
         Text(
             "Degrade WAN links: add latency or packet loss, or limit bandwidth.",
             "劣化线路：增加时延、丢包，或限制带宽。",
         ),
-        (f"govcloud lab slow {EXAMPLE_TOPOLOGY} --carrier telecom --latency 20 --loss 1",),
+        (f"govcloud lab slow {_EXAMPLE} --carrier telecom --latency 20 --loss 1",),
     ),
     "lab heal": CommandHelp(
         Text(
             "Undo `lab cut` and `lab slow`, everywhere or for the given targets.",
             "撤销全部或指定对象的断网与线路劣化。",
         ),
-        (f"govcloud lab heal {EXAMPLE_TOPOLOGY}", f"govcloud lab heal {EXAMPLE_TOPOLOGY} --site donghai"),
+        (f"govcloud lab heal {_EXAMPLE}", f"govcloud lab heal {_EXAMPLE} --site donghai"),
     ),
     "lab power": CommandHelp(
         Text(
             "Cut the power of sites, feeds or hosts abruptly, or restore it and restart what was running.",
             "立即切断数据中心、供电线路或主机的电源，或恢复供电并重启断电前运行的服务。",
         ),
-        (
-            f"govcloud lab power off {EXAMPLE_TOPOLOGY} --feed grid-west",
-            f"govcloud lab power on {EXAMPLE_TOPOLOGY} --feed grid-west",
-        ),
+        (f"govcloud lab power off {_EXAMPLE} --feed grid-west", f"govcloud lab power on {_EXAMPLE} --feed grid-west"),
     ),
     "lab shell": CommandHelp(
         Text(
@@ -380,8 +365,8 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "在主机或数据中心的运维终端上打开命令行。",
         ),
         (
-            f"govcloud lab shell {EXAMPLE_TOPOLOGY} citizen-db-donghai-1",
-            f"govcloud lab shell {EXAMPLE_TOPOLOGY} donghai -- ping -c 1 10.250.0.1",
+            f"govcloud lab shell {_EXAMPLE} citizen-db-donghai-1",
+            f"govcloud lab shell {_EXAMPLE} donghai -- ping -c 1 10.250.0.1",
         ),
     ),
     "report show": CommandHelp(
@@ -399,7 +384,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Print the latest drill and restore test results as Prometheus metrics.",
             "以 Prometheus 格式输出最近的演练与恢复测试结果。",
         ),
-        (f"govcloud report metrics {EXAMPLE_TOPOLOGY} > drills.prom",),
+        (f"govcloud report metrics {_EXAMPLE} > drills.prom",),
     ),
     "report verify": CommandHelp(
         Text(

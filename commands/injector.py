@@ -17,7 +17,7 @@ def find_lab(cloud: Cloud) -> LabAccess | None:
     from lab.up import load_sites
     from lab.wan.wiring import wiring_file
 
-    place = resolve_layout(cloud.name)
-    if not wiring_file(place.run).exists():
+    layout = resolve_layout(cloud.name)
+    if not wiring_file(layout.run).exists():
         return None
-    return LabAccess(LabInjector(cloud, place), lambda: load_sites(cloud, place))
+    return LabAccess(LabInjector(cloud, layout), lambda: load_sites(cloud, layout))

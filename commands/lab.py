@@ -113,8 +113,8 @@ def show_lab_status(console: Console, path: Path) -> int:
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    place = resolve_layout(cloud.name)
-    rows, lines = read_lab_status(cloud, place), read_link_statuses(place.run)
+    layout = resolve_layout(cloud.name)
+    rows, lines = read_lab_status(cloud, layout), read_link_statuses(layout.run)
     healthy = all(row.state == "up" for row in rows) and all(line.state == "up" for line in lines)
     sites = [
         {
@@ -128,7 +128,7 @@ def show_lab_status(console: Console, path: Path) -> int:
         }
         for r in rows
     ]
-    faults = fault_rows(read_faults(place.run))
+    faults = fault_rows(read_faults(layout.run))
     console.print_document(
         {"ok": healthy, "exit_code": int(not healthy), "sites": sites, "lines": link_rows(lines), "faults": faults}
     )

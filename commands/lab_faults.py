@@ -68,8 +68,8 @@ def _print_faults(console: Console, path: Path, faults: Sequence[NetworkFault]) 
     """Print the faults that are currently active."""
     console.print_document({"ok": True, "exit_code": 0, "faults": fault_rows(faults)})
     for fault in faults:
-        place = f"{fault.site}/" if fault.site else ""
-        name = f"{fault.kind} {place}{fault.name}"
+        site_prefix = f"{fault.site}/" if fault.site else ""
+        name = f"{fault.kind} {site_prefix}{fault.name}"
         console.say(
             Text(f"disconnected: {name}", f"已切断：{name}")
             if fault.act == "cut"

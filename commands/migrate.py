@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import asdict
 from pathlib import Path
 
-from commands.maintenance import Maintenance
 from commands.plays import create_play_terminal
 from govcloud.console import Console, Table
 from govcloud.errors import WrongUsage
 from govcloud.text import Text
+from operations.deploy import Maintenance
 
 COLUMNS = (Text("table", "表"), Text("rows, equal on both sides", "行数（两端一致）"))
 
@@ -24,27 +24,27 @@ def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, 
         )
     with steps.open_databases(path, app, to, console.note) as (old, new):
         source = old.service.name
-        answer = {"ok": True, "exit_code": 0, "from": source, "to": to, "cut_over": cut_over}
+        document = {"ok": True, "exit_code": 0, "from": source, "to": to, "cut_over": cut_over}
         if cancel:
             steps.cancel_migration(old, new)
             console.say(Text(f"{app} can access {source} again", f"{source} 已对 {app} 开放"))
-            console.print_document(answer)
+            console.print_document(document)
             return
         if cut_over:
-            stops = Text(f"{app} will be down until the next deployment", f"{app} 将停止服务，直至下次部署")
-            Maintenance(path, create_play_terminal(console), yes).confirm(stops)
+            downtime_warning = Text(f"{app} will be down until the next deployment", f"{app} 将停止服务，直至下次部署")
+            Maintenance(path, create_play_terminal(console), yes).confirm(downtime_warning)
         copied = (steps.cut_over if cut_over else steps.copy_snapshot)(old, new)
     console.print_table(Table(COLUMNS, tuple((table, f"{rows:,}") for table, rows in copied.rows.items())))
     console.say(Text(f"copied and compared in {copied.seconds:g} s", f"复制并比对用时 {copied.seconds:g} 秒"))
     for name in copied.kept:
         console.say(Text(f"the replaced data is kept as {name}", f"被替换的数据保留为 {name}"))
-    finish = Text(
+    next_step = Text(
         f"now replace {source} with {to} in services.{app}.uses, then run: govcloud deploy {path}",
         f"请将 services.{app}.uses 中的 {source} 改为 {to}，然后执行：govcloud deploy {path}",
     )
     console.say(
-        finish
+        next_step
         if cut_over
         else Text("this was a trial run; to migrate, add --cut-over", "本次为演练；正式迁移请加上 --cut-over")
     )
-    console.print_document(answer | asdict(copied))
+    console.print_document(document | asdict(copied))

@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
 
 from commands.durations import format_duration
+from commands.tables import run_tables
 from commands.terminal import ConsoleTerminal
 from govcloud.console import Cell, Console, Table
 from govcloud.text import Text
@@ -15,6 +16,7 @@ from govcloud.text import Text
 if TYPE_CHECKING:
     from playbooks.controller.progress import PlayBoard, PlayProgress
     from playbooks.controller.report import ConfigureReport
+    from stacks.rollout.report import RunReport
 
 _PLAY_COLUMNS = (
     Text("play", "步骤"),
@@ -41,21 +43,25 @@ MAX_TASK_NAME_LENGTH = 48
 
 
 class PlayTerminal(ConsoleTerminal):
-    """Implements playbooks.controller.configure.Terminal on top of a Console."""
+    """Implements operations.deploy.DeployTerminal on top of a Console."""
+
+    def show_build_result(self, report: RunReport) -> None:
+        """Print the tables of the build phase on stderr."""
+        self._print_progress_tables(run_tables(report))
 
     def watch_plays(self, board: PlayBoard) -> AbstractContextManager[None]:
         """Display play progress until the block ends. Without a terminal, print a line only when it changes."""
-        began, told = time.monotonic(), ""
+        started, last_line = time.monotonic(), ""
 
-        def news() -> Iterator[Text]:
-            nonlocal told
+        def changed_lines() -> Iterator[Text]:
+            nonlocal last_line
             for play in board.plays():
                 line = _progress_line(play)
-                if play.state == "running" and line.en != told:
-                    told, seconds = line.en, format_duration(time.monotonic() - began)
+                if play.state == "running" and line.en != last_line:
+                    last_line, seconds = line.en, format_duration(time.monotonic() - started)
                     yield Text(f"{seconds} {line.en}", f"{seconds} {line.zh}")
 
-        return self._display_progress(lambda: plays_table(board.plays()), news)
+        return self._display_progress(lambda: plays_table(board.plays()), changed_lines)
 
 
 def create_play_terminal(console: Console) -> PlayTerminal:
@@ -72,22 +78,22 @@ def configure_tables(report: ConfigureReport) -> Iterator[Table]:
     """Yield the tables of plays, of hosts whose result is not "unchanged", and of totals with the duration."""
     yield plays_table(report.plays)
     rows = tuple(
-        (end.host, end.site, _VERDICTS[end.verdict], str(end.changed or "-"))
-        for end in report.hosts
-        if end.verdict != "unchanged"
+        (result.host, result.site, _VERDICTS[result.verdict], str(result.changed or "-"))
+        for result in report.hosts
+        if result.verdict != "unchanged"
     )
     yield Table(_HOST_COLUMNS, rows)
-    counts = tuple(str(sum(end.verdict == verdict for end in report.hosts) or "-") for verdict in _VERDICTS)
-    heads = (*_VERDICTS.values(), Text("tasks changed", "变更任务"))
-    yield Table(heads, ((*counts, str(report.changed or "-")),) if report.hosts else (), title=_headline(report))
+    counts = tuple(str(sum(result.verdict == verdict for result in report.hosts) or "-") for verdict in _VERDICTS)
+    headings = (*_VERDICTS.values(), Text("tasks changed", "变更任务"))
+    yield Table(headings, ((*counts, str(report.changed or "-")),) if report.hosts else (), title=_headline(report))
 
 
 def _headline(report: ConfigureReport) -> Text:
-    took = format_duration(report.seconds)
-    if all(end.verdict == "unchanged" for end in report.hosts):
-        return Text(f"hosts: nothing to configure ({took})", f"主机：无需配置（{took}）")
-    word = Text("configured", "已配置") if report.exit_code == 0 else Text("incomplete", "未全部完成")
-    return Text(f"hosts: {word.en} ({took})", f"主机：{word.zh}（{took}）")
+    duration = format_duration(report.seconds)
+    if all(result.verdict == "unchanged" for result in report.hosts):
+        return Text(f"hosts: nothing to configure ({duration})", f"主机：无需配置（{duration}）")
+    outcome = Text("configured", "已配置") if report.exit_code == 0 else Text("incomplete", "未全部完成")
+    return Text(f"hosts: {outcome.en} ({duration})", f"主机：{outcome.zh}（{duration}）")
 
 
 def _play_row(play: PlayProgress) -> tuple[Cell, ...]:

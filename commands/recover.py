@@ -36,9 +36,9 @@ MAX_PLANS = 5
 
 @dataclass(frozen=True)
 class RecoverOptions:
-    """The options of `recover` and `switchover`: `to` is the site for the new primary; `asked` holds approvals."""
+    """The options of `recover` and `switchover`: `to` is the new primary's site; `drill_options` holds approvals."""
 
-    asked: DrillOptions
+    drill_options: DrillOptions
     to: str = ""
     plan_only: bool = False
     watch: bool = False
@@ -66,13 +66,13 @@ class RecoverResult:
 class CloudDiagnosis:
     """The result of one observation."""
 
-    outlook: RecoveryAssessment
+    assessment: RecoveryAssessment
     findings: tuple[RepairFinding, ...]
     clients: tuple[ClientImpact, ...]
 
     @property
     def is_healthy(self) -> bool:
-        return self.outlook.is_healthy and not self.findings
+        return self.assessment.is_healthy and not self.findings
 
 
 def recover(console: Console, path: Path, options: RecoverOptions) -> int:
@@ -118,36 +118,43 @@ class RecoverCommand:
             lock_for_repairs,
         )
 
-        console, opened = self._console, self._inspector.opened
-        if left := find_interrupted_recovery(opened):
-            console.note(Text(f"resuming {left}, which was interrupted", f"继续执行尚未结束的 {left}"))
+        console, connection = self._console, self._inspector.opened
+        if run_name := find_interrupted_recovery(connection):
+            console.note(Text(f"resuming {run_name}, which was interrupted", f"继续执行尚未结束的 {run_name}"))
             _execute_run(
-                console, resume_run(self._path, left, self._options.asked, find_lab, console.note), self.result
+                console,
+                resume_run(self._path, run_name, self._options.drill_options, find_lab, console.note),
+                self.result,
             )
-        if list_interrupted_repairs(opened.home):
-            with lock_for_repairs(opened.home, console.note):
-                for folder in list_interrupted_repairs(opened.home):
+        if list_interrupted_repairs(connection.home):
+            with lock_for_repairs(connection.home, console.note):
+                for folder in list_interrupted_repairs(connection.home):
                     name = folder.name
                     console.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
                     close_interrupted_repair(folder)
 
     def run(self) -> int:
         """Act and observe until the cloud is healthy or nothing more can be done; return the exit code."""
-        found = self._await_work() if self._options.watch else self._diagnose()
+        diagnosis = self._await_work() if self._options.watch else self._diagnose()
         self.result.findings = self.result.remaining
-        self._show(found)
+        self._show(diagnosis)
         if self._options.plan_only:
-            self.result.repairs = [{**one.repair.document(), "ok": None} for one in found.findings if one.repair]
-            output.show_repairs(self._console, found.findings)
-            output.show_plan(self._console, found.outlook)
-            return 0 if found.is_healthy else AnswerNo.exit_code
-        while not found.is_healthy and self._act(found):
-            found = self._diagnose()
-        self._show(found)
-        if found.is_healthy:
+            self.result.repairs = [
+                {**finding.repair.document(), "ok": None} for finding in diagnosis.findings if finding.repair
+            ]
+            output.show_repairs(self._console, diagnosis.findings)
+            output.show_plan(self._console, diagnosis.assessment)
+            return 0 if diagnosis.is_healthy else AnswerNo.exit_code
+        while not diagnosis.is_healthy and self._act(diagnosis):
+            diagnosis = self._diagnose()
+        self._show(diagnosis)
+        if diagnosis.is_healthy:
             return 0
-        if all(one.is_symptom or one.id == "service-not-ready" for one in found.findings) or self._plan_code:
-            for name in (name for name, advice in found.outlook.diagnoses.items() if not advice.leader):
+        if (
+            all(finding.is_symptom or finding.id == "service-not-ready" for finding in diagnosis.findings)
+            or self._plan_code
+        ):
+            for name in (name for name, service in diagnosis.assessment.diagnoses.items() if not service.leader):
                 line = f"govcloud restore {self._path} --service {name} --rebuild"
                 self._console.note(
                     Text(
@@ -155,26 +162,28 @@ class RecoverCommand:
                         f"若 {name} 的所有副本均已损坏，请执行：{line}",
                     )
                 )
-        return (self._plan_code if found.outlook.planned else 0) or AnswerNo.exit_code
+        return (self._plan_code if diagnosis.assessment.planned else 0) or AnswerNo.exit_code
 
-    def _act(self, found: CloudDiagnosis) -> bool:
+    def _act(self, diagnosis: CloudDiagnosis) -> bool:
         """Repair, run a plan, or wait for a moment. Return False if none of these can help."""
-        now, planned, progress = time.monotonic(), found.outlook.planned, self._progress
+        now, planned, progress = time.monotonic(), diagnosis.assessment.planned, self._progress
         # A repair could change the plan that a second person has signed.
-        is_signed = planned is not None and bool(self._options.asked.approval or self._options.asked.plan)
-        if (due := progress.select_due(found.findings, now)) and not (is_signed and not self._plans):
+        is_signed = planned is not None and bool(
+            self._options.drill_options.approval or self._options.drill_options.plan
+        )
+        if (due := progress.select_due(diagnosis.findings, now)) and not (is_signed and not self._plans):
             self._repair(due)
             return True
-        if planned and not progress.is_settling(found.findings, now):
+        if planned and not progress.is_settling(diagnosis.findings, now):
             is_repeat = bool(self._plan_code) and planned.script.courses == self._plans[-1].script.courses
             if is_repeat or len(self._plans) >= MAX_PLANS:
                 return False
-            self._run_plan(found, planned)
+            self._run_plan(diagnosis, planned)
             return True
-        if not planned and not progress.should_wait(found.findings, now):
+        if not planned and not progress.should_wait(diagnosis.findings, now):
             return False
-        if found.findings:
-            self._console.note(output.describe_wait(found.findings))
+        if diagnosis.findings:
+            self._console.note(output.describe_wait(diagnosis.findings))
         time.sleep(POLL_S)
         return True
 
@@ -182,7 +191,7 @@ class RecoverCommand:
         from dr_drills.failover.repair.execute import lock_for_repairs, run_repairs
 
         console, inspector = self._console, self._inspector
-        repairs = {one.repair for one in due if one.repair}
+        repairs = {finding.repair for finding in due if finding.repair}
         output.show_repairs(console, due)
         if not self._options.yes and not repairs <= self._confirmed:
             _require_confirmation(console, Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)"))
@@ -190,26 +199,28 @@ class RecoverCommand:
         results = []
         with lock_for_repairs(inspector.opened.home, console.note):
             # An automatic failover may have happened before the lock was taken or during the confirmation prompt.
-            if still_due := [one for one in self._diagnose().findings if one.repair in repairs]:
+            if still_due := [finding for finding in self._diagnose().findings if finding.repair in repairs]:
                 results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened.home)
         self._progress.record_attempts(repairs, time.monotonic())
-        self.result.repairs += [one.document() for one in results]
-        for text, error in ((output.describe_repair(one.repair), one.error) for one in results if one.error):
+        self.result.repairs += [outcome.document() for outcome in results]
+        for text, error in (
+            (output.describe_repair(outcome.repair), outcome.error) for outcome in results if outcome.error
+        ):
             console.note(Text(f"could not {text.en}: {error.en}", f"未能{text.zh}：{error.zh}"))
 
-    def _run_plan(self, found: CloudDiagnosis, planned: PlannedDrill) -> None:
+    def _run_plan(self, diagnosis: CloudDiagnosis, planned: PlannedDrill) -> None:
         from dr_drills.drills.drill import start_run
 
         console, options = self._console, self._options
-        self._show(found)
-        output.show_plan(console, found.outlook)
+        self._show(diagnosis)
+        output.show_plan(console, diagnosis.assessment)
         _confirm_plan(console, planned, options)
         self._plans.append(planned)
         # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
-        self._plan_code = _execute_run(console, start_run(planned, options.asked, console.note), self.result)
+        self._plan_code = _execute_run(console, start_run(planned, options.drill_options, console.note), self.result)
         self._progress.record_plan(time.monotonic())
         # The --plan digest applies to one plan only.
-        self._options = replace(options, asked=replace(options.asked, plan=""))
+        self._options = replace(options, drill_options=replace(options.drill_options, plan=""))
 
     def _diagnose(self) -> CloudDiagnosis:
         from dr_drills.drills.recovery import plan_recovery
@@ -217,35 +228,39 @@ class RecoverCommand:
         from dr_drills.failover.repair.guards import is_plan_needed
 
         state, path = self._inspector.observe(), shlex.quote(str(self._path))
-        findings = tuple(replace(one, command=one.command.replace("TOPOLOGY", path)) for one in diagnose_cloud(state))
-        outlook = plan_recovery(self._inspector.opened, state.worlds, self._options.to, partial(is_plan_needed, state))
+        findings = tuple(
+            replace(finding, command=finding.command.replace("TOPOLOGY", path)) for finding in diagnose_cloud(state)
+        )
+        assessment = plan_recovery(
+            self._inspector.opened, state.worlds, self._options.to, partial(is_plan_needed, state)
+        )
         self._progress.record_observation(state, findings, time.monotonic())
         result = self.result
         result.services, result.way_out = (
-            output.describe_services(outlook, state.clients),
-            output.describe_recovery_plan(outlook),
+            output.describe_services(assessment, state.clients),
+            output.describe_recovery_plan(assessment),
         )
-        result.remaining = [one.document() for one in findings]
-        result.clients = {one.service: one.document() for one in state.clients}
-        return CloudDiagnosis(outlook, findings, state.clients)
+        result.remaining = [finding.document() for finding in findings]
+        result.clients = {client.service: client.document() for client in state.clients}
+        return CloudDiagnosis(assessment, findings, state.clients)
 
     def _await_work(self) -> CloudDiagnosis:
         """Return the first diagnosis that has a repair or a plan; until then, print what changes."""
         before: object = None
         while True:
-            found = self._diagnose()
-            if found.outlook.planned or any(one.repair for one in found.findings):
-                return found
-            situations = [one.situation for one in found.outlook.diagnoses.values()]
-            if (now := (situations, {(one.id, one.where) for one in found.findings})) != before:
-                self._show(found)
+            diagnosis = self._diagnose()
+            if diagnosis.assessment.planned or any(finding.repair for finding in diagnosis.findings):
+                return diagnosis
+            situations = [service.situation for service in diagnosis.assessment.diagnoses.values()]
+            if (now := (situations, {(finding.id, finding.where) for finding in diagnosis.findings})) != before:
+                self._show(diagnosis)
             before = now
             time.sleep(WATCH_S)
 
-    def _show(self, found: CloudDiagnosis) -> None:
-        if found is not self._shown:
-            output.show_diagnosis(self._console, found.outlook, found.findings, found.clients)
-        self._shown = found
+    def _show(self, diagnosis: CloudDiagnosis) -> None:
+        if diagnosis is not self._shown:
+            output.show_diagnosis(self._console, diagnosis.assessment, diagnosis.findings, diagnosis.clients)
+        self._shown = diagnosis
 
 
 def switchover(console: Console, path: Path, options: RecoverOptions) -> int:
@@ -255,27 +270,27 @@ def switchover(console: Console, path: Path, options: RecoverOptions) -> int:
     from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
     from dr_drills.failover.repair.client_probes import probe_clients
 
-    opened, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
-    planned = plan_switchover(opened, options.to)
+    connection, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
+    planned = plan_switchover(connection, options.to)
     result.way_out = output.describe_plan(planned)
     console.print_table(planned_steps_table(planned.steps))
     if options.plan_only:
         return result.emit(console, 0)
     _confirm_plan(console, planned, options)
-    code = _execute_run(console, start_run(planned, options.asked, console.note), result)
-    outlook = RecoveryAssessment(
-        {name: diagnose_service(world) for name, world in observe_stable_states(opened).items()}
+    code = _execute_run(console, start_run(planned, options.drill_options, console.note), result)
+    assessment = RecoveryAssessment(
+        {name: diagnose_service(state) for name, state in observe_stable_states(connection).items()}
     )
-    clients = probe_clients(opened.fleet, opened.keys, opened.hosts)
-    result.services, to = output.describe_services(outlook, clients), planned.script.courses[0].case.to
-    result.clients = {one.service: one.document() for one in clients}
-    moved = all(outlook.diagnoses[name].leader == to for name in planned.script.services)
+    clients = probe_clients(connection.fleet, connection.keys, connection.hosts)
+    result.services, to = output.describe_services(assessment, clients), planned.script.courses[0].case.to
+    result.clients = {client.service: client.document() for client in clients}
+    moved = all(assessment.diagnoses[name].leader == to for name in planned.script.services)
     return result.emit(console, 0 if moved else code or AnswerNo.exit_code)
 
 
 def _confirm_plan(console: Console, planned: PlannedDrill, options: RecoverOptions) -> None:
     """Ask for confirmation, unless a required second approval is missing: then the run explains how to get it."""
-    if not options.yes and not (planned.needs_second_person and not options.asked.approval):
+    if not options.yes and not (planned.needs_second_person and not options.drill_options.approval):
         _require_confirmation(console, Text("Run this plan? (yes/no)", "执行该方案？(yes/no)"))
 
 

@@ -39,15 +39,15 @@ REPAIRS = {
 
 
 def show_diagnosis(
-    console: Console, outlook: RecoveryAssessment, findings: Sequence[RepairFinding], clients: Sequence[ClientImpact]
+    console: Console, assessment: RecoveryAssessment, findings: Sequence[RepairFinding], clients: Sequence[ClientImpact]
 ) -> None:
     """Print what has failed, the situation of each database, and what clients get."""
     for line in _list_findings(findings):
         console.say(line)
     has_cause = any(not one.is_symptom for one in findings)
-    for name, advice in outlook.diagnoses.items():
-        console.say(Text(f"{name}: {advice.problem.en}", f"{name}：{advice.problem.zh}"))
-        for line in () if advice.plan else _explain_no_plan(advice, has_cause=has_cause):
+    for name, diagnosis in assessment.diagnoses.items():
+        console.say(Text(f"{name}: {diagnosis.problem.en}", f"{name}：{diagnosis.problem.zh}"))
+        for line in () if diagnosis.plan else _explain_no_plan(diagnosis, has_cause=has_cause):
             console.say(line)
     for one in clients:
         served = SERVED[one.served]
@@ -64,12 +64,12 @@ def show_repairs(console: Console, findings: Sequence[RepairFinding]) -> None:
         console.say(Text(f"repair: {text.en}", f"修复：{text.zh}"))
 
 
-def show_plan(console: Console, outlook: RecoveryAssessment) -> None:
-    if outlook.planned:
-        for line in _summarize_plan(outlook.planned, outlook):
+def show_plan(console: Console, assessment: RecoveryAssessment) -> None:
+    if assessment.planned:
+        for line in _summarize_plan(assessment.planned, assessment):
             console.say(line)
-        console.print_table(planned_steps_table(outlook.planned.steps))
-        console.say(Text(f"plan {outlook.planned.digest}", f"计划 {outlook.planned.digest}"))
+        console.print_table(planned_steps_table(assessment.planned.steps))
+        console.say(Text(f"plan {assessment.planned.digest}", f"计划 {assessment.planned.digest}"))
 
 
 def describe_repair(repair: Repair) -> Text:
@@ -106,16 +106,16 @@ def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
         )
 
 
-def _explain_no_plan(advice: ServiceDiagnosis, *, has_cause: bool) -> Iterator[Text]:
+def _explain_no_plan(diagnosis: ServiceDiagnosis, *, has_cause: bool) -> Iterator[Text]:
     """Yield what the operator can do when there is no plan. Omit refused steps if they distract from a known cause."""
-    if advice.fix:
-        yield Text(f"  {advice.fix.en}", f"  {advice.fix.zh}")
-    for one in advice.refused if not has_cause or advice.situation in {"primary-lost", "majority-lost"} else ():
+    if diagnosis.fix:
+        yield Text(f"  {diagnosis.fix.en}", f"  {diagnosis.fix.zh}")
+    for one in diagnosis.refused if not has_cause or diagnosis.situation in {"primary-lost", "majority-lost"} else ():
         step, why = one.step.id, one.unmet
         yield Text(f"  {step} is not allowed: {why.en}", f"  不得执行 {step}：{why.zh}")
 
 
-def _summarize_plan(planned: PlannedDrill, outlook: RecoveryAssessment) -> Iterator[Text]:
+def _summarize_plan(planned: PlannedDrill, assessment: RecoveryAssessment) -> Iterator[Text]:
     """Yield the summary of a recovery plan: its predicted duration, possible data loss and required approvals."""
     title, seconds = planned.script.scenario.title, planned.predicted_s
     names = ", ".join(planned.script.services)
@@ -123,9 +123,9 @@ def _summarize_plan(planned: PlannedDrill, outlook: RecoveryAssessment) -> Itera
         f"recovery plan: {title.en} ({names}), about {seconds:.0f} s",
         f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒",
     )
-    yield from _describe_data_loss(planned, outlook.loss)
+    yield from _describe_data_loss(planned, assessment.loss)
     if planned.needs_second_person:
-        who = ", ".join(outlook.approvers)
+        who = ", ".join(assessment.approvers)
         yield Text(
             f"  needs approval by a second person: {who or 'no approvers are listed (docs/report.md#who-may-approve)'}",
             f"  须第二人批准：{who or '尚无批准人（见 docs/report.md#who-may-approve）'}",
@@ -160,7 +160,7 @@ def _describe_data_loss(planned: PlannedDrill, loss: DataLossEstimate | None) ->
         )
 
 
-def describe_services(outlook: RecoveryAssessment, clients: Sequence[ClientImpact]) -> dict[str, Any]:
+def describe_services(assessment: RecoveryAssessment, clients: Sequence[ClientImpact]) -> dict[str, Any]:
     """Return the situation of each database; it is `served` if it and all of its applications pass their probes."""
     return {
         name: {
@@ -172,19 +172,19 @@ def describe_services(outlook: RecoveryAssessment, clients: Sequence[ClientImpac
             "leader": one.leader or None,
             "refused": [{"step": r.step.id, "answer": str(r.answer)} for r in one.refused],
         }
-        for name, one in outlook.diagnoses.items()
+        for name, one in assessment.diagnoses.items()
     }
 
 
-def describe_recovery_plan(outlook: RecoveryAssessment) -> dict[str, Any] | None:
-    if outlook.planned is None:
+def describe_recovery_plan(assessment: RecoveryAssessment) -> dict[str, Any] | None:
+    if assessment.planned is None:
         return None
-    loss, now = outlook.loss, datetime.now(UTC)
+    loss, now = assessment.loss, datetime.now(UTC)
     return {
-        **describe_plan(outlook.planned),
+        **describe_plan(assessment.planned),
         "newest_at_dr": loss and loss.newest.isoformat(),
         "may_lose": loss and {"seconds": round(loss.seconds(now), 1), "rows": loss.rows(now)},
-        "approvers": list(outlook.approvers),
+        "approvers": list(assessment.approvers),
     }
 
 

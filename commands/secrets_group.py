@@ -65,11 +65,10 @@ def renew(
     due: m.OnlyDue = False,
     yes: o.Yes = False,
 ) -> int:
-    from commands.deployment import run_smoke_tests
-    from commands.maintenance import Maintenance
     from commands.plays import configure_tables, create_play_terminal
     from inventories.credentials import RenewalStage
     from inventories.renewal import SECRET_KINDS
+    from operations.deploy import Maintenance, run_smoke_tests
     from playbooks.controller.configure import configure
     from playbooks.controller.selection import ConfigureOptions
 
@@ -79,8 +78,8 @@ def renew(
             code="options-conflict",
         )
     _load_credentials(console, path)
-    terminal, asked = create_play_terminal(console), set(what or ())
-    names = tuple(name for name in SECRET_KINDS if asked & {name, m.Secret.ALL})
+    terminal, requested = create_play_terminal(console), set(what or ())
+    names = tuple(name for name in SECRET_KINDS if requested & {name, m.Secret.ALL})
     if names:
         for name in _FOLLOW_UP_NOTES.keys() & names:
             console.note(_FOLLOW_UP_NOTES[name])
@@ -141,7 +140,8 @@ def _warn_unfinished_rotation(console: Console, credentials: CloudSecrets, path:
         stage, resume_command = credentials.renewal.stage, f"govcloud secrets renew {path}"
         console.note(
             Text(
-                f"a rotation is unfinished (stage {stage}), so old secrets may still work. To finish it: {resume_command}",
+                f"a rotation is unfinished (stage {stage}), so old secrets may still work."
+                f" To finish it: {resume_command}",
                 f"轮换处于 {stage} 阶段，旧密钥可能仍然有效。完成轮换：{resume_command}",
             )
         )

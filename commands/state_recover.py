@@ -47,8 +47,8 @@ def recover_state(path: Path, options: RunOptions, keys: Sequence[Path], termina
     elif not (home.folder / SECRETS_FILE).exists():
         terminal.note(
             Text(
-                f"hosts cannot be configured until {home.folder / SECRETS_FILE} is restored from a backup: it holds their"
-                " certificates and passwords",
+                f"hosts cannot be configured until {home.folder / SECRETS_FILE} is restored from a backup:"
+                " it holds their certificates and passwords",
                 f"须先从备份恢复 {home.folder / SECRETS_FILE} 才能配置主机：其中有主机的证书与口令",
             )
         )

@@ -43,9 +43,9 @@ class ConsoleTerminal:
         self._console.note(text)
 
     def show(self, plan: PlanReport) -> None:
-        self.tell(confirm_tables(plan))
+        self._print_progress_tables(confirm_tables(plan))
 
-    def tell(self, tables: Iterable[Table]) -> None:
+    def _print_progress_tables(self, tables: Iterable[Table]) -> None:
         """Print tables on stderr with the progress output; stdout is reserved for the final result."""
         for table in tables:
             self._console.print_table(table, self._console.err)
@@ -65,8 +65,8 @@ class ConsoleTerminal:
         started = time.monotonic()
 
         def lines() -> Iterator[Text]:
-            for site, tally in board.snapshot().items():
-                yield _progress_line(site, tally, time.monotonic() - started)
+            for site, progress in board.snapshot().items():
+                yield _progress_line(site, progress, time.monotonic() - started)
 
         return self._display_progress(lambda: progress_table(board.snapshot(), time.monotonic() - started), lines)
 
@@ -106,28 +106,28 @@ def create_terminal(console: Console) -> ConsoleTerminal:
     return ConsoleTerminal(console)
 
 
-def progress_table(tallies: dict[str, SiteProgress], seconds: float) -> Table:
+def progress_table(progress_by_site: dict[str, SiteProgress], seconds: float) -> Table:
     """Return the progress table, given the elapsed seconds."""
-    return Table(_COLUMNS, tuple(_progress_row(site, tally, seconds) for site, tally in tallies.items()))
+    return Table(_COLUMNS, tuple(_progress_row(site, progress, seconds) for site, progress in progress_by_site.items()))
 
 
-def _progress_row(site: str, tally: SiteProgress, seconds: float) -> tuple[str, ...]:
+def _progress_row(site: str, progress: SiteProgress, seconds: float) -> tuple[str, ...]:
     # The resources that a replacement cascades to are not known in advance, so the total may grow.
-    total = f"/{max(tally.total, tally.done + tally.failed)}" if tally.total else ""
-    left = tally.time_left(seconds)
+    total = f"/{max(progress.total, progress.done + progress.failed)}" if progress.total else ""
+    left = progress.time_left(seconds)
     return (
         site,
-        f"{tally.done}{total}",
-        str(tally.running),
-        str(tally.failed),
-        f"{tally.rate(seconds):.1f}",
+        f"{progress.done}{total}",
+        str(progress.running),
+        str(progress.failed),
+        f"{progress.rate(seconds):.1f}",
         "-" if left is None else format_duration(left),
-        f"{tally.stacks}/{tally.all_stacks}",
+        f"{progress.stacks}/{progress.all_stacks}",
     )
 
 
-def _progress_line(site: str, tally: SiteProgress, seconds: float) -> Text:
-    _, done, running, failed, rate, left, stacks = _progress_row(site, tally, seconds)
+def _progress_line(site: str, progress: SiteProgress, seconds: float) -> Text:
+    _, done, running, failed, rate, left, stacks = _progress_row(site, progress, seconds)
     return Text(
         f"{site}: {done} done, {running} running, {failed} failed, {rate}/s, {left} left, stacks {stacks}",
         f"{site}：完成 {done}，进行中 {running}，失败 {failed}，每秒 {rate}，剩余 {left}，堆栈 {stacks}",

@@ -54,7 +54,10 @@ def build_validation_result(command: str, checked: Checked, subject: str = "") -
     from topology.formats.catalogue import RULES
     from topology.formats.render import build_document, build_suites, format_lines, list_notes, summarize_counts
 
-    rows = ((str(one.severity), one.id, str(one.place), one.message, one.fix) for one in checked.findings)
+    rows = (
+        (str(finding.severity), finding.id, str(finding.place), finding.message, finding.fix)
+        for finding in checked.findings
+    )
     return AnalysisResult(
         command=command,
         subject=subject,

@@ -1,4 +1,4 @@
-"""The command line: words, exit codes, one JSON document, two languages."""
+"""Tests of the command line: help, exit codes, JSON output and both languages."""
 
 from __future__ import annotations
 
@@ -28,38 +28,38 @@ from govcloud.errors import (
 from govcloud.text import Text
 from tests.stacks.city import write_city
 
-HEAVY = ("pulumi", "openstack", "ansible_runner", "pydantic", "yaml", "rich", "topology", "stacks", "lab")
-PROGRAM = Path(sys.executable).with_name("govcloud")
+HEAVY_PACKAGES = ("pulumi", "openstack", "ansible_runner", "pydantic", "yaml", "rich", "topology", "stacks", "lab")
+EXECUTABLE = Path(sys.executable).with_name("govcloud")
 
 
-def names() -> Iterator[str]:
+def command_names() -> Iterator[str]:
     for name, entry in get_command(cli.app).commands.items():  # type: ignore[attr-defined]  # the root is a group
         yield name
         yield from (f"{name} {sub}" for sub in getattr(entry, "commands", {}))
 
 
 @pytest.fixture
-def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def workdir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     return tmp_path
 
 
-@pytest.mark.parametrize("name", sorted(names()))
+@pytest.mark.parametrize("name", sorted(command_names()))
 def test_help_of_every_command_has_an_example(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """Each --help ends with a line that can be typed."""
+    """The help of each command includes an example command line."""
     code = run_cli(cli.app, [*name.split(), "--help"])
     shown = capsys.readouterr().out
     assert code == 0
     assert f"  govcloud {name}" in shown
 
 
-def test_words_and_commands_are_the_same_set() -> None:
-    """No command without words, no words without a command."""
-    assert set(names()) == set(COMMAND_HELP) | set(GROUP_HELP)
+def test_help_texts_match_the_registered_commands() -> None:
+    """Every command has a help text, and every help text has a command."""
+    assert set(command_names()) == set(COMMAND_HELP) | set(GROUP_HELP)
 
 
-def test_help_without_arguments_is_shown_with_2(capsys: pytest.CaptureFixture[str]) -> None:
-    """Nothing asked is wrong usage, answered with the help."""
+def test_no_arguments_prints_help_and_exits_2(capsys: pytest.CaptureFixture[str]) -> None:
+    """Running without arguments is a usage error that prints the help."""
     assert run_cli(cli.app, []) == 2
     assert "Usage: govcloud" in capsys.readouterr().out
 
@@ -67,56 +67,56 @@ def test_help_without_arguments_is_shown_with_2(capsys: pytest.CaptureFixture[st
 @pytest.mark.parametrize(
     "line", ["nope", "deploy", "deploy x --nope", "deploy x --parallel 0", "deploy x --engine magic"]
 )
-def test_wrong_usage_ends_with_2(line: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """Wrong words are told on stderr, with the way to the help."""
+def test_wrong_usage_exits_2(line: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """A usage error goes to stderr and mentions --help."""
     assert run_cli(cli.app, line.split()) == 2
-    told = capsys.readouterr()
-    assert "--help" in told.err
-    assert told.out == ""
+    output = capsys.readouterr()
+    assert "--help" in output.err
+    assert output.out == ""
 
 
 def test_wrong_usage_with_json_is_one_document(capsys: pytest.CaptureFixture[str]) -> None:
-    """Scripts get a document for every ending."""
+    """With --json, even a usage error is a JSON document."""
     assert run_cli(cli.app, ["deploy", "--json"]) == 2
     assert json.loads(capsys.readouterr().out)["error"]["kind"] == "WrongUsage"
 
 
-def test_missing_file_ends_with_3(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """What cannot be read is named."""
-    assert run_cli(cli.app, ["plan", str(home / "none.yaml")]) == 3
+def test_missing_file_exits_3(workdir: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The error names the unreadable file."""
+    assert run_cli(cli.app, ["plan", str(workdir / "none.yaml")]) == 3
     assert "none.yaml" in capsys.readouterr().err
 
 
-def test_broken_topology_ends_with_3_and_all_findings(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """A command that needs a topology tells every error of it."""
-    path = write_city(home, {"health": 1})
+def test_invalid_topology_exits_3_with_all_findings(workdir: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """A command that loads a topology reports all of its errors."""
+    path = write_city(workdir, {"health": 1})
     path.write_text(path.read_text().replace("vcpus: 1,", "vcpus: one,").replace("role: active", "roll: active", 1))
     assert run_cli(cli.app, ["plan", str(path), "--json"]) == 3
     assert len(json.loads(capsys.readouterr().out)["findings"]) >= 2
 
 
-def test_validate_of_a_broken_topology_ends_with_1(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Findings are the answer of validate, and the answer is no."""
-    path = write_city(home, {"health": 1})
+def test_validate_of_invalid_topology_exits_1(workdir: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """For `validate`, findings are a negative result, not invalid input."""
+    path = write_city(workdir, {"health": 1})
     path.write_text(path.read_text().replace("vcpus: 1,", "vcpus: one,"))
     assert run_cli(cli.app, ["validate", str(path)]) == 1
     assert "smalltown.yaml:11" in capsys.readouterr().out
 
 
-def test_deploy_of_an_unreachable_cloud_ends_with_its_code(
-    home: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+def test_deploy_without_clouds_yaml_entries_exits_3(
+    workdir: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Without entries in clouds.yaml every site is told once, and nothing is built."""
-    (home / "clouds.yaml").write_text("clouds: {}\n")
-    monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(home / "clouds.yaml"))
-    assert run_cli(cli.app, ["deploy", str(write_city(home, {"health": 1})), "--yes", "--json"]) == 3
+    """Each site that is missing from clouds.yaml gets an error."""
+    (workdir / "clouds.yaml").write_text("clouds: {}\n")
+    monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(workdir / "clouds.yaml"))
+    assert run_cli(cli.app, ["deploy", str(write_city(workdir, {"health": 1})), "--yes", "--json"]) == 3
     document = json.loads(capsys.readouterr().out)
     assert {error["where"] for error in document["errors"]} == {"east", "west"}
 
 
-def test_options_before_and_after_the_command_are_the_same(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """--json and --lang work at both places."""
-    path = str(write_city(home, {"health": 1}))
+def test_global_options_work_before_and_after_the_command(workdir: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """--json and --lang have the same effect in both positions."""
+    path = str(write_city(workdir, {"health": 1}))
     shown = []
     for line in (["--json", "--lang", "zh", "validate", path], ["validate", path, "--json", "--lang", "zh"]):
         run_cli(cli.app, line)
@@ -124,8 +124,8 @@ def test_options_before_and_after_the_command_are_the_same(home: Path, capsys: p
     assert shown[0] == shown[1]
 
 
-def test_language_asked_for_wins_over_the_locale() -> None:
-    """--lang, then LC_ALL, LC_MESSAGES, LANG."""
+def test_lang_option_overrides_the_locale() -> None:
+    """The order of precedence is --lang, LC_ALL, LC_MESSAGES, LANG."""
     chinese = {"LANG": "zh_CN.UTF-8"}
     assert choose_language(chinese) == "zh"
     assert choose_language({**chinese, "LC_ALL": "C.UTF-8"}) == "en"
@@ -133,17 +133,17 @@ def test_language_asked_for_wins_over_the_locale() -> None:
     assert choose_language({}) == "en"
 
 
-def test_messages_in_chinese_are_chinese(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """A failure speaks the language asked for."""
+def test_error_with_lang_zh_is_chinese(workdir: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """An error is printed in the requested language."""
     run_cli(cli.app, ["state", "export", "c.east.none", "--lang", "zh"])
-    assert "没有这个栈" in capsys.readouterr().err
+    assert "堆栈" in capsys.readouterr().err
 
 
 def test_help_in_a_chinese_locale_is_chinese() -> None:
-    """The locale chooses the language of the help."""
+    """The locale selects the language of the help."""
     environ = {"PATH": "/usr/bin:/bin", "LC_ALL": "zh_CN.UTF-8", "PYTHONUTF8": "1"}
     shown = subprocess.run(
-        [PROGRAM, "deploy", "--help"], env=environ, capture_output=True, text=True, timeout=30, check=True
+        [EXECUTABLE, "deploy", "--help"], env=environ, capture_output=True, text=True, timeout=30, check=True
     )
     assert "建设整个云" in shown.stdout
 
@@ -160,8 +160,8 @@ def test_help_in_a_chinese_locale_is_chinese() -> None:
         (Defect, 5),
     ],
 )
-def test_failures_end_with_their_code(failure: type[GovcloudError], code: int) -> None:
-    """Each kind of failure has its exit code."""
+def test_error_class_determines_the_exit_code(failure: type[GovcloudError], code: int) -> None:
+    """Each error class has a fixed exit code."""
 
     def work() -> int:
         raise failure(Text("a", "b"))
@@ -170,30 +170,30 @@ def test_failures_end_with_their_code(failure: type[GovcloudError], code: int) -
 
 
 @pytest.mark.parametrize(
-    ("error", "code", "words"),
+    ("error", "code", "expected"),
     [
         (KeyboardInterrupt(), 130, "interrupted"),
         (PermissionError(13, "Permission denied", "/x"), 3, "/x: Permission denied"),
         (OSError(28, "No space left on device", "/x"), 5, "/x: no space left"),
-        (RuntimeError("odd"), 5, "internal error, this is a defect: RuntimeError: odd"),
+        (RuntimeError("odd"), 5, "bug in govcloud): RuntimeError: odd"),
     ],
 )
 def test_exceptions_become_messages(
-    error: BaseException, code: int, words: str, capsys: pytest.CaptureFixture[str]
+    error: BaseException, code: int, expected: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """No traceback reaches a user who did not ask for one."""
+    """Without --debug, an exception is printed as a message with no traceback."""
 
     def work() -> int:
         raise error
 
     assert run_command(Console("en"), work) == code
-    told = capsys.readouterr().err
-    assert words in told
-    assert "Traceback" not in told
+    output = capsys.readouterr().err
+    assert expected in output
+    assert "Traceback" not in output
 
 
 def test_debug_shows_the_traceback(capsys: pytest.CaptureFixture[str]) -> None:
-    """--debug is for those who repair."""
+    """With --debug, an unexpected exception prints its traceback."""
 
     def work() -> int:
         raise RuntimeError("odd")
@@ -203,9 +203,9 @@ def test_debug_shows_the_traceback(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.slow
-def test_reader_that_went_away_leaves_the_exit_code(home: Path) -> None:
-    """`govcloud ... | head` ends with the code that the work deserved, and quietly."""
-    with subprocess.Popen([PROGRAM, "schema"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+def test_closed_stdout_keeps_the_exit_code(workdir: Path) -> None:
+    """`govcloud ... | head` exits with the command's own code and prints no error."""
+    with subprocess.Popen([EXECUTABLE, "schema"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         assert process.stdout
         process.stdout.close()
         assert process.wait(timeout=60) == 0
@@ -213,41 +213,50 @@ def test_reader_that_went_away_leaves_the_exit_code(home: Path) -> None:
         assert process.stderr.read() == ""
 
 
-def test_api_answers_cannot_steer_the_terminal() -> None:
-    """Escape sequences in what others say are taken out."""
+def test_control_characters_are_stripped_from_output() -> None:
+    """Text from an API cannot send escape sequences to the terminal."""
     assert strip_control_characters("a\x1b[31mb\x07\n泉州") == "a[31mb\n泉州"
     assert strip_control_characters("tax\u202egnp.exe\u200b\u2028\tok") == "taxgnp.exe\tok"
 
 
 @pytest.mark.slow
-def test_output_that_is_piped_has_no_colour(home: Path) -> None:
-    """Nobody wants escape sequences in a file, also when colour is forced."""
-    environ = {"PATH": "/usr/bin:/bin", "HOME": str(home), "GOVCLOUD_HOME": str(home / "home"), "FORCE_COLOR": "1"}
-    shown = subprocess.run([PROGRAM, "state", "verify"], env=environ, capture_output=True, check=True, timeout=60)
+def test_piped_output_has_no_colour(workdir: Path) -> None:
+    """Piped output has no escape sequences, even with FORCE_COLOR."""
+    environ = {
+        "PATH": "/usr/bin:/bin",
+        "HOME": str(workdir),
+        "GOVCLOUD_HOME": str(workdir / "home"),
+        "FORCE_COLOR": "1",
+    }
+    shown = subprocess.run([EXECUTABLE, "state", "verify"], env=environ, capture_output=True, check=True, timeout=60)
     assert b"stacks" in shown.stdout
     assert b"\x1b" not in shown.stdout + shown.stderr
 
 
-def test_import_of_cli_loads_no_room() -> None:
-    """--help and completion stay fast."""
-    line = f"import sys, cli; print([name for name in {HEAVY!r} if name in sys.modules])"
+def test_importing_cli_loads_no_heavy_package() -> None:
+    """Lazy imports keep --help and shell completion fast."""
+    line = f"import sys, cli; print([name for name in {HEAVY_PACKAGES!r} if name in sys.modules])"
     found = subprocess.run([sys.executable, "-c", line], capture_output=True, text=True, check=True, timeout=30)
     assert found.stdout.strip() == "[]"
 
 
 @pytest.mark.slow
-def test_help_costs_little_more_than_the_library_that_draws_it() -> None:
-    """The best of five runs against the same for `import typer`: 0.11 s of CPU against 0.09 s on an idle machine."""
+def test_help_costs_less_than_twice_importing_typer() -> None:
+    """In the best of five runs on an idle machine, --help takes 0.11 s of CPU and `import typer` 0.09 s."""
     help_, floor = zip(
-        *((_cpu_of(str(PROGRAM), "--help"), _cpu_of(sys.executable, "-c", LIBRARY)) for _ in range(5)), strict=True
+        *(
+            (_cpu_seconds(str(EXECUTABLE), "--help"), _cpu_seconds(sys.executable, "-c", IMPORT_TYPER))
+            for _ in range(5)
+        ),
+        strict=True,
     )
     assert min(help_) / min(floor) < 2
 
 
-LIBRARY = "import typer, typer.core, typer.main, typer.completion"
+IMPORT_TYPER = "import typer, typer.core, typer.main, typer.completion"
 
 
-def _cpu_of(*command: str) -> float:
+def _cpu_seconds(*command: str) -> float:
     line = "import resource, subprocess, sys; subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, timeout=30);"
     line += "used = resource.getrusage(resource.RUSAGE_CHILDREN); print(used.ru_utime + used.ru_stime)"
     shown: Any = subprocess.run([sys.executable, "-c", line, *command], capture_output=True, check=True, timeout=60)
@@ -255,18 +264,18 @@ def _cpu_of(*command: str) -> float:
 
 
 def test_version_is_printed(capsys: pytest.CaptureFixture[str]) -> None:
-    """--version needs no command."""
+    """--version works without a command."""
     assert run_cli(cli.app, ["--version"]) == 0
     assert capsys.readouterr().out.startswith("govcloud ")
 
 
 def test_completion_offers_commands() -> None:
-    """Shells complete the names of commands."""
+    """Shell completion offers command names."""
     environ = {
         "PATH": "/usr/bin:/bin",
         "_GOVCLOUD_COMPLETE": "complete_bash",
         "COMP_WORDS": "govcloud de",
         "COMP_CWORD": "1",
     }
-    shown = subprocess.run([PROGRAM], env=environ, capture_output=True, text=True, check=True, timeout=30)
+    shown = subprocess.run([EXECUTABLE], env=environ, capture_output=True, text=True, check=True, timeout=30)
     assert set(shown.stdout.split()) == {"deploy", "destroy"}

@@ -1,4 +1,4 @@
-"""The town that commands are tried on."""
+"""Fixtures shared by the command tests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Plays a run that never was through the timeline, on a clock of its own."""
+"""Replays a simulated drill through the timeline printer, on a fake clock."""
 
 from __future__ import annotations
 
@@ -14,51 +14,51 @@ from tests.dr_drills.evidence.report.runs import CLIENTS, CLOCK_S
 
 
 @dataclass(frozen=True)
-class Somebody:
-    """A client by name only; what it did is told."""
+class FakeClient:
+    """A client that only has a name; its attempts are supplied by the test."""
 
     name: str
     service: str
     kind: ClientKind
 
     def attempt(self, marker: str) -> Attempt:
-        raise AssertionError(f"nobody tries: {marker}")
+        raise AssertionError(f"unexpected attempt: {marker}")
 
     def close(self) -> None: ...
 
 
 @dataclass
-class Seen:
-    """What a watch would know at a time of the controller's clock."""
+class FakeClientMonitor:
+    """The attempts that a client monitor would have recorded by the time `now_s`."""
 
-    clients: Sequence[Somebody]
-    told: Sequence[Attempt]
+    clients: Sequence[FakeClient]
+    recorded: Sequence[Attempt]
     now_s: float = CLOCK_S
 
     def attempts(self, name: str = "") -> Sequence[Attempt]:
-        return [a for a in self.told if a.client == name and a.ended_s <= self.now_s]
+        return [a for a in self.recorded if a.client == name and a.ended_s <= self.now_s]
 
 
 class Terminal(io.StringIO):
-    """Text that was written to a terminal."""
+    """A text buffer that claims to be a terminal."""
 
     def isatty(self) -> bool:
         return True
 
 
-def people() -> tuple[Somebody, ...]:
-    return tuple(Somebody(name, service, ClientKind(kind)) for name, service, kind, _ in CLIENTS)
+def fake_clients() -> tuple[FakeClient, ...]:
+    return tuple(FakeClient(name, service, ClientKind(kind)) for name, service, kind, _ in CLIENTS)
 
 
-def play(events: Iterable[Event], seen: Seen, lang: str, until_t: float, err: io.StringIO) -> list[str]:
-    """Return the lines of a run's timeline, its clients being watched until `until_t` seconds after its begin."""
-    left = list(events)
+def play(events: Iterable[Event], seen: FakeClientMonitor, lang: str, until_t: float, err: io.StringIO) -> list[str]:
+    """Return the timeline of a run whose clients are monitored for the first `until_t` seconds."""
+    pending = list(events)
     timeline = DrillProgressPrinter(
         Console(lang, err=err), lambda: seen if seen.now_s < CLOCK_S + until_t else None, lambda: seen.now_s
     )
-    while left:
+    while pending:
         seen.now_s += POLL_S
-        while left and left[0].clock_s <= seen.now_s:
-            timeline.print_event(left.pop(0))
+        while pending and pending[0].clock_s <= seen.now_s:
+            timeline.print_event(pending.pop(0))
         timeline.print_client_status()
     return err.getvalue().splitlines()

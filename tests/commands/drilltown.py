@@ -1,4 +1,4 @@
-"""A town with two drills of its own and no lab, for the commands of drills."""
+"""A topology with two drills and no lab, for tests of the drill commands."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ drills:
 
 @pytest.fixture
 def topology(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Quanzhou under a name that no lab has, with two drills of its own, and a home with nothing in it."""
+    """Return the Quanzhou topology under a name that no lab uses, with two drills and an empty state directory."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     text = city.QUANZHOU.read_text(encoding="utf-8")
     text = text[: text.index("\ndrills:\n")].replace("cloud: quanzhou\n", f"cloud: {NAME}\n") + DRILLS

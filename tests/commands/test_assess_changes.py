@@ -1,4 +1,4 @@
-"""`--base REV` of `assess` and `validate`: what a change changes, in words, as JSON and as an exit code."""
+"""Tests of `assess --base` and `validate --base`: text, JSON and exit codes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ NEAR = ("latency_ms: 0.5", "latency_ms: 0.01")
 
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Return a committed topology that keeps its promises."""
+    """Return the path of a committed topology that meets its objectives."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     (tmp_path / "clouds").mkdir()
@@ -35,38 +35,38 @@ def change(path: Path, old: str, new: str) -> None:
     path.write_text(path.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
 
 
-def risky(path: Path) -> None:
-    """Take the portal's server at the DR site away."""
+def remove_dr_portal(path: Path) -> None:
+    """Remove the portal's server at the DR site."""
     change(path, SAFE, PORTAL)
 
 
-def test_assess_since_a_revision_says_what_a_change_breaks(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Nothing without a change; then the failure, the servers, and exit code 1."""
+def test_assess_with_base_reports_regressions(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """An unchanged topology passes; a harmful change lists the failure and the servers and exits with 1."""
     assert run_cli(cli.app, ["assess", str(path), "--base", "HEAD"]) == 0
     capsys.readouterr()
-    risky(path)
+    remove_dr_portal(path)
 
     assert run_cli(cli.app, ["assess", str(path), "--base", "HEAD"]) == 1
-    told = capsys.readouterr()
-    assert "at HEAD it was" in told.out
-    assert "portal" in told.out
-    assert "this change breaks what a tier promises" in told.err
+    output = capsys.readouterr()
+    assert "at HEAD it was" in output.out
+    assert "portal" in output.out
+    assert "violate a tier's objectives" in output.err
 
 
-def test_assess_since_a_revision_speaks_chinese(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """No line is as in English, but for a row of numbers."""
-    risky(path)
-    told = []
+def test_assess_with_base_is_translated_to_chinese(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Every line differs from the English output, except a row of numbers."""
+    remove_dr_portal(path)
+    output = []
     for lang in ("en", "zh"):
         run_cli(cli.app, ["assess", str(path), "--base", "HEAD", "--lang", lang])
-        told.append({" ".join(line.split()) for line in capsys.readouterr().out.splitlines()})
+        output.append({" ".join(line.split()) for line in capsys.readouterr().out.splitlines()})
 
-    assert {line.split()[0] for line in set.intersection(*told)} == {"west"}
+    assert {line.split()[0] for line in set.intersection(*output)} == {"west"}
 
 
-def test_assess_since_a_revision_as_json_is_one_document(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """The counts of both sides, the verdicts and the servers."""
-    risky(path)
+def test_assess_with_base_prints_one_json_document(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The document has the counts of both revisions, the verdicts and the servers."""
+    remove_dr_portal(path)
     code = run_cli(cli.app, ["assess", str(path), "--base", "HEAD", "--json"])
     document = json.loads(capsys.readouterr().out)
 
@@ -75,8 +75,8 @@ def test_assess_since_a_revision_as_json_is_one_document(path: Path, capsys: pyt
     assert [(row["act"], row["servers"]) for row in document["servers"]] == [("delete", 1)]
 
 
-def test_topology_that_is_new_is_assessed_whole_and_passes(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Its portal does not outlive a site, but nobody has made that worse."""
+def test_new_topology_is_assessed_in_full_and_passes(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Its portal does not survive a site loss, but that is not a regression."""
     new = path.with_name("new.yaml")
     new.write_text(path.read_text(encoding="utf-8").replace(SAFE, PORTAL), encoding="utf-8")
 
@@ -89,32 +89,32 @@ def test_topology_that_is_new_is_assessed_whole_and_passes(path: Path, capsys: p
 
 @pytest.mark.parametrize("command", ["assess", "validate"])
 @pytest.mark.parametrize("revision", ["nowhere", ""])
-def test_revision_that_is_none_is_invalid_input(
+def test_invalid_base_revision_is_invalid_input(
     path: Path, command: str, revision: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """An empty variable of a CI job is no wish to compare with nothing."""
+    """An empty CI variable must not silently disable the comparison."""
     assert run_cli(cli.app, [command, str(path), "--base", revision]) == 3
     assert "origin/main" in capsys.readouterr().err
 
 
-def test_change_that_mends_the_errors_of_a_revision_passes(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """There is nothing to compare with, and the topology is assessed as a new one."""
+def test_change_that_fixes_an_invalid_base_passes(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """An invalid base cannot be compared, so the topology is assessed as new."""
     change(path, "role: active", "role: actif")
     git(path.parent, "commit", "-q", "-a", "-m", "second")
     change(path, "role: actif", "role: active")
 
     assert run_cli(cli.app, ["assess", str(path), "--base", "HEAD"]) == 0
-    assert "at HEAD it had errors: all of it is assessed" in capsys.readouterr().err
+    assert "invalid at HEAD" in capsys.readouterr().err
 
 
-def test_validate_since_a_revision_fails_for_new_findings_alone(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_validate_with_base_fails_only_for_new_findings(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """A topology with warnings passes until a change adds one."""
-    words = ["validate", str(path), "--strict", "--json"]
-    assert run_cli(cli.app, words) == 1
+    argv = ["validate", str(path), "--strict", "--json"]
+    assert run_cli(cli.app, argv) == 1
     capsys.readouterr()
-    assert run_cli(cli.app, [*words, "--base", "HEAD"]) == 0
+    assert run_cli(cli.app, [*argv, "--base", "HEAD"]) == 0
     assert json.loads(capsys.readouterr().out)["findings"] == []
 
     change(path, "ttl: 30s", "ttl: 30s, name: nowhere")
-    assert run_cli(cli.app, [*words, "--base", "HEAD"]) == 1
+    assert run_cli(cli.app, [*argv, "--base", "HEAD"]) == 1
     assert json.loads(capsys.readouterr().out)["findings"]

@@ -1,4 +1,4 @@
-"""The page of an assessment: whole by itself, safe whatever the names are, drawn by a browser without complaint."""
+"""Tests of the HTML assessment page: it is self-contained, escapes names and renders without errors."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ QUANZHOU = ROOT / "topology" / "quanzhou.yaml"
 RULER = """
 <!doctype html><meta charset="utf-8"><body>{frames}<script>
 onload = () => {{
-  const told = [...document.querySelectorAll("iframe")].map(frame => {{
+  const output = [...document.querySelectorAll("iframe")].map(frame => {{
     const page = frame.contentDocument, box = page.querySelector(".matrix").parentElement;
     const cells = [...page.querySelectorAll(".matrix tbody td, .matrix tbody th")];
     box.scrollLeft = box.scrollWidth;
@@ -37,7 +37,7 @@ onload = () => {{
       room: (edge.right - head.right) / 38,
     }};
   }});
-  document.body.textContent = JSON.stringify(told);
+  document.body.textContent = JSON.stringify(output);
 }};
 </script>
 """
@@ -55,8 +55,8 @@ def shown(path: Path, lang: str = "en") -> str:
     return render_page(build_assessment_report(load_cloud(path), "0" * 64), lang)
 
 
-def test_page_of_an_assessment_loads_nothing_from_anywhere() -> None:
-    """No script, no address, no style that its policy does not name; every element is closed."""
+def test_page_loads_no_external_resources() -> None:
+    """The page has no scripts, URLs or styles outside its content security policy, and all elements are closed."""
     text = shown(QUANZHOU)
     elements = Elements(text)
     names = {name for name, _ in elements.attributes}
@@ -67,8 +67,8 @@ def test_page_of_an_assessment_loads_nothing_from_anywhere() -> None:
     assert elements.open == []
 
 
-def test_page_of_hostile_titles_shows_them_as_text(tmp_path: Path) -> None:
-    """What stands in a topology never becomes markup, nor a template."""
+def test_page_escapes_markup_in_titles(tmp_path: Path) -> None:
+    """Text from a topology is never interpreted as HTML or as a template."""
     hostile = NASTY.replace("'", "")
     path = town(
         tmp_path, ("{zh: 小城,", f"{{zh: '{hostile}',"), ("{role: dr,", f"{{title: {{zh: '{hostile}'}}, role: dr,")
@@ -79,8 +79,8 @@ def test_page_of_hostile_titles_shows_them_as_text(tmp_path: Path) -> None:
     assert html.unescape(text).count(hostile) == 3
 
 
-def test_page_marks_what_does_not_survive_and_shows_no_none(tmp_path: Path) -> None:
-    """The city on the map, the failure opened; what a topology leaves out is left out."""
+def test_page_highlights_unsurvived_failures_and_omits_unset_values(tmp_path: Path) -> None:
+    """The map marks the city, the failure is expanded, and "None" never appears."""
     text = shown(QUANZHOU)
 
     assert text.count('class="city lost"') == 1
@@ -88,10 +88,10 @@ def test_page_marks_what_does_not_survive_and_shows_no_none(tmp_path: Path) -> N
     assert ">None<" not in shown(town(tmp_path))
 
 
-def test_assess_with_open_writes_the_page_and_shows_it(
+def test_assess_with_open_writes_and_opens_the_page(
     home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Below the home of govcloud unless a file is named; where no browser is, the file is."""
+    """The page goes under GOVCLOUD_HOME unless a file is given; without a browser its path is printed."""
     opened: list[str] = []
     monkeypatch.setattr(webbrowser, "open", lambda address: bool(opened.append(address)))
     path, file = str(town(tmp_path)), tmp_path / "page.html"
@@ -105,28 +105,28 @@ def test_assess_with_open_writes_the_page_and_shows_it(
     assert len(opened) == 1
 
 
-def test_page_of_an_assessment_is_drawn_without_complaint(tmp_path: Path) -> None:
-    """The policy of the page blocks nothing of it."""
-    told, picture = drawn_by_a_browser(tmp_path, shown(QUANZHOU, "zh"), "--window-size=390,1500")
+def test_page_renders_without_browser_errors(tmp_path: Path) -> None:
+    """The content security policy blocks none of the page's own content."""
+    output, picture = drawn_by_a_browser(tmp_path, shown(QUANZHOU, "zh"), "--window-size=390,1500")
 
-    assert "CONSOLE" not in told
+    assert "CONSOLE" not in output
     assert picture.stat().st_size > 30_000
 
 
 @pytest.mark.parametrize("width", [390, 1280])
-def test_page_of_an_assessment_fits_a_screen_and_its_matrix_is_readable(tmp_path: Path, width: int) -> None:
-    """Nothing sticks out; however far a matrix is pushed, its rows keep their names beside at least four columns."""
+def test_page_fits_the_screen_with_a_readable_matrix(tmp_path: Path, width: int) -> None:
+    """Nothing overflows, and a scrolled matrix keeps its row names beside at least four columns."""
     pages = [shown(ROOT / "topology" / f"{name}.yaml", lang) for name in ("quanzhou", "ouhai") for lang in ("en", "zh")]
 
-    for found in sizes(tmp_path, pages, width):
+    for found in measure_pages(tmp_path, pages, width):
         assert found["wide"] <= width
         assert found["cut"] == 0
         assert abs(found["head"]) <= 2
         assert found["room"] >= 4
 
 
-def sizes(folder: Path, pages: list[str], width: int) -> list[dict[str, Any]]:
-    """Return what a browser measures of pages on a screen of this width."""
+def measure_pages(folder: Path, pages: list[str], width: int) -> list[dict[str, Any]]:
+    """Return the dimensions that a browser measures for the pages at this screen width."""
     browser = next(filter(None, map(shutil.which, BROWSERS)), None)
     if browser is None:
         pytest.skip(f"no browser to look at the page with: none of {', '.join(BROWSERS)} is on PATH")

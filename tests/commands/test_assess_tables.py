@@ -1,4 +1,4 @@
-"""`govcloud assess`: a short answer, tables, one document, exit codes."""
+"""Tests of `govcloud assess`: summary, tables, JSON document and exit codes."""
 
 from __future__ import annotations
 
@@ -32,25 +32,25 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "home"
 
 
-def answered(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, dict[str, Any]]:
-    code = run_cli(cli.app, ["assess", *words, "--json"])
+def run_assess(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, dict[str, Any]]:
+    code = run_cli(cli.app, ["assess", *argv, "--json"])
     document: dict[str, Any] = json.loads(capsys.readouterr().out)
     return code, document
 
 
-def test_assess_of_the_flagship_begins_with_the_answer(capsys: pytest.CaptureFixture[str]) -> None:
-    """How many are survived, which not, why; the exit code says that a promise is broken."""
+def test_assess_of_the_example_starts_with_a_summary(capsys: pytest.CaptureFixture[str]) -> None:
+    """The summary says which failures are not survived and why; the exit code reports a missed objective."""
     assert run_cli(cli.app, ["assess", str(QUANZHOU)]) == 1
-    told = capsys.readouterr()
+    output = capsys.readouterr()
 
-    assert told.out.splitlines()[0] == "quanzhou survives 157 of 158 single failures by itself"
-    assert "GB/T 20988-2007" in told.out
-    assert "not assessed: " in told.out
-    assert "a single failure breaks what a tier promises" in told.err
+    assert output.out.splitlines()[0] == "quanzhou survives 157 of 158 single failures automatically"
+    assert "GB/T 20988-2007" in output.out
+    assert "not assessed: " in output.out
+    assert "RTO or RPO" in output.err
 
 
 def test_assess_in_chinese_has_no_english_sentence(capsys: pytest.CaptureFixture[str]) -> None:
-    """Names apart, every line is Chinese."""
+    """Apart from names, every line is Chinese."""
     run_cli(cli.app, ["assess", str(QUANZHOU), "--lang", "zh"])
     lines = capsys.readouterr().out.splitlines()
 
@@ -58,9 +58,9 @@ def test_assess_in_chinese_has_no_english_sentence(capsys: pytest.CaptureFixture
     assert [line for line in lines if line.isascii()] == []
 
 
-def test_assess_as_json_holds_what_other_outputs_print(capsys: pytest.CaptureFixture[str]) -> None:
-    """Counts add up, every failure has its parts, every outcome a subject that is described."""
-    code, document = answered(capsys, str(QUANZHOU))
+def test_assess_json_is_complete_and_consistent(capsys: pytest.CaptureFixture[str]) -> None:
+    """The counts add up, every failure has its parts, and every outcome refers to a described subject."""
+    code, document = run_assess(capsys, str(QUANZHOU))
     grades = ("kept", "person", "unknown", "broken", "down")
 
     assert (code, document["ok"], document["exit_code"]) == (1, False, 1)
@@ -73,16 +73,14 @@ def test_assess_as_json_holds_what_other_outputs_print(capsys: pytest.CaptureFix
     assert {term["id"] for one in outcomes for term in one["terms"]} <= set(document["terms"])
 
 
-def test_assess_with_reports_at_home_says_when_a_loss_was_drilled(
-    home: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """A drill of this cloud is evidence, and its seconds go before the planner's; a damaged report is none."""
+def test_assess_uses_drill_reports_as_evidence(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Measured times from this cloud's drills replace the estimates; a damaged report is ignored."""
     for name, text in (("good", json.dumps(DRILL)), ("torn", '{"run": ')):
         folder = home / "stacks" / "quanzhou" / "drills" / name
         folder.mkdir(parents=True)
         (folder / "report.json").write_text(text, encoding="utf-8")
 
-    _, document = answered(capsys, str(QUANZHOU))
+    _, document = run_assess(capsys, str(QUANZHOU))
     tiers = document["standards"]["GB/T 20988"]["tiers"]
 
     assert [one["run"] for one in document["drills"]] == [DRILL["run"]]
@@ -90,23 +88,21 @@ def test_assess_with_reports_at_home_says_when_a_loss_was_drilled(
     assert 21.5 in {one["seconds"] for row in document["failures"] for one in row["outcomes"]}
 
 
-def test_assess_of_a_cloud_that_keeps_its_promises_ends_with_0(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """One server more at the DR site, and the loss of the only active one leaves time for people to decide."""
+def test_assess_with_all_objectives_met_exits_0(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """With one more DR server, losing the only active site leaves time for a manual decision."""
     portal = (
         "portal: {template: small, tier: standard, count: 2}",
         "portal: {template: small, tier: standard, count: 2, dr_count: 1}",
     )
     kept = town(tmp_path, portal)
 
-    code, document = answered(capsys, str(kept))
+    code, document = run_assess(capsys, str(kept))
 
     assert (code, document["singles"]["person"], document["singles"]["down"]) == (0, 3, 0)
 
 
-def test_assess_of_a_topology_with_errors_names_them(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """What cannot be read cannot be assessed."""
+def test_assess_of_invalid_topology_lists_its_errors(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """An invalid topology is not assessed."""
     broken = town(tmp_path, ("role: active", "role: actif"))
 
     assert run_cli(cli.app, ["assess", str(broken)]) == 3

@@ -1,4 +1,4 @@
-"""The Markdown comment: found again by its first line, and text from a topology stays text."""
+"""Tests of the Markdown review comment: its marker line and the escaping of topology text."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.topology.formats.test_render import HOSTILE, NOTE, checked
 from topology.diagnostics.findings import Finding
 
 
-def said(*findings: Finding, subject: str = "", lang: str = "en") -> str:
+def comment_for(*findings: Finding, subject: str = "", lang: str = "en") -> str:
     return render_comment(answer(*findings, subject=subject), lang)
 
 
@@ -22,17 +22,17 @@ def answer(*findings: Finding, subject: str = "") -> AnalysisResult:
     return build_validation_result("validate", checked(*findings), subject)
 
 
-def test_comment_begins_with_the_same_hidden_line_and_the_answer() -> None:
-    """Whatever was found, and in either language."""
-    told = [said(), said(HOSTILE), said(HOSTILE, lang="zh")]
+def test_comment_starts_with_marker_and_summary() -> None:
+    """The marker line is the same for every result and language."""
+    comments = [comment_for(), comment_for(HOSTILE), comment_for(HOSTILE, lang="zh")]
 
-    assert {text.splitlines()[0] for text in told} == {"<!-- govcloud validate -->"}
-    assert [text.splitlines()[2][0] for text in told] == ["✅", "❌", "❌"]
+    assert {text.splitlines()[0] for text in comments} == {"<!-- govcloud validate -->"}
+    assert [text.splitlines()[2][0] for text in comments] == ["✅", "❌", "❌"]
 
 
-def test_hidden_line_of_a_hostile_path_is_one_comment() -> None:
-    """Nothing in a name ends it early."""
-    first, *_ = said(subject="a--> <img> --!>\nb").splitlines()
+def test_marker_with_special_path_stays_one_html_comment() -> None:
+    """No characters in a path can close the marker early."""
+    first, *_ = comment_for(subject="a--> <img> --!>\nb").splitlines()
 
     assert re.fullmatch(r"<!-- (?:(?!--)[^<>])+ -->", first)
 
@@ -48,26 +48,26 @@ def test_hidden_line_of_a_hostile_path_is_one_comment() -> None:
         ("clouds/city.yaml:12:3", "clouds/city.yaml:12:3"),
     ],
 )
-def test_text_in_a_comment_has_no_markup(text: str, shown: str) -> None:
-    """It is read as it was written, and is one line."""
+def test_comment_text_escapes_markup(text: str, shown: str) -> None:
+    """Text is shown literally and on one line."""
     assert escape_markdown(text) == shown
 
 
 @pytest.mark.parametrize("text", ["@team", "#12", "!7", "https://example.org", "www.example.org", ":tada:", "a@b.org"])
-def test_text_in_a_comment_calls_nobody_and_links_nowhere(text: str) -> None:
-    """Code hosts look for such words after they have read the Markdown."""
+def test_comment_text_creates_no_mentions_or_links(text: str) -> None:
+    """Code hosts detect mentions and links after rendering the Markdown, so escaping is not enough."""
     plain = escape_markdown(text).replace("\\", "")
 
     assert plain != text
     assert plain.replace("\N{ZERO WIDTH SPACE}", "") == text
 
 
-def test_long_comment_is_cut_before_a_code_host_refuses_it() -> None:
-    """Rows beyond the first are counted; details that do not fit are left out, and that is said."""
-    many = said(*[HOSTILE] * (MAX_ROWS + 2))
+def test_long_comment_is_truncated_to_the_size_limit() -> None:
+    """Extra rows are counted, and details that do not fit are omitted with a notice."""
+    many = comment_for(*[HOSTILE] * (MAX_ROWS + 2))
     long = Finding("T001", HOSTILE.severity, Text("x" * 3000, "x"), HOSTILE.place)
 
     assert "… and 2 more rows" in many
-    assert len(said(*[long] * MAX_ROWS)) < MAX_CHARACTERS + 100
-    assert "too long for a comment" in said(*[long] * MAX_ROWS)
-    assert "too long for a comment" not in said(NOTE)
+    assert len(comment_for(*[long] * MAX_ROWS)) < MAX_CHARACTERS + 100
+    assert "too long for a comment" in comment_for(*[long] * MAX_ROWS)
+    assert "too long for a comment" not in comment_for(NOTE)

@@ -1,4 +1,4 @@
-"""The phases of `deploy` and what they come to together."""
+"""Tests of the phases of `deploy` and their combined result."""
 
 from __future__ import annotations
 
@@ -8,12 +8,11 @@ from typing import Any
 
 import pytest
 
-from commands import deployment
-from commands.deployment import DeployReport, HostOptions, deploy
 from commands.plays import PlayTerminal
 from govcloud.console import Console
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
+from operations.deploy import DeployReport, HostOptions, deploy
 from operations.maintenance.rollout import HostRollout
 from playbooks.controller.report import ConfigureReport, HostResult, HostVerdict
 from stacks.rollout.options import RunOptions
@@ -31,105 +30,105 @@ EMPTY = ConfigureReport("city", (), (), 0.0)
 
 @pytest.fixture
 def phases(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
-    """Let each phase answer what the test says, and note which were asked."""
-    answers: dict[str, Any] = {"build": BUILT, "configure": DONE, "asked": []}
+    """Replace each phase with a stub that returns a configurable result and records the call."""
+    answers: dict[str, Any] = {"build": BUILT, "configure": DONE, "called": []}
 
-    def answer(phase: str) -> Any:
-        def give(*_: Any, **__: Any) -> Any:
-            answers["asked"].append(phase)
+    def stub_phase(phase: str) -> Any:
+        def stub(*_: Any, **__: Any) -> Any:
+            answers["called"].append(phase)
             return answers.get(phase)
 
-        return give
+        return stub
 
-    monkeypatch.setattr("stacks.rollout.deploy.deploy", answer("build"))
-    monkeypatch.setattr("playbooks.controller.configure.configure", answer("configure"))
-    monkeypatch.setattr(deployment, "run_smoke_tests", answer("verify"))
-    monkeypatch.setattr(deployment.Maintenance, "patch", answer("patch"))
+    monkeypatch.setattr("stacks.rollout.deploy.deploy", stub_phase("build"))
+    monkeypatch.setattr("playbooks.controller.configure.configure", stub_phase("configure"))
+    monkeypatch.setattr("operations.deploy.run_smoke_tests", stub_phase("verify"))
+    monkeypatch.setattr("operations.deploy.Maintenance.patch", stub_phase("patch"))
     return answers
 
 
-def test_deploy_whose_configuring_cannot_begin_says_what_building_met_too(
+def test_deploy_that_cannot_configure_also_reports_build_errors(
     phases: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The cause is most often there."""
+    """The build error is usually the cause of the later one."""
 
     def refuse(*_: Any) -> Any:
         raise InputInvalid(Text("no line between them", "没有线路"))
 
     monkeypatch.setattr("playbooks.controller.configure.configure", refuse)
     with pytest.raises(InputInvalid):
-        go()
+        run_deploy()
     busy = OutsideFailed(Text("network answers 503", "network 应答 503"))
     stack = StackPlan("city.east.foundation", "east", "foundation", StackStatus.NEW)
     phases["build"] = replace(BUILT, ended=(JobResult(stack, JobVerdict.FAILED, error=busy),))
-    found = go()
-    assert [message.what.en for message in found.messages] == ["network answers 503", "no line between them"]
-    assert found.exit_code == 5
-    assert [error["what"] for error in found.document()["errors"]] == [message.what.en for message in found.messages]
+    report = run_deploy()
+    assert [message.what.en for message in report.messages] == ["network answers 503", "no line between them"]
+    assert report.exit_code == 5
+    assert [error["what"] for error in report.document()["errors"]] == [message.what.en for message in report.messages]
 
 
-def go(until: str = "verify") -> DeployReport:
+def run_deploy(until: str = "verify") -> DeployReport:
     return deploy(Path("city.yaml"), RunOptions(until=until, yes=True), HostOptions(), PlayTerminal(Console()))
 
 
 @pytest.mark.parametrize(
-    ("until", "asked"),
+    ("until", "expected_phases"),
     [
         ("build", ["build"]),
         ("configure", ["build", "configure", "patch"]),
         ("verify", ["build", "configure", "patch", "verify"]),
     ],
 )
-def test_deploy_goes_as_far_as_it_is_told(phases: dict[str, Any], until: str, asked: list[str]) -> None:
-    """Each word names the last phase."""
-    assert go(until).exit_code == 0
-    assert phases["asked"] == asked
+def test_deploy_stops_after_the_until_phase(phases: dict[str, Any], until: str, expected_phases: list[str]) -> None:
+    """--until names the last phase that runs."""
+    assert run_deploy(until).exit_code == 0
+    assert phases["called"] == expected_phases
 
 
-def test_deploy_after_a_failed_host_proves_nothing(phases: dict[str, Any]) -> None:
-    """Exit code 5, and no word about services that were not configured."""
+def test_deploy_with_failed_host_skips_smoke_tests(phases: dict[str, Any]) -> None:
+    """The exit code is 5, and unconfigured services are not tested."""
     phases["configure"] = FAILED
 
-    found = go()
-    assert found.exit_code == 5
-    assert phases["asked"] == ["build", "configure"]
-    assert found.document()["ok"] is False
+    report = run_deploy()
+    assert report.exit_code == 5
+    assert phases["called"] == ["build", "configure"]
+    assert report.document()["ok"] is False
 
 
-def test_deploy_interrupted_while_building_ends_there(phases: dict[str, Any]) -> None:
-    """Ctrl-C is not followed by a second phase."""
+def test_deploy_interrupted_during_build_stops(phases: dict[str, Any]) -> None:
+    """No further phase starts after Ctrl-C."""
     phases["build"] = RunReport("city", "deploy", ("east",), (), (), 1.0, interrupted=True)
 
-    assert go().exit_code == 130
-    assert phases["asked"] == ["build"]
+    assert run_deploy().exit_code == 130
+    assert phases["called"] == ["build"]
 
 
-def test_deploy_of_a_city_without_services_has_nothing_to_configure(phases: dict[str, Any]) -> None:
-    """No hosts, no proofs, no failure."""
+def test_deploy_without_hosts_succeeds_without_smoke_tests(phases: dict[str, Any]) -> None:
+    """A cloud without services has nothing to patch or test."""
     phases["configure"] = EMPTY
 
-    assert go().exit_code == 0
-    assert phases["asked"] == ["build", "configure"]
+    assert run_deploy().exit_code == 0
+    assert phases["called"] == ["build", "configure"]
 
 
-def test_deploy_tells_of_the_sites_while_it_configures(
+def test_deploy_prints_build_result_before_configuring(
     phases: dict[str, Any], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Their table stands with the progress as soon as they are built; where nothing was built there is nothing to tell."""
-    go()
+    """The table of sites goes to stderr after the build, unless nothing was built."""
+    run_deploy()
     assert capsys.readouterr() == ("", "")
 
     stack = StackPlan("city.east.parks", "east", "department", StackStatus.NEW)
     phases["build"] = RunReport("city", "deploy", ("east",), (JobResult(stack, JobVerdict.DONE),), (), 1.0)
-    go()
+    run_deploy()
     out, err = capsys.readouterr()
     assert out == ""
     assert [line.split()[0] for line in err.splitlines()] == ["city:", "site", "east"]
 
 
-def test_deploy_after_a_failed_patch_names_who_waits(phases: dict[str, Any]) -> None:
-    """And proves nothing."""
+def test_deploy_with_failed_patch_lists_pending_hosts(phases: dict[str, Any]) -> None:
+    """Smoke tests do not run after a failed patch."""
     phases["patch"] = HostRollout(["a"], messages=(OutsideFailed(Text("undone", "已回退")),))
 
-    found = go().document()
-    assert (found["exit_code"], found["patch"]["waiting"], phases["asked"][-1]) == (5, ["a"], "patch")
+    report = run_deploy().document()
+    assert (report["exit_code"], report["patch"]["waiting"], phases["called"][-1]) == (5, ["a"], "patch")

@@ -1,4 +1,4 @@
-"""The timeline of a run: what is printed, when, and how wide."""
+"""Tests of a drill's live timeline: content, timing and width."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from commands.drill_live import (
 )
 from dr_drills.workloads.attempts import ClientKind
 from govcloud.console import Console
-from tests.commands.drill_play import Seen, Somebody, Terminal, people, play
+from tests.commands.drill_play import FakeClient, FakeClientMonitor, Terminal, fake_clients, play
 from tests.dr_drills.evidence.report.runs import attempts, site_lost
 from tests.dr_drills.workloads.attempting import paced
 
@@ -32,9 +32,9 @@ WRITES = frozenset({("citizen-db", "writer")})
 
 @pytest.mark.slow
 @pytest.mark.parametrize("lang", ["en", "zh"])
-def test_timeline_of_a_site_lost_is_the_golden_one(lang: str) -> None:
-    """All that a reader of a log sees of a run; renew it with GOVCLOUD_RENEW_GOLDEN=1 and read the difference."""
-    shown = play(site_lost(), Seen(people(), attempts(until=110.0)), lang, 110.0, io.StringIO())
+def test_timeline_of_site_loss_matches_golden_file(lang: str) -> None:
+    """To update the golden file, run with GOVCLOUD_RENEW_GOLDEN=1 and review the diff."""
+    shown = play(site_lost(), FakeClientMonitor(fake_clients(), attempts(until=110.0)), lang, 110.0, io.StringIO())
     golden = GOLDEN / f"site-lost.{lang}.txt"
     if os.environ.get(RENEW):
         golden.parent.mkdir(parents=True, exist_ok=True)
@@ -45,9 +45,9 @@ def test_timeline_of_a_site_lost_is_the_golden_one(lang: str) -> None:
 
 
 @pytest.mark.slow
-def test_timeline_on_a_terminal_tells_of_the_clients_more_often() -> None:
-    """Who sits before it wants to see that it goes on; a log does not."""
-    seen = [Seen(people(), attempts(until=110.0)) for _ in range(2)]
+def test_timeline_on_terminal_prints_client_status_more_often() -> None:
+    """An operator at a terminal needs more frequent updates than a log does."""
+    seen = [FakeClientMonitor(fake_clients(), attempts(until=110.0)) for _ in range(2)]
     log = play(site_lost(), seen[0], "en", 110.0, io.StringIO())
     live = play(site_lost(), seen[1], "en", 110.0, Terminal())
 
@@ -55,8 +55,8 @@ def test_timeline_on_a_terminal_tells_of_the_clients_more_often() -> None:
     assert sum("writes" in line for line in live) > 40
 
 
-def test_pace_of_a_kind_that_fails_and_comes_back_tells_at_once() -> None:
-    """A change is never held back, no change never comes before its time."""
+def test_client_status_change_is_printed_immediately() -> None:
+    """A change is never delayed, and an unchanged status waits for its interval."""
     pace = StatusThrottle(PLAIN_INTERVAL_S, 0.0)
 
     assert not pace.is_due(frozenset(), 5.0)
@@ -69,23 +69,25 @@ def test_pace_of_a_kind_that_fails_and_comes_back_tells_at_once() -> None:
     assert POLL_S < LIVE_INTERVAL_S < PLAIN_INTERVAL_S
 
 
-def test_timeline_with_clients_that_fail_prints_from_its_own_thread() -> None:
-    """It looks by itself for as long as the block lasts, and no longer."""
+def test_timeline_prints_client_status_from_background_thread() -> None:
+    """The thread polls only while the block runs."""
     now = time.monotonic()
-    seen = Seen([Somebody("c", "permits", ClientKind.WRITER)], paced(now, [(now - 5, now)], began_s=now - 10), now)
+    seen = FakeClientMonitor(
+        [FakeClient("c", "permits", ClientKind.WRITER)], paced(now, [(now - 5, now)], began_s=now - 10), now
+    )
     err = io.StringIO()
     with DrillProgressPrinter(Console("en", err=err), lambda: seen):
         until = time.monotonic() + 5
         while not err.getvalue() and time.monotonic() < until:
             time.sleep(0.02)
-    told = err.getvalue()
+    output = err.getvalue()
 
-    assert "writes FAIL since 5" in told
-    assert told.count("\n") == 1
+    assert "writes FAIL for 5" in output
+    assert output.count("\n") == 1
 
 
-def test_text_too_wide_is_cut_to_the_columns_it_may_have() -> None:
-    """Chinese takes two columns a character; a line break is none."""
+def test_wide_text_is_truncated_to_its_columns() -> None:
+    """A Chinese character takes two columns, and line breaks are removed."""
     assert truncate_line("a\nb", 10) == "a b"
     assert cell_len(truncate_line("演练" * 40, 30)) <= 30
     assert truncate_line("x" * 30, 30) == "x" * 30

@@ -1,4 +1,4 @@
-"""The end of a drill: what was promised, what was measured."""
+"""Tests of the drill summary, which compares objectives with measurements."""
 
 from __future__ import annotations
 
@@ -24,26 +24,26 @@ def shown(found: dict[str, Any], lang: str = "en") -> list[list[str]]:
     return [re.split(r" {2,}", line.strip()) for line in out.getvalue().splitlines()]
 
 
-def test_closing_of_a_site_lost_shows_the_promise_beside_what_was_measured() -> None:
-    """One row per kind of client, rows lost, the rejoin, where the report lies."""
+def test_summary_of_site_loss_compares_objectives_with_measurements() -> None:
+    """It shows a row per client kind, lost rows, the rejoin and the report's path."""
     rows = shown(facts())
 
     assert rows == [
-        ["what", "promised", "measured"],
+        ["metric", "objective", "measured"],
         ["all clients (RTO)", "at most 60 s", "24.1 s (24.0 to 24.2)"],
         ["writes", "23.3 s (23.2 to 23.4)"],
         ["reads", "0.7 s (0.6 to 0.8)"],
         ["receipts", "24.1 s (24.0 to 24.2)"],
-        ["names", "none (960 attempts)"],
+        ["DNS", "none (960 attempts)"],
         ["acknowledged rows lost", "none", "0 of 731"],
-        ["all well after healing", "12.6 s"],
+        ["time to healthy after heal", "12.6 s"],
         ["verdict", "pass"],
         ["report", PAGE],
     ]
 
 
-def test_closing_document_has_the_facts_of_the_table() -> None:
-    """A program reads the same numbers; the worst client stands for its kind, with the attempts of all."""
+def test_summary_document_matches_the_table() -> None:
+    """Each kind is represented by its worst client, with the attempts of all its clients."""
     worse = ("writer-2", "citizen-db", "writer", 40.0)
     found = facts(measured((*CLIENTS, worse)))
     (writes,) = [row for row in found["clients"] if row["kind"] == "writer"]
@@ -54,18 +54,18 @@ def test_closing_document_has_the_facts_of_the_table() -> None:
     assert (found["rejoin_s"], found["verdict"], found["report"]) == (12.6, "pass", PAGE)
 
 
-def test_closing_with_a_client_that_never_came_back_takes_it_for_its_kind() -> None:
-    """Nothing is longer than an outage that did not end."""
+def test_summary_treats_unrecovered_client_as_the_worst() -> None:
+    """An outage that never ended counts as the longest."""
     rows = measured((*CLIENTS, ("writer-2", "citizen-db", "writer", 2.0)))
     rows["outages"][-1]["seconds"] = None
     (writes,) = [row for row in facts(rows)["clients"] if row["kind"] == "writer"]
 
     assert writes["seconds"] is None
-    assert ["writes", "did not come back"] in shown(facts(rows))
+    assert ["writes", "did not recover"] in shown(facts(rows))
 
 
-def test_closing_of_a_run_that_measured_nothing_says_so() -> None:
-    """A gate that was shut, or a database that could not be read."""
+def test_summary_without_measurements_says_so() -> None:
+    """This happens when a gate was closed or the database could not be read."""
     nothing: dict[str, Any] = {"outages": [], "whole": None, "ledger": None, "rejoin_s": None}
     rows = shown(facts(nothing, "unknown"), "zh")
 
@@ -74,9 +74,9 @@ def test_closing_of_a_run_that_measured_nothing_says_so() -> None:
     assert ["结论", "无法判定"] in rows
 
 
-def test_closing_of_promises_of_other_kinds_names_them() -> None:
-    """Nobody is to notice; rows may be lost that are younger than the tier allows."""
+def test_summary_names_other_kinds_of_objectives() -> None:
+    """These are no client impact, and data loss within the tier's RPO."""
     table = shown(facts(expect={"outage": "none", "rpo_rows": None, "rpo_s": 5.0}))
 
-    assert table[1][1] == "nobody notices"
+    assert table[1][1] == "no outage"
     assert ["acknowledged rows lost", "none older than 5 s", "0 of 731"] in table

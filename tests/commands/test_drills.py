@@ -1,4 +1,4 @@
-"""The drill commands as far as they go without a cloud."""
+"""Tests of the drill commands that need no cloud."""
 
 from __future__ import annotations
 
@@ -37,9 +37,9 @@ from tests.dr_drills.drills.stand import BY_LEASE
 from tests.topology.changes import flagship
 
 
-def document(spoken: Console) -> dict[str, object]:
-    assert isinstance(spoken.out, io.StringIO)
-    found: dict[str, object] = json.loads(spoken.out.getvalue())
+def document(json_console: Console) -> dict[str, object]:
+    assert isinstance(json_console.out, io.StringIO)
+    found: dict[str, object] = json.loads(json_console.out.getvalue())
     return found
 
 
@@ -47,33 +47,33 @@ def folder_of(topology: Path) -> Path:
     return get_drills_directory(get_state_directory(NAME, {"GOVCLOUD_HOME": str(topology.parent / "home")}))
 
 
-def died(topology: Path, name: str) -> None:
-    """Leave a run whose controller is gone, with a fault that may be in force."""
+def leave_abandoned_run(topology: Path, name: str) -> None:
+    """Leave a run whose controller has exited, with a fault that may still be active."""
     with Journal.begin(folder_of(topology) / name, name, {"script": BY_LEASE.document()}) as journal:
         aimed = {"fault": "cut", "target": {"kind": "site", "name": "a"}}
         journal.append(EventKind.FAULT_INTENT, "cut", **aimed)
 
 
 def test_drill_list_names_every_scenario_in_one_document() -> None:
-    """Scripts read the scenarios as they are written."""
-    spoken = console()
+    """The JSON document contains the scenarios as they are defined."""
+    json_console = console()
 
-    assert drills.list_scenarios(spoken) == 0
-    assert len(list(document(spoken)["scenarios"])) > 15  # type: ignore[call-overload]  # a list of the document
+    assert drills.list_scenarios(json_console) == 0
+    assert len(list(document(json_console)["scenarios"])) > 15  # type: ignore[call-overload]  # a list of the document
 
 
 def test_drill_list_of_a_topology_shows_its_drills_too(topology: Path) -> None:
-    """Without one there are none to show."""
-    plain, spoken = console(), console()
-    words = Console("en", out=io.StringIO(), err=io.StringIO())
-    for each in (spoken, words):
+    """Without a topology, no drills are listed."""
+    plain, json_console = console(), console()
+    text_console = Console("en", out=io.StringIO(), err=io.StringIO())
+    for each in (json_console, text_console):
         assert drills.list_scenarios(each, topology) == 0
     assert drills.list_scenarios(plain) == 0
 
     assert document(plain)["drills"] == {}
-    assert list(document(spoken)["drills"]) == ["weekly", "table"]  # type: ignore[call-overload]  # a mapping of the document
-    assert isinstance(words.out, io.StringIO)
-    (row,) = [line.split("  ") for line in words.out.getvalue().splitlines() if line.startswith("weekly")]
+    assert list(document(json_console)["drills"]) == ["weekly", "table"]  # type: ignore[call-overload]  # a mapping of the document
+    assert isinstance(text_console.out, io.StringIO)
+    (row,) = [line.split("  ") for line in text_console.out.getvalue().splitlines() if line.startswith("weekly")]
     assert [cell.strip() for cell in row if cell.strip()] == [
         "weekly",
         "site-network-loss",
@@ -86,30 +86,30 @@ def test_drill_list_of_a_topology_shows_its_drills_too(topology: Path) -> None:
 
 @pytest.mark.parametrize("kind", [field.name for field in fields(TargetSelection)])
 @pytest.mark.parametrize("command", ["plan", "run"])
-def test_drill_option_that_names_a_target_is_a_choice_of_its_kind(
+def test_drill_target_options_match_the_target_kinds(
     command: str, kind: str, topology: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The options of both commands are what a script can be told."""
+    """Both commands have an option for each target that a scenario accepts."""
     seen: list[TargetSelection] = []
 
-    def keep(console: Console, path: Path, name: str, asked: DrillOptions) -> int:
-        seen.append(TargetSelection(**asked.targets))
+    def keep(console: Console, path: Path, name: str, options: DrillOptions) -> int:
+        seen.append(TargetSelection(**options.targets))
         return 0
 
-    monkeypatch.setattr(drills, command, keep)
+    monkeypatch.setattr(drills, {"plan": "show_drill_plan", "run": "run_drill"}[command], keep)
 
     assert run_cli(cli.app, ["drill", command, str(topology), "site-network-loss", f"--{kind}", "there"]) == 0
     assert seen == [TargetSelection(**{kind: "there"})]
 
 
-def test_drill_show_of_no_scenario_is_wrong_usage() -> None:
-    """Nothing is shown for a name there is not."""
+def test_drill_show_of_unknown_scenario_is_wrong_usage() -> None:
+    """Nothing is printed for an unknown name."""
     with pytest.raises(WrongUsage):
         drills.show_scenario(console(), "no-such-thing")
 
 
-def test_window_that_opened_within_its_length_lets_a_drill_begin() -> None:
-    """A run that was missed is made up for within the window, and refused after it."""
+def test_scheduled_drill_starts_only_within_its_window() -> None:
+    """A missed run starts late within the window and is refused after it."""
     opened = datetime(2026, 11, 21, 2, 0, tzinfo=UTC)
 
     assert find_next_scheduled_time("Sat 02:00 UTC", opened - timedelta(hours=5)) == opened
@@ -123,8 +123,8 @@ def test_window_that_opened_within_its_length_lets_a_drill_begin() -> None:
         require_open_window("at night", opened)
 
 
-def test_drill_at_the_same_time_as_another_is_refused(topology: Path) -> None:
-    """The second controller is told who runs."""
+def test_concurrent_second_drill_is_refused(topology: Path) -> None:
+    """The error names the controller that is running."""
     folder = folder_of(topology)
     with (
         hold_local_drill_lock(folder, "the first"),
@@ -137,110 +137,111 @@ def test_drill_at_the_same_time_as_another_is_refused(topology: Path) -> None:
 
 
 @pytest.mark.slow
-def test_drill_after_one_that_died_is_refused_until_that_is_healed(topology: Path) -> None:
-    """A fault that cannot be undone stays told; without a lab on this machine nothing is claimed to be healed."""
-    died(topology, "run-1")
+def test_drill_after_abandoned_run_is_refused_until_healed(topology: Path) -> None:
+    """A fault that cannot be undone is still reported; without a local lab nothing is marked healed."""
+    leave_abandoned_run(topology, "run-1")
     folder = folder_of(topology)
     with pytest.raises(GateRefused):
         require_no_open_run(folder)
-    spoken = console()
+    json_console = console()
 
-    assert drills.heal_drill(spoken, topology, "") == 5
-    assert document(spoken)["left"] == [{"fault": "cut", "kind": "site", "name": "a"}]
+    assert drills.heal_drill(json_console, topology, "") == 5
+    assert document(json_console)["left"] == [{"fault": "cut", "kind": "site", "name": "a"}]
     assert [run.is_open for run in list_runs(folder)] == [True]
 
 
-def test_runs_of_one_operator_are_known_to_the_next_who_shares_the_cloud(
-    topology: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """What was drilled or recovered from one machine, another one has, and goes on with."""
+def test_runs_are_shared_between_operators(topology: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A drill or recovery from one machine can be seen and resumed from another."""
     (topology.parent / "store").mkdir()
     monkeypatch.setenv("GOVCLOUD_STORE", f"file://{topology.parent / 'store'}")
     monkeypatch.setenv(PASSPHRASE, "of both operators")
-    died(topology, "run-1")
+    leave_abandoned_run(topology, "run-1")
     drills.heal_drill(console(), topology, "")
 
     monkeypatch.setenv("GOVCLOUD_HOME", str(topology.parent / "other"))
-    spoken = console()
-    drills.heal_drill(spoken, topology, "")
+    json_console = console()
+    drills.heal_drill(json_console, topology, "")
 
-    assert document(spoken)["runs"] == ["run-1"]
+    assert document(json_console)["runs"] == ["run-1"]
 
 
-@pytest.mark.parametrize("words", [["status"], ["plan"], ["deploy", "--yes"]], ids=lambda words: words[0])
-def test_command_on_a_cloud_with_a_dead_drill_says_what_is_in_force(
-    words: list[str], topology: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize("argv", [["status"], ["plan"], ["deploy", "--yes"]], ids=lambda argv: argv[0])
+def test_command_warns_of_faults_left_by_abandoned_drill(
+    argv: list[str], topology: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Which run, which fault and what to type, on one line; a living drill is not called dead, and a healed one not."""
+    """One line names the run, the fault and the command; running and healed drills cause no warning."""
     (topology.parent / "clouds.yaml").write_text("clouds: {}\n", encoding="utf-8")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(topology.parent / "clouds.yaml"))
-    line = f"the drill run-1 died and left in force: cut site a; undo it: govcloud drill heal {topology} run-1"
 
-    def told() -> list[str]:
-        run_cli(cli.app, [words[0], str(topology), "--lang", "en", *words[1:]])
+    def warnings() -> list[str]:
+        run_cli(cli.app, [argv[0], str(topology), "--lang", "en", *argv[1:]])
         return [line for line in capsys.readouterr().err.splitlines() if "run-1" in line]
 
-    assert told() == []
-    died(topology, "run-1")
-    assert told() == [line]
+    assert warnings() == []
+    leave_abandoned_run(topology, "run-1")
+    (warning,) = warnings()
+    assert "cut site a" in warning
+    assert warning.endswith(f"govcloud drill heal {topology} run-1")
     with Journal.resume(folder_of(topology) / "run-1", {}) as journal:
-        assert told() == ["the drill run-1 is going on: cut site a"]
+        (warning,) = warnings()
+        assert warning.endswith("cut site a")
+        assert "drill heal" not in warning
         journal.append(EventKind.HEALED, "cut", fault="cut", target={"kind": "site", "name": "a"}, ok=True)
-    assert told() == []
+    assert warnings() == []
 
 
-def test_drill_heal_with_nothing_left_says_so(topology: Path) -> None:
-    """Healing may be repeated, also where there never was a run."""
-    spoken = console()
+def test_drill_heal_without_faults_succeeds(topology: Path) -> None:
+    """Healing can be repeated, even if there never was a run."""
+    json_console = console()
 
-    assert drills.heal_drill(spoken, topology, "") == 0
-    assert document(spoken)["runs"] == []
+    assert drills.heal_drill(json_console, topology, "") == 0
+    assert document(json_console)["runs"] == []
 
 
-def test_store_without_a_majority_is_not_taken_for_no_run(topology: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What another controller may have left is unknown, and unknown is neither over nor healed."""
-    unasked = EtcdUnavailable("quorum", ("run-7",))
+def test_etcd_without_quorum_leaves_run_state_unknown(topology: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A run of another controller may exist, so it is reported as neither finished nor healed."""
+    unavailable = EtcdUnavailable("quorum", ("run-7",))
     opened = SimpleNamespace(home=get_state_directory(NAME, {"GOVCLOUD_HOME": str(topology.parent / "home")}))
-    monkeypatch.setattr("dr_drills.drills.drill.fetch_open_runs", lambda *_: unasked)
+    monkeypatch.setattr("dr_drills.drills.drill.fetch_open_runs", lambda *_: unavailable)
     monkeypatch.setattr("dr_drills.drills.drill.get_journal_replicas", lambda _: NO_REPLICATION)
     monkeypatch.setattr("dr_drills.drills.drill.connect_to_cloud", lambda *_: opened)
-    spoken = console()
+    json_console = console()
 
     with pytest.raises(OutsideFailed) as unknown:
-        drills.resume_drill(spoken, topology, "", DrillOptions())
+        drills.resume_drill(json_console, topology, "", DrillOptions())
 
     assert "run-7 --break-glass" in unknown.value.fix.en
-    assert drills.heal_drill(spoken, topology, "") == 5
+    assert drills.heal_drill(json_console, topology, "") == 5
 
 
-def test_fault_of_nobodys_is_told_by_healing(topology: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """No run here knows of it, and it is there all the same."""
+def test_drill_heal_reports_fault_without_a_run(topology: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An active fault is reported even if no local run injected it."""
     cut = SimpleNamespace(in_force=lambda: {("cut", "link", "a-b")})
     monkeypatch.setattr(drills, "find_lab", lambda _: LabAccess(cut, tuple))
-    spoken = console()
+    json_console = console()
 
-    assert drills.heal_drill(spoken, topology, "") == 5
-    assert document(spoken)["left"] == [{"fault": "cut", "kind": "link", "name": "a-b"}]
+    assert drills.heal_drill(json_console, topology, "") == 5
+    assert document(json_console)["left"] == [{"fault": "cut", "kind": "link", "name": "a-b"}]
 
 
 def test_drill_history_lists_runs_with_their_verdicts(topology: Path) -> None:
-    """A run that is not over has none."""
-    died(topology, "run-1")
-    spoken = console()
+    """An unfinished run has no verdict."""
+    leave_abandoned_run(topology, "run-1")
+    json_console = console()
 
-    assert drills.show_history(spoken, topology) == 0
-    rows = document(spoken)["runs"]
+    assert drills.show_history(json_console, topology) == 0
+    rows = document(json_console)["runs"]
     assert isinstance(rows, list)
     assert [(row["run"], row["open"], row["verdict"]) for row in rows] == [("run-1", True, None)]
 
 
-def test_drill_names_of_runs_sort_by_time() -> None:
-    """The name says the scenario and when it began."""
+def test_drill_run_names_sort_by_time() -> None:
+    """A run's name contains its scenario and start time."""
     assert generate_run_name("host-crash", datetime(2026, 11, 22, 1, 2, 3, tzinfo=UTC)) == "host-crash-20261122T010203Z"
 
 
-def test_drill_of_the_topology_is_run_by_its_name(tmp_path: Path) -> None:
-    """It gives scenario, level and target, unless an option does; a scenario by its name is as it was."""
+def test_topology_drill_runs_by_its_name(tmp_path: Path) -> None:
+    """The entry supplies scenario, level and target unless options override them; scenario names still work."""
     path, nothing = flagship(tmp_path, {}), {"site": "", "link": ""}
 
     assert resolve_drill_name(path, "weekly-site-loss", None, nothing) == (
@@ -253,10 +254,10 @@ def test_drill_of_the_topology_is_run_by_its_name(tmp_path: Path) -> None:
     assert resolve_drill_name(path, "site-network-loss", None, nothing) == ("site-network-loss", "full", nothing)
     with pytest.raises(WrongUsage) as wrong:
         resolve_drill_name(path, "weekly-site-los", None, nothing)
-    assert "did you mean: weekly-site-loss" in wrong.value.fix.en
+    assert "weekly-site-loss" in wrong.value.fix.en
 
 
 def test_missing_scenario_file_gets_advice_about_scenarios(tmp_path: Path, capsys) -> None:
-    """Not about topologies."""
+    """The suggested fix refers to scenarios, not to topologies."""
     assert run_cli(cli.app, ["drill", "show", str(tmp_path / "mine.yaml"), "--lang", "en"]) == 3
     assert "govcloud drill show NAME" in capsys.readouterr().err

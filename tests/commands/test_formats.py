@@ -1,4 +1,4 @@
-"""`--format` and `--to` of `validate` and `assess`: one answer, the same in every format."""
+"""Tests of `--format` and `--to` for `validate` and `assess`: all formats give the same result."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def severe(file: Path) -> int:
-    """Return how many errors a file of any format tells of."""
+def count_errors(file: Path) -> int:
+    """Return the number of errors that a file of any format reports."""
     text = file.read_text(encoding="utf-8")
     match FORMAT_BY_EXTENSION[file.suffix]:
         case Format.SARIF:
@@ -41,43 +41,43 @@ def severe(file: Path) -> int:
 
 @pytest.mark.parametrize("command", ["validate", "assess"])
 @pytest.mark.parametrize("code", [0, 1])
-def test_files_say_what_the_exit_code_says(tmp_path: Path, command: str, code: int) -> None:
-    """One run leaves every format; each is good or bad as the whole is."""
+def test_output_files_agree_with_the_exit_code(tmp_path: Path, command: str, code: int) -> None:
+    """One run writes every format, and each reports the same result."""
     wrong = {"validate": ("role: dr", "role: rd"), "assess": (PORTAL, PORTAL)}[command]
     path = town(tmp_path, wrong if code else (PORTAL, SAFE))
     files = [tmp_path / f"answer{ending}" for ending in FORMAT_BY_EXTENSION]
 
     assert run_cli(cli.app, [command, str(path), *[word for file in files for word in ("--to", str(file))]]) == code
-    assert [bool(severe(file)) for file in files] == [bool(code)] * len(files)
+    assert [bool(count_errors(file)) for file in files] == [bool(code)] * len(files)
 
 
 @pytest.mark.parametrize("shape", FORMATS)
-def test_assess_of_a_topology_with_errors_gives_them_in_the_format(
+def test_assess_of_invalid_topology_uses_the_requested_format(
     tmp_path: Path, shape: Format, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A pipeline shows them like any other answer; the exit code says that the input is invalid."""
+    """A pipeline can display the errors, and the exit code reports invalid input."""
     bad = BAD / "duplicate-key.yaml"
 
     assert run_cli(cli.app, ["assess", str(bad), "--format", shape, "--to", "errors.sarif"]) == 3
-    told = capsys.readouterr()
-    assert "T012" in told.out
-    assert "T012" in told.err
-    assert severe(tmp_path / "errors.sarif") == 1
+    output = capsys.readouterr()
+    assert "T012" in output.out
+    assert "T012" in output.err
+    assert count_errors(tmp_path / "errors.sarif") == 1
 
 
-def test_format_json_is_the_document_of_the_json_option(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Two ways to ask for one thing."""
-    path, told = str(town(tmp_path)), []
+def test_format_json_equals_the_json_option(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """`--format json` and `--json` print the same document."""
+    path, documents = str(town(tmp_path)), []
     for command in ("validate", "assess"):
-        for words in (["--json"], ["--format", "json"]):
-            run_cli(cli.app, [command, path, *words])
-            told.append(json.loads(capsys.readouterr().out))
+        for argv in (["--json"], ["--format", "json"]):
+            run_cli(cli.app, [command, path, *argv])
+            documents.append(json.loads(capsys.readouterr().out))
 
-    assert told[0] == told[1]
-    assert told[2] == told[3]
+    assert documents[0] == documents[1]
+    assert documents[2] == documents[3]
 
 
-def test_file_whose_ending_names_no_format_is_wrong_usage(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """It is said which endings there are, before anything is looked at."""
+def test_unknown_file_extension_is_wrong_usage(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The error lists the valid extensions before the topology is read."""
     assert run_cli(cli.app, ["validate", "nowhere.yaml", "--to", "answer.doc"]) == 2
     assert ".sarif" in capsys.readouterr().err

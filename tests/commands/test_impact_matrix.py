@@ -1,4 +1,4 @@
-"""The matrix of failures and services, as the page shows it."""
+"""Tests of the failure-by-service matrix on the assessment page."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ def flagship() -> ImpactMatrix:
     return build_matrix(build_assessment_report(load_cloud(ROOT / "topology" / "quanzhou.yaml"), "").document())
 
 
-def looks(row: str) -> dict[str, str]:
-    """Return how each column looks in the row whose name begins so."""
+def row_styles(row: str) -> dict[str, str]:
+    """Return the style of each column in the row whose name has this prefix."""
     (found,) = (one for one in flagship().rows if one.name.en.startswith(row))
     return {column.name: cell.look for column, cell in zip(flagship().columns, found.cells, strict=True)}
 
 
-def test_matrix_of_the_flagship_tells_sites_from_the_city() -> None:
-    """One site lost is an outage of the databases alone; the city ends what stands nowhere else."""
-    site, city = looks("site donghai"), looks("city quanzhou")
+def test_matrix_distinguishes_site_loss_from_city_loss() -> None:
+    """Losing one site interrupts only databases; losing the city stops services that run nowhere else."""
+    site, city = row_styles("site donghai"), row_styles("city quanzhou")
 
     assert {name for name, look in site.items() if look == "kept"} == {"citizen-db", "certificates"}
     assert set(site.values()) == {"kept", "calm"}
     assert (city["citizen-db"], city["government-services-queue"], city["entrance"]) == ("broken", "down", "calm")
 
 
-def test_matrix_has_the_strictest_tier_first_and_no_stores() -> None:
-    """A store is judged by the databases that stand on it."""
+def test_matrix_sorts_by_tier_and_omits_etcd() -> None:
+    """An etcd cluster is assessed through the databases that depend on it."""
     assert flagship().tiers == (("critical", 6), ("important", 5), ("standard", 1))
     assert "quorum" not in {column.name for column in flagship().columns}
 
 
-def test_matrix_rows_hold_every_failure_once() -> None:
-    """Sites have a row each, what nobody notices shares one; reasons stand where something is noticed."""
+def test_matrix_rows_contain_every_failure_once() -> None:
+    """Each site has a row, failures without impact share one, and every impact has a reason."""
     names = [row.name.en for row in flagship().rows]
 
     assert len(names) == len(set(names)) == 8

@@ -1,4 +1,4 @@
-"""Plays and hosts on the terminal."""
+"""Tests of how plays and host results are displayed."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ DONE = HostResult("a", "east", HostVerdict.CONFIGURED, 2)
 SAME = HostResult("c", "west", HostVerdict.UNCHANGED)
 
 
-def test_configure_tables_name_every_host_that_was_not_left_alone() -> None:
-    """Unchanged hosts are a number, the others a row each."""
+def test_configure_tables_list_every_host_except_unchanged() -> None:
+    """Unchanged hosts are only counted; every other host has a row."""
     text = printed(report(DONE, FAILED, SAME))
 
-    assert "hosts: not complete (1m01s)" in text
+    assert "hosts: incomplete (1m01s)" in text
     rows = [line.split() for line in text.splitlines()]
     assert ["a", "east", "configured", "2"] in rows
     assert ["b", "east", "failed", "1"] in rows
@@ -42,20 +42,20 @@ def test_configure_tables_name_every_host_that_was_not_left_alone() -> None:
 
 
 def test_configure_tables_with_nothing_changed_say_so() -> None:
-    """One line, in the user's language."""
+    """The headline is printed in the user's language."""
     assert "hosts: nothing to configure" in printed(report(SAME))
     assert "主机：无需配置" in printed(report(SAME), "zh")
 
 
 def test_configure_report_of_a_failure_exits_with_five() -> None:
-    """The gravest of the hosts' failures."""
+    """The exit code is the highest among the hosts' errors."""
     assert report(DONE, FAILED).exit_code == 5
     assert report(DONE, SAME).exit_code == 0
     assert report(DONE, FAILED).document()["hosts"][1]["error"]["what"] == "no room"
 
 
 def test_plays_table_shows_failed_hosts_by_name() -> None:
-    """A row per play."""
+    """Each play has one row."""
     table = plays_table((PlayProgress("Base", 2, "running", "Install", 3, 1, ("b",)),))
 
     assert table.rows[0][0] == "Base"
@@ -63,7 +63,7 @@ def test_plays_table_shows_failed_hosts_by_name() -> None:
 
 
 def test_watch_plays_ends_with_its_block() -> None:
-    """The watcher stops, and nothing is printed for a run that is over at once."""
+    """The display thread stops, and a run that ends at once prints nothing."""
     err = io.StringIO()
     board = PlayBoard([("Base", 1)], ["a"])
 
@@ -73,8 +73,8 @@ def test_watch_plays_ends_with_its_block() -> None:
     assert err.getvalue() == ""
 
 
-def test_configure_report_tells_a_failure_that_hosts_share_once() -> None:
-    """Three silent hosts are one line, not three."""
+def test_configure_report_merges_identical_host_errors() -> None:
+    """Hosts with the same error share one message."""
     other = HostResult("d", "west", HostVerdict.FAILED, 0, OutsideFailed(Text("no room", "没有空间"), where="d"))
     third = HostResult("e", "west", HostVerdict.FAILED, 0, OutsideFailed(Text("too old", "过旧"), where="e"))
 

@@ -1,4 +1,4 @@
-"""What `recover` and `switchover` say and return, over the model of three sites."""
+"""Tests of the output and exit codes of `recover` and `switchover`, on the three-site model."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ NEWEST = datetime.now(UTC) - timedelta(seconds=90)
 
 
 class FakeInspector:
-    """Stands in for the hosts: observes the model, and applies repairs to it unless they are to have no effect."""
+    """A fake for the hosts that observes the model and applies repairs to it, unless they are set to have no effect."""
 
     def __init__(self, model: ModelCloud, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.model, self.now, self.repairs_work = model, 0.0, True
@@ -83,10 +83,10 @@ Cloud = Callable[..., FakeInspector]
 
 
 def build_plan(
-    _opened: object, worlds: Mapping[str, ClusterState], _services: object, move: PlanRequest
+    _opened: object, states: Mapping[str, ClusterState], _services: object, move: PlanRequest
 ) -> PlannedDrill:
-    way = replace(script(str(move.kind), (), [move]), services=(SERVICE,))
-    return PlannedDrill(cast("Any", None), way, predict_steps(way, worlds), "0" * 64)
+    scenario = replace(script(str(move.kind), (), [move]), services=(SERVICE,))
+    return PlannedDrill(cast("Any", None), scenario, predict_steps(scenario, states), "0" * 64)
 
 
 @pytest.fixture
@@ -100,14 +100,14 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
 
 
 def test_healthy_cloud_needs_nothing(cloud: Cloud) -> None:
-    """One line for the database, one for its clients, and exit code 0."""
+    """The output has one line for the database and one for its clients, and the exit code is 0."""
     code, output = cloud("well").recover()
 
     assert (code, len(output.splitlines())) == (0, 2)
 
 
 def test_host_and_service_that_are_down_are_named_and_started(cloud: Cloud) -> None:
-    """No plan is run, and each repair is ordered once."""
+    """No recovery plan runs, and each repair is requested once."""
     failures = Failure(get_host("postgresql", "a")), Failure(get_host("dns", "b"), "pdns.service")
     city = cloud("well", *failures)
 
@@ -121,7 +121,7 @@ def test_host_and_service_that_are_down_are_named_and_started(cloud: Cloud) -> N
 
 
 def test_repairs_need_a_confirmation(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Neither --plan-only nor a missing terminal changes anything."""
+    """With --plan-only or without a terminal, nothing is changed."""
     monkeypatch.setattr("sys.stdin", io.StringIO())
     city = cloud("well", Failure(get_host("etcd", "a")))
 
@@ -131,8 +131,8 @@ def test_repairs_need_a_confirmation(cloud: Cloud, monkeypatch: pytest.MonkeyPat
     assert not city.orders
 
 
-def test_takeover_while_the_question_is_open_cancels_the_repair(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The answer may come minutes after the diagnosis."""
+def test_takeover_during_confirmation_cancels_the_repair(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The operator may confirm minutes after the diagnosis."""
     failure = Failure(get_host("postgresql", "a"))
     city = cloud("well", failure)
     taken_over = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(failure)
@@ -143,8 +143,8 @@ def test_takeover_while_the_question_is_open_cancels_the_repair(cloud: Cloud, mo
     assert not city.orders
 
 
-def test_repair_without_effect_is_given_up(cloud: Cloud) -> None:
-    """After three attempts, with the command that shows why."""
+def test_repair_without_effect_stops_after_three_attempts(cloud: Cloud) -> None:
+    """The error includes the command that shows the cause."""
     city = cloud("well", Failure(get_host("dns", "a"), "pdns.service"))
     city.repairs_work = False
 
@@ -156,8 +156,8 @@ def test_repair_without_effect_is_given_up(cloud: Cloud) -> None:
 
 
 @pytest.mark.parametrize("served", [Tristate.NO, Tristate.UNKNOWN])
-def test_clients_that_are_not_known_to_be_served_never_give_success(cloud: Cloud, served: Tristate) -> None:
-    """Even when the database has its primary and every check passes."""
+def test_unverified_client_access_is_never_success(cloud: Cloud, served: Tristate) -> None:
+    """This holds even if the database has a primary and every check passes."""
     city = cloud("well")
     city.served = served
 
@@ -167,7 +167,7 @@ def test_clients_that_are_not_known_to_be_served_never_give_success(cloud: Cloud
 
 
 def test_finding_that_needs_an_operator_ends_at_once(cloud: Cloud) -> None:
-    """The command is ready to paste."""
+    """The output includes a command that can be pasted."""
     city = cloud("well")
     city.checks = (CheckResult("S73", Verdict.FAIL, "upkeep", get_host("dns", "a"), SILENT),)
 
@@ -177,38 +177,38 @@ def test_finding_that_needs_an_operator_ends_at_once(cloud: Cloud) -> None:
     assert "govcloud secrets renew city.yaml --due" in output
 
 
-def test_lost_city_is_told_with_the_way_out_and_what_it_may_cost(cloud: Cloud) -> None:
-    """One sentence each for what is the matter, what citizens notice, and the newest row that is safe."""
-    code, said = cloud("city-lost").recover(plan_only=True)
+def test_city_loss_shows_recovery_plan_and_data_at_risk(cloud: Cloud) -> None:
+    """The output states the failure, the client impact and the newest replicated row."""
+    code, output = cloud("city-lost").recover(plan_only=True)
 
     assert code == 1
-    assert "citizen-db: the whole city cannot be reached: a and b" in said
-    assert "clients of permits: NOT SERVED" in said
-    assert "way out: The DR site takes over from the city (citizen-db)" in said
-    assert f"may be lost: what was written after {NEWEST:%Y-%m-%d %H:%M:%S} UTC, " in said
-    assert "rows, if the city went on writing 10.0 a second" in said
-    assert "a second person has to agree: li.na" in said
-    assert "has to be off: a b; " in said
+    assert "unreachable: a and b" in output
+    assert "clients of permits: NOT SERVED" in output
+    assert "DR site (citizen-db)" in output
+    assert f"after {NEWEST:%Y-%m-%d %H:%M:%S} UTC, " in output
+    assert "10.0 rows/s" in output
+    assert "second person: li.na" in output
+    assert "off: a b; " in output
 
 
-def test_city_that_waits_for_its_dr_site_is_told_how_to_go_on(cloud: Cloud) -> None:
-    """A person can find out what the hosts cannot."""
+def test_city_waiting_for_dr_site_shows_how_to_continue(cloud: Cloud) -> None:
+    """An operator can establish what the hosts cannot."""
     assert "sudo touch /run/patroni/started" in cloud("city-waits").recover()[1]
 
 
-def test_site_that_is_lost_beside_a_primary_is_named(cloud: Cloud) -> None:
-    """Nothing is offered, and why is said, in Chinese as well."""
-    code, said = cloud("site-lost").recover()
+def test_lost_site_is_named_while_primary_is_up(cloud: Cloud) -> None:
+    """No plan is offered, and the reason is given in both languages."""
+    code, output = cloud("site-lost").recover()
 
     assert code == 1
-    assert said.startswith("site b: ")
+    assert output.startswith("site b: ")
     assert "中心 b：" in cloud("site-lost").recover(lang="zh")[1]
 
 
-def test_document_has_the_plan_that_a_second_person_signs(cloud: Cloud) -> None:
-    """Scripts read one document, whatever is the matter."""
-    code, said = cloud("majority-lost").recover(as_json=True, plan_only=True)
-    document = json.loads(said)
+def test_document_contains_the_plan_to_approve(cloud: Cloud) -> None:
+    """With --json, exactly one document is printed in every situation."""
+    code, output = cloud("majority-lost").recover(as_json=True, plan_only=True)
+    document = json.loads(output)
 
     assert (code, document["exit_code"], document["runs"]) == (1, 1, [])
     assert document["services"][SERVICE]["situation"] == "majority-lost"
@@ -218,15 +218,16 @@ def test_document_has_the_plan_that_a_second_person_signs(cloud: Cloud) -> None:
     assert len(document["way_out"]["plan_sha256"]) == 64
 
 
-def test_without_a_terminal_nothing_is_done_unless_yes_is_said(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The plan is shown, and the command ends before it."""
+def test_recover_without_terminal_requires_yes(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The plan is shown, but not run."""
     monkeypatch.setattr("sys.stdin", io.StringIO())
-    with pytest.raises(GateRefused, match="no terminal"):
+    with pytest.raises(GateRefused) as refused:
         cloud("dr-leads").recover()
+    assert refused.value.code == "confirmation-needs-terminal"
 
 
-def test_watching_has_no_document(cloud: Cloud) -> None:
-    """There would be a document for each look."""
+def test_watch_with_json_is_refused(cloud: Cloud) -> None:
+    """Watching would print one document per poll."""
     with pytest.raises(WrongUsage):
         cloud("well").recover(as_json=True, watch=True)
 
@@ -236,10 +237,10 @@ def test_watching_has_no_document(cloud: Cloud) -> None:
     [(["dr-leads", "well"], 0), (["city-lost", "dr-leads-alone"], 1), (["dr-leads", "dr-leads"], 6)],
     ids=lambda then: then[-1] if isinstance(then, list) else "",
 )
-def test_what_counts_is_what_is_left_to_do(
+def test_exit_code_depends_on_the_remaining_work(
     then: list[str], code: int, cloud: Cloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A run whose clients proved nothing may have helped; a plan that failed is neither repeated nor waited for."""
+    """A run with inconclusive client checks may have helped; a failed plan is neither repeated nor awaited."""
     city, ran = cloud(then[0]), []
 
     def run_plan(*_: object) -> int:

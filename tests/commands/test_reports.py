@@ -1,4 +1,4 @@
-"""`govcloud report`: what a person and a script are told of a drill."""
+"""Tests of `govcloud report`, as text and as JSON."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return good_run(tmp_path / "stacks" / "quanzhou" / "drills" / RUN)
 
 
-def test_show_of_a_run_by_its_id_tells_verdict_and_page(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """The id is enough; the tables are on stdout, the way to the page beside them."""
+def test_show_by_run_id_prints_verdict_and_page(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The tables go to stdout, and the path of the HTML page is printed too."""
     assert run_cli(cli.app, ["report", "show", RUN]) == 0
-    told = capsys.readouterr()
-    assert f"{RUN}: pass" in told.out
-    assert "await-lease" in told.out
-    assert str(run / "report.html") in told.err
+    output = capsys.readouterr()
+    assert f"{RUN}: pass" in output.out
+    assert "await-lease" in output.out
+    assert str(run / "report.html") in output.err
 
 
 def test_show_as_json_is_the_document(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """One document with the verdict of a failed run, and its exit code."""
+    """The document has the verdict and exit code of a failed run."""
     bad = good_run(run.parent / "bad", ledger={**measured()["ledger"], "lost": 1})
 
     assert run_cli(cli.app, ["report", "show", str(bad), "--json"]) == 1
@@ -47,28 +47,28 @@ def test_show_as_json_is_the_document(run: Path, capsys: pytest.CaptureFixture[s
 
 
 def test_show_with_html_writes_the_page_there(run: Path, tmp_path: Path) -> None:
-    """The page can be made again from the journal, anywhere."""
+    """The page can be regenerated from the journal at any path."""
     assert run_cli(cli.app, ["report", "show", str(run), "--html", str(tmp_path / "page.html")]) == 0
     assert (tmp_path / "page.html").read_text(encoding="utf-8").startswith("<!doctype html>")
 
 
 @pytest.mark.parametrize("name", ["none", "../drills", "*"])
-def test_show_of_an_unknown_run_ends_with_3(name: str, run: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Only a name that is a run's finds one."""
+def test_show_of_unknown_run_exits_3(name: str, run: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Only the name of an existing run is accepted."""
     assert run_cli(cli.app, ["report", "show", name]) == 3
-    assert "no such run" in capsys.readouterr().err
+    assert "run not found" in capsys.readouterr().err
 
 
-def test_verify_of_an_untouched_run_ends_with_0(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """The folder and the journal alone, with a head that somebody else has kept."""
+def test_verify_of_unmodified_run_exits_0(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The folder or the journal alone verifies against an independently stored head hash."""
     kept = str(shutil.copy(run / HEAD, run.parent / "kept.json"))
     assert run_cli(cli.app, ["report", "verify", str(run), "--head", kept]) == 0
     assert run_cli(cli.app, ["report", "verify", str(run / JOURNAL), "--head", kept]) == 0
-    assert capsys.readouterr().out.count("whole and unchanged") == 2
+    assert capsys.readouterr().out.count("unmodified") == 2
 
 
-def test_verify_of_a_changed_run_ends_with_1_and_its_line(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Which line it is, on the terminal and in the document."""
+def test_verify_of_modified_run_exits_1_with_the_line(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Both the text and the document name the modified line."""
     changed = (run / JOURNAL).read_bytes().replace(b"chen.jing", b"wang.fang")
     (run / JOURNAL).write_bytes(changed)
 
@@ -78,8 +78,8 @@ def test_verify_of_a_changed_run_ends_with_1_and_its_line(run: Path, capsys: pyt
     assert json.loads(capsys.readouterr().out)["findings"][0]["line"] == 4
 
 
-def test_verify_without_a_head_from_elsewhere_ends_with_5(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Unknown is not whole, and the head beside the journal is nobody else's; the way to know is told."""
+def test_verify_without_independent_head_exits_5(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The head stored beside the journal proves nothing, so the result is unknown and a fix is suggested."""
     assert run_cli(cli.app, ["report", "verify", str(run)]) == 5
     assert "--head" in capsys.readouterr().err
     assert run_cli(cli.app, ["report", "verify", str(run), "--head", str(run / HEAD)]) == 5
@@ -87,13 +87,13 @@ def test_verify_without_a_head_from_elsewhere_ends_with_5(run: Path, capsys: pyt
     assert run_cli(cli.app, ["report", "verify", str(run)]) == 5
 
 
-def test_verify_with_heads_of_a_folder_asks_it(run: Path, tmp_path: Path) -> None:
-    """What the supervising party has decides; a place that never heard of the run says no, and one that is none is told."""
+def test_verify_reads_the_head_from_a_folder(run: Path, tmp_path: Path) -> None:
+    """The supervisor's copy decides; a folder without the run fails, and an invalid location is reported."""
     (tmp_path / "mail").mkdir()
-    words = ["report", "verify", str(run), "--head-from"]
-    assert run_cli(cli.app, [*words, f"file://{tmp_path}/mail"]) == 1
+    argv = ["report", "verify", str(run), "--head-from"]
+    assert run_cli(cli.app, [*argv, f"file://{tmp_path}/mail"]) == 1
     head = read_head(run / HEAD)
     assert head
     assert put_head(HeadArchive(f"file://{tmp_path}/mail", "quanzhou"), head) is None
-    assert run_cli(cli.app, [*words, f"file://{tmp_path}/mail"]) == 0
-    assert run_cli(cli.app, [*words, "mail"]) == 2
+    assert run_cli(cli.app, [*argv, f"file://{tmp_path}/mail"]) == 0
+    assert run_cli(cli.app, [*argv, "mail"]) == 2

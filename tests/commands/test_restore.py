@@ -1,6 +1,8 @@
-"""Options of `govcloud restore` that are refused before any host is asked."""
+"""Tests of the `govcloud restore` options that are rejected before any host is contacted."""
 
 from __future__ import annotations
+
+import json
 
 import pytest
 
@@ -9,17 +11,19 @@ from commands.registration import run_cli
 
 
 @pytest.mark.parametrize(
-    ("words", "why"),
+    ("argv", "code", "options"),
     [
-        (["--table", "t"], "--table needs --at"),
-        (["--at", "1m ago", "--table", ""], "--table is empty"),
-        (["--at", "1m ago", "--rehearse"], "do not go together"),
-        (["--rebuild", "--at", "1m ago", "--table", "t"], "--rebuild and --table do not go together"),
-        (["--approval", "file"], "--approval needs --put-back or --rebuild"),
-        (["--schedule", "daily UTC"], "needs --rehearse"),
+        (["--table", "t"], "option-dependency-missing", "--table --at"),
+        (["--at", "1m ago", "--table", ""], "option-value-empty", "--table"),
+        (["--at", "1m ago", "--rehearse"], "options-conflict", "--at --rehearse"),
+        (["--rebuild", "--at", "1m ago", "--table", "t"], "options-conflict", "--rebuild --table"),
+        (["--approval", "file"], "option-dependency-missing", "--approval --put-back --rebuild"),
+        (["--schedule", "daily UTC"], "option-dependency-missing", "--schedule --rehearse"),
     ],
 )
-def test_restore_with_unfitting_options_is_wrong_usage(words, why, capsys) -> None:
-    """An unset shell variable must not turn one table into the whole cluster."""
-    assert run_cli(app, ["restore", "nowhere.yaml", "--lang", "en", *words]) == 2
-    assert why in capsys.readouterr().err
+def test_restore_with_conflicting_options_is_wrong_usage(argv, code, options, capsys) -> None:
+    """An unset shell variable must not turn a table restore into a restore of the whole cluster."""
+    assert run_cli(app, ["restore", "nowhere.yaml", "--json", *argv]) == 2
+    error = json.loads(capsys.readouterr().out)["error"]
+    assert error["code"] == code
+    assert all(option in error["what"] for option in options.split())

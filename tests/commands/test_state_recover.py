@@ -1,4 +1,4 @@
-"""What rebuilding a state means for the hosts of a cloud."""
+"""Tests of how rebuilding the state affects a cloud's hosts."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def recovered(
 
 
 def test_hosts_of_a_rebuilt_state_get_no_new_secrets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """They run with some that are not here; hosts that are known keep what is known of them."""
+    """The hosts use secrets that this machine lacks; existing host records are kept."""
     home, path, terminal = (
         StateDirectory(tmp_path / "home", "smalltown"),
         write_city(tmp_path, {"health": 1}),
@@ -58,9 +58,9 @@ def test_hosts_of_a_rebuilt_state_get_no_new_secrets(tmp_path: Path, monkeypatch
         vault.read(hosts.read())
 
 
-def test_recovery_of_nothing_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """An empty table would leave the reader guessing."""
+def test_empty_recovery_prints_a_message(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An empty table would not explain the result."""
     terminal = FakeTerminal()
     report = recovered(write_city(tmp_path, {"health": 1}), monkeypatch, {}, terminal)
-    assert (report.exit_code, terminal.notes) == (0, ["nothing stands there whose state is not here"])
+    assert (report.exit_code, [note.partition(":")[0] for note in terminal.notes]) == (0, ["nothing to recover"])
     assert [len(table.rows) for table in state_recover.recover_tables(report)] == [0, 0, 0]

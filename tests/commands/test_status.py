@@ -1,4 +1,4 @@
-"""How the whole cloud is, as `status` puts it together and prints it."""
+"""Tests of how `status` collects and prints the health of a cloud."""
 
 from __future__ import annotations
 
@@ -62,29 +62,29 @@ def printed(report: CloudStatus, lang: str) -> str:
     return " ".join(out.getvalue().split())
 
 
-def test_status_that_is_well_prints_services_and_exits_zero() -> None:
-    """Who is primary and what may be lost can be read; there is nothing to remark."""
+def test_healthy_status_prints_services_and_exits_0() -> None:
+    """The output shows the primary and the failures tolerated, with no findings."""
     report = seen(city.well())
 
     assert report.exit_code == 0
     text = printed(report, "en")
-    assert "citizen-db postgresql well 1 primary" in text
-    assert "NOT WELL" not in text
+    assert "citizen-db postgresql healthy 1 primary" in text
+    assert "UNHEALTHY" not in text
     assert "rule" not in text
 
 
 def test_status_with_a_failure_exits_one_and_says_why_in_both_languages() -> None:
-    """The remark stands below the table, with its rule."""
+    """The finding and its rule are printed below the table."""
     report = seen(city.swapped(read_patroni, {city.PRIMARY: city.patroni(city.PRIMARY, followers=())}))
 
     assert report.exit_code == 1
-    assert "S02 NOT WELL citizen-db" in printed(report, "en")
-    assert "没有同步副本" in printed(report, "zh")
-    assert [error.what.en for error in report.messages] == ["some services are not well"]
+    assert "S02 UNHEALTHY citizen-db" in printed(report, "en")
+    assert "同步备库" in printed(report, "zh")
+    assert [error.code for error in report.messages] == ["services-unhealthy"]
 
 
-def test_status_with_a_dark_site_is_unknown_and_says_it_once() -> None:
-    """Hosts of which the same is to be said share a line; the exit code is that of something outside."""
+def test_status_with_unreachable_site_is_unknown() -> None:
+    """Hosts with the same finding share a line, and the exit code reports an external failure."""
     report = seen(city.dark("anxi"), "anxi")
 
     assert report.exit_code == 5
@@ -93,8 +93,8 @@ def test_status_with_a_dark_site_is_unknown_and_says_it_once() -> None:
     assert str(hosts[0][3]).count("anxi") == 6
 
 
-def test_status_document_adds_to_that_of_the_sites() -> None:
-    """What scripts read of sites stays where it was; things and remarks stand beside it."""
+def test_status_document_extends_the_site_document() -> None:
+    """The keys for sites are unchanged, and services and findings are added."""
     found = json.loads(json.dumps(seen(city.well()).document()))
 
     assert set(found["sites"]) == {"donghai", "anxi", "changle"}
@@ -104,20 +104,20 @@ def test_status_document_adds_to_that_of_the_sites() -> None:
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A home of its own, sites that answer nothing, hosts that are not asked."""
+    """Provide an empty state directory, sites that return nothing and hosts that are not probed."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", PHRASE)
 
-    def silent(asked: Mapping[str, str], *_: Any) -> Mapping[str, bool | GovcloudError]:
-        return {site: SiteUnreachable(Text("silent", "无应答"), where=site) for site in asked}
+    def silent(entries: Mapping[str, str], *_: Any) -> Mapping[str, bool | GovcloudError]:
+        return {site: SiteUnreachable(Text("silent", "无应答"), where=site) for site in entries}
 
     monkeypatch.setattr(stacks.rollout.status, "workspace_status", lambda space: workspace_status(space, silent))
     monkeypatch.setattr(health.status.report, "probe_fleet", lambda *_: city.well())
     return tmp_path
 
 
-def test_look_before_the_first_configuration_says_nothing_of_services(home: Path) -> None:
-    """Without credentials no host was ever configured; sites are told as ever."""
+def test_status_before_first_configuration_omits_services(home: Path) -> None:
+    """Without credentials no host has been configured, so only sites are reported."""
     report = collect_status(city.QUANZHOU)
 
     assert report.services is None
@@ -126,8 +126,8 @@ def test_look_before_the_first_configuration_says_nothing_of_services(home: Path
 
 
 @pytest.mark.slow
-def test_look_after_configuring_reads_services_with_the_kept_keys(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The authority and passwords come from the sealed file; a wrong passphrase is told, and passes nothing."""
+def test_status_after_configuration_uses_stored_credentials(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The CA and passwords come from the encrypted file; a wrong passphrase is reported as an error."""
     keys: list[Any] = []
     environ = {"GOVCLOUD_HOME": str(home), "PULUMI_CONFIG_PASSPHRASE": PHRASE}
     place = get_state_directory("quanzhou", environ)
@@ -141,7 +141,7 @@ def test_look_after_configuring_reads_services_with_the_kept_keys(home: Path, mo
 
     assert report.services
     assert report.services.findings == ()
-    assert keys[0].authority.startswith("-----BEGIN CERTIFICATE")
+    assert keys[0].ca_certificate.startswith("-----BEGIN CERTIFICATE")
     assert keys[0].passwords["certificates"]
 
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "another phrase")

@@ -1,4 +1,4 @@
-"""A run while it goes on, as the person at the terminal sees it."""
+"""Tests of the progress display during a run."""
 
 from __future__ import annotations
 
@@ -19,62 +19,62 @@ TICK_S = 0.01
 
 
 @pytest.fixture(autouse=True)
-def hurried(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Show a hundred times a second what people see every few."""
-    for name in ("PLAIN_SECONDS", "LIVE_SECONDS"):
+def fast_refresh(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Shorten the refresh intervals to a hundredth of a second."""
+    for name in ("PLAIN_INTERVAL_S", "LIVE_INTERVAL_S"):
         monkeypatch.setattr(f"commands.terminal.{name}", TICK_S)
 
 
-def shown(err: io.StringIO, words: str) -> bool:
-    """Wait until words are on the terminal."""
+def wait_for_output(err: io.StringIO, expected: str) -> bool:
+    """Wait until the text appears on the terminal."""
     until = time.monotonic() + 10
-    while words not in err.getvalue() and time.monotonic() < until:
+    while expected not in err.getvalue() and time.monotonic() < until:
         time.sleep(TICK_S)
-    return words in err.getvalue()
+    return expected in err.getvalue()
 
 
-def test_watch_without_a_terminal_is_a_line_for_each_site() -> None:
-    """Now and then, and no more after the block."""
+def test_watch_without_terminal_prints_a_line_per_site() -> None:
+    """Lines are printed periodically until the block ends."""
     err = io.StringIO()
     with ConsoleTerminal(Console("en", err=err)).watch(ProgressBoard({"anxi": (3, 1), "donghai": (2, 1)})):
-        assert shown(err, "donghai: 0/2 done")
-    told = err.getvalue()
+        assert wait_for_output(err, "donghai: 0/2 done")
+    output = err.getvalue()
     time.sleep(5 * TICK_S)
 
-    assert "anxi: 0/3 done" in told
-    assert "\x1b" not in told
-    assert err.getvalue() == told
+    assert "anxi: 0/3 done" in output
+    assert "\x1b" not in output
+    assert err.getvalue() == output
 
 
-def test_watch_on_a_terminal_is_a_table_that_is_drawn_again() -> None:
-    """In place, as the sites go on."""
+def test_watch_on_terminal_redraws_a_table() -> None:
+    """The table is updated in place as the sites progress."""
     err = Terminal()
     board = ProgressBoard({"anxi": (3, 1)})
     with ConsoleTerminal(Console("en", err=err)).watch(board):
-        assert shown(err, "0/1")
+        assert wait_for_output(err, "0/1")
         board.stack_done("anxi")
-        assert shown(err, "1/1")
+        assert wait_for_output(err, "1/1")
 
     assert "\x1b[" in err.getvalue()
 
 
-def test_watch_plays_without_a_terminal_tells_the_same_once() -> None:
-    """A line when there is news, and none when there is not."""
+def test_watch_plays_without_terminal_prints_only_changes() -> None:
+    """An unchanged line is not repeated."""
     err = io.StringIO()
     board = PlayBoard([("Base", 1), ("Later", 1)], ["a"])
     with PlayTerminal(Console("en", err=err)).watch_plays(board):
         board.handle_event(PlayStarted("Base"))
-        assert shown(err, "Base: 1 hosts")
+        assert wait_for_output(err, "Base: 1 hosts")
         time.sleep(5 * TICK_S)
         board.handle_event(TaskStarted("Install"))
-        assert shown(err, "Install")
+        assert wait_for_output(err, "Install")
 
     assert err.getvalue().count("Base: 1 hosts") == 2
     assert "Later" not in err.getvalue()
 
 
 def test_watch_plays_on_a_terminal_draws_every_play() -> None:
-    """Also those that wait."""
+    """Waiting plays are shown too."""
     err = Terminal()
     with PlayTerminal(Console("en", err=err)).watch_plays(PlayBoard([("Base", 1), ("Later", 1)], ["a"])):
-        assert shown(err, "Later")
+        assert wait_for_output(err, "Later")

@@ -1,4 +1,4 @@
-"""A timer finds what the operator who wrote it finds."""
+"""Tests that a timer runs with the account and environment of the operator who wrote it."""
 
 import os
 import pwd
@@ -17,7 +17,7 @@ def schedule(topology):
 
 
 def test_timer_runs_as_the_account_that_wrote_it(topology, monkeypatch):
-    """As root it would look for the secrets in another home, and renew nothing."""
+    """As root it would look for the secrets in another home directory and renew nothing."""
     monkeypatch.setattr(os, "getuid", lambda: pwd.getpwnam("nobody").pw_uid)
     monkeypatch.setenv("AWS_PROFILE", "state")
     monkeypatch.chdir(topology.parent)
@@ -27,10 +27,10 @@ def test_timer_runs_as_the_account_that_wrote_it(topology, monkeypatch):
 
 @pytest.mark.parametrize("secret", SECRET_FILES)
 def test_secret_in_the_environment_is_named_and_not_written(topology, monkeypatch, secret):
-    """The timer would fail each night without it."""
+    """The operator is warned, because the timer would fail every night without the secret."""
     monkeypatch.delenv(secret, raising=False)
     assert SECRET_FILES[secret] not in schedule(topology)[1]
     monkeypatch.setenv(secret, "canary-7f3a")
-    lines, said = schedule(topology)
-    assert SECRET_FILES[secret] in said
-    assert "canary-7f3a" not in said + "".join(lines)
+    lines, hints = schedule(topology)
+    assert SECRET_FILES[secret] in hints
+    assert "canary-7f3a" not in hints + "".join(lines)

@@ -1,0 +1,279 @@
+"""Runs the phases of `govcloud deploy` (build, configure, reimage, patch, verify) and plans their host changes."""
+
+# ruff: noqa: PLC0415 - each phase imports its own packages, so a run does not load those of the phases it skips
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, replace
+from functools import cached_property
+from pathlib import Path
+from threading import Event
+from typing import TYPE_CHECKING, Any, Protocol
+
+from govcloud.errors import GateRefused, GovcloudError, Interrupted
+from govcloud.text import Text
+
+if TYPE_CHECKING:
+    from health.smoke_tests.verify import VerifyReport
+    from operations.maintenance.deployed_cloud import DeployedCloud
+    from operations.maintenance.restart_order import RestartCoordinator
+    from operations.maintenance.rollout import HostRollout
+    from playbooks.controller.configure import ConfigureTerminal
+    from playbooks.controller.report import ConfigureReport
+    from playbooks.controller.selection import ConfigureOptions
+    from stacks.rollout.options import RunOptions
+    from stacks.rollout.plan import PlanReport
+    from stacks.rollout.report import RunReport
+    from stacks.rollout.terminal import Terminal
+
+    class DeployTerminal(Terminal, ConfigureTerminal, Protocol):
+        """The user interface of all deployment phases."""
+
+        def show_build_result(self, report: RunReport) -> None:
+            """Show the result of the build phase while the later phases are still to run."""
+
+
+_RENEWAL_HINT = Text(
+    "certificates expire within 180 days; `govcloud secrets schedule PATH` writes a timer that renews them",
+    "证书将在 180 天内到期；`govcloud secrets schedule PATH` 可生成自动续期的定时器",
+)
+
+
+@dataclass(frozen=True)
+class DeployReport:
+    """The results of the deployment phases; None for a phase that did not run."""
+
+    build: RunReport
+    configure: ConfigureReport | None = None
+    verify: VerifyReport | None = None
+    halt_error: GovcloudError | None = None
+    """The error that stopped a later phase; kept here so that the results of earlier phases are still reported."""
+    reimage: HostRollout | None = None
+    patch: HostRollout | None = None
+    removed: Sequence[dict[str, str]] = ()
+
+    @property
+    def _phases(self) -> tuple[RunReport | ConfigureReport | HostRollout | VerifyReport, ...]:
+        return tuple(
+            phase for phase in (self.build, self.configure, self.reimage, self.patch, self.verify) if phase is not None
+        )
+
+    @property
+    def exit_code(self) -> int:
+        """The highest exit code of all phases."""
+        return max(result.exit_code for result in (*self._phases, self.halt_error) if result)
+
+    @property
+    def messages(self) -> tuple[GovcloudError, ...]:
+        messages = tuple(message for phase in self._phases for message in phase.messages)
+        return (*messages, self.halt_error) if self.halt_error else messages
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON document of the build phase, with the other phases nested in it."""
+        from stacks.rollout.report import error_document
+
+        built = self.build.document()
+        return {
+            **built,
+            "errors": [*built["errors"], *([error_document(self.halt_error)] if self.halt_error else ())],
+            "ok": self.exit_code == 0,
+            "exit_code": self.exit_code,
+            "configure": self.configure.document() if self.configure else None,
+            "removed": list(self.removed),
+            "reimage": self.reimage.document() if self.reimage else None,
+            "patch": self.patch.document() if self.patch else None,
+            "verify": self.verify.document() if self.verify else None,
+        }
+
+
+@dataclass(frozen=True)
+class HostOptions:
+    """The options of `deploy` that apply to hosts."""
+
+    limit: tuple[str, ...] = ()
+    move_data: bool = False
+    reimage: bool = False
+    patch: bool = True
+
+
+def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTerminal) -> DeployReport:
+    """Run the deployment phases up to `build.until`.
+
+    Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
+    configuration succeeded completely.
+    """
+    from health.preflight.preflight import require_deployable
+    from playbooks.controller.configure import configure
+    from playbooks.controller.selection import ConfigureOptions
+    from stacks.rollout.deploy import deploy as build_cloud
+
+    maintenance = Maintenance(path, terminal, yes=build.yes)
+    removed = maintenance.prune(build)
+    built = build_cloud(
+        path, build, terminal, gate=require_deployable, turn=maintenance.select_next_server, prepare=maintenance.prepare
+    )
+    report = DeployReport(built, removed=removed)
+    if build.until == "build" or built.exit_code == Interrupted.exit_code:
+        return report
+    if built.ended:
+        terminal.show_build_result(built)
+    yes = build.yes or bool(built.ended)
+    options = ConfigureOptions(hosts.limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
+    try:
+        maintenance.reclaim_etcd_space(built.cloud)
+        skip = maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset()
+        configured = configure(path, replace(options, skip=skip), terminal)
+        report = replace(report, configure=configured)
+        if configured.exit_code or not (configured.hosts or skip):
+            return report
+        if hosts.reimage and not report.exit_code:
+            report = replace(report, reimage=maintenance.reimage(options))
+        if hosts.patch and not report.exit_code:
+            report = replace(report, patch=maintenance.patch(options))
+    except GovcloudError as error:
+        if isinstance(error, Interrupted) or not (built.messages or report.configure):
+            raise
+        return replace(report, halt_error=error)
+    if configured.plays:
+        terminal.note(_RENEWAL_HINT)
+    if build.until == "configure" or any(phase and phase.exit_code for phase in (report.reimage, report.patch)):
+        return report
+    return replace(report, verify=run_smoke_tests(path, terminal))
+
+
+def run_smoke_tests(path: Path, terminal: DeployTerminal) -> VerifyReport | None:
+    """Smoke-test every service whose hosts are all configured. Return None if there is no such service."""
+    from health.smoke_tests.verify import verify_services
+    from operations.maintenance.deployed_cloud import DeployedCloud
+    from playbooks.controller.configured import configured_services
+
+    cloud = DeployedCloud(path, terminal.note)
+    if cloud.keys is None or not (services := configured_services(cloud.opened)):
+        return None
+    return verify_services(cloud.opened.inventory.variables, cloud.keys, only=services)
+
+
+@dataclass
+class Maintenance:
+    """Maintenance of running hosts during `plan` and `deploy`: rolling changes, reimaging, patching and pruning."""
+
+    path: Path
+    terminal: DeployTerminal
+    yes: bool = False
+
+    def select_next_server(self, service: str, servers: Sequence[str], stop: Event) -> str:
+        """Return the server of a service that a rolling change may stop next."""
+        return self._restart_coordinator(service, servers, stop)
+
+    def prepare(self, cloud: str) -> None:
+        """Reclaim etcd space and move roles off removed servers, before servers are stopped or deleted."""
+        if _has_hosts(cloud):
+            from operations.maintenance.etcd_space import reclaim_all_etcd_space
+            from operations.maintenance.switchover import switch_over_removed_primaries
+
+            running = self._open_cloud()
+            reclaim_all_etcd_space(running)
+            switch_over_removed_primaries(running)
+
+    def reclaim_etcd_space(self, cloud: str) -> None:
+        if _has_hosts(cloud):
+            from operations.maintenance.etcd_space import reclaim_all_etcd_space
+
+            reclaim_all_etcd_space(self._open_cloud())
+
+    def find_hosts_on_other_release(self) -> frozenset[str]:
+        from health.probes.exporter import read_host
+        from operations.maintenance.reimage import find_release_mismatches
+
+        cloud = self._open_cloud()
+        return frozenset(find_release_mismatches(cloud.opened.register, cloud.read(read_host)))
+
+    def reimage(self, options: ConfigureOptions) -> HostRollout:
+        from operations.maintenance.reimage import reimage_hosts
+        from playbooks.controller.selection import hosts_within_limit
+
+        cloud = self._open_cloud()
+        return reimage_hosts(cloud, hosts_within_limit(cloud.opened, options), self.terminal, self.confirm)
+
+    def patch(self, options: ConfigureOptions) -> HostRollout | None:
+        from operations.maintenance.patches import patch_hosts
+        from playbooks.controller.selection import hosts_within_limit
+
+        cloud = self._open_cloud()
+        return patch_hosts(cloud, hosts_within_limit(cloud.opened, options), self.confirm)
+
+    def prune(self, options: RunOptions, *, dry_run: bool = False) -> list[dict[str, str]]:
+        """With --refresh, remove undeclared resources (with `dry_run`, only list them) and return them."""
+        if not options.refresh:
+            return []
+        from stacks.rollout.prune import prune
+
+        return [
+            asdict(resource) for resource in prune(self.path, options, self.terminal, None if dry_run else self.confirm)
+        ]
+
+    def build_plan(self, stacks: PlanReport, options: RunOptions) -> DeploymentPlan:
+        """Add the host changes and the resources to prune to the plan of the stacks."""
+        return DeploymentPlan(
+            stacks, self._plan_host_changes(stacks.cloud, options.sites), self.prune(options, dry_run=True)
+        )
+
+    def _plan_host_changes(self, cloud: str, sites: tuple[str, ...]) -> list[dict[str, Any]] | None:
+        if not _has_hosts(cloud):
+            return []
+        from operations.maintenance.host_impact import predict_host_impacts
+
+        try:
+            return [impact.document() for impact in predict_host_impacts(self._open_cloud(), sites)]
+        except GovcloudError as error:
+            self.terminal.note(
+                Text(f"could not plan host changes: {error.what.en}", f"未能规划主机变更：{error.what.zh}")
+            )
+            return None
+
+    def confirm(self, what: Text) -> None:
+        """Raise GateRefused unless the user agrees."""
+        if self.yes:
+            self.terminal.note(what)
+        elif not self.terminal.confirm(Text(f"{what.en}. Type yes to continue:", f"{what.zh}。输入 yes 继续："), "yes"):
+            raise GateRefused(Text(f"not confirmed: {what.en}", f"未确认：{what.zh}"), code="not-confirmed")
+
+    @cached_property
+    def _restart_coordinator(self) -> RestartCoordinator:
+        from operations.maintenance.restart_order import RestartCoordinator
+
+        return RestartCoordinator(self._open_cloud())
+
+    def _open_cloud(self) -> DeployedCloud:
+        """Load the cloud again each time, because every phase changes what is deployed and configured."""
+        from operations.maintenance.deployed_cloud import DeployedCloud
+
+        return DeployedCloud(self.path, self.terminal.note)
+
+
+def _has_hosts(cloud: str) -> bool:
+    from govcloud.home import get_state_directory
+    from inventories.vault import SECRETS_FILE
+
+    return (get_state_directory(cloud, os.environ).folder / SECRETS_FILE).exists()
+
+
+@dataclass(frozen=True)
+class DeploymentPlan:
+    """The result of `govcloud plan`: stack changes and host changes. `hosts` is None if they could not be planned."""
+
+    stacks: PlanReport
+    hosts: list[dict[str, Any]] | None
+    removed: list[dict[str, str]]
+
+    @property
+    def exit_code(self) -> int:
+        return self.stacks.exit_code
+
+    @property
+    def messages(self) -> tuple[GovcloudError, ...]:
+        return self.stacks.messages
+
+    def document(self) -> dict[str, Any]:
+        return {**self.stacks.document(), "hosts": self.hosts, "removed": self.removed}
