@@ -90,9 +90,9 @@ class ReadHandler:
         reference = self._providers.resolve_reference(request.provider, request.type, request.version)
         if request.id in {"", UNKNOWN} or not self._providers.has_known_inputs(reference):
             return resource_pb2.ExistsResourceResponse(unknown=True)
-        asked = {"type": request.type, "id": request.id, "inputs": from_struct(request.properties)}
-        there = self._providers.get_connection(reference).read(asked) is not None
-        return resource_pb2.ExistsResourceResponse(exists=there)
+        lookup = {"type": request.type, "id": request.id, "inputs": from_struct(request.properties)}
+        exists = self._providers.get_connection(reference).read(lookup) is not None
+        return resource_pb2.ExistsResourceResponse(exists=exists)
 
     def invoke(self, request: resource_pb2.ResourceInvokeRequest) -> resource_pb2.ResourceInvokeResponse:
         """Run a function. The result is unknown until the resources it depends on exist."""

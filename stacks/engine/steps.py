@@ -56,9 +56,9 @@ OPERATION_RULES = (
         "import",
         "the program imports an object that is not in the stack",
         Op.IMPORT,
-        lambda q: bool(q.import_id and not q.old),
+        lambda change: bool(change.import_id and not change.old),
     ),
-    OperationRule("create", "the resource is not in the stack", Op.CREATE, lambda q: q.old is None),
+    OperationRule("create", "the resource is not in the stack", Op.CREATE, lambda change: change.old is None),
     OperationRule(
         "recreate", "the old object was already deleted for replacement", Op.REPLACE, _is_pending_replacement
     ),
@@ -68,9 +68,12 @@ OPERATION_RULES = (
         Op.IMPORT,
         _imports_other_object,
     ),
-    OperationRule("same", "no input differs", Op.SAME, lambda q: not q.diff.changed),
+    OperationRule("same", "no input differs", Op.SAME, lambda change: not change.diff.changed),
     OperationRule(
-        "replace", "an input differs that cannot be changed in place", Op.REPLACE, lambda q: bool(q.diff.replace)
+        "replace",
+        "an input differs that cannot be changed in place",
+        Op.REPLACE,
+        lambda change: bool(change.diff.replace),
     ),
     OperationRule("update", "inputs differ that can be changed in place", Op.UPDATE, lambda _: True),
 )

@@ -65,6 +65,11 @@ class CallFailure:
         """Whether the failed call was a login."""
         return any(str(getattr(error, "url", "")).endswith(LOGIN_PATH) for error in self.errors)
 
+    @property
+    def is_connect_timeout(self) -> bool:
+        """Whether connecting timed out. Compares exact classes: urllib3's error for a refusal is a subclass."""
+        return any(type(error) is urllib3.exceptions.ConnectTimeoutError for error in self.errors)
+
     @cached_property
     def status(self) -> int:
         """The HTTP status, or 0 if there was no response."""
@@ -89,7 +94,7 @@ class CallFailure:
             "proxy": redact_url(proxy_for_url(self.url)) if self.url else "",
             "reason": lines[0].rpartition(">: ")[2],
             "path": next((str(e).partition(_NO_PATH)[2] for e in self.errors if _NO_PATH in str(e)), ""),
-            "said": str(self.errors[0]).partition("\n")[0],
+            "message": str(self.errors[0]).partition("\n")[0],
         }
 
 
@@ -110,7 +115,7 @@ _ENTRY = Text("`auth_url` of the site's entry in clouds.yaml", "clouds.yaml 中�
 CAUSES = (
     FailureCause(
         "no-file",
-        lambda t: any(_NO_PATH in str(error) for error in t.errors if isinstance(error, OSError)),
+        lambda failure: any(_NO_PATH in str(error) for error in failure.errors if isinstance(error, OSError)),
         InputInvalid,
         Text("certificate file not found: {path}", "证书文件不存在：{path}"),
         Text(
@@ -121,7 +126,9 @@ CAUSES = (
     ),
     FailureCause(
         "proxy",
-        lambda t: t.find_error(urllib3.exceptions.ProxyError) or t.find_error(requests.exceptions.ProxyError),
+        lambda failure: (
+            failure.find_error(urllib3.exceptions.ProxyError) or failure.find_error(requests.exceptions.ProxyError)
+        ),
         OutsideFailed,
         Text(
             "cannot reach {host} through the proxy {proxy} set in the environment: {reason}",
@@ -135,7 +142,7 @@ CAUSES = (
     ),
     FailureCause(
         "authority",
-        lambda t: t.verify_code in _UNTRUSTED,
+        lambda failure: failure.verify_code in _UNTRUSTED,
         OutsideFailed,
         Text(
             "the certificate of {host} is signed by a CA that this machine does not trust ({reason})",
@@ -149,7 +156,7 @@ CAUSES = (
     ),
     FailureCause(
         "expired",
-        lambda t: t.verify_code == _EXPIRED,
+        lambda failure: failure.verify_code == _EXPIRED,
         OutsideFailed,
         Text("the certificate of {host} has expired", "{host} 的证书已过期"),
         Text(
@@ -159,7 +166,7 @@ CAUSES = (
     ),
     FailureCause(
         "not-yet",
-        lambda t: t.verify_code == _NOT_YET,
+        lambda failure: failure.verify_code == _NOT_YET,
         OutsideFailed,
         Text("the certificate of {host} is not valid yet", "{host} 的证书尚未生效"),
         Text("correct this machine's clock, or wait until it is valid", "请校正本机时钟，或等待其生效"),
@@ -167,7 +174,7 @@ CAUSES = (
     ),
     FailureCause(
         "other-name",
-        lambda t: t.verify_code in _NAME_MISMATCH,
+        lambda failure: failure.verify_code in _NAME_MISMATCH,
         OutsideFailed,
         Text(
             "the certificate of {host} does not match its host name ({reason})",
@@ -181,7 +188,7 @@ CAUSES = (
     ),
     FailureCause(
         "no-tls",
-        lambda t: (error := t.find_error(ssl.SSLError)) and error.reason in _NO_TLS,
+        lambda failure: (error := failure.find_error(ssl.SSLError)) and error.reason in _NO_TLS,
         OutsideFailed,
         Text("{host} does not use TLS, but its URL starts with https", "{host} 不使用 TLS，而其地址以 https 开头"),
         Text(f"if plain HTTP is intended, use http:// in {_ENTRY.en}", f"如确属如此，请在 {_ENTRY.zh} 中写 http://"),
@@ -189,7 +196,7 @@ CAUSES = (
     ),
     FailureCause(
         "tls",
-        lambda t: t.find_error(ssl.SSLError),
+        lambda failure: failure.find_error(ssl.SSLError),
         OutsideFailed,
         Text("the TLS connection to {host} failed: {reason}", "与 {host} 的 TLS 连接失败：{reason}"),
         Text(
@@ -200,7 +207,7 @@ CAUSES = (
     ),
     FailureCause(
         "no-name",
-        lambda t: t.find_error(socket.gaierror),
+        lambda failure: failure.find_error(socket.gaierror),
         SiteUnreachable,
         Text("cannot resolve {host}: {reason}", "无法解析 {host}：{reason}"),
         Text(f"check {_ENTRY.en}, and this machine's DNS", f"请检查 {_ENTRY.zh}，以及本机的 DNS"),
@@ -208,7 +215,7 @@ CAUSES = (
     ),
     FailureCause(
         "refused",
-        lambda t: t.find_error(ConnectionRefusedError),
+        lambda failure: failure.find_error(ConnectionRefusedError),
         SiteUnreachable,
         Text("connection to {host} refused", "{host} 拒绝连接"),
         Text(f"check that the API is running, and check {_ENTRY.en}", f"请查看其 API 是否运行，并检查 {_ENTRY.zh}"),
@@ -216,7 +223,10 @@ CAUSES = (
     ),
     FailureCause(
         "silent",
-        lambda t: t.find_error(urllib3.exceptions.ReadTimeoutError) or t.find_error(requests.exceptions.ReadTimeout),
+        lambda failure: (
+            failure.find_error(urllib3.exceptions.ReadTimeoutError)
+            or failure.find_error(requests.exceptions.ReadTimeout)
+        ),
         SiteUnreachable,
         Text("{host} accepted the connection but did not respond in time", "{host} 可以连接，但响应超时"),
         Text(
@@ -227,7 +237,9 @@ CAUSES = (
     ),
     FailureCause(
         "no-keystone",
-        lambda t: (t.status in _WRONG_URL_STATUSES and t.is_login) or t.has_error_named("DiscoveryFailure"),
+        lambda failure: (
+            (failure.status in _WRONG_URL_STATUSES and failure.is_login) or failure.has_error_named("DiscoveryFailure")
+        ),
         InputInvalid,
         Text("there is no Keystone at {url}", "{url} 处没有 Keystone"),
         Text(
@@ -238,9 +250,9 @@ CAUSES = (
     ),
     FailureCause(
         "credentials",
-        lambda t: t.status == 401,
+        lambda failure: failure.status == 401,
         OutsideFailed,
-        Text("the site rejected the credentials: {said}", "该数据中心拒绝了凭据：{said}"),
+        Text("the site rejected the credentials: {message}", "该数据中心拒绝了凭据：{message}"),
         Text(
             "check the user, password, project and domains in the site's clouds.yaml entry",
             "请检查 clouds.yaml 中该条目的账户、密码、项目与域",
@@ -249,9 +261,9 @@ CAUSES = (
     ),
     FailureCause(
         "role",
-        lambda t: t.status == 403,
+        lambda failure: failure.status == 403,
         OutsideFailed,
-        Text("the account is not authorized for this operation: {said}", "该账户无权执行此操作：{said}"),
+        Text("the account is not authorized for this operation: {message}", "该账户无权执行此操作：{message}"),
         Text(
             "grant it the role that the site requires (usually `admin`), or use another account in clouds.yaml",
             "请授予其该中心要求的角色（通常为 `admin`），或在 clouds.yaml 中改用其他账户",
@@ -260,9 +272,9 @@ CAUSES = (
     ),
     FailureCause(
         "no-service",
-        lambda t: t.has_error_named("EndpointNotFound"),
+        lambda failure: failure.has_error_named("EndpointNotFound"),
         OutsideFailed,
-        Text("a service is missing from the site's catalog: {said}", "该中心的服务目录缺少服务：{said}"),
+        Text("a service is missing from the site's catalog: {message}", "该中心的服务目录缺少服务：{message}"),
         Text(
             "compare `region_name` and `interface` in the site's clouds.yaml entry with `openstack catalog list`",
             "请检查 clouds.yaml 中该条目的 `region_name` 与 `interface`，并查看 `openstack catalog list`",
@@ -271,9 +283,11 @@ CAUSES = (
     ),
     FailureCause(
         "no-networks",
-        lambda t: isinstance(t.errors[0], HttpStatusError) and t.errors[0].kind.startswith("NoNetwork"),
+        lambda failure: (
+            isinstance(failure.errors[0], HttpStatusError) and failure.errors[0].kind.startswith("NoNetwork")
+        ),
         OutsideFailed,
-        Text("Neutron has run out of tenant network segments: {said}", "Neutron 已无可分配的租户网络：{said}"),
+        Text("Neutron has run out of tenant network segments: {message}", "Neutron 已无可分配的租户网络：{message}"),
         Text(
             "extend the ML2 range (`network_vlan_ranges` or `vni_ranges`), or delete unused networks",
             "请扩大其范围（ML2 的 `network_vlan_ranges` 或 `vni_ranges`），或删除不再需要的网络",
@@ -333,22 +347,24 @@ def collect_failure(error: BaseException, url: str = "") -> CallFailure:
     return CallFailure(tuple(_iter_causes(error, set())), url)
 
 
-def match_cause(found: CallFailure) -> FailureCause | None:
+def match_cause(failure: CallFailure) -> FailureCause | None:
     """Return the first known cause that matches the failure."""
-    return next((row for row in CAUSES if row.matches(found)), None)
+    return next((cause for cause in CAUSES if cause.matches(failure)), None)
 
 
 def explain_failure(error: BaseException, site: str, url: str = "") -> GovcloudError | None:
     """Return the user-facing error for a failure, or None if no known cause matches."""
-    found = collect_failure(error, url)
-    row = match_cause(found)
-    return make_cause_error(row, found.placeholders, site) if row else None
+    failure = collect_failure(error, url)
+    cause = match_cause(failure)
+    return make_cause_error(cause, failure.placeholders, site) if cause else None
 
 
-def make_cause_error(row: FailureCause, placeholders: dict[str, str], site: str) -> GovcloudError:
+def make_cause_error(cause: FailureCause, placeholders: dict[str, str], site: str) -> GovcloudError:
     """Return the error for a known cause, with its placeholders filled in."""
-    what, fix = (Text(text.en.format(**placeholders), text.zh.format(**placeholders)) for text in (row.what, row.fix))
-    return row.kind(what, code=row.code, where=site, fix=fix)
+    what, fix = (
+        Text(text.en.format(**placeholders), text.zh.format(**placeholders)) for text in (cause.what, cause.fix)
+    )
+    return cause.kind(what, code=cause.code, where=site, fix=fix)
 
 
 def _iter_causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:

@@ -184,11 +184,11 @@ class OpenStackClient:
         if isinstance(error, _NOT_SENT):
             url = access.endpoints[request.service]
             return RequestNotSent(
-                describe_unreachable(self.site, request.service, url), explain_failure(error, self.site, url)
+                describe_unreachable(self.site, request.service, url, error), explain_failure(error, self.site, url)
             )
         return ResponseLost(
-            f"site {self.site}: {request.service} {request.method} {request.path}: the connection was lost before the response"
-            f" ({type(error).__name__})"
+            f"site {self.site}: {request.service} {request.method} {request.path}:"
+            f" the connection was lost before the response ({type(error).__name__})"
         )
 
     def _url(self, request: ApiRequest, access: ScopedToken) -> str:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from stacks.connections import pool_classes
-from stacks.engine.openstack.causes import explain_failure, rejected_account_error
+from stacks.engine.openstack.causes import collect_failure, explain_failure, rejected_account_error
 from stacks.engine.openstack.login import LoginSettings, load_login_settings
 from stacks.engine.openstack.responses import RequestNotSent
 from stacks.engine.provider import ApiRejected, ResponseLost
@@ -107,7 +107,7 @@ class KeystoneTokenCache:
         except (exceptions.ClientException, OSError) as error:
             url, message = self.login.auth_url, f"site {site}: cannot log in: {error}"
             if isinstance(error, (exceptions.ConnectFailure, exceptions.DiscoveryFailure)):
-                message = describe_unreachable(site, "identity", url)
+                message = describe_unreachable(site, "identity", url, error)
             raise RequestNotSent(message, explain_failure(error, site, url)) from error
         scope = found.project_id or "", found.domain_id or ""
         return ScopedToken(found.auth_token, *scope, found.user_id or "", self._endpoints(found))
@@ -132,8 +132,11 @@ def site_name(inputs: Mapping[str, Any]) -> str:
     return str(inputs.get("cloud") or inputs.get("authUrl") or "")
 
 
-def describe_unreachable(site: str, service: str, url: str) -> str:
-    return f"site {site}: the {service} API at {url} is unreachable (connect timeout {CONNECT_SECONDS:g} s)"
+def describe_unreachable(site: str, service: str, url: str, error: BaseException) -> str:
+    """Return the message for an API that could not be reached, with the reason that `error` gives."""
+    failure = collect_failure(error, url)
+    reason = f"connect timeout {CONNECT_SECONDS:g} s" if failure.is_connect_timeout else failure.placeholders["reason"]
+    return f"site {site}: the {service} API at {url} is unreachable ({reason})"
 
 
 _SHARED: dict[object, KeystoneTokenCache] = {}

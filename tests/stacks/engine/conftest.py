@@ -1,4 +1,4 @@
-"""What the engine's tests share: a cloud, a state folder, and a way to run programs over both."""
+"""Fixtures for the engine tests: a fake cloud, a state directory and a program runner."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Bench:
 
     def __init__(self, folder: Path, cloud: FakeCloud) -> None:
         self.folder, self.cloud, self.connect = folder, cloud, Clouds(cloud)
-        self.told: list[ProgressEvent] = []
+        self.events: list[ProgressEvent] = []
 
     def state(self, passphrase: str = PASSPHRASE, stack: str = STACK) -> StackState:
         return StackState.open(self.folder, stack, SecretsCipher(passphrase, _SALT))
@@ -40,7 +40,7 @@ class Bench:
                 "mode": mode,
                 "parallel": 4,
                 "settle": 0.3,
-                "listen": self.told.append,
+                "listen": self.events.append,
                 **options,
             }
         )
@@ -59,7 +59,7 @@ class Bench:
 
 
 def ops(outcome: RunOutcome) -> dict[str, str]:
-    """Return what happened by resource name, components, providers and what stayed the same left out."""
+    """Return the operation for each resource name, omitting components, providers and unchanged resources."""
     return {
         change.urn.rpartition("::")[2]: change.op.value
         for change in outcome.changes

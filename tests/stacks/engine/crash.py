@@ -1,4 +1,4 @@
-"""Kills a run at every point in turn, in forked processes, and tells what the rerun made of it."""
+"""Kills a run at each possible point, in forked processes, and reports the result of the rerun."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def _of(site: pulumi.ProviderResource) -> pulumi.ResourceOptions:
 
 @dataclass(frozen=True)
 class Scenario:
-    """A stack brought from one program to another; None as the second means destroy."""
+    """A stack that is updated from one program to another; None as the second means destroy."""
 
     before: Program
     after: Program
@@ -68,20 +68,20 @@ def bench(folder: Path) -> Bench:
 
 
 def advance(at: Bench, program: Program) -> list[str]:
-    """Run to a program, or destroy; return what failed."""
+    """Apply a program, or destroy the stack, and return the failures."""
     outcome = at.run("update" if program else "destroy", program, settle=0.0)
     return [failed.error for failed in outcome.failures]
 
 
-def census(at: Bench) -> list[list[str]]:
-    """Return what the cloud holds, generated ends of names left out."""
+def list_objects(at: Bench) -> list[list[str]]:
+    """Return the objects in the cloud, without the random suffixes of their names."""
     text = json.dumps(at.cloud.census())
     found: list[list[str]] = json.loads(re.sub(r"-[0-9a-f]{7}\\\"", '\\\\"', text))
     return sorted(found)
 
 
-def faults(at: Bench) -> list[str]:
-    """Return how cloud and state differ: each object once in both, nothing pending."""
+def find_inconsistencies(at: Bench) -> list[str]:
+    """Return the differences between cloud and state: duplicates, missing objects and pending operations."""
     state = at.state()
     held = sorted(resource["id"] for resource in state.live.values() if resource["type"].startswith("openstack:"))
     wrong = [] if held == sorted(at.cloud.objects) else [f"state holds {held}, the cloud {sorted(at.cloud.objects)}"]
@@ -126,7 +126,7 @@ def _forked(work: Callable[[], Any]) -> tuple[int, Any]:
     return os.waitpid(child, 0)[1], json.loads(text) if text else None
 
 
-def _doomed_run(folder: Path, program: Program, number: int) -> list[str]:
+def _run_until_killed(folder: Path, program: Program, number: int) -> list[str]:
     at = bench(folder)
     _instrument(kill_at(number), at)
     return advance(at, program)
@@ -135,7 +135,7 @@ def _doomed_run(folder: Path, program: Program, number: int) -> list[str]:
 def _rerun(folder: Path, program: Program) -> dict[str, Any]:
     at = bench(folder)
     failed = advance(at, program)
-    return {"failed": failed, "faults": faults(at), "census": census(at)}
+    return {"failed": failed, "faults": find_inconsistencies(at), "census": list_objects(at)}
 
 
 def main(scenario: Scenario, folder: Path, last: int) -> None:
@@ -143,7 +143,7 @@ def main(scenario: Scenario, folder: Path, last: int) -> None:
 
     Every third time the stack is also brought back to where it came from, instead of on to where it was going.
     """
-    # What a first run loads and caches is then there in every fork; its threads have ended.
+    # A warm-up run loads modules and caches for all forks; its threads have ended before the first fork.
     for program in (scenario.before, scenario.after):
         advance(bench(folder / "warm"), program)
     gc.freeze()
@@ -156,7 +156,7 @@ def main(scenario: Scenario, folder: Path, last: int) -> None:
         wanted[name] = _forked(partial(_rerun, clean, program))[1]["census"]
     for number in range(1, last + 1):
         point = shutil.copytree(base, folder / f"at-{number}")
-        status, _ = _forked(partial(_doomed_run, point, scenario.after, number))
+        status, _ = _forked(partial(_run_until_killed, point, scenario.after, number))
         row = {"n": number, "signal": status, "wanted": wanted}
         if not number % _BACK_EVERY:
             other = shutil.copytree(point, folder / f"back-{number}")

@@ -1,4 +1,4 @@
-"""A cloud in memory or in a file, with natural keys, references, a call log and faults on demand."""
+"""A fake cloud in memory or in a file, with natural keys, references, a call log and fault injection."""
 
 from __future__ import annotations
 
@@ -256,21 +256,21 @@ def _natural_key(type_: str, inputs: Mapping[str, Any]) -> tuple[Any, ...]:
 
 
 class Clouds:
-    """A Connect over one cloud that remembers what it was asked to connect with."""
+    """A provider factory for one fake cloud that records the inputs of each connection."""
 
     def __init__(self, cloud: FakeCloud) -> None:
         self.cloud = cloud
-        self.asked: list[tuple[str, dict[str, Any]]] = []
+        self.connections: list[tuple[str, dict[str, Any]]] = []
 
     def __call__(self, package: str, inputs: Mapping[str, Any]) -> FakeProvider:
         if package != "openstack":
             raise Unsupported(f"there is no provider for {package}")
-        self.asked.append((package, dict(inputs)))
+        self.connections.append((package, dict(inputs)))
         return FakeProvider(self.cloud, inputs)
 
 
 def lose_answer(point: str, *, times: int = 1) -> Hook:
-    """Return a hook that loses the answer at a point, so often."""
+    """Return a hook that drops the response at a given point, a given number of times."""
     left = [times]
 
     def hook(at: str, _type: str, _name: str) -> None:
@@ -282,7 +282,7 @@ def lose_answer(point: str, *, times: int = 1) -> Hook:
 
 
 def refuse(point: str, status: int = 400, name: str = "") -> Hook:
-    """Return a hook that refuses at a point, for one name or for all."""
+    """Return a hook that rejects the request at a given point, for one name or for all."""
 
     def hook(at: str, _type: str, at_name: str) -> None:
         if at == point and name in {"", at_name}:
@@ -292,7 +292,7 @@ def refuse(point: str, status: int = 400, name: str = "") -> Hook:
 
 
 def kill_at(number: int) -> Callable[[str], None]:
-    """Return a counter that kills this very process at the n-th point."""
+    """Return a counter that kills the current process at the n-th point."""
     seen = [0]
     lock = threading.Lock()
 

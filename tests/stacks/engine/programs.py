@@ -1,4 +1,4 @@
-"""Pulumi programs the engine is tested with: real classes of pulumi_openstack."""
+"""Pulumi programs for the engine tests, written with the real pulumi_openstack classes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests of stacks.engine.finder: a lost state is built anew from what stands."""
+"""Tests of stacks.engine.adopt, which rebuilds a lost state from existing resources."""
 
 from __future__ import annotations
 
@@ -25,17 +25,17 @@ def counts(outcome: RunOutcome) -> Counter[Op]:
     return Counter(change.op for change in outcome.changes if change.type.startswith("openstack:"))
 
 
-def lose(bench: Bench, cloud: FakeCloud) -> None:
-    """Lose the state of everything that was built so far."""
+def lose_state(bench: Bench, cloud: FakeCloud) -> None:
+    """Delete the state of everything that has been deployed."""
     shutil.rmtree(bench.folder)
     cloud.calls.clear()
 
 
-def test_lost_state_is_built_from_what_stands(bench: Bench, cloud: FakeCloud) -> None:
-    """Every object is taken in, none is touched, and there is nothing to change afterwards."""
+def test_lost_state_is_rebuilt_from_existing_objects(bench: Bench, cloud: FakeCloud) -> None:
+    """Every object is adopted unmodified, and the next update changes nothing."""
     built = bench.update(partial(tenants, "a", "b"))
     before = bench.state().live
-    lose(bench, cloud)
+    lose_state(bench, cloud)
     found = bench.run("recover", partial(tenants, "a", "b"))
 
     assert found.failures == []
@@ -49,10 +49,10 @@ def test_lost_state_is_built_from_what_stands(bench: Bench, cloud: FakeCloud) ->
     assert ops(bench.preview(partial(tenants, "a", "b"))) == {}
 
 
-def test_object_that_is_gone_stays_to_be_made(bench: Bench, cloud: FakeCloud) -> None:
-    """What hangs on it is missing too; the next update makes just these."""
+def test_missing_object_is_created_by_the_next_update(bench: Bench, cloud: FakeCloud) -> None:
+    """Its dependants are missing too, and the next update creates only these."""
     bench.update(partial(tenants, "a", "b"))
-    lose(bench, cloud)
+    lose_state(bench, cloud)
     for id_ in [id_ for id_, o in cloud.objects.items() if o["inputs"].get("name") in {"a-net", "a-sub"}]:
         cloud.effect(id_, NETWORK, None)
     found = bench.run("recover", partial(tenants, "a", "b"))
@@ -62,10 +62,10 @@ def test_object_that_is_gone_stays_to_be_made(bench: Bench, cloud: FakeCloud) ->
     assert ops(bench.update(partial(tenants, "a", "b"))) == {"a-net": "create", "a-sub": "create"}
 
 
-def test_object_that_differs_is_taken_in_as_it_is(bench: Bench, cloud: FakeCloud) -> None:
-    """The difference is for the next update, not for the recovery."""
+def test_drifted_object_is_adopted_unchanged(bench: Bench, cloud: FakeCloud) -> None:
+    """The next update corrects the difference; the recovery does not."""
     bench.update(partial(group, description="old"))
-    lose(bench, cloud)
+    lose_state(bench, cloud)
     bench.run("recover", partial(group, description="new"))
 
     assert "update" not in cloud.calls
@@ -73,8 +73,8 @@ def test_object_that_differs_is_taken_in_as_it_is(bench: Bench, cloud: FakeCloud
     assert (change.op, change.keys) == (Op.UPDATE, ("description",))
 
 
-def test_several_that_could_be_it_are_nobodys_choice(bench: Bench, cloud: FakeCloud) -> None:
-    """Who is asked to choose may refuse; then it is a failure, with his words."""
+def test_ambiguous_match_fails_when_the_chooser_refuses(bench: Bench, cloud: FakeCloud) -> None:
+    """The failure carries the message of the callback that refused to choose."""
     cloud.add(GROUP, name="g")
     cloud.add(GROUP, name="g")
 
@@ -85,10 +85,10 @@ def test_several_that_could_be_it_are_nobodys_choice(bench: Bench, cloud: FakeCl
     assert (failed.error, failed.unknown) == ("2 could be g", False)
 
 
-def test_secret_that_was_in_the_state_alone_is_set_anew(bench: Bench, cloud: FakeCloud) -> None:
-    """Nothing else of the object is changed, and the state has what was set."""
+def test_secret_known_only_to_the_state_is_reset(bench: Bench, cloud: FakeCloud) -> None:
+    """The rest of the object is unchanged, and the state has the new secret."""
     bench.update(lambda: group(description=Output.secret("lost"), tags=["a"]))
-    lose(bench, cloud)
+    lose_state(bench, cloud)
     bench.run("recover", lambda: group(description=Output.secret("fresh"), tags=["a"]))
 
     ((_, held),) = cloud.objects.items()
@@ -99,8 +99,8 @@ def test_secret_that_was_in_the_state_alone_is_set_anew(bench: Bench, cloud: Fak
     assert "fresh" not in (bench.folder / "city.lab.base.json").read_text()
 
 
-def test_secret_that_is_refused_leaves_the_stack_unrecovered(bench: Bench, cloud: FakeCloud) -> None:
-    """The refusal is told."""
+def test_rejected_secret_leaves_the_stack_unrecovered(bench: Bench, cloud: FakeCloud) -> None:
+    """The rejection is reported."""
     cloud.add(GROUP, name="g")
     cloud.hook = refuse("update:before")
     (failed,) = bench.run("recover", lambda: group(description=Output.secret("fresh"))).failures
@@ -108,8 +108,8 @@ def test_secret_that_is_refused_leaves_the_stack_unrecovered(bench: Bench, cloud
 
 
 @pytest.mark.parametrize("anew", [False, True])
-def test_output_that_was_told_once_is_recalled(bench: Bench, cloud: FakeCloud, *, anew: bool) -> None:
-    """Put back as it was, or with an object made anew where the old one is of no use."""
+def test_create_only_output_is_restored(bench: Bench, cloud: FakeCloud, *, anew: bool) -> None:
+    """The output is restored, or the object is re-created if the old one is unusable."""
     old = cloud.add(GROUP, name="g")
     recalled = RecoveredValues({"privateKey": "a key"}, {"description": "its half"} if anew else {})
 

@@ -1,4 +1,4 @@
-"""Kills at every point of every kind of run, with a real SIGKILL; then the rerun is counted."""
+"""Tests that kill each kind of run at every point with SIGKILL and check the rerun."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ def _wrong(row: dict[str, Any]) -> list[str]:
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
-def test_kill_at_every_point_the_rerun_has_each_object_once(scenario: str, folder: Path) -> None:
-    """Going on or going back after a kill ends with exactly the declared objects, all of them held, none pending."""
+def test_rerun_after_any_kill_has_each_object_once(scenario: str, folder: Path) -> None:
+    """Resuming or rolling back ends with exactly the declared objects in the state and nothing pending."""
     rows = _kills(scenario, folder)
 
     assert [row["signal"] for row in rows[:-1]] == [signal.SIGKILL] * (len(rows) - 1)
@@ -53,8 +53,8 @@ def test_kill_at_every_point_the_rerun_has_each_object_once(scenario: str, folde
     assert not [fault for row in rows for fault in _wrong(row)]
 
 
-def test_kill_without_recovery_is_noticed(folder: Path) -> None:
-    """The control: an engine that does not look for what it began doubles or loses objects, and the count sees it."""
+def test_kill_without_recovery_is_detected(folder: Path) -> None:
+    """As a negative control, an engine that ignores pending operations duplicates or loses objects."""
     rows = _kills("create", folder, "--blind")
 
     assert [fault for row in rows for fault in _wrong(row)]

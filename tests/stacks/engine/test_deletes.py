@@ -23,8 +23,8 @@ def _graphs(draw: st.DrawFn) -> list[dict[str, Any]]:
 
 @pytest.mark.slow
 @given(_graphs(), st.randoms())
-def test_order_any_graph_dependants_go_first_and_all_go(graph: list[dict[str, Any]], random: Any) -> None:
-    """Whatever ends first, nothing goes while something needs it, and in the end everything has gone, once."""
+def test_delete_order_of_any_graph_puts_dependants_first(graph: list[dict[str, Any]], random: Any) -> None:
+    """In any completion order, each object is deleted once and only after its dependants."""
     order = DeleteOrder(graph)
     ready, gone = order.list_ready(), []
 
@@ -37,8 +37,8 @@ def test_order_any_graph_dependants_go_first_and_all_go(graph: list[dict[str, An
     assert sorted(gone) == sorted(resource["urn"] for resource in graph)
 
 
-def test_order_replaced_object_waits_for_dependants_of_its_urn() -> None:
-    """The old object of a URN goes only when those that still name the URN are gone."""
+def test_replaced_object_waits_for_dependants_of_its_urn() -> None:
+    """The old object is deleted only after all resources that refer to its URN."""
     old = {"urn": "a", "id": "old", "delete": True}
     user = {"urn": "b", "id": "1", "dependencies": ["a"]}
 

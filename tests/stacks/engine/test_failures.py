@@ -1,4 +1,4 @@
-"""Tests of what a run does when a resource, the program or a gate says no."""
+"""Tests of runs in which a resource, the program or a gate fails."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ROOT = Path(__file__).parents[3]
 
 
 def test_failed_resource_stops_its_dependants_only(bench: Bench, cloud: FakeCloud) -> None:
-    """Others are made, nothing is deleted, the stack's outputs stay, and a rerun completes."""
+    """Other resources are created, nothing is deleted, the outputs are kept, and a rerun completes."""
     bench.update(partial(tenants, "z"))
     cloud.hook = refuse("create:before", 400, "a-net")
 
@@ -42,8 +42,8 @@ def test_failed_resource_stops_its_dependants_only(bench: Bench, cloud: FakeClou
     assert set(bench.state().outputs()) == {"a", "b"}
 
 
-def test_name_taken_by_someone_else_is_said_with_its_id_and_not_adopted(bench: Bench, cloud: FakeCloud) -> None:
-    """The other object is named with the way to take it over, stays untouched, and no intent is left."""
+def test_name_conflict_reports_the_id_without_adopting(bench: Bench, cloud: FakeCloud) -> None:
+    """The error explains how to import the other object, which is untouched, and nothing stays pending."""
     id_ = cloud.add(GROUP, name="g", description="not ours")
 
     outcome = bench.update(group)
@@ -57,7 +57,7 @@ def test_name_taken_by_someone_else_is_said_with_its_id_and_not_adopted(bench: B
 def test_program_that_raises_is_one_failure_without_a_traceback(
     bench: Bench, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    """The user sees what was raised and where, once; the SDK prints nothing; outputs stay as they were."""
+    """The error and its location are reported once, the SDK prints nothing, and the outputs are kept."""
     bench.update(partial(tenants, "a"))
 
     def program() -> None:
@@ -79,8 +79,9 @@ import gc, warnings
 from pathlib import Path
 import pulumi
 import pulumi_openstack as openstack
-from stacks.engine.runner import RunRequest, run
-from stacks.engine.secrets import Secrets
+from stacks.engine.request import RunRequest
+from stacks.engine.runner import run_stack
+from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
 from tests.stacks.engine.fake_cloud import Clouds, FakeCloud
 
@@ -93,7 +94,7 @@ def program():
 
 request = RunRequest("govcloud", Clouds(FakeCloud()), "preview", references=lambda _: {{"there": 1}})
 for _ in range(3):
-    outcome = run(StackState.open(Path({folder!r}), "city.lab.base", Secrets("a phrase")), program, request)
+    outcome = run_stack(StackState.open(Path({folder!r}), "city.lab.base", SecretsCipher("a phrase")), program, request)
     gc.collect()
 print(outcome.failures[0].error)
 """
@@ -101,11 +102,11 @@ print(outcome.failures[0].error)
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("filters", "warned"), [("", False), ("warnings.simplefilter('default')", True)])
-def test_program_that_fails_in_a_preview_leaves_stderr_alone(tmp_path: Path, *, filters: str, warned: bool) -> None:
-    """What the SDK began and nobody awaits is not told to the operator; without our filter it would be."""
+def test_program_failing_in_preview_prints_nothing_to_stderr(tmp_path: Path, *, filters: str, warned: bool) -> None:
+    """Our filter suppresses the warnings about SDK tasks that were never awaited."""
     script = LEAVES_COROUTINES.format(filters=filters, folder=str(tmp_path))
-    words = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", script]
-    ended = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, timeout=120, check=True)
+    argv = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", script]
+    ended = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=120, check=True)
 
     assert "KeyError: 'missing'" in ended.stdout
     assert ("never awaited" in ended.stderr) is warned
@@ -113,7 +114,7 @@ def test_program_that_fails_in_a_preview_leaves_stderr_alone(tmp_path: Path, *, 
 
 
 def test_unsupported_type_stops_a_preview_by_name(bench: Bench, cloud: FakeCloud) -> None:
-    """A type the provider does not know is named."""
+    """The error names the type that the provider does not support."""
     outcome = bench.preview(lambda: openstack.dns.Zone("z", name="z.", opts=ResourceOptions(provider=provider())))
 
     assert "openstack:dns/zone:Zone" in outcome.failures[0].error
@@ -133,7 +134,7 @@ def _hooks() -> None:
 def test_unsupported_option_is_named_and_points_to_the_other_engine(
     bench: Bench, program: Callable[[], None], named: str
 ) -> None:
-    """What the SDK would blame on an old CLI is said as what it is here."""
+    """The error names the option instead of blaming an outdated CLI, as the SDK would."""
     (failed,) = bench.preview(program).failures
 
     assert named in failed.error
@@ -142,7 +143,7 @@ def test_unsupported_option_is_named_and_points_to_the_other_engine(
 
 
 def test_duplicate_urn_is_refused(bench: Bench, cloud: FakeCloud) -> None:
-    """Two resources of one name: the second is a failure, the first is made once."""
+    """Of two resources with one name, the first is created once and the second fails."""
 
     def program() -> None:
         opts = ResourceOptions(provider=provider())
@@ -159,8 +160,8 @@ def _stateful(type_: str) -> bool:
     return type_ == NETWORK
 
 
-def test_gate_deleting_what_holds_data_must_be_named(bench: Bench, cloud: FakeCloud) -> None:
-    """Not named: refused, and nothing at all is deleted. Named: gone."""
+def test_deleting_stateful_resource_requires_naming_it(bench: Bench, cloud: FakeCloud) -> None:
+    """Unless the resource is named, the run is refused and deletes nothing."""
     bench.update(partial(tenants, "a", "b"))
     before = dict(cloud.objects)
 
@@ -173,8 +174,8 @@ def test_gate_deleting_what_holds_data_must_be_named(bench: Bench, cloud: FakeCl
     assert cloud.names(NETWORK) == ["a-net"]
 
 
-def test_gate_replacement_of_a_dependant_must_be_named_too(bench: Bench, cloud: FakeCloud) -> None:
-    """What would follow a replaced object counts: refused before either is touched."""
+def test_replacing_stateful_dependant_requires_naming_it(bench: Bench, cloud: FakeCloud) -> None:
+    """A cascading replacement is refused before either object is touched."""
 
     def program(owner: str) -> None:
         opts = ResourceOptions(provider=provider())
@@ -194,7 +195,7 @@ def test_gate_replacement_of_a_dependant_must_be_named_too(bench: Bench, cloud: 
 def test_full_disk_stops_before_acting_and_the_rerun_completes(
     bench: Bench, cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """From the first record without room on nothing new is begun; what was made is found again, each object once."""
+    """No operation starts after a journal write fails, and the rerun ends with each object once."""
     writes = 0
     real = os.write
 

@@ -14,14 +14,14 @@ from stacks.engine.provider import Unsupported
 @pytest.mark.parametrize(
     ("text", "expected"), [("90s", 90), ("3m", 180), ("1h30m", 5400), ("1.5h", 5400), ("500ms", 0.5), ("1m0.5s", 60.5)]
 )
-def test_seconds_go_duration_is_read(text: str, expected: float) -> None:
-    """Durations are those of Go, as Pulumi documents them."""
+def test_go_duration_is_parsed_to_seconds(text: str, expected: float) -> None:
+    """Durations use Go's syntax, as Pulumi documents."""
     assert parse_go_duration(text) == pytest.approx(expected)
 
 
 @pytest.mark.parametrize("text", ["", "5", "5 minutes", "m5", "-3s"])
-def test_seconds_other_text_is_refused(text: str) -> None:
-    """What is not a duration is named, not taken for zero."""
+def test_invalid_duration_is_refused(text: str) -> None:
+    """An invalid duration is named in the error and not treated as zero."""
     with pytest.raises(Unsupported, match="duration"):
         parse_go_duration(text)
 
@@ -36,15 +36,15 @@ def test_seconds_other_text_is_refused(text: str) -> None:
     ],
 )
 def test_read_goal_unsupported_option_is_named(fields: dict[str, Any], named: str) -> None:
-    """An option the engine cannot honour is refused by its name."""
+    """The error names the option that the engine does not support."""
     request = resource_pb2.RegisterResourceRequest(type="t", name="n", **fields)
 
     with pytest.raises(Unsupported, match=named):
         read_goal(request, "urn")
 
 
-def test_resource_leaves_out_what_is_empty() -> None:
-    """A plain resource has no options in state, as Pulumi writes it."""
+def test_resource_state_omits_empty_options() -> None:
+    """As in Pulumi, a resource without options has none in its state."""
     request = resource_pb2.RegisterResourceRequest(type="t", name="n", custom=True)
 
     assert read_goal(request, "urn").to_resource({}) == {"urn": "urn", "custom": True, "type": "t"}

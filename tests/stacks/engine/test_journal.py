@@ -26,8 +26,8 @@ def _filled(path: Path, count: int = 3) -> None:
     book.close()
 
 
-def test_read_what_was_appended_comes_back_in_order(path: Path) -> None:
-    """Records come back as written; the file is for its owner only."""
+def test_appended_records_are_read_in_order(path: Path) -> None:
+    """Records are read back as written, and only the owner can access the file."""
     _filled(path)
 
     records, good = read_journal(path)
@@ -39,8 +39,8 @@ def test_read_what_was_appended_comes_back_in_order(path: Path) -> None:
 
 
 @pytest.mark.parametrize("cut", range(1, 20))
-def test_read_torn_last_line_is_left_out_and_written_over(path: Path, cut: int) -> None:
-    """A last line that lacks its end is not a record, and the next record does not stick to it."""
+def test_truncated_last_line_is_ignored_and_overwritten(path: Path, cut: int) -> None:
+    """An incomplete last line is not a record and does not corrupt the next one."""
     _filled(path)
     whole = path.read_bytes()
     path.write_bytes(whole[: len(whole) - min(cut, len(whole) // 3)])
@@ -55,8 +55,8 @@ def test_read_torn_last_line_is_left_out_and_written_over(path: Path, cut: int) 
 
 
 @pytest.mark.parametrize("line", [1, 2, 3])
-def test_read_damaged_line_is_named_with_a_way_out(path: Path, line: int) -> None:
-    """A whole line with one wrong byte is damage: file and line are named, the file stays as it is."""
+def test_corrupt_line_is_reported_with_a_fix(path: Path, line: int) -> None:
+    """The error names the file and line, and the file is not modified."""
     _filled(path)
     lines = path.read_bytes().splitlines(keepends=True)
     lines[line - 1] = lines[line - 1].replace(b'"n"', b'"m"')
@@ -70,8 +70,8 @@ def test_read_damaged_line_is_named_with_a_way_out(path: Path, line: int) -> Non
     assert path.read_bytes() == b"".join(lines)
 
 
-def test_append_full_disk_leaves_no_half_line(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A record that found no room is refused clearly and leaves the journal readable; later ones go on."""
+def test_append_on_full_disk_leaves_no_partial_line(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The record is refused, the journal stays readable, and later appends succeed."""
     _filled(path, 1)
     book = StackJournal(path, read_journal(path)[1])
     real = os.write
@@ -86,12 +86,13 @@ def test_append_full_disk_leaves_no_half_line(path: Path, monkeypatch: pytest.Mo
     book.append({"n": "later"})
     book.close()
 
-    assert "disk is full" in caught.value.say("en")
+    assert caught.value.code == "stack-state-unwritable"
+    assert "full" in caught.value.say("en")
     assert [record["n"] for record in read_journal(path)[0]] == [0, "later"]
 
 
-def test_append_failed_sync_is_never_trusted_again(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a failed fsync every further record is refused: the kernel may have dropped what was written."""
+def test_append_after_failed_fsync_is_always_refused(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a failed fsync, the kernel may have dropped the written data."""
 
     def broken(_: int) -> None:
         raise OSError(errno.EIO, "Input/output error")
@@ -108,8 +109,8 @@ def test_append_failed_sync_is_never_trusted_again(path: Path, monkeypatch: pyte
     book.close()
 
 
-def test_append_many_threads_share_syncs(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Concurrent records are all durable with fewer waits for the disk than records."""
+def test_concurrent_appends_share_fsyncs(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """All records are durable, with fewer fsync calls than records."""
     syncs: list[int] = []
     real: Callable[[int], None] = os.fdatasync
 

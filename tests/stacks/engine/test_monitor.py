@@ -1,4 +1,4 @@
-"""Tests of stacks.engine.monitor and builder: every resource option, through the real SDK."""
+"""Tests of every resource option in stacks.engine.monitor, through the real SDK."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.stacks.engine.programs import Tenant, group, provider
 
 
 def test_protect_stops_replacement_and_deletion(bench: Bench, cloud: FakeCloud) -> None:
-    """A protected resource is refused by name, and nothing else of the same set is deleted."""
+    """The error names the protected resource, and nothing else in the same set is deleted."""
 
     def program(*, keep: bool) -> None:
         group("other") if keep else None
@@ -32,7 +32,7 @@ def test_protect_stops_replacement_and_deletion(bench: Bench, cloud: FakeCloud) 
 
 
 def test_ignore_changes_keeps_the_old_value(bench: Bench, cloud: FakeCloud) -> None:
-    """An ignored input is not changed; another one of the same resource is."""
+    """An ignored input keeps its value while another input of the resource is updated."""
 
     def program(text: str, tag: str) -> None:
         group(description=text, tags=[tag], opts=ResourceOptions(ignore_changes=["description"]))
@@ -45,7 +45,7 @@ def test_ignore_changes_keeps_the_old_value(bench: Bench, cloud: FakeCloud) -> N
 
 
 def test_replace_on_changes_makes_a_new_object(bench: Bench, cloud: FakeCloud) -> None:
-    """A listed input forces replacement, the given name makes room first."""
+    """A listed input forces replacement, and an object with an explicit name is deleted first."""
 
     def program(text: str) -> None:
         group(description=text, opts=ResourceOptions(replace_on_changes=["description"]))
@@ -61,7 +61,7 @@ def test_replace_on_changes_makes_a_new_object(bench: Bench, cloud: FakeCloud) -
 
 @pytest.mark.parametrize(("first", "order"), [(True, ["delete", "create"]), (False, ["create", "delete"])])
 def test_delete_before_replace_sets_the_order(bench: Bench, cloud: FakeCloud, *, first: bool, order: list[str]) -> None:
-    """The program decides which object of a replacement is there alone."""
+    """The program decides whether the old object is deleted before the new one is created."""
 
     def program(zone: str) -> None:
         openstack.blockstorage.Volume(
@@ -79,8 +79,8 @@ def test_delete_before_replace_sets_the_order(bench: Bench, cloud: FakeCloud, *,
     assert [op for op, *_ in cloud.log] == order
 
 
-def test_replace_takes_along_only_dependants_that_must_follow(bench: Bench, cloud: FakeCloud) -> None:
-    """A network that moves takes its subnet along; a group that merely waits for it stays what it was."""
+def test_replacement_cascades_only_to_affected_dependants(bench: Bench, cloud: FakeCloud) -> None:
+    """Replacing a network replaces its subnet, but not a group that only has an ordering dependency."""
 
     def program(owner: str) -> None:
         opts = ResourceOptions(provider=provider())
@@ -109,7 +109,7 @@ def test_replace_takes_along_only_dependants_that_must_follow(bench: Bench, clou
 
 
 def test_alias_renamed_resource_is_the_same_object(bench: Bench, cloud: FakeCloud) -> None:
-    """A resource, and the children of a renamed component, keep their objects."""
+    """An aliased resource and the children of a renamed component keep their objects."""
 
     def before() -> None:
         Tenant("old", provider())
@@ -134,8 +134,8 @@ def test_alias_renamed_resource_is_the_same_object(bench: Bench, cloud: FakeClou
     assert ops(foreseen) == ops(outcome)
 
 
-def test_import_takes_an_object_over_without_touching_it(bench: Bench, cloud: FakeCloud) -> None:
-    """An object made by hand is taken in, is the same next time, and is deleted with the stack."""
+def test_import_adopts_an_object_without_modifying_it(bench: Bench, cloud: FakeCloud) -> None:
+    """A manually created object is imported, is unchanged on the next run and is deleted with the stack."""
     id_ = cloud.add(GROUP, name="g", description="by hand")
 
     def program(**options: Any) -> None:
@@ -152,7 +152,7 @@ def test_import_takes_an_object_over_without_touching_it(bench: Bench, cloud: Fa
 
 
 def test_import_object_that_differs_is_refused_by_key(bench: Bench, cloud: FakeCloud) -> None:
-    """What the program says differently from the object is named, and nothing is taken in."""
+    """The error names the inputs that differ, and nothing is imported."""
     id_ = cloud.add(GROUP, name="g", description="by hand")
 
     outcome = bench.update(lambda: group(description="other", opts=ResourceOptions(import_=id_)))
@@ -162,7 +162,7 @@ def test_import_object_that_differs_is_refused_by_key(bench: Bench, cloud: FakeC
 
 
 def test_retain_on_delete_leaves_the_object(bench: Bench, cloud: FakeCloud) -> None:
-    """A retained object leaves the stack and stays in the cloud."""
+    """A retained object is removed from the state but stays in the cloud."""
     bench.update(lambda: group(opts=ResourceOptions(retain_on_delete=True)))
     bench.update(lambda: None)
 
@@ -172,8 +172,8 @@ def test_retain_on_delete_leaves_the_object(bench: Bench, cloud: FakeCloud) -> N
 
 
 @pytest.mark.slow
-def test_deleted_with_saves_the_call(bench: Bench, cloud: FakeCloud) -> None:
-    """What goes with another object is not deleted on its own."""
+def test_deleted_with_skips_the_delete_call(bench: Bench, cloud: FakeCloud) -> None:
+    """An object that is deleted with another gets no delete call of its own."""
 
     def program() -> None:
         opts = ResourceOptions(provider=provider())
@@ -189,8 +189,8 @@ def test_deleted_with_saves_the_call(bench: Bench, cloud: FakeCloud) -> None:
 
 
 def test_custom_timeouts_bound_the_calls(bench: Bench) -> None:
-    """A resource's own limit goes before the caller's, for the delete also later."""
-    asked: list[tuple[str, float]] = []
+    """A resource's timeout overrides the caller's, also for a delete in a later run."""
+    timeouts: list[tuple[str, float]] = []
 
     class Timed:
         def __init__(self, inner: Any) -> None:
@@ -200,7 +200,7 @@ def test_custom_timeouts_bound_the_calls(bench: Bench) -> None:
             inner = getattr(self._inner, name)
 
             def call(*args: Any) -> Any:
-                asked.append((name, args[-1]))
+                timeouts.append((name, args[-1]))
                 return inner(*args)
 
             return call if name in {"create", "delete"} else inner
@@ -213,14 +213,14 @@ def test_custom_timeouts_bound_the_calls(bench: Bench) -> None:
     ):
         bench.run(mode, program, connect=lambda *a: Timed(connect(*a)), budgets=lambda *_: 7.0)
 
-    assert asked == [("create", 90.0), ("delete", 120.0)]
+    assert timeouts == [("create", 90.0), ("delete", 120.0)]
 
 
 def test_default_provider_takes_its_config(bench: Bench) -> None:
-    """Without a provider of its own a resource uses the one the config describes."""
+    """A resource without an explicit provider uses the one from the config."""
     outcome = bench.update(
         lambda: openstack.networking.Network("n", name="n"), config={"openstack:cloud": "from-config"}
     )
 
     assert outcome.ok, outcome.failures
-    assert [inputs["cloud"] for _, inputs in bench.connect.asked] == ["from-config"]
+    assert [inputs["cloud"] for _, inputs in bench.connect.connections] == ["from-config"]

@@ -23,17 +23,17 @@ from stacks.engine.paths import differs_at_path, restore_paths
         ("m.x", {}, {"m": {"x": 2}}, {"m": {"x": 2}}),
     ],
 )
-def test_restore_path_takes_the_old_value_there_only(
+def test_restore_path_restores_only_that_path(
     path: str, old: dict[str, Any], new: dict[str, Any], kept: dict[str, Any]
 ) -> None:
-    """What is at the path is as it was, the rest is as it shall be, and neither argument is altered."""
+    """The path gets its old value, the rest keeps the new values, and neither argument is modified."""
     before = repr(new)
 
     assert restore_paths(new, old, (path,)) == kept
     assert repr(new) == before
 
 
-def test_differs_looks_at_the_path_alone() -> None:
-    """A difference elsewhere is none at the path."""
+def test_differs_compares_only_the_path() -> None:
+    """A difference elsewhere is ignored."""
     assert differs_at_path({"m": {"x": 1}}, {"m": {"x": 2}}, "m.x")
     assert not differs_at_path({"m": {"x": 1, "y": 1}}, {"m": {"x": 1, "y": 2}}, "m.x")

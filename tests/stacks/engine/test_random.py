@@ -1,4 +1,4 @@
-"""Random sequences of programs, with answers lost and requests refused on the way: in the end all is as declared."""
+"""Tests that random sequences of programs converge despite lost responses and rejected requests."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _wanted(shape: _Shape) -> int:
     return 2 + sum(2 + has_group for _, _, has_group in shape.values())
 
 
-def _storm(seed: int, share: float) -> Hook:
+def _inject_faults(seed: int, share: float) -> Hook:
     dice = random.Random(seed)
 
     def hook(point: str, *_: str) -> None:
@@ -59,7 +59,7 @@ def _storm(seed: int, share: float) -> Hook:
 @pytest.mark.slow
 @settings(max_examples=8, deadline=None)
 @given(st.lists(_SHAPES, min_size=2, max_size=4), st.integers(0, 2**16))
-# a delete that is done without an answer, and refused when it is asked for again: at once, or by the next run
+# A delete takes effect but its response is lost, and the retry is rejected, in the same run or in the next.
 @example([{}, {"a": ("p", "10.0.0.0/24", False)}, {}, {"a": ("p", "10.0.0.0/24", False)}], 8935)
 @example(
     [
@@ -69,13 +69,13 @@ def _storm(seed: int, share: float) -> Hook:
     ],
     39322,
 )
-def test_any_sequence_through_a_storm_ends_as_declared(shapes: list[_Shape], seed: int) -> None:
-    """Whatever was refused or got no answer before, one quiet run of the last program makes all right."""
+def test_any_sequence_with_faults_converges(shapes: list[_Shape], seed: int) -> None:
+    """One fault-free run of the last program reaches the declared state."""
     with tempfile.TemporaryDirectory() as folder:
         cloud = FakeCloud()
         bench = Bench(Path(folder) / "state", cloud)
         for number, shape in enumerate(shapes):
-            cloud.hook = _storm(seed + number, 0.15)
+            cloud.hook = _inject_faults(seed + number, 0.15)
             bench.update(partial(_program, shape), settle=0.0)
         cloud.hook = lambda *_: None
 

@@ -14,7 +14,7 @@ from tests.stacks.engine.programs import provider
 
 
 def test_get_and_invoke_read_without_owning(bench: Bench, cloud: FakeCloud) -> None:
-    """An object got by id and a function give their outputs and are not deleted with the stack."""
+    """An object read by id and a function return outputs, and destroying the stack deletes neither."""
     id_ = cloud.add(NETWORK, name="shared")
 
     def program() -> None:
@@ -34,8 +34,8 @@ def test_get_and_invoke_read_without_owning(bench: Bench, cloud: FakeCloud) -> N
     assert list(cloud.objects) == [id_]
 
 
-def test_invoke_that_fails_is_said_once(bench: Bench) -> None:
-    """A function that finds nothing fails the run with the API's words and no second complaint of the program."""
+def test_failed_invoke_is_reported_once(bench: Bench) -> None:
+    """A function without a match fails the run with the API's message and no second error."""
 
     def program() -> None:
         openstack.networking.get_network(name="nothing", opts=pulumi.InvokeOptions(provider=provider()))
@@ -54,7 +54,7 @@ def _reads_other() -> None:
 
 
 def test_stack_reference_reads_outputs_and_their_secretness(bench: Bench) -> None:
-    """Another stack's outputs arrive; a secret one stays secret, also on disk."""
+    """Another stack's outputs are read, and a secret stays secret, also on disk."""
     bench.run(
         "update", lambda: pulumi.export("x", 7) or pulumi.export("s", Output.secret("canary")), stack="city.lab.other"
     )
@@ -66,8 +66,8 @@ def test_stack_reference_reads_outputs_and_their_secretness(bench: Bench) -> Non
     assert "canary" not in (bench.folder / "city.lab.base.json").read_text()
 
 
-def test_stack_reference_to_nothing_is_unknown_in_preview_and_an_error_in_update(bench: Bench) -> None:
-    """A stack not deployed yet can be planned with; deploying on it says what to do."""
+def test_reference_to_missing_stack_previews_but_fails_to_update(bench: Bench) -> None:
+    """An undeployed stack's outputs are unknown in a preview; an update fails with a suggested fix."""
     foreseen, outcome = bench.preview(_reads_other), bench.update(_reads_other)
 
     assert foreseen.ok
@@ -83,8 +83,8 @@ def _builds_on_other() -> None:
         openstack.networking.Network(name, name=name, description=sizes[name], opts=options)
 
 
-def test_stack_reference_to_outputs_partly_to_come_hides_only_those(bench: Bench) -> None:
-    """A plan over a stack that is itself planned knows what is known: nothing else seems to change."""
+def test_reference_to_planned_stack_keeps_known_outputs(bench: Bench) -> None:
+    """Only the pending outputs are unknown, so the preview shows no spurious changes."""
     bench.update(_builds_on_other, references=lambda _: {"sizes": {"kept": "small", "new": "large"}})
 
     foreseen = bench.preview(_builds_on_other, references=lambda _: {"sizes": {"kept": "small", "new": UNKNOWN}})

@@ -1,4 +1,4 @@
-"""Tests of stacks.engine.recovery: operations whose end is not known."""
+"""Tests of stacks.engine.recovery, which resolves operations with an unknown outcome."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ def _groups(*names: str, **inputs: Any) -> None:
         openstack.networking.SecGroup(name, name=name, opts=pulumi.ResourceOptions(provider=site), **inputs)
 
 
-def _begin(bench: Bench, op: str, name: str, **changed: object) -> None:
-    """Leave an intent behind, as a killed run does."""
+def _leave_pending(bench: Bench, op: str, name: str, **changed: object) -> None:
+    """Leave a pending operation, as a killed run does."""
     state = bench.state()
     (site,) = (r for r in state.live.values() if r["type"] == "pulumi:providers:openstack")
     urn = f"urn:pulumi:{state.name}::govcloud::{GROUP}::{name}"
@@ -36,8 +36,8 @@ def _begin(bench: Bench, op: str, name: str, **changed: object) -> None:
     state.close()
 
 
-def _made(cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch, hours_ago: int) -> str:
-    """Let somebody else make a group `g` at another time; return its id."""
+def _create_foreign_group(cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch, hours_ago: int) -> str:
+    """Create a group `g` outside the stack, at another time, and return its id."""
     with monkeypatch.context() as earlier:
         now = time.time() - hours_ago * 3600
         earlier.setattr(time, "time", lambda: now)
@@ -59,9 +59,9 @@ def one(bench: Bench) -> Bench:
     return bench
 
 
-def test_create_that_was_made_is_adopted_once(one: Bench, cloud: FakeCloud) -> None:
-    """The object of an interrupted create is found and held; nothing is made again."""
-    _begin(one, "creating", "g")
+def test_interrupted_create_that_succeeded_is_adopted(one: Bench, cloud: FakeCloud) -> None:
+    """The object is found and added to the state, and nothing is created again."""
+    _leave_pending(one, "creating", "g")
     id_ = cloud.add(GROUP, name="g")
 
     outcome = one.update(lambda: _groups("first", "g"))
@@ -72,9 +72,9 @@ def test_create_that_was_made_is_adopted_once(one: Bench, cloud: FakeCloud) -> N
     assert cloud.calls["create"] == 1
 
 
-def test_create_that_was_never_made_is_made(one: Bench, cloud: FakeCloud) -> None:
-    """An intent without an object is forgotten and the object made."""
-    _begin(one, "creating", "g")
+def test_interrupted_create_without_object_is_repeated(one: Bench, cloud: FakeCloud) -> None:
+    """The pending operation is dropped and the object is created."""
+    _leave_pending(one, "creating", "g")
 
     outcome = one.update(lambda: _groups("first", "g"))
 
@@ -82,9 +82,9 @@ def test_create_that_was_never_made_is_made(one: Bench, cloud: FakeCloud) -> Non
     assert cloud.names(GROUP) == ["first", "g"]
 
 
-def test_create_half_made_is_completed(one: Bench, cloud: FakeCloud) -> None:
-    """An adopted object that lacks a part of what was asked is brought up to it."""
-    _begin(one, "creating", "g", description="wanted")
+def test_partial_create_is_completed(one: Bench, cloud: FakeCloud) -> None:
+    """An adopted object that lacks some inputs is updated."""
+    _leave_pending(one, "creating", "g", description="wanted")
     id_ = cloud.add(GROUP, name="g", description="")
 
     assert one.update(lambda: _groups("first", "g", description="wanted")).ok
@@ -93,9 +93,9 @@ def test_create_half_made_is_completed(one: Bench, cloud: FakeCloud) -> None:
 
 
 @pytest.mark.slow
-def test_create_that_lands_after_the_look_is_waited_for(one: Bench, cloud: FakeCloud) -> None:
-    """A request still on its way at the kill may land late: the look is repeated before the intent is forgotten."""
-    _begin(one, "creating", "g")
+def test_late_arriving_create_is_awaited(one: Bench, cloud: FakeCloud) -> None:
+    """A request in flight at the kill may arrive late, so the lookup is repeated."""
+    _leave_pending(one, "creating", "g")
     late = threading.Timer(0.5, lambda: cloud.add(GROUP, name="g"))
     late.start()
 
@@ -107,11 +107,11 @@ def test_create_that_lands_after_the_look_is_waited_for(one: Bench, cloud: FakeC
     assert cloud.calls["create"] == 1
 
 
-def test_create_long_ago_is_not_waited_for(one: Bench, cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    """An old intent is decided at the first look."""
+def test_old_pending_create_is_not_awaited(one: Bench, cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An old pending operation is resolved by the first lookup."""
     now = time.time
     monkeypatch.setattr(time, "time", lambda: now() - 3600)
-    _begin(one, "creating", "g")
+    _leave_pending(one, "creating", "g")
     monkeypatch.undo()
 
     started = time.monotonic()
@@ -122,8 +122,8 @@ def test_create_long_ago_is_not_waited_for(one: Bench, cloud: FakeCloud, monkeyp
 
 
 def test_create_with_several_candidates_stops_and_names_them(one: Bench, cloud: FakeCloud) -> None:
-    """Two objects that could be it: nothing is guessed, made or deleted; the ids are said; the intent stays."""
-    _begin(one, "creating", "g")
+    """With two candidates, nothing is created or deleted, both ids are reported and the operation stays pending."""
+    _leave_pending(one, "creating", "g")
     ids = {cloud.add(GROUP, name="g"), cloud.add(GROUP, name="g")}
 
     outcome = one.update(lambda: _groups("first", "g"))
@@ -137,29 +137,31 @@ def test_create_with_several_candidates_stops_and_names_them(one: Bench, cloud: 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hours", [1, -1], ids=["older", "younger than the longest call"])
-def test_create_whose_name_a_stranger_took_is_refused(
+def test_foreign_object_with_the_same_name_is_not_adopted(
     one: Bench, cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch, hours: int
 ) -> None:
-    """What was made at another time than the interrupted create is not adopted; when it is gone, the rerun makes ours."""
-    stranger = _made(cloud, monkeypatch, hours)
-    _begin(one, "creating", "g")
+    """An object created at another time is refused; once it is gone, the rerun creates ours."""
+    foreign_id = _create_foreign_group(cloud, monkeypatch, hours)
+    _leave_pending(one, "creating", "g")
 
     outcome = one.update(lambda: _groups("first", "g"))
 
     (failed,) = outcome.failures
-    assert "name is taken" in failed.error
-    assert stranger in failed.error
+    assert "in use" in failed.error
+    assert foreign_id in failed.error
     assert not failed.unknown
     assert not [change for change in outcome.changes if change.op is Op.ADOPT]
-    del cloud.objects[stranger]
+    del cloud.objects[foreign_id]
     assert ops(one.update(lambda: _groups("first", "g"))) == {"g": "create"}
     assert not one.state().intents
 
 
-def test_create_beside_a_stranger_is_adopted(one: Bench, cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of two objects of the name only the one made since the intent can be ours."""
-    _made(cloud, monkeypatch, 1)
-    _begin(one, "creating", "g")
+def test_own_object_beside_a_foreign_one_is_adopted(
+    one: Bench, cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Of two objects with the name, only the one created after the operation began is ours."""
+    _create_foreign_group(cloud, monkeypatch, 1)
+    _leave_pending(one, "creating", "g")
     ours = cloud.add(GROUP, name="g")
 
     outcome = one.update(lambda: _groups("first", "g"))
@@ -167,22 +169,22 @@ def test_create_beside_a_stranger_is_adopted(one: Bench, cloud: FakeCloud, monke
     assert [change.id for change in outcome.changes if change.op is Op.ADOPT] == [ours]
 
 
-def test_create_whose_answer_is_lost_does_not_adopt_what_was_there(
+def test_lost_create_response_does_not_adopt_older_object(
     bench: Bench, cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Within a run, too, an older object of the same name is somebody else's."""
-    stranger = _made(cloud, monkeypatch, 1)
+    """Within a run too, an older object with the same name is not ours."""
+    foreign_id = _create_foreign_group(cloud, monkeypatch, 1)
     cloud.hook = lose_answer("create:before")
 
     (failed,) = bench.update(lambda: _groups("g")).failures
 
-    assert "name is taken" in failed.error
-    assert stranger in failed.error
+    assert "in use" in failed.error
+    assert foreign_id in failed.error
 
 
-def test_create_of_an_imported_state_without_a_time_is_adopted(one: Bench, cloud: FakeCloud) -> None:
-    """Pulumi's own pending operations carry no time: nothing can be told from it."""
-    _begin(one, "creating", "g")
+def test_imported_pending_create_without_time_is_adopted(one: Bench, cloud: FakeCloud) -> None:
+    """Pulumi's own pending operations have no timestamp to compare with."""
+    _leave_pending(one, "creating", "g")
     _without_times(one)
     id_ = cloud.add(GROUP, name="g")
 
@@ -191,9 +193,9 @@ def test_create_of_an_imported_state_without_a_time_is_adopted(one: Bench, cloud
     assert [change.id for change in outcome.changes if change.op is Op.ADOPT] == [id_]
 
 
-def test_create_of_something_no_longer_declared_is_cleaned_up(one: Bench, cloud: FakeCloud) -> None:
-    """What an interrupted run made and the program dropped since does not stay behind."""
-    _begin(one, "creating", "g")
+def test_interrupted_create_of_undeclared_resource_is_cleaned_up(one: Bench, cloud: FakeCloud) -> None:
+    """An object that the program no longer declares is deleted."""
+    _leave_pending(one, "creating", "g")
     cloud.add(GROUP, name="g")
 
     assert one.update(lambda: _groups("first")).ok
@@ -201,9 +203,9 @@ def test_create_of_something_no_longer_declared_is_cleaned_up(one: Bench, cloud:
     assert cloud.names(GROUP) == ["first"]
 
 
-def test_update_is_done_again(one: Bench, cloud: FakeCloud) -> None:
-    """After an interrupted update the object is as declared, whether the first attempt arrived or not."""
-    _begin(one, "updating", "first", description="half")
+def test_interrupted_update_is_repeated(one: Bench, cloud: FakeCloud) -> None:
+    """The object ends as declared, whether or not the first attempt arrived."""
+    _leave_pending(one, "updating", "first", description="half")
     (id_,) = cloud.objects
     cloud.objects[id_]["inputs"]["description"] = "half"
 
@@ -215,9 +217,9 @@ def test_update_is_done_again(one: Bench, cloud: FakeCloud) -> None:
     assert not one.state().intents
 
 
-def test_update_refused_on_repetition_believes_the_object(one: Bench, cloud: FakeCloud) -> None:
-    """A refusal now does not say what the first attempt did: the object is read, then brought to the program."""
-    _begin(one, "updating", "first", description="half")
+def test_rejected_repeat_of_update_reads_the_object(one: Bench, cloud: FakeCloud) -> None:
+    """The rejection says nothing about the first attempt, so the object is read and then updated."""
+    _leave_pending(one, "updating", "first", description="half")
     (id_,) = cloud.objects
     cloud.objects[id_]["inputs"]["description"] = "half"
     refusals = [refuse("update:before")]
@@ -232,9 +234,9 @@ def test_update_refused_on_repetition_believes_the_object(one: Bench, cloud: Fak
     assert cloud.objects[id_]["inputs"]["description"] == "wanted"
 
 
-def test_delete_is_done_again_and_its_object_made_anew_when_declared(one: Bench, cloud: FakeCloud) -> None:
-    """After an interrupted delete the state does not claim an object that is gone."""
-    _begin(one, "deleting", "first")
+def test_interrupted_delete_is_repeated_and_declared_object_recreated(one: Bench, cloud: FakeCloud) -> None:
+    """The state never lists an object that is gone."""
+    _leave_pending(one, "deleting", "first")
     cloud.objects.clear()
 
     foreseen = one.preview(lambda: _groups("first"))
@@ -245,8 +247,8 @@ def test_delete_is_done_again_and_its_object_made_anew_when_declared(one: Bench,
     assert cloud.names(GROUP) == ["first"]
 
 
-def test_answer_lost_after_the_effect_is_found_in_the_same_run(bench: Bench, cloud: FakeCloud) -> None:
-    """A create whose answer was lost is looked up and adopted, and the run goes on."""
+def test_lost_create_response_is_resolved_in_the_same_run(bench: Bench, cloud: FakeCloud) -> None:
+    """The object is looked up and adopted, and the run continues."""
     cloud.hook = lose_answer("create:after")
 
     outcome = bench.update(lambda: _groups("a", "b"))
@@ -257,8 +259,8 @@ def test_answer_lost_after_the_effect_is_found_in_the_same_run(bench: Bench, clo
 
 
 @pytest.mark.slow
-def test_answer_lost_and_not_found_is_unknown_and_settled_by_the_rerun(bench: Bench, cloud: FakeCloud) -> None:
-    """Not found is not proof: the outcome is unknown, the intent stays, the rerun makes it once."""
+def test_lost_create_without_object_is_resolved_by_the_rerun(bench: Bench, cloud: FakeCloud) -> None:
+    """Finding nothing proves nothing, so the operation stays pending and the rerun creates the object once."""
     cloud.hook = lose_answer("create:before")
 
     outcome = bench.update(lambda: _groups("a"))
@@ -272,10 +274,8 @@ def test_answer_lost_and_not_found_is_unknown_and_settled_by_the_rerun(bench: Be
 
 
 @pytest.mark.parametrize(("times", "unknown"), [(1, False), (2, True)])
-def test_answer_lost_to_an_update_is_asked_again_once(
-    one: Bench, cloud: FakeCloud, *, times: int, unknown: bool
-) -> None:
-    """A second answer settles an update; no answer twice is unknown, and the rerun settles it."""
+def test_update_with_lost_response_is_retried_once(one: Bench, cloud: FakeCloud, *, times: int, unknown: bool) -> None:
+    """After two lost responses the outcome is unknown, and the rerun resolves it."""
     cloud.hook = lose_answer("update:after", times=times)
 
     outcome = one.update(lambda: _groups("first", description="x"))
@@ -288,8 +288,8 @@ def test_answer_lost_to_an_update_is_asked_again_once(
 
 
 @pytest.mark.parametrize("times", [1, 2])
-def test_answer_lost_to_a_delete_is_asked_again(one: Bench, cloud: FakeCloud, times: int) -> None:
-    """An object whose delete got no answer is gone in the end, at the latest by the rerun."""
+def test_delete_with_lost_response_is_retried(one: Bench, cloud: FakeCloud, times: int) -> None:
+    """The object is deleted by the rerun at the latest."""
     cloud.hook = lose_answer("delete:after", times=times)
 
     outcome = one.run("destroy")
@@ -301,7 +301,7 @@ def test_answer_lost_to_a_delete_is_asked_again(one: Bench, cloud: FakeCloud, ti
 
 
 def test_fault_inside_a_provider_is_an_unknown_outcome(bench: Bench, cloud: FakeCloud) -> None:
-    """A bug in a provider after the effect neither crashes the run nor loses the object."""
+    """A provider bug after the API call neither crashes the run nor loses the object."""
 
     def bug(point: str, *_: str) -> None:
         if point == "create:after":
@@ -315,9 +315,9 @@ def test_fault_inside_a_provider_is_an_unknown_outcome(bench: Bench, cloud: Fake
     assert len(bench.state().live) == 3
 
 
-def test_site_down_during_recovery_touches_nothing_of_it(one: Bench, cloud: FakeCloud) -> None:
-    """When the look-up gets no answer, the intent stays and nothing is made on a guess."""
-    _begin(one, "creating", "g")
+def test_site_down_during_recovery_changes_nothing(one: Bench, cloud: FakeCloud) -> None:
+    """If the lookup gets no response, the operation stays pending and nothing is created."""
+    _leave_pending(one, "creating", "g")
 
     def down(*_: str) -> None:
         raise ResponseLost("connection refused")
@@ -333,7 +333,7 @@ def test_site_down_during_recovery_touches_nothing_of_it(one: Bench, cloud: Fake
 
 
 def _busy(point: str, times: int, then: Callable[[], object] = lambda: None) -> Hook:
-    """Return a hook by which a service says so often that it cannot now; `then` is what had happened by then."""
+    """Return a hook that responds "busy" a number of times; `then` is the effect the request had anyway."""
     left = [times]
 
     def hook(at: str, _type: str, _name: str) -> None:
@@ -345,8 +345,8 @@ def _busy(point: str, times: int, then: Callable[[], object] = lambda: None) -> 
     return hook
 
 
-def test_create_that_a_busy_service_made_after_all_is_taken_in_and_completed(bench: Bench, cloud: FakeCloud) -> None:
-    """One object, with all that the program wants of it: nobody would look at it again."""
+def test_create_done_despite_busy_response_is_adopted_and_completed(bench: Bench, cloud: FakeCloud) -> None:
+    """There is one object with all declared inputs, since no later run would check it."""
 
     def unfinished() -> None:
         (made,) = (o for o in cloud.objects.values() if o["type"] == GROUP)
@@ -362,10 +362,10 @@ def test_create_that_a_busy_service_made_after_all_is_taken_in_and_completed(ben
 
 
 @pytest.mark.parametrize(("times", "well"), [(2, True), (3, False)])
-def test_create_that_a_busy_service_did_not_begin_is_sent_again(
+def test_create_not_started_by_busy_service_is_retried(
     bench: Bench, cloud: FakeCloud, times: int, *, well: bool
 ) -> None:
-    """Three times at most, and the next run goes on."""
+    """It is sent at most three times, and the next run continues."""
     cloud.hook = _busy("create:before", times)
 
     assert bench.update(lambda: _groups("g")).ok is well
@@ -374,8 +374,8 @@ def test_create_that_a_busy_service_did_not_begin_is_sent_again(
     assert cloud.names(GROUP) == ["g"]
 
 
-def test_create_that_was_found_broken_is_no_success(bench: Bench, cloud: FakeCloud) -> None:
-    """A server in ERROR whose answer was lost: the run fails, the next one replaces it."""
+def test_adopted_broken_object_fails_the_run(bench: Bench, cloud: FakeCloud) -> None:
+    """A server in ERROR whose response was lost fails the run, and the next run replaces it."""
 
     def ruined() -> None:
         (made,) = (o for o in cloud.objects.values() if o["type"] == GROUP)
@@ -384,4 +384,4 @@ def test_create_that_was_found_broken_is_no_success(bench: Bench, cloud: FakeClo
     cloud.hook = _busy("create:after", 1, ruined)
 
     (failed,) = bench.update(lambda: _groups("g")).failures
-    assert "cannot be used: no room; run again" in failed.error
+    assert "unusable: no room" in failed.error

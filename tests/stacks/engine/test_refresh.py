@@ -9,8 +9,8 @@ from tests.stacks.engine.fake_cloud import NETWORK, SUBNET, FakeCloud
 from tests.stacks.engine.programs import tenants
 
 
-def test_refresh_records_what_was_changed_and_forgets_what_is_gone(bench: Bench, cloud: FakeCloud) -> None:
-    """Drift is told by key; the next run puts it right."""
+def test_refresh_records_changes_and_drops_missing_objects(bench: Bench, cloud: FakeCloud) -> None:
+    """Drift is reported by key, and the next run corrects it."""
     bench.update(partial(tenants, "a", tags=["x"]))
     ids = {o["type"]: id_ for id_, o in cloud.objects.items()}
     cloud.objects[ids[NETWORK]]["inputs"]["tags"] = ["changed by hand"]
@@ -26,8 +26,8 @@ def test_refresh_records_what_was_changed_and_forgets_what_is_gone(bench: Bench,
     assert cloud.objects[ids[NETWORK]]["inputs"]["tags"] == ["x"]
 
 
-def test_update_with_refresh_looks_and_repairs_in_one_run(bench: Bench, cloud: FakeCloud) -> None:
-    """Without a look drift is not seen (the control); with it, it is foreseen and repaired."""
+def test_update_with_refresh_repairs_drift_in_one_run(bench: Bench, cloud: FakeCloud) -> None:
+    """Drift goes unnoticed without a refresh; with one it is previewed and repaired."""
     program = partial(tenants, "a", tags=["x"])
     bench.update(program)
     ids = {o["type"]: id_ for id_, o in cloud.objects.items()}

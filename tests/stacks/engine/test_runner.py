@@ -1,4 +1,4 @@
-"""Tests of stacks.engine.host: whole runs of real programs over a fake cloud."""
+"""Tests of stacks.engine.runner: complete runs of real programs against a fake cloud."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.stacks.engine.fake_cloud import GROUP, NETWORK, PROJECT, FakeCloud
 from tests.stacks.engine.programs import group, provider, tenants
 
 
-def test_update_then_again_changes_nothing_and_asks_nothing(bench: Bench, cloud: FakeCloud) -> None:
+def test_repeated_update_makes_no_calls(bench: Bench, cloud: FakeCloud) -> None:
     """A second run of the same program makes no call and leaves no journal."""
     first = bench.update(partial(tenants, "a"))
     made = dict(cloud.calls)
@@ -38,8 +38,8 @@ def test_update_then_again_changes_nothing_and_asks_nothing(bench: Bench, cloud:
     assert (bench.folder / "city.lab.base.journal").stat().st_size == 0
 
 
-def test_preview_asks_nothing_and_writes_nothing(bench: Bench, cloud: FakeCloud) -> None:
-    """A preview of a new stack shows every object and touches neither cloud nor disk, also through its own provider."""
+def test_preview_makes_no_calls_and_writes_nothing(bench: Bench, cloud: FakeCloud) -> None:
+    """A preview of a new stack shows every object without touching cloud or disk, even with an explicit provider."""
 
     def program() -> None:
         project = openstack.identity.Project("p", name="p", opts=ResourceOptions(provider=provider()))
@@ -54,11 +54,11 @@ def test_preview_asks_nothing_and_writes_nothing(bench: Bench, cloud: FakeCloud)
     assert outcome.outputs == {"id": UNKNOWN}
     assert not cloud.log
     assert not bench.folder.exists()
-    assert UNKNOWN in [inputs.get("tenantId") for _, inputs in bench.connect.asked]
+    assert UNKNOWN in [inputs.get("tenantId") for _, inputs in bench.connect.connections]
 
 
-def test_preview_shows_what_update_then_does(bench: Bench) -> None:
-    """Update, replacement and deletion are foreseen, a replaced object's dependants with it."""
+def test_preview_matches_the_following_update(bench: Bench) -> None:
+    """Updates, replacements with their dependants, and deletions are predicted."""
     bench.update(partial(tenants, "a", "b"))
     after = partial(tenants, "a", tags=["x"], cidr="10.5.0.0/24")
 
@@ -70,8 +70,8 @@ def test_preview_shows_what_update_then_does(bench: Bench) -> None:
     assert ops(done)["b-net"] == "delete"
 
 
-def test_destroy_takes_dependants_first_and_leaves_nothing(bench: Bench, cloud: FakeCloud) -> None:
-    """The cloud refuses to delete what is in use, and is never asked to."""
+def test_destroy_deletes_dependants_first_and_leaves_nothing(bench: Bench, cloud: FakeCloud) -> None:
+    """The cloud is never asked to delete an object that is in use."""
     bench.update(partial(tenants, "a", "b"))
 
     outcome = bench.run("destroy")
@@ -83,7 +83,7 @@ def test_destroy_takes_dependants_first_and_leaves_nothing(bench: Bench, cloud: 
 
 
 def test_outputs_are_kept_with_their_secrets_marked(bench: Bench) -> None:
-    """Outputs come back from the outcome and from the state; masked they show nothing."""
+    """Outputs are available from the result and from the state, and masking hides the secret ones."""
 
     def program() -> None:
         pulumi.export("open", 1)
@@ -96,7 +96,7 @@ def test_outputs_are_kept_with_their_secrets_marked(bench: Bench) -> None:
 
 
 def test_secrets_never_reach_the_disk_in_clear(bench: Bench, cloud: FakeCloud) -> None:
-    """Secret inputs, outputs that repeat them, named outputs and config: none is in the folder, killed or not."""
+    """No secret input, output or config value is written in plaintext, even if the run is killed."""
     journals: list[bytes] = []
 
     def program() -> None:
@@ -129,7 +129,7 @@ def test_secrets_never_reach_the_disk_in_clear(bench: Bench, cloud: FakeCloud) -
 
 
 def test_wrong_passphrase_is_raised_before_anything_is_touched(bench: Bench, cloud: FakeCloud) -> None:
-    """A state whose secrets do not open is an invalid input, and the cloud is not asked."""
+    """A state that cannot be decrypted is invalid input, and the cloud gets no call."""
     assert bench.update(lambda: group(description=Output.secret("x"))).ok
     calls = dict(cloud.calls)
     state = bench.state(passphrase="wrong")
@@ -144,8 +144,8 @@ def _request(bench: Bench, mode: Any, **options: Any) -> Any:
     return RunRequest(project="govcloud", connect=bench.connect, mode=mode, **options)
 
 
-def test_cancel_lets_what_is_under_way_end_and_starts_nothing(bench: Bench, cloud: FakeCloud) -> None:
-    """After the signal no new call is made; what was running is in the state; the rerun completes."""
+def test_cancel_finishes_running_calls_and_starts_none(bench: Bench, cloud: FakeCloud) -> None:
+    """Calls in progress are recorded in the state, and the rerun completes."""
     cancel = threading.Event()
 
     def hook(point: str, *_: str) -> None:
@@ -167,8 +167,8 @@ def test_cancel_lets_what_is_under_way_end_and_starts_nothing(bench: Bench, clou
 
 
 @pytest.mark.slow
-def test_parallel_bounds_the_calls_at_a_time(bench: Bench, cloud: FakeCloud) -> None:
-    """Never more calls at a time than asked for, and really more than one."""
+def test_parallel_limits_concurrent_calls(bench: Bench, cloud: FakeCloud) -> None:
+    """More than one call runs at a time, but never more than the limit."""
     cloud.delay = 0.02
 
     bench.update(partial(tenants, "a", "b", "c", "d"), parallel=3)
@@ -178,7 +178,7 @@ def test_parallel_bounds_the_calls_at_a_time(bench: Bench, cloud: FakeCloud) -> 
 
 
 def test_run_leaves_the_process_as_it_was(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Arguments, folder and environment of the process are not touched."""
+    """The process's arguments, working directory and environment are unchanged."""
     monkeypatch.setenv("PULUMI_CONFIG", '{"govcloud:x": "from the environment"}')
     before = (list(sys.argv), Path.cwd(), dict(os.environ), threading.active_count())
     seen: list[str | None] = []
@@ -190,7 +190,7 @@ def test_run_leaves_the_process_as_it_was(bench: Bench, monkeypatch: pytest.Monk
 
 
 def test_state_has_the_shape_pulumi_reads(bench: Bench) -> None:
-    """Resources come after what they need, name their provider as `<urn>::<id>`, and say what each input rests on."""
+    """Resources follow their dependencies, name their provider as `<urn>::<id>` and list each input's dependencies."""
     bench.update(partial(tenants, "a"))
     body = bench.state().export_deployment()["deployment"]
     resources = {resource["urn"]: resource for resource in body["resources"]}

@@ -16,8 +16,8 @@ CLI_PASSPHRASE = "password"
 CLI_SALT = "v1:fozI5u6B030=:v1:F+6ZduKKd8G0/V7L:PGMFeIzwobWRKmEAzUdaQHqC5mMRIQ=="
 
 
-def test_open_sealed_value_gives_it_back() -> None:
-    """A sealed value opens to what it was; the sealed form shows nothing of it."""
+def test_encrypted_value_decrypts_to_the_original() -> None:
+    """The ciphertext does not contain the value."""
     secrets = SecretsCipher(PASSPHRASE)
     value = {"a": mark_secret({"deep": ["canary"]}), "b": 2}
 
@@ -27,30 +27,30 @@ def test_open_sealed_value_gives_it_back() -> None:
     assert secrets.decrypt(sealed) == value
 
 
-def test_seal_nothing_secret_derives_no_key() -> None:
-    """A value without secrets is the same object, and no time goes into a key."""
+def test_value_without_secrets_derives_no_key() -> None:
+    """The same object is returned, and no time is spent on key derivation."""
     secrets, value = SecretsCipher("never derived", "v1:AAAAAAAAAAA=:v1:AAAA:AAAA"), {"a": [1]}
 
     assert secrets.encrypt(value) is value
     assert secrets.decrypt(value) is value
 
 
-def test_open_salt_of_the_pulumi_cli_is_proven() -> None:
-    """The proof in a salt made by Pulumi's own CLI is accepted with its passphrase."""
+def test_salt_from_the_pulumi_cli_is_accepted() -> None:
+    """A salt written by the Pulumi CLI verifies with its passphrase."""
     SecretsCipher(CLI_PASSPHRASE, CLI_SALT).verify_passphrase()
 
 
-def test_prove_wrong_passphrase_says_what_to_do() -> None:
-    """A wrong passphrase is an invalid input with a way out, not a traceback of the cipher."""
+def test_wrong_passphrase_is_reported_with_a_fix() -> None:
+    """A wrong passphrase is invalid input, not a traceback from the cipher."""
     with pytest.raises(InputInvalid) as caught:
         SecretsCipher("wrong", CLI_SALT).verify_passphrase()
 
-    assert "passphrase" in caught.value.say("en")
+    assert caught.value.code == "stack-passphrase-wrong"
     assert "口令" in caught.value.say("zh")
 
 
-def test_prove_same_salt_twice_derives_once() -> None:
-    """A hundred stacks that share a salt pay for one key."""
+def test_same_salt_derives_the_key_once() -> None:
+    """Stacks that share a salt share one key derivation."""
     salt = SecretsCipher(PASSPHRASE).salt
     SecretsCipher(PASSPHRASE, salt).verify_passphrase()
 
@@ -61,8 +61,8 @@ def test_prove_same_salt_twice_derives_once() -> None:
     assert time.process_time() - started < 0.1
 
 
-def test_open_damaged_ciphertext_is_an_invalid_input() -> None:
-    """A ciphertext that was altered is named as damage."""
+def test_corrupt_ciphertext_is_invalid_input() -> None:
+    """A modified ciphertext is reported as corrupt."""
     secrets = SecretsCipher(PASSPHRASE)
     sealed = secrets.encrypt(mark_secret("x"))
     sealed["ciphertext"] = sealed["ciphertext"][:-6] + "AAAA=="

@@ -35,7 +35,7 @@ def _same(one: StackState, other: StackState) -> bool:
 
 
 def test_open_new_stack_is_empty_and_writes_nothing(tmp_path: Path) -> None:
-    """Looking at a stack that never was leaves no trace."""
+    """Opening a stack that does not exist creates no files."""
     state = _open(tmp_path / "none")
 
     assert not state.live
@@ -43,14 +43,14 @@ def test_open_new_stack_is_empty_and_writes_nothing(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["", "../x", "a/b", ".hidden"])
-def test_open_strange_name_is_refused(tmp_path: Path, name: str) -> None:
-    """A stack name cannot leave the folder."""
+def test_invalid_stack_name_is_refused(tmp_path: Path, name: str) -> None:
+    """A stack name cannot escape the state directory."""
     with pytest.raises(ValueError, match="stack name"):
         _open(tmp_path, name)
 
 
-def test_open_again_has_all_that_was_recorded(tmp_path: Path) -> None:
-    """Each kind of record comes back from the journal, and again from the checkpoint."""
+def test_reopened_stack_has_every_record(tmp_path: Path) -> None:
+    """Each kind of record is restored from the journal, and again from the checkpoint."""
     state = _open(tmp_path)
     number = state.record_intent("creating", _resource(_A, ""))
     state.put(_resource(_A), number)
@@ -74,8 +74,8 @@ def test_open_again_has_all_that_was_recorded(tmp_path: Path) -> None:
     assert (tmp_path / "s.journal").read_bytes() == b""
 
 
-def test_rename_follows_every_mention(tmp_path: Path) -> None:
-    """Parents, dependencies and providers that name the old URN name the new one."""
+def test_rename_updates_every_reference(tmp_path: Path) -> None:
+    """Parents, dependencies and providers refer to the new URN."""
     state = _open(tmp_path)
     state.put(_resource(_A))
     state.put(
@@ -88,8 +88,8 @@ def test_rename_follows_every_mention(tmp_path: Path) -> None:
     assert _A not in json.dumps(state.export_deployment()).replace(f"{_A}2", "")
 
 
-def test_gone_pending_keeps_the_urn_for_its_replacement(tmp_path: Path) -> None:
-    """An object deleted to make room leaves its URN, and what replaces it dooms nothing."""
+def test_object_deleted_before_replacement_keeps_its_urn(tmp_path: Path) -> None:
+    """The replacement takes the URN and marks nothing else for deletion."""
     state = _open(tmp_path)
     state.put(_resource(_A))
     state.record_deleted(_resource(_A), pending=True)
@@ -102,8 +102,8 @@ def test_gone_pending_keeps_the_urn_for_its_replacement(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("step", ["before-rename", "after-rename"])
-def test_compact_killed_on_the_way_loses_nothing(tmp_path: Path, step: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A kill between the new checkpoint and the emptied journal changes nothing when it is read again."""
+def test_interrupted_compaction_loses_nothing(tmp_path: Path, step: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A kill between writing the checkpoint and truncating the journal does not change the state."""
     state = _open(tmp_path)
     state.put(_resource(_A))
     state.compact()
@@ -132,7 +132,7 @@ def test_compact_killed_on_the_way_loses_nothing(tmp_path: Path, step: str, monk
 
 
 def test_open_journal_of_another_checkpoint_is_refused(tmp_path: Path) -> None:
-    """A journal beside a checkpoint it was not written on is not replayed."""
+    """A journal is replayed only on the checkpoint it was written for."""
     state = _open(tmp_path)
     state.put(_resource(_A))
     state.compact()
@@ -146,12 +146,12 @@ def test_open_journal_of_another_checkpoint_is_refused(tmp_path: Path) -> None:
     with pytest.raises(InputInvalid) as caught:
         _open(tmp_path)
 
-    assert "does not belong" in caught.value.say("en")
+    assert caught.value.code == "stack-journal-mismatch"
 
 
 @pytest.mark.parametrize("text", ["", "{", '{"version": 2}', '{"version": 3, "deployment": {"resources": [{}]}}', "[]"])
 def test_open_corrupt_checkpoint_is_named_and_left_alone(tmp_path: Path, text: str) -> None:
-    """A checkpoint that is not one is an invalid input; the file is not touched."""
+    """A corrupt checkpoint is invalid input, and the file is not modified."""
     (tmp_path / "s.json").write_text(text)
 
     with pytest.raises(InputInvalid) as caught:
@@ -162,7 +162,7 @@ def test_open_corrupt_checkpoint_is_named_and_left_alone(tmp_path: Path, text: s
 
 
 def test_put_secret_is_nowhere_on_disk_in_clear(tmp_path: Path) -> None:
-    """Neither journal nor checkpoint shows a secret; what is not secret is there, so the search can find."""
+    """Journal and checkpoint contain no secret; the same search does find a non-secret value."""
     state = _open(tmp_path)
     state.record_intent("creating", _resource(_A, "", inputs={"password": mark_secret("canary-1"), "name": "visible"}))
     state.put(_resource(_A, outputs={"deep": [{"x": mark_secret({"y": "canary-2"})}]}))
@@ -176,7 +176,7 @@ def test_put_secret_is_nowhere_on_disk_in_clear(tmp_path: Path) -> None:
 
 
 def test_open_with_secrets_derives_no_key_until_asked(tmp_path: Path) -> None:
-    """A list of a stack works with any passphrase; its secrets do not."""
+    """Resources can be listed with any passphrase, but secrets need the right one."""
     state = _open(tmp_path)
     state.put(_resource(_A, inputs={"password": mark_secret("x")}))
     state.compact()
@@ -188,8 +188,8 @@ def test_open_with_secrets_derives_no_key_until_asked(tmp_path: Path) -> None:
         listed.secrets.decrypt(listed.live[_A])
 
 
-def test_salt_is_in_the_journal_before_anything_sealed(tmp_path: Path) -> None:
-    """A journal alone, with no checkpoint yet, opens its own secrets."""
+def test_salt_is_journaled_before_any_ciphertext(tmp_path: Path) -> None:
+    """A journal without a checkpoint can decrypt its own secrets."""
     state = StackState.open(tmp_path, "s", SecretsCipher(PASSPHRASE))
     state.record_intent("creating", _resource(_A, "", inputs={"password": mark_secret("x")}))
     state.close()
@@ -199,8 +199,8 @@ def test_salt_is_in_the_journal_before_anything_sealed(tmp_path: Path) -> None:
     assert again.secrets.decrypt(again.intents[1].resource)["inputs"] == {"password": mark_secret("x")}
 
 
-def test_begin_full_disk_raises_and_holds_no_intent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """An intent that could not be written was not begun; a result that could not be is kept in memory."""
+def test_full_disk_at_begin_leaves_nothing_pending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An operation that cannot be journaled does not start; a result that cannot be is kept in memory."""
     state = _open(tmp_path)
     state.put(_resource(_A))
 
@@ -220,7 +220,7 @@ def test_begin_full_disk_raises_and_holds_no_intent(tmp_path: Path, monkeypatch:
 
 
 def test_compact_full_disk_keeps_checkpoint_and_journal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A checkpoint that finds no room leaves the former one, the journal, and no half file."""
+    """A failed checkpoint keeps the previous one and the journal, and leaves no partial file."""
     state = _open(tmp_path)
     state.put(_resource(_A))
 
@@ -237,8 +237,8 @@ def test_compact_full_disk_keeps_checkpoint_and_journal(tmp_path: Path, monkeypa
     assert set(_open(tmp_path).live) == {_A}
 
 
-def test_import_deployment_of_an_export_is_the_same_stack(tmp_path: Path) -> None:
-    """What is exported and taken in elsewhere is equal, pending operations and secrets included."""
+def test_export_then_import_gives_the_same_stack(tmp_path: Path) -> None:
+    """Pending operations and secrets are preserved too."""
     state = _open(tmp_path)
     state.put(_resource(_ROOT, "", type="pulumi:pulumi:Stack", custom=False, outputs={"p": mark_secret("x")}))
     state.put(_resource(_A, parent=_ROOT))
@@ -255,8 +255,8 @@ def test_import_deployment_of_an_export_is_the_same_stack(tmp_path: Path) -> Non
     assert _open(tmp_path, "other").outputs() == {"p": mark_secret("x")}
 
 
-def test_import_deployment_shown_secrets_are_sealed(tmp_path: Path) -> None:
-    """A deployment exported with its secrets shown is taken in, and nothing of it stays in clear."""
+def test_import_encrypts_plaintext_secrets(tmp_path: Path) -> None:
+    """A deployment exported with plaintext secrets is stored encrypted."""
     shown = {SIGNATURE: SECRET, "plaintext": '"canary"'}
     data = {"version": 3, "deployment": {"resources": [_resource(_A, inputs={"p": shown})]}}
     state = _open(tmp_path)
@@ -268,7 +268,7 @@ def test_import_deployment_shown_secrets_are_sealed(tmp_path: Path) -> None:
 
 
 def test_import_deployment_of_another_secrets_provider_is_refused(tmp_path: Path) -> None:
-    """Secrets kept by a key service cannot be opened here; the way out is named and nothing is written."""
+    """Secrets from a key service cannot be decrypted here, so a fix is suggested and nothing is written."""
     data = {"version": 3, "deployment": {"resources": [], "secrets_providers": {"type": "cloud", "state": {}}}}
 
     with pytest.raises(InputInvalid) as caught:
@@ -278,8 +278,8 @@ def test_import_deployment_of_another_secrets_provider_is_refused(tmp_path: Path
     assert not list(tmp_path.iterdir())
 
 
-def test_deployment_names_nothing_that_is_gone(tmp_path: Path) -> None:
-    """Pulumi refuses a state that depends on what it does not hold, so such mentions are left out."""
+def test_deployment_omits_references_to_deleted_resources(tmp_path: Path) -> None:
+    """Pulumi refuses a state with dangling dependencies."""
     state = _open(tmp_path)
     state.put(_resource(_B, dependencies=[_A], propertyDependencies={"k": [_A]}, deletedWith=_A))
 
@@ -288,8 +288,8 @@ def test_deployment_names_nothing_that_is_gone(tmp_path: Path) -> None:
     assert list(iter_dependencies(only)) == []
 
 
-def test_ordered_puts_what_is_needed_first() -> None:
-    """Dependencies come before dependants, and a circle does not hang."""
+def test_resource_order_puts_dependencies_first() -> None:
+    """Dependencies come before dependants, and a cycle does not hang."""
     resources = [_resource("c", dependencies=["b"]), _resource("b", parent="a"), _resource("a")]
     circle = [_resource("x", dependencies=["y"]), _resource("y", dependencies=["x"])]
 

@@ -28,17 +28,17 @@ _CHANGED, _FORCED = InputDiff(("a",)), InputDiff(("a", "b"), ("b",))
         ("update", Op.UPDATE, _OLD, "", _CHANGED),
     ],
 )
-def test_decide_each_row_has_its_case(
+def test_each_rule_decides_its_own_case(
     rule: str, op: Op, old: dict[str, Any] | None, import_id: str, diff: InputDiff
 ) -> None:
-    """Every rule of the table decides the case it is for."""
+    """Every rule in the table matches the case written for it."""
     step = choose_step(StepContext(old, import_id, diff, None))
 
     assert (step.rule, step.op) == (rule, op)
 
 
-def test_rows_every_rule_is_tested() -> None:
-    """The cases above cover the table: ids are unique, each with a reason."""
+def test_every_rule_has_a_test_case() -> None:
+    """The cases above cover the table, and each rule has a unique id and a reason."""
     ids = [row.id for row in OPERATION_RULES]
 
     assert sorted(ids) == sorted({"import", "create", "recreate", "import-other", "same", "replace", "update"})
@@ -49,24 +49,22 @@ def test_rows_every_rule_is_tested() -> None:
     ("chosen", "provider", "first"),
     [(None, True, True), (None, False, False), (False, True, False), (True, False, True)],
 )
-def test_decide_delete_before_replace_the_program_has_the_last_word(
-    *, chosen: bool | None, provider: bool, first: bool
-) -> None:
-    """The provider proposes the order of a replacement, the program decides it."""
+def test_program_overrides_the_replacement_order(*, chosen: bool | None, provider: bool, first: bool) -> None:
+    """The provider proposes the order of a replacement, and the program can override it."""
     step = choose_step(StepContext(_OLD, "", InputDiff(("b",), ("b",), provider), chosen))
 
     assert step.delete_first is first
 
 
-def test_widen_listed_key_forces_replacement() -> None:
-    """A changed key that the program lists forces a new object; an unchanged one does not."""
+def test_changed_listed_key_forces_replacement() -> None:
+    """A key in replace_on_changes forces a new object only if it changed."""
     assert apply_replace_on_changes(_CHANGED, ("a",), {"a": 1}, {"a": 2}).replace == ("a",)
     assert apply_replace_on_changes(_CHANGED, ("c",), {"a": 1}, {"a": 2}).replace == ()
     assert apply_replace_on_changes(_CHANGED, ("*",), {"a": 1}, {"a": 2}).replace == ("a",)
 
 
-def test_widen_path_inside_a_key_forces_only_when_it_differs() -> None:
-    """A path is looked at, not the whole key."""
+def test_listed_nested_path_forces_replacement_only_if_changed() -> None:
+    """Only the path is compared, not the whole key."""
     old, new = {"a": {"x": 1, "y": 1}}, {"a": {"x": 1, "y": 2}}
 
     assert apply_replace_on_changes(_CHANGED, ("a.x",), old, new).replace == ()
@@ -76,6 +74,6 @@ def test_widen_path_inside_a_key_forces_only_when_it_differs() -> None:
 @pytest.mark.parametrize(
     ("new", "first"), [({"a": 2, "name": "n"}, True), ({"a": 2, "name": "n", "__defaults": ["name"]}, False)]
 )
-def test_widen_given_name_makes_room_first(*, new: dict[str, Any], first: bool) -> None:
-    """An object of a given name goes before its replacement; one of a generated name after it."""
+def test_explicit_name_is_deleted_before_replacement(*, new: dict[str, Any], first: bool) -> None:
+    """An object with an explicit name is deleted before its replacement, an auto-named one after it."""
     assert apply_replace_on_changes(_CHANGED, ("a",), {"a": 1, "name": "n"}, new).delete_before_replace is first

@@ -1,4 +1,4 @@
-"""Many stacks at once in the threads of one process."""
+"""Tests of many stacks running in the threads of one process."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.stacks.engine.programs import tenants
 
 @pytest.mark.slow
 def test_twenty_stacks_in_eight_threads_do_not_mix(bench: Bench, cloud: FakeCloud) -> None:
-    """Each stack sees its own config, project and stack name, makes its own objects and keeps its own state."""
+    """Each stack has its own config, project, name, objects and state."""
 
     def build(number: int) -> tuple[bool, object]:
         stack, seen = f"city.lab.s{number}", []
@@ -45,7 +45,7 @@ def test_twenty_stacks_in_eight_threads_do_not_mix(bench: Bench, cloud: FakeClou
 
 @pytest.mark.slow
 def test_one_stack_that_fails_does_not_disturb_the_others(bench: Bench, cloud: FakeCloud) -> None:
-    """A program that raises in one thread leaves the runs of the other threads whole."""
+    """An exception in one thread does not affect the runs in other threads."""
 
     def build(number: int) -> list[str]:
         def program() -> None:

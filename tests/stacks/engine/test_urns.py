@@ -8,36 +8,36 @@ _STACK = "urn:pulumi:s::p::pulumi:pulumi:Stack::p-s"
 _PARENT = "urn:pulumi:s::p::gov:Tenant::a"
 
 
-def test_make_child_of_a_component_carries_its_type() -> None:
-    """The types of the parents are part of a URN; the stack's is not."""
+def test_child_urn_includes_the_component_type() -> None:
+    """A URN contains the types of its parents, except the stack's."""
     assert make_urn("s", "p", _STACK, "t", "n") == "urn:pulumi:s::p::t::n"
     assert make_urn("s", "p", _PARENT, "t", "n") == "urn:pulumi:s::p::gov:Tenant$t::n"
 
 
-def test_parts_of_a_urn_are_found_again() -> None:
-    """Type and name come out of a URN, a name with colons included."""
+def test_urn_is_split_into_type_and_name() -> None:
+    """A name may contain colons."""
     urn = make_urn("s", "p", _PARENT, "a:b/c:D", "x::y")
 
     assert (type_of(urn), name_of(urn)) == ("a:b/c:D", "x::y")
     assert provider_urn(f"{urn}::id-1") == urn
 
 
-def test_former_own_alias_changes_only_what_it_says() -> None:
-    """An alias by name keeps type and parent."""
+def test_alias_changes_only_the_given_parts() -> None:
+    """An alias by name keeps the type and parent."""
     named = UrnParts("s", "p", _PARENT, "t", "new")
 
     assert list_former_urns(named, [Alias(name="old")], ()) == ("urn:pulumi:s::p::gov:Tenant$t::old",)
 
 
-def test_former_alias_without_parent_drops_the_chain() -> None:
-    """A resource that had no parent had no parent's type in its URN."""
+def test_alias_without_parent_drops_the_parent_types() -> None:
+    """The URN of a resource without a parent has no parent type."""
     named = UrnParts("s", "p", _PARENT, "t", "n")
 
     assert list_former_urns(named, [Alias(no_parent=True)], ()) == ("urn:pulumi:s::p::t::n",)
 
 
-def test_former_renamed_parent_renames_children_named_after_it() -> None:
-    """A child called after its parent had the parent's former name; others kept theirs."""
+def test_renamed_parent_aliases_children_named_after_it() -> None:
+    """Children named after the parent get its former name; the others keep theirs."""
     old = "urn:pulumi:s::p::gov:Old::b"
 
     assert list_former_urns(UrnParts("s", "p", _PARENT, "t", "a-net"), (), [old]) == (

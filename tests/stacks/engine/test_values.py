@@ -30,13 +30,13 @@ _VALUES = st.recursive(
 
 @pytest.mark.slow
 @given(st.dictionaries(st.text(max_size=4), _VALUES, max_size=4))
-def test_struct_any_value_comes_back_as_it_was(values: dict[str, object]) -> None:
-    """What goes into a Struct comes out of it, whole numbers as int."""
+def test_any_value_survives_a_struct_round_trip(values: dict[str, object]) -> None:
+    """Values are unchanged, and whole numbers come back as int."""
     assert from_struct(to_struct(values)) == values
 
 
 def test_from_struct_asset_is_refused_by_name() -> None:
-    """An asset is refused, not passed on as a strange map."""
+    """An asset is refused instead of being passed on as a map."""
     struct = struct_pb2.Struct()
     struct.update({"file": {SIGNATURE: "c44067f5952c0a294b673a41bacd8c17", "path": "x"}})
 
@@ -45,14 +45,14 @@ def test_from_struct_asset_is_refused_by_name() -> None:
 
 
 def test_reveal_without_secrets_returns_the_same_object() -> None:
-    """Nothing is copied when there is nothing to reveal."""
+    """A value without secrets is not copied."""
     value = {"a": [1, {"b": "c"}]}
 
     assert reveal_secrets(value) is value
 
 
-def test_reveal_nested_secret_shows_only_what_was_hidden() -> None:
-    """Secrets at any depth are shown; the original keeps its marks."""
+def test_reveal_unwraps_nested_secrets() -> None:
+    """Secrets at any depth are unwrapped, and the original is not modified."""
     value = {"a": [mark_secret("x"), 1], "b": mark_secret({"c": mark_secret("y")})}
 
     assert reveal_secrets(value) == {"a": ["x", 1], "b": {"c": "y"}}
@@ -60,23 +60,23 @@ def test_reveal_nested_secret_shows_only_what_was_hidden() -> None:
 
 
 def test_mask_secret_hides_its_value() -> None:
-    """A masked value shows no secret text."""
+    """A masked value contains no secret text."""
     assert mask_secrets({"a": [mark_secret("x")], "b": 1}) == {"a": ["[secret]"], "b": 1}
 
 
 def test_has_unknown_finds_it_at_any_depth() -> None:
-    """An unknown inside a list inside a map counts; a text that contains it does not."""
+    """A nested unknown is found, but a string that merely contains the marker is not."""
     assert has_unknown({"a": [{"b": UNKNOWN}]})
     assert not has_unknown({"a": f"x{UNKNOWN}"})
 
 
-def test_without_unknown_keeps_the_former_value_or_none_at_all() -> None:
-    """An output that did not become known keeps what it was, and is left out if it was nothing."""
+def test_unknown_output_keeps_its_previous_value_or_is_omitted() -> None:
+    """An output that is still unknown is omitted only if it had no previous value."""
     assert without_unknown({"a": UNKNOWN, "b": UNKNOWN, "c": 1}, {"a": "old"}) == {"a": "old", "c": 1}
 
 
-def test_keep_secret_named_or_of_a_secret_input_is_marked() -> None:
-    """An output is secret when the program says so and when the input of its name is."""
+def test_declared_secret_and_output_of_secret_input_are_marked() -> None:
+    """An output is secret if the program declares it so or the input of the same name is secret."""
     kept = mark_secret_outputs(
         {"password": "p", "token": "t", "name": "n"}, {"password": mark_secret("p"), "name": "n"}, {"token"}
     )
@@ -84,8 +84,8 @@ def test_keep_secret_named_or_of_a_secret_input_is_marked() -> None:
     assert kept == {"password": mark_secret("p"), "token": mark_secret("t"), "name": "n"}
 
 
-def test_keep_secret_text_that_shows_under_another_key_is_marked() -> None:
-    """A secret does not leak through an output of another name that repeats it."""
+def test_secret_repeated_under_another_key_is_marked() -> None:
+    """A secret does not leak through another output that repeats it."""
     kept = mark_secret_outputs(
         {"all": {"x": "canary-text!"}, "url": "u:canary-text!@h"}, {"meta": {"x": mark_secret("canary-text!")}}, set()
     )

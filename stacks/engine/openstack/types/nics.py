@@ -65,9 +65,9 @@ def _ids(interface: Mapping[str, Any]) -> ApiObject:
 def _pop_matching_nic(network: Mapping[str, Any], remaining: list[ApiObject]) -> list[ApiObject]:
     """Remove the NIC of a requested network from `remaining` and return it in a list, which is empty if none fits."""
     keys = {"port": "portId", "uuid": "uuid", "name": "name"}
-    asked = next(((keys[name], network[name]) for name in keys if network.get(name)), None)
+    requested = next(((keys[name], network[name]) for name in keys if network.get(name)), None)
     for nic in remaining:
-        if asked is None or nic[asked[0]] == asked[1]:
+        if requested is None or nic[requested[0]] == requested[1]:
             remaining.remove(nic)
             return [nic]
     return []

@@ -23,7 +23,8 @@ def explain_scheduling_failure(api: OpenStackApi, inputs: Inputs, message: str) 
         what = Text(
             f"the server cannot be scheduled: its anti-affinity group has {group_size} servers,"
             f" and the site has fewer than {group_size} hypervisors with free capacity",
-            f"没有主机可容纳该服务器：它属于须各占一台主机的 {group_size} 台服务器之一，而该中心有余量的主机不足 {group_size} 台",
+            f"没有主机可容纳该服务器：它属于须各占一台主机的 {group_size} 台服务器之一，"
+            f"而该中心有余量的主机不足 {group_size} 台",
         )
         fix = Text(
             "add hypervisors (`openstack hypervisor list`), or place fewer such servers at the site in the topology",

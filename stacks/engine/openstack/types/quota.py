@@ -36,22 +36,22 @@ def make_quota_spec(
     def given(inputs: Inputs) -> ApiObject:
         return {row.key: inputs[row.name] for row in limits if inputs.get(row.name) is not None}
 
-    def asked(id_: str, api: OpenStackApi, inputs: Inputs, answer: ApiObject) -> ApiObject:
+    def to_outputs(id_: str, api: OpenStackApi, inputs: Inputs, answer: ApiObject) -> ApiObject:
         project = _parse_project_id(id_)
         return {**answer[key], "project_id": project, "id": f"{project}/{inputs.get('region') or api.region}"}
 
     def create(api: OpenStackApi, inputs: Inputs) -> ApiObject:
         project = inputs["projectId"]
         if absent(api):
-            return asked(project, api, inputs, {key: given(inputs)})
-        return asked(project, api, inputs, api.send("PUT", service, f"{path}/{project}", {key: given(inputs)}))
+            return to_outputs(project, api, inputs, {key: given(inputs)})
+        return to_outputs(project, api, inputs, api.send("PUT", service, f"{path}/{project}", {key: given(inputs)}))
 
     def read(api: OpenStackApi, id_: str, inputs: Inputs) -> ApiObject | None:
         if absent(api):
-            return asked(id_, api, inputs, {key: given(inputs)})
+            return to_outputs(id_, api, inputs, {key: given(inputs)})
         project = _parse_project_id(id_)
         answer = _call_unless_project_deleted(api, project, lambda: api.get_or_none(service, f"{path}/{project}"))
-        return None if answer is None else asked(id_, api, inputs, answer)
+        return None if answer is None else to_outputs(id_, api, inputs, answer)
 
     def delete(api: OpenStackApi, id_: str, _: Inputs) -> object:
         project = _parse_project_id(id_)

@@ -1,4 +1,4 @@
-"""Certificates of servers on this machine, with every fault that one can have."""
+"""Creates valid and invalid TLS certificates for local test servers."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def _name(text: str) -> x509.Name:
 
 
 def secured(folder: Path, address: str = "127.0.0.1", days: tuple[int, int] = (-1, 1)) -> tuple[ssl.SSLContext, Path]:
-    """Return the settings of a server whose certificate is for an address and so many days from now, and its authority."""
+    """Return a server's TLS context and CA file; the certificate is for `address` and valid for `days` from now."""
     now = datetime.now(UTC)
     authority = (
         x509.CertificateBuilder()

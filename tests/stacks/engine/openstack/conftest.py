@@ -1,4 +1,4 @@
-"""A fake site, and a provider that is logged in to it."""
+"""Fixtures for a fake site and a provider that is logged in to it."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def provider(site: FakeSite) -> OpenStackProvider:
 
 @pytest.fixture
 def clouds_yaml(site: FakeSite, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Write a clouds.yaml with the fake site under the entry that is returned."""
+    """Write a clouds.yaml with an entry for the fake site, and return the entry's name."""
     given = site.inputs()
     entry = {
         "auth": {

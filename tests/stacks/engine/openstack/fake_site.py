@@ -1,4 +1,4 @@
-"""A site of one process: Keystone and the other APIs on one real local HTTP server, with answers and faults to order."""
+"""A fake site: Keystone and the other APIs on a local HTTP server, with scripted responses and faults."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ class FakeSite:
         self._server.daemon_threads = True
         self._scheme = "https" if tls else "http"
         if tls:
-            # The handshake is left to the thread of the connection: a client that refuses us must not end the server.
+            # The handshake runs in the connection's thread, so a client that rejects the certificate stops nothing.
             self._server.socket = tls.wrap_socket(self._server.socket, server_side=True, do_handshake_on_connect=False)
         self._thread = threading.Thread(target=self._server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True)
         self._thread.start()
@@ -120,7 +120,7 @@ class Handler(BaseHTTPRequestHandler):
             self.site.most_under_way = max(self.site.most_under_way, self.site.under_way)
             reply = self.site.reply(self.command, path)
         try:
-            # A client that gave up has closed the connection: that is its test, not this server's failure.
+            # A client that timed out has closed the connection, which is not a server failure.
             with suppress(ConnectionError):
                 reply(self)
         finally:
@@ -176,7 +176,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 def answer(status: int, body: Any = None, **headers: str) -> Reply:
-    """Return the reply with this status and JSON body; header names take `_` for `-`."""
+    """Return a reply with this status and JSON body; `_` in a header name stands for `-`."""
 
     def reply(handler: Handler) -> None:
         data = b"" if body is None else json.dumps(body).encode()
@@ -192,7 +192,7 @@ def answer(status: int, body: Any = None, **headers: str) -> Reply:
 
 
 def reset(handler: Handler) -> None:
-    """Close the connection with RST after the request came whole: nobody can say whether it was carried out."""
+    """Reset the connection after receiving the whole request, so the client cannot know the outcome."""
     handler.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     handler.close_connection = True
     handler.connection.close()

@@ -1,4 +1,4 @@
-"""What terraform-provider-openstack 3.4.0, which the bridged provider wraps, says of each input."""
+"""The input flags of terraform-provider-openstack 3.4.0, which the bridged Pulumi provider wraps."""
 
 from __future__ import annotations
 

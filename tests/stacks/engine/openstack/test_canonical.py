@@ -1,4 +1,4 @@
-"""Canonical forms of values."""
+"""Tests of the canonical forms in which values are compared."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ from stacks.engine.openstack import canonical
 
 @pytest.mark.parametrize("value", [None, "", 0, 0.0, False, [], {}, {"a": ""}, {"a": {"b": []}}, {"__defaults": ["a"]}])
 def test_empty_values_are_none(value: Any) -> None:
-    """The provider does not tell them from what was not given."""
+    """The provider treats an empty value like an unset one."""
     assert canonical.normalize_value(value) is None
 
 
 @pytest.mark.parametrize("value", ["a", 1, True, [1], {"a": 1}])
-def test_other_values_stay(value: Any) -> None:
-    """The negative control."""
+def test_non_empty_values_are_unchanged(value: Any) -> None:
+    """As a negative control, non-empty values are kept."""
     assert canonical.normalize_value(value) == value
 
 
-def test_set_has_one_order_and_no_repetitions() -> None:
-    """Objects too."""
+def test_set_is_sorted_and_deduplicated() -> None:
+    """This also holds for sets of objects."""
     assert canonical.normalize_set([{"b": 1, "a": 2}, "x", {"a": 2, "b": 1}]) == canonical.normalize_set(
         ["x", {"a": 2, "b": 1}]
     )
 
 
 @pytest.mark.parametrize("value", ["04da6b54-80e4-46f7-96ec-b56ff0331ba9", "", None, 7])
-def test_what_is_no_address_or_network_stays(value: Any) -> None:
-    """An input that is not known yet is a text of its own."""
+def test_invalid_address_or_network_is_unchanged(value: Any) -> None:
+    """An input that is still unknown is a placeholder string."""
     assert canonical.normalize_address(value) == canonical.normalize_value(value) or value == 7
     assert canonical.normalize_cidr(value) == canonical.normalize_value(value) or value == 7
 
@@ -48,6 +48,6 @@ def test_what_is_no_address_or_network_stays(value: Any) -> None:
         ([1], "1", False),
     ],
 )
-def test_covers_compares_by_what_is_wanted(wanted: Any, shown: Any, *, answer: bool) -> None:
-    """More is allowed in objects, not in lists."""
+def test_covers_compares_only_the_desired_values(wanted: Any, shown: Any, *, answer: bool) -> None:
+    """Objects may have extra keys, but lists may not have extra items."""
     assert canonical.is_subset_of(wanted, shown) is answer

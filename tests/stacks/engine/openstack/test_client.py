@@ -1,4 +1,4 @@
-"""The HTTP client against a real local server with faults."""
+"""Tests of the HTTP client against a local server that injects faults."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ def call(client: OpenStackClient, ask: ApiRequest, seconds: float = 10) -> objec
     return client.call(ask, time.monotonic() + seconds)
 
 
-def test_call_answered_returns_json_and_counts_the_login(site: FakeSite) -> None:
-    """One login and one request."""
+def test_successful_call_returns_json_and_counts_the_login(site: FakeSite) -> None:
+    """The count is one login plus one request."""
     site.on("GET", NETS, answer(200, {"networks": []}))
     client = client_of(site)
     assert call(client, GET) == {"networks": []}
@@ -48,7 +48,7 @@ def test_construction_makes_no_request(site: FakeSite) -> None:
 
 
 def test_calls_reuse_connection_and_token(site: FakeSite) -> None:
-    """Ten calls in a row: one login, one connection."""
+    """Ten consecutive calls use one login and one connection."""
     site.on("GET", NETS, answer(200, {}))
     client = client_of(site)
     for _ in range(10):
@@ -66,7 +66,7 @@ def test_401_once_logs_in_again_and_repeats(site: FakeSite) -> None:
 
 
 def test_401_twice_is_refused(site: FakeSite) -> None:
-    """A token that is no good when fresh will not get better."""
+    """A 401 for a fresh token is not retried."""
     site.on("GET", NETS, answer(401, {"error": {"message": "no"}}))
     with pytest.raises(ApiRejected) as caught:
         call(client_of(site), GET)
@@ -75,10 +75,12 @@ def test_401_twice_is_refused(site: FakeSite) -> None:
 
 
 def test_401_of_many_threads_logs_in_again_once(site: FakeSite) -> None:
-    """Threads that saw the same stale token share one new login."""
+    """Threads with the same stale token share one new login."""
     stale = slow(0.2, answer(401, {}))
     site.on(
-        "GET", NETS, lambda asked: (stale if asked.headers["X-Auth-Token"] == f"{TOKEN}1" else answer(200, {}))(asked)
+        "GET",
+        NETS,
+        lambda request: (stale if request.headers["X-Auth-Token"] == f"{TOKEN}1" else answer(200, {}))(request),
     )
     client = client_of(site)
     with ThreadPoolExecutor(8) as pool:
@@ -87,7 +89,7 @@ def test_401_of_many_threads_logs_in_again_once(site: FakeSite) -> None:
 
 
 @pytest.mark.slow
-def test_429_waits_as_long_as_told(site: FakeSite) -> None:
+def test_429_waits_for_retry_after(site: FakeSite) -> None:
     """Retry-After is honoured."""
     site.on("POST", NETS, answer(429, {}, Retry_After="1"), answer(201, {"network": {}}))
     start = time.monotonic()
@@ -96,8 +98,8 @@ def test_429_waits_as_long_as_told(site: FakeSite) -> None:
     assert len(site.seen) == 2
 
 
-def test_429_beyond_the_budget_is_refused_at_once(site: FakeSite) -> None:
-    """A wait that can't fit is not begun."""
+def test_429_beyond_the_deadline_is_refused_at_once(site: FakeSite) -> None:
+    """A wait that would exceed the deadline is not started."""
     site.on("GET", NETS, answer(429, {"error": {"message": "slow down"}}, Retry_After="60"))
     start = time.monotonic()
     with pytest.raises(ApiRejected, match="slow down") as caught:
@@ -108,15 +110,15 @@ def test_429_beyond_the_budget_is_refused_at_once(site: FakeSite) -> None:
 
 @pytest.mark.slow
 def test_503_is_repeated_even_for_post(site: FakeSite) -> None:
-    """503 means that the request was not taken up."""
+    """A 503 means that the request was not processed."""
     site.on("POST", NETS, answer(503), answer(503), answer(201, {"network": {}}))
     call(client_of(site), POST)
     assert len(site.seen) == 3
 
 
 @pytest.mark.slow
-def test_503_for_ever_is_lost_within_the_budget(site: FakeSite) -> None:
-    """The budget ends the retries."""
+def test_persistent_503_fails_by_the_deadline(site: FakeSite) -> None:
+    """The deadline ends the retries."""
     site.on("POST", NETS, answer(503))
     start = time.monotonic()
     with pytest.raises(ResponseLost, match="HTTP 503"):
@@ -126,7 +128,7 @@ def test_503_for_ever_is_lost_within_the_budget(site: FakeSite) -> None:
 
 
 def test_500_on_post_is_lost_and_sent_once(site: FakeSite) -> None:
-    """A failed POST may have made the object: it must not be repeated."""
+    """A failed POST may have created the object, so it must not be repeated."""
     site.on("POST", NETS, answer(500, {"NeutronError": {"message": "deadlock"}}), answer(201, {}))
     with pytest.raises(ResponseLost, match="deadlock"):
         call(client_of(site), POST)
@@ -135,13 +137,13 @@ def test_500_on_post_is_lost_and_sent_once(site: FakeSite) -> None:
 
 @pytest.mark.slow
 def test_500_on_get_is_repeated(site: FakeSite) -> None:
-    """Reading is safe to repeat."""
+    """A read is safe to repeat."""
     site.on("GET", NETS, answer(500), answer(200, {"networks": []}))
     assert call(client_of(site), GET) == {"networks": []}
 
 
 def test_reset_after_post_is_lost_and_sent_once(site: FakeSite) -> None:
-    """The request arrived whole, the answer never came."""
+    """The request arrived, but no response came."""
     site.on("POST", NETS, reset, answer(201, {}))
     with pytest.raises(ResponseLost, match="connection was lost"):
         call(client_of(site), POST)
@@ -150,7 +152,7 @@ def test_reset_after_post_is_lost_and_sent_once(site: FakeSite) -> None:
 
 @pytest.mark.slow
 def test_reset_after_get_is_repeated(site: FakeSite) -> None:
-    """The negative control: the same fault on a read is no failure."""
+    """As a negative control, the same fault on a read is retried."""
     site.on("GET", NETS, reset, answer(200, {"networks": []}))
     assert call(client_of(site), GET) == {"networks": []}
     assert len(site.seen) == 2
@@ -158,7 +160,7 @@ def test_reset_after_get_is_repeated(site: FakeSite) -> None:
 
 @pytest.mark.slow
 def test_slow_post_is_lost_at_the_deadline(site: FakeSite) -> None:
-    """`seconds` bounds the whole call."""
+    """The deadline limits the whole call."""
     site.on("POST", NETS, slow(3, answer(201, {})))
     client = client_of(site)
     client.get_token(time.monotonic() + 5)
@@ -168,8 +170,8 @@ def test_slow_post_is_lost_at_the_deadline(site: FakeSite) -> None:
     assert time.monotonic() - start < 1.5
 
 
-def test_no_time_left_sends_nothing(site: FakeSite) -> None:
-    """A POST that was not sent made nothing; a GET tells nothing."""
+def test_expired_deadline_sends_nothing(site: FakeSite) -> None:
+    """An unsent POST is known to have had no effect; an unsent GET has no result."""
     client = client_of(site)
     client.get_token(time.monotonic() + 5)
     with pytest.raises(RequestNotSent, match="not sent"):
@@ -181,36 +183,36 @@ def test_no_time_left_sends_nothing(site: FakeSite) -> None:
 
 @pytest.mark.parametrize("status", [400, 403, 404, 409, 413])
 def test_4xx_is_refused_with_site_request_and_reason(site: FakeSite, status: int) -> None:
-    """The message says what, where and why."""
+    """The message names the request, the site and the reason."""
     site.on("POST", NETS, answer(status, {"NeutronError": {"message": "Quota exceeded for resources: ['network']."}}))
     with pytest.raises(ApiRejected) as caught:
         call(client_of(site), POST)
-    told = str(caught.value)
+    recorded = str(caught.value)
     assert caught.value.status == status
     assert not isinstance(caught.value, RequestNotSent)
-    assert "network POST /networks" in told
-    assert "Quota exceeded" in told
-    assert site.url in told
+    assert "network POST /networks" in recorded
+    assert "Quota exceeded" in recorded
+    assert site.url in recorded
 
 
-def test_refused_connection_is_not_reached(site: FakeSite) -> None:
-    """Nothing was sent: a definite answer with status 0, at once."""
+def test_refused_connection_is_reported_as_refused(site: FakeSite) -> None:
+    """The request fails at once with status 0, and the message does not claim a timeout."""
     client = client_of(site)
     client.get_token(time.monotonic() + 5)
     site.close()
-    with pytest.raises(RequestNotSent, match=r"network API at .* does not answer \(connect timeout 5 s\)") as caught:
+    with pytest.raises(RequestNotSent, match=r"network API at .* \(Connection refused\)") as caught:
         call(client, POST)
     assert caught.value.status == 0
 
 
-def test_refused_connection_on_login_is_not_reached() -> None:
-    """A site whose Keystone is down fails before anything else."""
+def test_refused_connection_on_login_is_reported_as_refused() -> None:
+    """A site whose Keystone is down fails at the login."""
     with socket.socket() as held:
         held.bind(("127.0.0.1", 0))
         url = f"http://127.0.0.1:{held.getsockname()[1]}/v3"
         given = {"authUrl": url, "userName": "a", "password": "b", "tenantName": "c"}
         client = OpenStackClient(given, KeystoneTokenCache(given), SiteLimiter({}), lambda _site: None)
-        with pytest.raises(RequestNotSent, match="identity API at"):
+        with pytest.raises(RequestNotSent, match=r"identity API at .* \(Connection refused\)"):
             call(client, GET)
 
 
@@ -218,7 +220,7 @@ def test_refused_connection_on_login_is_not_reached() -> None:
 def test_dead_site_fails_after_one_connect_timeout_for_all_threads(
     site: FakeSite, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A full backlog takes no connection; eight waiting threads must not try one after the other."""
+    """With a full listen backlog, eight waiting threads share one timeout instead of trying in turn."""
     monkeypatch.setattr("stacks.engine.openstack.identity.CONNECT_SECONDS", 0.5)
     with socket.socket() as deaf, socket.socket() as first, socket.socket() as second:
         deaf.bind(("127.0.0.1", 0))
@@ -232,6 +234,7 @@ def test_dead_site_fails_after_one_connect_timeout_for_all_threads(
         with ThreadPoolExecutor(8) as pool:
             failures = list(pool.map(lambda _: _failure(client), range(8)))
     assert all(isinstance(failure, RequestNotSent) for failure in failures)
+    assert "(connect timeout 0.5 s)" in str(failures[0])
     assert time.monotonic() - start < 2
 
 
@@ -244,7 +247,7 @@ def _failure(client: OpenStackClient) -> BaseException | None:
 
 
 def test_wrong_password_is_refused_without_the_password(site: FakeSite) -> None:
-    """A login that is refused says so, and shows no secret."""
+    """The error for a rejected login contains no secret."""
     site.login_status = 401
     with pytest.raises(ApiRejected) as caught:
         call(client_of(site), GET)
@@ -254,7 +257,7 @@ def test_wrong_password_is_refused_without_the_password(site: FakeSite) -> None:
 
 
 def test_message_that_repeats_a_secret_hides_it(site: FakeSite) -> None:
-    """Keystone quotes a password that breaks its rules."""
+    """Keystone quotes a password that violates its policy."""
     site.on("POST", "/identity/v3/users", answer(400, {"error": {"message": "password 's3cret-word' is too short"}}))
     ask = ApiRequest("POST", "identity", "/users", body={"user": {"name": "u", "password": "s3cret-word"}})
     with pytest.raises(ApiRejected, match="too short") as caught:
@@ -263,7 +266,7 @@ def test_message_that_repeats_a_secret_hides_it(site: FakeSite) -> None:
 
 
 def test_log_has_no_token_and_no_password(site: FakeSite, caplog: pytest.LogCaptureFixture) -> None:
-    """Even at the lowest level, with every library's own lines."""
+    """This holds at debug level, including the logs of libraries."""
     caplog.set_level(logging.DEBUG)
     site.on("POST", NETS, answer(201, {"network": {}}))
     call(client_of(site), POST)
@@ -273,8 +276,8 @@ def test_log_has_no_token_and_no_password(site: FakeSite, caplog: pytest.LogCapt
 
 
 @pytest.mark.slow
-def test_gate_limits_calls_of_all_clients_of_a_site(site: FakeSite, clouds_yaml: str) -> None:
-    """An account given by address counts with the entry of the same Keystone, and has its name."""
+def test_limiter_covers_all_clients_of_a_site(site: FakeSite, clouds_yaml: str) -> None:
+    """An account given by URL shares the limit and name of the clouds.yaml entry with the same Keystone."""
     site.on("GET", NETS, slow(0.1, answer(200, {})))
     gates = SiteLimiter({"east": 2, "missing": 1})
     by_entry = {"cloud": clouds_yaml}
@@ -288,8 +291,8 @@ def test_gate_limits_calls_of_all_clients_of_a_site(site: FakeSite, clouds_yaml:
     assert {client.site for client in clients} == {"east"}
 
 
-def test_without_gate_calls_run_at_once(site: FakeSite) -> None:
-    """The negative control of the gate."""
+def test_calls_without_limit_run_concurrently(site: FakeSite) -> None:
+    """This is the negative control for the limiter."""
     site.on("GET", NETS, slow(0.2, answer(200, {})))
     client = client_of(site)
     with ThreadPoolExecutor(6) as pool:
@@ -298,28 +301,29 @@ def test_without_gate_calls_run_at_once(site: FakeSite) -> None:
 
 
 @pytest.mark.slow
-def test_counted_is_told_of_every_request(site: FakeSite) -> None:
-    """Progress per site counts logins and retries too."""
+def test_request_callback_sees_every_request(site: FakeSite) -> None:
+    """The progress of a site also counts logins and retries."""
     site.on("GET", NETS, answer(503), answer(200, {}))
-    told: list[str] = []
+    recorded: list[str] = []
     given = site.inputs()
-    client = OpenStackClient(given, KeystoneTokenCache(given), SiteLimiter({}), told.append)
+    client = OpenStackClient(given, KeystoneTokenCache(given), SiteLimiter({}), recorded.append)
     call(client, GET)
-    assert len(told) == client.calls == 3
+    assert len(recorded) == client.calls == 3
 
 
-def test_missing_service_is_not_reached(site: FakeSite) -> None:
-    """A catalog without the service sends nothing."""
+def test_missing_service_sends_no_request(site: FakeSite) -> None:
+    """Nothing is sent if the catalog lacks the service."""
     client = client_of(site)
     client.get_token(time.monotonic() + 5).endpoints.pop("network")  # type: ignore[attr-defined]  # a dict underneath
     with pytest.raises(RequestNotSent, match="catalog has no network service") as caught:
         call(client, GET)
     assert caught.value.meaning is not None
-    assert "no networking (Neutron) for region east, interface public" in caught.value.meaning.what.en
+    assert caught.value.meaning.code == "catalog-service-missing"
+    assert all(detail in caught.value.meaning.what.en for detail in ("Neutron", "east", "public"))
 
 
-def test_trouble_with_a_certificate_or_a_proxy_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """At the login, and at an API that the login leads to: the same words for both."""
+def test_certificate_and_proxy_failures_are_explained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The cause is identified both at the login and at a later API call."""
     tls, authority = secured(tmp_path)
     site = FakeSite(tls)
     site.on("GET", NETS, answer(200, {}))
@@ -332,5 +336,7 @@ def test_trouble_with_a_certificate_or_a_proxy_is_named(tmp_path: Path, monkeypa
     with pytest.raises(RequestNotSent) as through:
         call(client, GET)
     site.close()
-    assert "signed by an authority that is not known" in str(caught.value.meaning)
-    assert "the proxy http://127.0.0.1:9" in str(through.value.meaning)
+    codes = [error.meaning and error.meaning.code for error in (caught.value, through.value)]
+    assert codes == ["api-certificate-untrusted", "api-proxy-failed"]
+    assert "timeout" not in f"{caught.value} {through.value}"
+    assert "http://127.0.0.1:9" in str(through.value.meaning)

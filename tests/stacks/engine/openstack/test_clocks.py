@@ -1,4 +1,4 @@
-"""What timestamps of an API say, with clocks that differ."""
+"""Tests of comparing API timestamps when clocks differ."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ WINDOW = CreationWindow(NOON, NOON + 600)
         ("yesterday", False),
     ],
 )
-def test_outside_reads_every_form_of_time(made: str, *, out: bool) -> None:
-    """Services write UTC with and without its mark; what is no time decides nothing."""
+def test_time_window_accepts_every_timestamp_format(made: str, *, out: bool) -> None:
+    """Services write UTC with or without a suffix, and an invalid timestamp decides nothing."""
     assert is_outside_window(WINDOW, made, 0.0) is out
 
 
 @pytest.mark.parametrize(("clock_ahead", "margin"), [(0.0, SKEW_MARGIN_S), (None, UNKNOWN_SKEW_MARGIN_S)])
-def test_outside_allows_more_where_the_clock_is_unknown(clock_ahead: float | None, margin: float) -> None:
-    """Without a Date header the service's clock may differ by more."""
+def test_time_window_is_wider_when_skew_is_unknown(clock_ahead: float | None, margin: float) -> None:
+    """Without a Date header, a larger clock skew is allowed."""
     early = CreationWindow(NOON + margin - 1, NOON + 600)
     assert not is_outside_window(early, "2026-11-22T12:00:00Z", clock_ahead)
     assert is_outside_window(CreationWindow(early.since + 2, early.until), "2026-11-22T12:00:00Z", clock_ahead)
@@ -52,13 +52,13 @@ def test_outside_allows_more_where_the_clock_is_unknown(clock_ahead: float | Non
         ({}, None),
     ],
 )
-def test_ahead_is_the_date_header_less_our_time(headers: dict[str, str], seconds: float | None) -> None:
-    """None where the answer does not tell."""
+def test_clock_skew_is_date_header_minus_local_time(headers: dict[str, str], seconds: float | None) -> None:
+    """The skew is None if the response has no usable date."""
     assert measure_clock_skew(headers, NOON - 1, NOON) == seconds
 
 
-def test_ahead_of_a_slow_answer_is_unknown() -> None:
-    """A list that takes a minute to come was dated somewhere in that minute."""
+def test_clock_skew_of_slow_response_is_unknown() -> None:
+    """A response that took a minute may have been dated at any time in that minute."""
     headers = {"date": "Sun, 22 Nov 2026 12:00:30 GMT"}
     assert measure_clock_skew(headers, NOON - SLOW_RESPONSE_S - 1, NOON) is None
     assert measure_clock_skew(headers, NOON - SLOW_RESPONSE_S + 1, NOON) == 30.0

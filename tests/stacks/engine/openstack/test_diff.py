@@ -1,4 +1,4 @@
-"""What differs, beyond the flags of each row."""
+"""Tests of the diff rules that go beyond the flags of each input."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ def diff(type_: str, old: dict[str, Any], new: dict[str, Any], outputs: dict[str
         (INSTANCE, "networks", [{"uuid": "n", "__defaults": ["accessNetwork"]}], [{"uuid": "n"}]),
     ],
 )
-def test_spellings_of_the_same_value_are_no_change(type_: str, name: str, one: Any, other: Any) -> None:
-    """Sets, addresses, case, empty values, and the keys that the real CLI keeps in nested inputs."""
+def test_equivalent_values_are_no_change(type_: str, name: str, one: Any, other: Any) -> None:
+    """Order in sets, address notation, case, empty values and the CLI's extra nested keys are ignored."""
     assert diff(type_, {name: one}, {name: other}).changed == ()
     assert diff(type_, {name: other}, {name: one}).changed == ()
 
@@ -64,24 +64,24 @@ def test_spellings_of_the_same_value_are_no_change(type_: str, name: str, one: A
     ],
 )
 def test_values_that_differ_are_a_change(type_: str, name: str, one: Any, other: Any) -> None:
-    """The negative control of the spellings."""
+    """This is the negative control for equivalent values."""
     assert diff(type_, {name: one}, {name: other}).changed == (name,)
 
 
-def test_given_name_makes_a_replacement_delete_first() -> None:
-    """Two objects can't have the one name."""
+def test_explicit_name_makes_a_replacement_delete_first() -> None:
+    """Two objects cannot have the same name."""
     old, new = {"name": "n", "tenantId": "a", "__defaults": []}, {"name": "n", "tenantId": "b", "__defaults": []}
     assert diff(NETWORK, old, new) == InputDiff(("tenantId",), ("tenantId",), delete_before_replace=True)
 
 
-def test_made_name_lets_a_replacement_create_first() -> None:
+def test_generated_name_lets_a_replacement_create_first() -> None:
     """The new object gets another name."""
     found = diff(NETWORK, {**MADE, "tenantId": "a"}, {**MADE, "tenantId": "b"})
     assert (found.replace, found.delete_before_replace) == (("tenantId",), False)
 
 
 def test_update_never_deletes() -> None:
-    """The negative control: without a forced replacement the flag is off, name given or not."""
+    """As a negative control, the delete-first flag is off unless a replacement is forced."""
     assert not diff(NETWORK, {"name": "n", "mtu": 1}, {"name": "n", "mtu": 2}).delete_before_replace
 
 
@@ -89,13 +89,13 @@ def test_update_never_deletes() -> None:
     ("cidr", "first"), [("10.0.0.0/23", True), ("10.0.1.0/24", False), ("04da6b54-80e4-46f7-96ec-b56ff0331ba9", True)]
 )
 def test_subnet_is_deleted_first_only_where_it_overlaps(cidr: str, *, first: bool) -> None:
-    """Neutron refuses overlapping subnets in one network; what is not known yet might overlap."""
+    """Neutron refuses overlapping subnets in a network, and an unknown range might overlap."""
     old = {**MADE, "networkId": "n", "cidr": "10.0.0.0/24"}
     assert diff(SUBNET, old, {**old, "cidr": cidr}).delete_before_replace is first
 
 
 def test_rule_with_another_description_alone_is_deleted_first() -> None:
-    """Neutron calls it a duplicate."""
+    """Neutron would reject the new rule as a duplicate."""
     old = {"securityGroupId": "g", "direction": "ingress", "description": "a"}
     assert diff(RULE, old, {**old, "description": "b"}).delete_before_replace
     assert not diff(RULE, old, {**old, "direction": "egress"}).delete_before_replace
@@ -110,26 +110,26 @@ def test_port_that_keeps_its_address_is_deleted_first() -> None:
 
 
 def test_volume_attached_elsewhere_is_detached_first() -> None:
-    """A volume is attached to one server."""
+    """A volume can be attached to only one server."""
     type_ = "openstack:compute/volumeAttach:VolumeAttach"
     old = {"instanceId": "a", "volumeId": "v"}
     assert diff(type_, old, {**old, "instanceId": "b"}).delete_before_replace
     assert not diff(type_, old, {**old, "volumeId": "w"}).delete_before_replace
 
 
-def test_what_the_api_shows_differently_has_changed() -> None:
-    """Drift that a refresh found is put right."""
+def test_drifted_output_is_a_change() -> None:
+    """Drift found by a refresh is corrected."""
     wanted = {"name": "n", "mtu": 1400, "tags": ["a", "b"]}
     assert diff(NETWORK, wanted, wanted, {"name": "n", "mtu": 1500, "tags": ["a"]}).changed == ("tags", "mtu")
 
 
-def test_what_the_api_shows_as_wanted_has_not_changed() -> None:
-    """Also when the program did not say it before."""
+def test_output_with_desired_value_is_no_change() -> None:
+    """This holds even if the program did not set the input before."""
     assert diff(NETWORK, {"name": "n"}, {"name": "n", "mtu": 1400}, {"name": "n", "mtu": 1400}).changed == ()
 
 
-def test_what_only_inputs_tell_is_compared_with_inputs() -> None:
-    """A password is in no answer of any API."""
+def test_write_only_input_is_compared_with_old_inputs() -> None:
+    """No API returns a password."""
     type_ = "openstack:identity/user:User"
     assert diff(type_, {"password": "a"}, {"password": "a"}, {"password": "stale"}).changed == ()
     assert diff(type_, {"password": "a"}, {"password": "b"}, {"password": "a"}).changed == ("password",)
@@ -171,8 +171,8 @@ CARD = {
         ),
     ],
 )
-def test_outputs_with_more_than_was_wanted_are_no_drift(type_: str, name: str, wanted: Any, shown: Any) -> None:
-    """Neither against themselves as old inputs, which is how drift is asked for, nor after a refresh."""
+def test_outputs_with_extra_values_are_no_drift(type_: str, name: str, wanted: Any, shown: Any) -> None:
+    """This holds after a refresh and in a drift check, which passes the outputs as old inputs."""
     if name == "userData":
         shown = _sha1(wanted)
     assert diff(type_, {name: shown}, {name: wanted}, {name: shown}).changed == ()
@@ -198,19 +198,19 @@ def _sha1(text: str) -> str:
         (PORT, "binding", {"profile": '{"a": 2}'}, {"vnicType": "normal", "profile": '{"a":1}'}),
     ],
 )
-def test_outputs_that_are_not_what_was_wanted_are_drift(type_: str, name: str, wanted: Any, shown: Any) -> None:
-    """The negative control."""
+def test_outputs_with_other_values_are_drift(type_: str, name: str, wanted: Any, shown: Any) -> None:
+    """This is the negative control for extra values."""
     assert diff(type_, {name: wanted}, {name: wanted}, {name: shown}).changed == (name,)
 
 
 def test_removed_metadata_key_is_a_change() -> None:
-    """Although the server still shows all that is wanted."""
+    """It is a change even though the server still has all desired keys."""
     old, new = {"metadata": {"a": "1", "b": "2"}}, {"metadata": {"a": "1"}}
     assert diff(INSTANCE, old, new, old).changed == ("metadata",)
 
 
 def test_broken_object_is_replaced() -> None:
-    """What an interrupted create left in ERROR can't be repaired."""
+    """An object that an interrupted create left in ERROR cannot be repaired."""
     inputs = {"name": "s", "__defaults": []}
     assert diff(INSTANCE, inputs, inputs, {"name": "s", UNUSABLE_KEY: "No valid host"}) == InputDiff(
         ("name",), ("name",), delete_before_replace=True

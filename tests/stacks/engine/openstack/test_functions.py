@@ -1,4 +1,4 @@
-"""Functions that look one object up."""
+"""Tests of the provider functions that look up one object."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def image(name: str, created: str, **properties: str) -> dict[str, Any]:
 
 @pytest.mark.parametrize("token", FUNCTIONS)
 def test_results_are_those_of_the_sdk_class(token: str) -> None:
-    """The SDK makes its result object of exactly these keys."""
+    """The SDK builds its result object from exactly these keys."""
     module, name = token.split(":")[1].split("/")
     result = getattr(importlib.import_module(f"pulumi_openstack.{module}.{to_snake_case(name)}"), f"G{name[1:]}Result")
     wanted = set(result.__init__.__code__.co_varnames[1 : result.__init__.__code__.co_argcount])
@@ -44,7 +44,7 @@ def test_results_are_those_of_the_sdk_class(token: str) -> None:
 
 
 def test_one_match_is_returned(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Nova can't filter by name: it is done here."""
+    """Nova cannot filter by name, so the provider does."""
     site.on("GET", "/compute/flavors/detail", answer(200, {"flavors": [flavor("s", 1024), flavor("m", 2048)]}))
     found = provider.invoke(GET_FLAVOR, {"name": "m"}, 10)
     assert (found["id"], found["flavorId"], found["ram"], found["swap"], found["region"]) == (
@@ -60,7 +60,7 @@ def test_one_match_is_returned(site: FakeSite, provider: OpenStackProvider) -> N
 def test_none_or_several_matches_are_refused(
     site: FakeSite, provider: OpenStackProvider, args: dict[str, Any], count: int
 ) -> None:
-    """The message says how many, and what was asked for."""
+    """The message gives the number of matches and the query."""
     site.on("GET", "/compute/flavors/detail", answer(200, {"flavors": [flavor("s", 1024), flavor("m", 2048)]}))
     with pytest.raises(ApiRejected, match=f"found {count} objects for {next(iter(args))}=") as caught:
         provider.invoke(GET_FLAVOR, args, 10)
@@ -68,7 +68,7 @@ def test_none_or_several_matches_are_refused(
 
 
 def test_newest_of_several_images_is_chosen_on_demand(site: FakeSite, provider: OpenStackProvider) -> None:
-    """And only on demand."""
+    """The newest image is chosen only if the program asks for it."""
     listed = [image("deb", "2026-02", arch="x"), image("deb", "2026-03", arch="arm"), image("deb", "2026-01", arch="x")]
     site.on("GET", "/image/v2/images", answer(200, {"images": listed}))
     assert provider.invoke(GET_IMAGE, {"name": "deb", "mostRecent": True}, 10)["id"] == "id-2026-03"
@@ -81,7 +81,7 @@ def test_newest_of_several_images_is_chosen_on_demand(site: FakeSite, provider: 
 def test_unknown_function_or_argument_is_unsupported_before_any_request(
     site: FakeSite, provider: OpenStackProvider
 ) -> None:
-    """The message names it."""
+    """The message names the function or argument."""
     with pytest.raises(Unsupported, match="getZone"):
         provider.invoke("openstack:dns/getZone:getZone", {}, 5)
     with pytest.raises(Unsupported, match="getFlavor: argument colour"):

@@ -1,4 +1,4 @@
-"""Refusals by their names: quotas with what is used and the limit, what no repetition mends, what may have begun."""
+"""Tests of API rejections: exceeded quotas, permanent failures and requests that may have started."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ FULL = {"NeutronError": {"type": "OverQuota", "message": "Quota exceeded for res
         ("Unable to complete operation on network n1. There are one or more ports still in use", ()),
     ],
 )
-def test_services_own_words_are_read(message: str, quotas: tuple[ExceededQuota, ...]) -> None:
-    """And what is no quota's is left alone."""
+def test_quota_message_of_each_service_is_parsed(message: str, quotas: tuple[ExceededQuota, ...]) -> None:
+    """A message that is not about a quota is ignored."""
     assert parse_quota_error(message) == quotas
 
 
@@ -58,10 +58,10 @@ def test_services_own_words_are_read(message: str, quotas: tuple[ExceededQuota, 
         ({}, answer(403, {"message": "not yours"}), "network"),
     ],
 )
-def test_network_quota_is_asked_for_where_neutron_only_names_it(
+def test_neutron_quota_error_is_completed_with_usage(
     site: FakeSite, provider: OpenStackProvider, tenant: dict[str, str], details: Any, shown: str
 ) -> None:
-    """Of the project that the network was for; who may not ask still learns its name."""
+    """The usage of the network's project is queried; without permission only the quota's name is reported."""
     project = tenant.get("tenantId", PROJECT)
     site.on("POST", NETS, answer(409, FULL))
     site.on("GET", f"/network/v2.0/quotas/{project}/details", details)
@@ -71,13 +71,14 @@ def test_network_quota_is_asked_for_where_neutron_only_names_it(
 
     meaning = caught.value.meaning
     assert meaning is not None
-    assert meaning.what.en == f"it goes beyond the project's quota: {shown}"
+    assert meaning.code == "project-quota-exceeded"
+    assert meaning.what.en.endswith(f": {shown}")
     assert "openstack quota set" in meaning.fix.zh
     assert len(site.seen) == 2
 
 
-def test_group_quota_is_no_lack_of_rights(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Nova says 403 for both; the negative control is a 403 of its policy."""
+def test_server_group_quota_is_not_a_permission_error(site: FakeSite, provider: OpenStackProvider) -> None:
+    """Nova returns 403 for both, so a policy 403 is the negative control."""
     usage = {"quota_set": {"server_groups": {"in_use": 10, "limit": 10}}}
     site.on("GET", f"/compute/os-quota-sets/{PROJECT}/detail", answer(200, usage))
     site.on(
@@ -86,31 +87,32 @@ def test_group_quota_is_no_lack_of_rights(site: FakeSite, provider: OpenStackPro
         answer(403, {"forbidden": {"message": "Quota exceeded, too many server groups."}}),
         answer(403, {"forbidden": {"message": "Policy doesn't allow os_compute_api:os-server-groups:create"}}),
     )
-    told = []
+    errors = []
     for _ in range(2):
         with pytest.raises(ApiRejected) as caught:
             provider.create(SERVER_GROUP, {"name": "g", "policies": "anti-affinity"}, 10)
         assert caught.value.meaning is not None
-        told.append(caught.value.meaning)
-    assert told[0].what.en.endswith("server_groups (10 of 10 used)")
-    assert told[1].what.en.startswith("the account may not do this there: Policy")
-    assert "role" in told[1].fix.en
+        errors.append(caught.value.meaning)
+    assert errors[0].what.en.endswith("server_groups (10 of 10 used)")
+    assert [error.code for error in errors] == ["project-quota-exceeded", "api-permission-denied"]
+    assert "Policy" in errors[1].what.en
+    assert "role" in errors[1].fix.en
 
 
-def test_neutron_without_a_network_to_give_is_asked_once(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Its 503 is a refusal that no repetition mends."""
+def test_exhausted_network_pool_is_not_retried(site: FakeSite, provider: OpenStackProvider) -> None:
+    """Retrying does not help with this 503."""
     message = "Unable to create the network. No tenant network is available for allocation."
     site.on("POST", NETS, answer(503, {"NeutronError": {"type": "NoNetworkAvailable", "message": message}}))
     with pytest.raises(ApiRejected) as caught:
         provider.create(NETWORK, {"name": "n"}, 10)
     assert len(site.seen) == 1
     assert caught.value.meaning is not None
-    assert "no tenant network left" in caught.value.meaning.what.en
+    assert caught.value.meaning.code == "tenant-networks-exhausted"
     assert "vni_ranges" in caught.value.meaning.fix.zh
 
 
-def test_other_503_of_neutron_may_have_made_it(site: FakeSite, provider: OpenStackProvider) -> None:
-    """It is not sent again by whoever cannot look for it; one of a proxy is: `test_client`."""
+def test_other_neutron_503_has_an_unknown_outcome(site: FakeSite, provider: OpenStackProvider) -> None:
+    """Only a caller that can look the object up may retry; `test_client` covers a proxy's 503."""
     site.on("POST", NETS, answer(503, {"NeutronError": {"type": "OvsdbConnectionUnavailable", "message": "no OVN"}}))
     with pytest.raises(ResponseLost, match="no OVN") as caught:
         provider.create(NETWORK, {"name": "n"}, 10)

@@ -1,4 +1,4 @@
-"""Create, read, update, delete and find against a local server: calls made, and what happens when one of them fails."""
+"""Tests of create, read, update, delete and find against a local server, including failed calls."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def shown(status: str, **changes: Any) -> Any:
 
 
 def test_create_sends_given_inputs_once_and_returns_outputs(site: FakeSite, provider: OpenStackProvider) -> None:
-    """One POST, one PUT for the tags, no GET: the answers are the outputs."""
+    """There is one POST, one PUT for the tags and no GET, because the responses supply the outputs."""
     site.on("POST", NETS, answer(201, {"network": network()}))
     site.on("PUT", f"{NETS}/n1/tags", answer(200, {"tags": ["a"]}))
     found = provider.create(NETWORK, ASKED, 10)
@@ -71,27 +71,27 @@ def test_create_sends_given_inputs_once_and_returns_outputs(site: FakeSite, prov
     assert found.outputs["__meta"].startswith('{"e2bfb730')
 
 
-def test_create_refused_later_removes_what_was_made(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Refused means that nothing is left."""
+def test_create_rejected_midway_is_rolled_back(site: FakeSite, provider: OpenStackProvider) -> None:
+    """A rejected create leaves nothing behind."""
     site.on("POST", NETS, answer(201, {"network": network()}))
     site.on("PUT", f"{NETS}/n1/tags", answer(400, {"NeutronError": {"message": "tag too long"}}))
     site.on("DELETE", f"{NETS}/n1", answer(204))
-    with pytest.raises(ApiRejected, match=r"tag too long.*has been removed"):
+    with pytest.raises(ApiRejected, match=r"tag too long.*deleted"):
         provider.create(NETWORK, ASKED, 10)
     assert site.requests()[-1] == f"DELETE {NETS}/n1"
 
 
-def test_create_refused_later_and_not_removable_is_lost(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Then the journal must keep the intent."""
+def test_create_with_failed_rollback_has_unknown_outcome(site: FakeSite, provider: OpenStackProvider) -> None:
+    """The operation must then stay pending in the journal."""
     site.on("POST", NETS, answer(201, {"network": network()}))
     site.on("PUT", f"{NETS}/n1/tags", answer(400, {"message": "tag too long"}))
     site.on("DELETE", f"{NETS}/n1", answer(403, {"message": "not yours"}))
-    with pytest.raises(ResponseLost, match="n1 was made and could not be removed"):
+    with pytest.raises(ResponseLost, match=r"tag too long.*DELETE /networks/n1: HTTP 403"):
         provider.create(NETWORK, ASKED, 10)
 
 
-def test_create_interrupted_later_is_lost_and_not_removed(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Recovery will find it."""
+def test_create_interrupted_midway_is_not_rolled_back(site: FakeSite, provider: OpenStackProvider) -> None:
+    """Recovery will find the object."""
     site.on("POST", NETS, answer(201, {"network": network()}))
     site.on("PUT", f"{NETS}/n1/tags", reset)
     with pytest.raises(ResponseLost):
@@ -99,8 +99,8 @@ def test_create_interrupted_later_is_lost_and_not_removed(site: FakeSite, provid
     assert not any(request.startswith("DELETE") for request in site.requests())
 
 
-def test_grant_to_a_group_that_is_not_known_yet_is_asked_for_again(site: FakeSite, provider: OpenStackProvider) -> None:
-    """What one node of Keystone has made another may learn of a moment later."""
+def test_grant_to_just_created_group_is_retried(site: FakeSite, provider: OpenStackProvider) -> None:
+    """One Keystone node may see another's new group only a moment later."""
     path = "/identity/v3/projects/p1/groups/g1/roles/r1"
     site.on("PUT", path, answer(404, {"error": {"message": "Could not find group: g1."}}), answer(204, {}))
     made = provider.create(GRANT, {"projectId": "p1", "groupId": "g1", "roleId": "r1"}, 10)
@@ -109,7 +109,7 @@ def test_grant_to_a_group_that_is_not_known_yet_is_asked_for_again(site: FakeSit
 
 
 def test_read_of_a_gone_object_is_none(site: FakeSite, provider: OpenStackProvider) -> None:
-    """And only 404 says gone."""
+    """Only a 404 means that the object is gone."""
     site.on("GET", f"{NETS}/n2", answer(403, {"message": "no"}))
     assert provider.read(NETWORK, "n1", ASKED, 10) is None
     with pytest.raises(ApiRejected):
@@ -117,7 +117,7 @@ def test_read_of_a_gone_object_is_none(site: FakeSite, provider: OpenStackProvid
 
 
 def test_update_sends_only_what_changed(site: FakeSite, provider: OpenStackProvider) -> None:
-    """An input that is no longer given is set to its empty value."""
+    """A removed input is set to its empty value."""
     site.on("PUT", f"{NETS}/n1", answer(200, {"network": network(mtu=1300, description="")}))
     old = {"name": "n", "mtu": 1400, "description": "d"}
     outputs = provider.update(NETWORK, "n1", old, {"name": "n", "mtu": 1300}, ["mtu", "description"], 10)
@@ -126,24 +126,24 @@ def test_update_sends_only_what_changed(site: FakeSite, provider: OpenStackProvi
 
 
 def test_delete_of_a_gone_object_succeeds(site: FakeSite, provider: OpenStackProvider) -> None:
-    """The wish is fulfilled."""
+    """An object that is already gone counts as deleted."""
     provider.delete(NETWORK, "n1", ASKED, {}, 10)
     assert site.requests() == [f"DELETE {NETS}/n1"]
 
 
 @pytest.mark.slow
 def test_delete_is_repeated_while_something_uses_it(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Ports of a server go away a little later."""
+    """A server's ports are removed shortly after the server."""
     site.on("DELETE", f"{NETS}/n1", answer(409, {}), answer(409, {}), answer(204))
     provider.delete(NETWORK, "n1", ASKED, {}, 10)
     assert len(site.seen) == 3
 
 
 @pytest.mark.slow
-def test_delete_in_use_for_ever_is_refused(
+def test_delete_of_object_that_stays_in_use_is_refused(
     site: FakeSite, provider: OpenStackProvider, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """With the API's own reason, after a bounded time."""
+    """It fails with the API's reason after a bounded time."""
     monkeypatch.setattr(resource, "CONFLICT_SECONDS", 1.0)
     site.on("DELETE", f"{NETS}/n1", answer(409, {"NeutronError": {"message": "one or more ports in use"}}))
     site.on("GET", "/network/v2.0/ports", answer(200, {"ports": [{"id": "p1", "name": "left", "device_owner": ""}]}))
@@ -152,11 +152,12 @@ def test_delete_in_use_for_ever_is_refused(
     assert caught.value.status == 409
     assert len(site.seen) >= 3
     assert [seen.method for seen in site.seen].count("GET") == 1
-    assert caught.value.meaning.what.en == "ports are still in it: left (p1)"
+    assert caught.value.meaning.code == "network-has-ports"
+    assert caught.value.meaning.what.en.endswith(": left (p1)")
 
 
-def test_find_wants_the_whole_natural_key_and_skips_known_ids(site: FakeSite, provider: OpenStackProvider) -> None:
-    """A server that ignores a filter must not make us adopt another's object."""
+def test_find_matches_the_whole_natural_key_and_skips_known_ids(site: FakeSite, provider: OpenStackProvider) -> None:
+    """An API that ignores a filter must not cause a foreign object to be adopted."""
     listed = [network("n1"), network("n2"), network("n3", tenant_id="other"), network("n4", name="nn")]
     site.on("GET", NETS, answer(200, {"networks": listed}))
     found = provider.find(NETWORK, {"name": "n"}, frozenset({"n1"}), 10)
@@ -165,21 +166,21 @@ def test_find_wants_the_whole_natural_key_and_skips_known_ids(site: FakeSite, pr
 
 
 @pytest.mark.parametrize("clock_ahead", [0, 7200, -7200])
-@pytest.mark.parametrize(("seconds", "stranger"), [(-600, True), (-30, False), (2, False), (30, False), (600, True)])
-def test_find_in_a_window_marks_what_was_made_at_another_time(
-    site: FakeSite, provider: OpenStackProvider, seconds: int, *, stranger: bool, clock_ahead: int
+@pytest.mark.parametrize(("seconds", "foreign"), [(-600, True), (-30, False), (2, False), (30, False), (600, True)])
+def test_find_marks_objects_created_outside_the_window(
+    site: FakeSite, provider: OpenStackProvider, seconds: int, *, foreign: bool, clock_ahead: int
 ) -> None:
-    """By the clock of the API, whatever ours says, give or take a minute."""
+    """The API's clock is used, with a tolerance of one minute."""
     site.clock_ahead = clock_ahead
     made = datetime.fromtimestamp(time.time() + seconds + clock_ahead, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     site.on("GET", NETS, answer(200, {"networks": [network("n1", created_at=made)]}))
     window = CreationWindow(time.time(), time.time() + 5)
     (found,) = provider.find(NETWORK, {"name": "n"}, frozenset(), 10, window)
-    assert (found.id, found.foreign_created_at) == ("n1", made if stranger else "")
+    assert (found.id, found.foreign_created_at) == ("n1", made if foreign else "")
 
 
-def test_find_in_a_window_does_not_wait_for_a_strangers_server(site: FakeSite, provider: OpenStackProvider) -> None:
-    """What becomes of it is no concern of ours."""
+def test_find_does_not_wait_for_a_foreign_server(site: FakeSite, provider: OpenStackProvider) -> None:
+    """The state of a server that is not ours does not matter."""
     listed = [server("BUILD", created="2001-01-01T00:00:00Z")]
     site.on("GET", f"{SERVERS}/detail", answer(200, {"servers": listed}))
     (found,) = provider.find(INSTANCE, SERVER, frozenset(), 10, CreationWindow(time.time(), time.time()))
@@ -188,7 +189,7 @@ def test_find_in_a_window_does_not_wait_for_a_strangers_server(site: FakeSite, p
 
 
 def test_project_delete_removes_neutrons_default_group(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Also when the project itself was deleted before an interruption."""
+    """The group is removed even if the project was deleted before an interruption."""
     groups = "/network/v2.0/security-groups"
     site.on("GET", groups, answer(200, {"security_groups": [{"id": "g1"}]}))
     site.on("DELETE", f"{groups}/g1", answer(204))
@@ -200,8 +201,8 @@ def test_project_delete_removes_neutrons_default_group(site: FakeSite, provider:
     ]
 
 
-def test_find_of_a_project_searches_where_keystone_made_it(site: FakeSite, provider: OpenStackProvider) -> None:
-    """An administrator's own project may be in a domain of its own; what names none goes to the default one."""
+def test_find_of_project_searches_the_default_domain(site: FakeSite, provider: OpenStackProvider) -> None:
+    """A project without a domain is in the default one, even if the administrator's project is not."""
     site.domain, default, path = "admins", "5fd1", "/identity/v3/projects"
     domains = [{"id": "admins", "name": "admins"}, {"id": default, "name": "Default"}]
     site.on("GET", "/identity/v3/domains", answer(200, {"domains": domains}))
@@ -216,12 +217,12 @@ def test_find_of_a_project_searches_where_keystone_made_it(site: FakeSite, provi
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("policy", "expected"),
-    [("anti-affinity", "one of 3 that must each"), ("soft-anti-affinity", "no host of the site has room")],
+    [("anti-affinity", "group has 3"), ("soft-anti-affinity", "no hypervisor")],
 )
-def test_server_that_no_host_takes_is_told_with_the_likely_reason(
+def test_unschedulable_server_reports_the_likely_reason(
     site: FakeSite, provider: OpenStackProvider, policy: str, expected: str
 ) -> None:
-    """More servers that keep apart than hosts, or no room; nothing is left of it, so that the next run completes."""
+    """The reason is anti-affinity or capacity, and the server is removed so that the next run can complete."""
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}), answer(202, {"server": {"id": "s2"}}))
     site.on("GET", f"{SERVERS}/s1", shown("ERROR", fault={"message": "No valid host was found."}), answer(404))
     site.on("GET", f"{SERVERS}/s2", shown("ACTIVE", id="s2"))
@@ -232,6 +233,7 @@ def test_server_that_no_host_takes_is_told_with_the_likely_reason(
     with pytest.raises(ApiRejected) as caught:
         provider.create(INSTANCE, wanted, 20)
     assert caught.value.meaning is not None
+    assert caught.value.meaning.code == "server-unschedulable"
     assert expected in caught.value.meaning.what.en
     assert f"DELETE {SERVERS}/s1" in site.requests()
     assert provider.create(INSTANCE, wanted, 20).id == "s2"
@@ -239,7 +241,7 @@ def test_server_that_no_host_takes_is_told_with_the_likely_reason(
 
 @pytest.mark.slow
 def test_server_in_error_fails_with_its_fault_and_is_removed(site: FakeSite, provider: OpenStackProvider) -> None:
-    """The user must learn Nova's reason."""
+    """The error includes Nova's reason."""
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}))
     failed = shown("ERROR", fault={"message": "No valid host was found."})
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"), failed, answer(404))
@@ -249,8 +251,8 @@ def test_server_in_error_fails_with_its_fault_and_is_removed(site: FakeSite, pro
     assert f"DELETE {SERVERS}/s1" in site.requests()
 
 
-def test_server_just_made_has_the_port_that_it_was_given(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Later somebody may have put another in its place: then Nova is asked which it is."""
+def test_new_server_reports_the_port_it_was_given(site: FakeSite, provider: OpenStackProvider) -> None:
+    """Later reads ask Nova, because the port may have been swapped."""
     mac = {"OS-EXT-IPS-MAC:mac_addr": "m"}
     active = shown("ACTIVE", addresses={"net": [{"addr": "10.0.0.5", "version": 4, **mac}]})
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}))
@@ -269,18 +271,18 @@ def test_server_just_made_has_the_port_that_it_was_given(site: FakeSite, provide
 
 
 @pytest.mark.slow
-def test_server_that_is_built_too_long_is_lost(site: FakeSite, provider: OpenStackProvider) -> None:
-    """It may become active yet: it is not removed."""
+def test_server_build_timeout_has_unknown_outcome(site: FakeSite, provider: OpenStackProvider) -> None:
+    """The server may still become active, so it is not removed."""
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}))
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"))
-    with pytest.raises(ResponseLost, match="did not end in time"):
+    with pytest.raises(ResponseLost, match=r"timed out .* s1"):
         provider.create(INSTANCE, SERVER, 1.5)
     assert not any(request.startswith("DELETE") for request in site.requests())
 
 
 @pytest.mark.slow
-def test_server_polling_is_polite(site: FakeSite, provider: OpenStackProvider) -> None:
-    """The pauses grow: a slow server costs few requests."""
+def test_server_polling_backs_off(site: FakeSite, provider: OpenStackProvider) -> None:
+    """The intervals grow, so a slow server costs few requests."""
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}))
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"))
     with pytest.raises(ResponseLost):
@@ -289,7 +291,7 @@ def test_server_polling_is_polite(site: FakeSite, provider: OpenStackProvider) -
 
 
 def test_find_counts_a_server_in_error_and_marks_it(site: FakeSite, provider: OpenStackProvider) -> None:
-    """So that recovery takes it in and the next difference replaces it."""
+    """Recovery then adopts the server, and the next diff replaces it."""
     site.on(
         "GET", f"{SERVERS}/detail", answer(200, {"servers": [server("ERROR"), server("ACTIVE", name="ss", id="s2")]})
     )
@@ -300,7 +302,7 @@ def test_find_counts_a_server_in_error_and_marks_it(site: FakeSite, provider: Op
 
 @pytest.mark.slow
 def test_find_waits_for_a_server_that_is_being_built(site: FakeSite, provider: OpenStackProvider) -> None:
-    """What hangs on it must not come too early."""
+    """Its dependants must not be created too early."""
     site.on("GET", f"{SERVERS}/detail", answer(200, {"servers": [server("BUILD")]}))
     site.on("GET", f"{SERVERS}/s1", shown("BUILD"), shown("ACTIVE"))
     (found,) = provider.find(INSTANCE, SERVER, frozenset(), 10)
@@ -308,8 +310,8 @@ def test_find_waits_for_a_server_that_is_being_built(site: FakeSite, provider: O
     assert UNUSABLE_KEY not in found.outputs
 
 
-def test_private_key_is_told_at_creation_only(site: FakeSite, provider: OpenStackProvider) -> None:
-    """A read leaves the output out; a key found after an interruption has lost it."""
+def test_private_key_is_returned_only_at_creation(site: FakeSite, provider: OpenStackProvider) -> None:
+    """A read omits the output, and a key pair found after an interruption has lost it."""
     pair = {"name": "k", "public_key": "ssh-ed25519 A", "fingerprint": "aa", "user_id": "u"}
     site.on("POST", "/compute/os-keypairs", answer(200, {"keypair": {**pair, "private_key": "PEM"}}))
     site.on("GET", "/compute/os-keypairs/k", answer(200, {"keypair": pair}))
@@ -324,7 +326,7 @@ def test_private_key_is_told_at_creation_only(site: FakeSite, provider: OpenStac
 
 @pytest.mark.slow
 def test_routes_of_one_router_are_changed_one_at_a_time(site: FakeSite, provider: OpenStackProvider) -> None:
-    """The API takes only the whole list: two at once would lose one."""
+    """The API replaces the whole list, so concurrent changes would lose a route."""
     path = "/network/v2.0/routers/r1"
     routes: list[Any] = []
 
@@ -347,8 +349,8 @@ def test_routes_of_one_router_are_changed_one_at_a_time(site: FakeSite, provider
     assert len(routes) == 6
 
 
-def test_quota_of_block_storage_needs_no_block_storage(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Where a site has none, nothing can be used, so the limits hold; a compute service is never missing in silence."""
+def test_block_storage_quota_succeeds_without_cinder(site: FakeSite, provider: OpenStackProvider) -> None:
+    """Without Cinder no storage can be used, so the limits hold; a missing Nova is an error."""
     del site.services["block-storage"], site.services["compute"]
     inputs = {"projectId": "p1", "volumes": 5}
     made = provider.create(VOLUME_QUOTA, inputs, 10)
@@ -362,18 +364,16 @@ def test_quota_of_block_storage_needs_no_block_storage(site: FakeSite, provider:
 
 
 @pytest.mark.parametrize("call", ["read", "delete"])
-def test_quota_of_a_project_that_is_gone_is_gone(site: FakeSite, provider: OpenStackProvider, call: str) -> None:
-    """Nova says 400 of a project that Keystone does not know, where others say 404."""
+def test_quota_of_deleted_project_is_gone(site: FakeSite, provider: OpenStackProvider, call: str) -> None:
+    """For an unknown project, Nova returns 400 where other services return 404."""
     site.on(METHODS[call], f"{QUOTAS}/p1", answer(400, {"badRequest": {"message": "not a valid project"}}))
     assert not ask_of_quota(provider, call)
     assert site.requests()[-1] == "GET /identity/v3/projects/p1"
 
 
 @pytest.mark.parametrize("call", ["read", "delete"])
-def test_quota_that_is_refused_for_another_reason_is_no_loss(
-    site: FakeSite, provider: OpenStackProvider, call: str
-) -> None:
-    """The project is there, so the refusal stands."""
+def test_quota_rejected_for_another_reason_is_an_error(site: FakeSite, provider: OpenStackProvider, call: str) -> None:
+    """The project exists, so the rejection is raised."""
     site.on(METHODS[call], f"{QUOTAS}/p1", answer(400, {"badRequest": {"message": "something else"}}))
     site.on("GET", "/identity/v3/projects/p1", answer(200, {"project": {"id": "p1"}}))
     with pytest.raises(ApiRejected, match="something else"):

@@ -1,4 +1,4 @@
-"""What an answer means, and what is said of it."""
+"""Tests of how API responses are classified and reported."""
 
 from __future__ import annotations
 
@@ -27,22 +27,22 @@ def answer(status: int, body: Any, **headers: str) -> ApiResponse:
         {"message": "it is taken"},
     ],
 )
-def test_each_services_own_message_is_found(body: Any) -> None:
-    """Every service wraps it differently."""
+def test_error_message_of_each_service_is_extracted(body: Any) -> None:
+    """Each service wraps its message differently."""
     assert str(make_api_error("donghai", ASK, answer(409, body))) == (
         "site donghai: compute POST /servers: HTTP 409: it is taken"
     )
 
 
-def test_answer_that_is_no_json_is_shown_as_it_is() -> None:
-    """Proxies answer in HTML; too long a page is cut."""
+def test_non_json_response_is_shown_verbatim() -> None:
+    """Proxies respond with HTML, and a long page is truncated."""
     shown = str(make_api_error("donghai", ASK, ApiResponse(502, {}, b"<html>\n  Bad Gateway" + b"x" * 5000)))
     assert "<html> Bad Gateway" in shown
     assert len(shown) < 700
 
 
 def test_secret_of_the_request_is_hidden() -> None:
-    """However deep it is in the body."""
+    """A secret is hidden at any depth of the body."""
     shown = str(make_api_error("donghai", ASK, answer(400, {"message": "adminPass topsecret1 is weak"})))
     assert "topsecret1" not in shown
     assert "is weak" in shown
@@ -53,12 +53,12 @@ def test_secret_of_the_request_is_hidden() -> None:
     [(400, ApiRejected), (429, ApiRejected), (501, ApiRejected), (500, ResponseLost), (503, ResponseLost)],
 )
 def test_status_decides_between_refused_and_lost(status: int, expected: type) -> None:
-    """A 5xx may have been carried out; 501 says that it can't be."""
+    """A request with a 5xx response may have been carried out, except with 501."""
     assert type(make_api_error("s", ASK, answer(status, {}))) is expected
 
 
 def test_retry_after_takes_seconds_and_dates() -> None:
-    """Both forms of the standard."""
+    """Both forms in the HTTP standard are parsed."""
     assert parse_retry_after(ApiResponse(429, {"retry-after": "7"}, b""), 0) == 7
     assert (
         parse_retry_after(ApiResponse(429, {"retry-after": formatdate(1_800_000_030, usegmt=True)}, b""), 1_800_000_000)

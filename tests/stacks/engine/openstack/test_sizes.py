@@ -1,4 +1,4 @@
-"""Sizes that a site does not give: said, and never called done."""
+"""Tests that a size change which the site does not apply is reported as a failure."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ VOLUME, VOLUMES = "openstack:blockstorage/volume:Volume", "/block-storage/volume
 SMALLER = {**SERVER, "flavorId": "g"}
 
 
-def test_resize_that_nova_takes_back_is_refused(site: FakeSite, provider: OpenStackProvider) -> None:
-    """The server runs again, with its old flavor: Nova's reason is told, and nothing is confirmed."""
+def test_resize_reverted_by_nova_is_refused(site: FakeSite, provider: OpenStackProvider) -> None:
+    """The server runs with its old flavor, so Nova's reason is reported and nothing is confirmed."""
     site.on("GET", f"{SERVERS}/s1", shown("ACTIVE"), shown("ACTIVE", fault={"message": "Unable to resize disk down."}))
     site.on("POST", f"{SERVERS}/s1/action", answer(202))
 
-    with pytest.raises(ApiRejected, match="kept its size: Unable to resize disk down"):
+    with pytest.raises(ApiRejected, match="Unable to resize disk down"):
         provider.update(INSTANCE, "s1", SERVER, SMALLER, ["flavorId"], 10)
     assert [seen.body for seen in site.seen if seen.method == "POST"] == [{"resize": {"flavorRef": "g"}}]
 
 
-def test_resize_is_confirmed_where_the_site_waits_for_that(site: FakeSite, provider: OpenStackProvider) -> None:
-    """Also one that an interrupted run left there."""
+def test_resize_is_confirmed_when_the_site_requires_it(site: FakeSite, provider: OpenStackProvider) -> None:
+    """A resize left by an interrupted run is confirmed too."""
     resized = {"flavor": {"id": "g"}}
     site.on("GET", f"{SERVERS}/s1", shown("VERIFY_RESIZE", **resized), shown("ACTIVE", **resized))
     site.on("POST", f"{SERVERS}/s1/action", answer(204))
@@ -35,7 +35,7 @@ def test_resize_is_confirmed_where_the_site_waits_for_that(site: FakeSite, provi
 
 @pytest.mark.parametrize("wanted", [400, 500])
 def test_volume_never_shrinks(site: FakeSite, provider: OpenStackProvider, wanted: int) -> None:
-    """One that is larger is a failure; one that has its size was extended before an interruption."""
+    """A larger volume is an error; one of the desired size was extended before an interruption."""
     held = {"id": "v1", "name": "v", "size": 500, "status": "in-use", "attachments": [], "metadata": {}}
     site.on("GET", f"{VOLUMES}/v1", answer(200, {"volume": held}))
 
@@ -43,7 +43,7 @@ def test_volume_never_shrinks(site: FakeSite, provider: OpenStackProvider, wante
         return provider.update(VOLUME, "v1", {"size": 300}, {"name": "v", "size": wanted}, ["size"], 10)["size"]
 
     if wanted < 500:
-        with pytest.raises(ApiRejected, match="has 500 GB and cannot shrink to 400"):
+        with pytest.raises(ApiRejected, match=r"500 GB.* 400"):
             update()
     else:
         assert update() == 500

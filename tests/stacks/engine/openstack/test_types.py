@@ -1,4 +1,4 @@
-"""The type tables against the SDK's classes and the provider that the bridge wraps."""
+"""Tests that compare the resource type specs with the SDK's classes and the wrapped Terraform provider."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ MADE = {"__defaults": ["name"]}
 
 
 def compared(kind: ResourceTypeSpec) -> list[PropertySpec]:
-    """Return the rows of which a change matters: where a cache would be is no property of an image."""
+    """Return the inputs whose changes matter; a cache path is not a property of an image."""
     return [row for row in kind.properties if row.name != "imageCachePath"]
 
 
@@ -64,8 +64,8 @@ def sdk_class(type_: str) -> Any:
 KIND = pytest.mark.parametrize("kind", list(KINDS.values()), ids=lambda kind: kind.type.rsplit(":", 1)[1])
 
 
-def test_sdk_is_the_one_the_tables_were_made_for() -> None:
-    """Another version of the SDK needs its classes compared again."""
+def test_sdk_version_matches_the_type_specs() -> None:
+    """After an SDK upgrade, its classes must be compared again."""
     assert version("pulumi-openstack") == "5.5.3"
 
 
@@ -77,7 +77,7 @@ def test_type_token_is_that_of_an_sdk_class(kind: ResourceTypeSpec) -> None:
 
 @KIND
 def test_inputs_are_those_of_the_sdk_class(kind: ResourceTypeSpec) -> None:
-    """Every input is either a row of the table or refused by name."""
+    """Every input is either in the spec or rejected by name."""
     parameters = inspect.signature(sdk_class(kind.type)._internal_init).parameters
     given = set(parameters) - {"resource_name", "opts", "__props__", "self"} - {"__self__"}
     left_out = {to_snake_case(name) for name in LEFT_OUT.get(kind.type, "").split()}
@@ -87,22 +87,22 @@ def test_inputs_are_those_of_the_sdk_class(kind: ResourceTypeSpec) -> None:
 
 @KIND
 def test_flags_are_those_of_the_wrapped_provider(kind: ResourceTypeSpec) -> None:
-    """Force-new and computed, row by row."""
+    """The force-new and computed flags match for every input."""
     forces_new, computed = FORCES_NEW[kind.type].split(), COMPUTED[kind.type].split()
     flags = {row.name: (row.force_new, row.computed) for row in kind.properties}
     assert flags == {name: (name in forces_new, name in computed) for name in flags}
 
 
 @KIND
-def test_reference_knows_every_row(kind: ResourceTypeSpec) -> None:
-    """A row that the wrapped provider does not have would be a typing error."""
+def test_reference_contains_every_input(kind: ResourceTypeSpec) -> None:
+    """An input that the wrapped provider lacks would be a typo."""
     known = " ".join((FORCES_NEW[kind.type], COMPUTED[kind.type], IN_PLACE[kind.type])).split()
     assert {row.name for row in kind.properties} <= set(known)
 
 
 @KIND
 def test_changed_input_replaces_exactly_where_it_forces_new(kind: ResourceTypeSpec) -> None:
-    """The flag of each row decides what diff says."""
+    """The flag of each input determines the diff."""
     for row in compared(kind):
         before, after = SAMPLES[row.type]
         found = diff_inputs(kind, {**MADE, row.name: before}, {**MADE, row.name: after}, {})
@@ -112,7 +112,7 @@ def test_changed_input_replaces_exactly_where_it_forces_new(kind: ResourceTypeSp
 
 @KIND
 def test_removed_input_changes_exactly_where_it_is_not_computed(kind: ResourceTypeSpec) -> None:
-    """What the API fills in is left as it is."""
+    """A value that the API fills in is left unchanged."""
     for row in compared(kind):
         found = diff_inputs(kind, {row.name: SAMPLES[row.type][0]}, {}, {})
         assert bool(found.changed) != row.computed, row.name
@@ -120,7 +120,7 @@ def test_removed_input_changes_exactly_where_it_is_not_computed(kind: ResourceTy
 
 @KIND
 def test_same_input_changes_nothing(kind: ResourceTypeSpec) -> None:
-    """The negative control."""
+    """This is the negative control for changed inputs."""
     for row in kind.properties:
         inputs = {row.name: SAMPLES[row.type][0]}
         assert diff_inputs(kind, inputs, dict(inputs), {}).changed == (), row.name
@@ -128,13 +128,13 @@ def test_same_input_changes_nothing(kind: ResourceTypeSpec) -> None:
 
 @KIND
 def test_natural_key_is_made_of_inputs(kind: ResourceTypeSpec) -> None:
-    """An object of an interrupted create is found by what the program said."""
+    """The object of an interrupted create is found by the program's inputs."""
     assert kind.natural_key
     assert set(kind.natural_key) <= set(kind.by_name)
 
 
 def test_autonamed_inputs_are_the_names() -> None:
-    """As the bridge does it: every text property `name`, and nothing else."""
+    """As in the Pulumi bridge, only string properties called `name` are generated."""
     named = {kind.type for kind in KINDS.values() if any(row.autoname for row in kind.properties)}
     assert named == {type_ for type_, kind in KINDS.items() if "name" in kind.by_name}
     assert all(row.name == "name" for kind in KINDS.values() for row in kind.properties if row.autoname)
@@ -154,17 +154,15 @@ def test_secret_outputs_are_those_of_the_sdk() -> None:
 
 
 def test_meta_is_written_as_the_bridge_writes_it() -> None:
-    """Timeouts in nanoseconds under the plug-in framework's key."""
+    """Timeouts are stored in nanoseconds under the plugin framework's key."""
     subnet = KINDS["openstack:networking/subnet:Subnet"]
     assert subnet.meta == '{"e2bfb730-ecaa-11e6-8f88-34363bc7c4c0":{"create":600000000000,"delete":600000000000}}'
     assert KINDS["openstack:identity/role:Role"].meta == ""
 
 
 @pytest.mark.parametrize(("changed", "waits"), [("password", 1), ("description", 0)])
-def test_account_is_used_after_the_second_of_its_new_password(
-    monkeypatch: pytest.MonkeyPatch, changed: str, waits: int
-) -> None:
-    """Keystone refuses tokens that were given in the second in which it ended the old ones."""
+def test_password_change_waits_for_the_next_second(monkeypatch: pytest.MonkeyPatch, changed: str, waits: int) -> None:
+    """Keystone rejects tokens issued in the same second in which it revoked the old ones."""
     slept: list[float] = []
     monkeypatch.setattr("stacks.engine.openstack.types.identity.time.sleep", slept.append)
     api = SimpleNamespace(send=lambda *_: {"user": {"id": "u"}})

@@ -1,4 +1,4 @@
-"""What is waited for again and again is first looked at when it may well be there."""
+"""Tests that polling delays its first request by how long the same wait took before."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ def api_of(site: FakeSite, gates: SiteLimiter, seconds: float = 10.0) -> OpenSta
     return OpenStackApi(OpenStackClient(given, KeystoneTokenCache(given), gates, lambda _site: None), seconds)
 
 
-def test_first_pause_is_a_share_of_the_last_time_at_that_site() -> None:
-    """Another site, another kind, and what was never waited for begin at once."""
+def test_first_pause_is_a_fraction_of_the_last_duration() -> None:
+    """Another site, another kind or a first wait starts polling at once."""
     paces = WaitTimes()
     paces.record("east", KIND, 8.0)
     paces.record("east", KIND, 4.0)
@@ -31,15 +31,15 @@ def test_first_pause_is_a_share_of_the_last_time_at_that_site() -> None:
     assert (paces.first_poll_delay("west", KIND), paces.first_poll_delay("east", "resize")) == (0.0, 0.0)
 
 
-def test_first_pause_has_an_end() -> None:
-    """One server that took minutes does not make the next ones wait so long."""
+def test_first_pause_is_capped() -> None:
+    """One server that took minutes does not delay the following ones as long."""
     paces = WaitTimes()
     paces.record("east", KIND, 600.0)
     assert paces.first_poll_delay("east", KIND) == MAX_FIRST_POLL_S
 
 
-def test_poll_of_a_known_kind_looks_later(site: FakeSite) -> None:
-    """Two clients of a site learn from each other; a poll that names no kind looks at once."""
+def test_poll_of_known_kind_delays_its_first_request(site: FakeSite) -> None:
+    """Clients of a site share their timings, and a poll without a kind starts at once."""
     gates = SiteLimiter({})
     looks = count(1)
     api_of(site, gates).poll(lambda: True if next(looks) == 4 else None, "the first", wait_kind=KIND)
@@ -50,12 +50,12 @@ def test_poll_of_a_known_kind_looks_later(site: FakeSite) -> None:
     assert api_of(site, gates).poll(lambda: time.monotonic() - began, "the third") < 0.3
 
 
-def test_poll_of_a_known_kind_keeps_to_its_time(site: FakeSite) -> None:
-    """The last look is made when the time is over, however long it took the last time."""
+def test_poll_of_known_kind_respects_its_deadline(site: FakeSite) -> None:
+    """The last request is made at the deadline, however long the previous wait took."""
     gates = SiteLimiter({})
     api = api_of(site, gates, seconds=0.4)
     gates.wait_times.record(api.site, KIND, 600.0)
     began = time.monotonic()
-    with pytest.raises(ResponseLost, match="the server did not end in time"):
+    with pytest.raises(ResponseLost, match=r"timed out .* the server"):
         api.poll(lambda: None, "the server", wait_kind=KIND)
     assert time.monotonic() - began < 2.0
