@@ -17,7 +17,7 @@ ENDPOINT_SQL = (
     "set endpoint.url = '{url}', endpoint.region_id = '{region}' where service.type = '{kind}';"
 )
 PASSWORD_SQL = (
-    "update password join local_user on password.local_user_id = local_user.id "
+    "update password join local_user on password.local_user_id = local_user.id "  # noqa: S105 - a statement template
     "set password.password_hash = '{hash}' where local_user.name in ({names});"
 )
 

@@ -133,7 +133,10 @@ class NetworkConfigurator:
         edge, devices = self._devices(self._edge), self._devices(router.namespace)
         for interface in router.interfaces:
             if interface.device not in devices:
-                pair = f"{interface.peer} mtu {interface.mtu} type veth peer name {interface.device} mtu {interface.mtu} address {interface.mac}"
+                pair = (
+                    f"{interface.peer} mtu {interface.mtu} type veth "
+                    f"peer name {interface.device} mtu {interface.mtu} address {interface.mac}"
+                )
                 _run_ip_batch(self._edge, [f"link add {pair} netns {router.namespace}"])
             if edge.get(interface.peer, {}).get("master") != interface.bridge or interface.device not in devices:
                 _run_ip_batch(self._edge, [f"link set {interface.peer} master {interface.bridge} up"])

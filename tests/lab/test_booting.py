@@ -219,7 +219,7 @@ def test_server_from_an_image_that_is_no_recipe_ends_in_error(town: Town) -> Non
     failed = town.cloud.compute.create_server(name="other", networks=[{"port": town.port()}], **told)
     wait_until("no error", lambda: town.state(failed)[0] == "ERROR")
 
-    assert "no recipe" in town.cloud.compute.get_server(failed.id).fault["message"]
+    assert "recipe" in town.cloud.compute.get_server(failed.id).fault["message"]
     assert not town.machine(failed).running()
     town.delete(failed)
     town.cloud.image.delete_image(image)

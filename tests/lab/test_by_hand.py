@@ -198,7 +198,9 @@ def test_city_that_boots_without_its_dr_site_starts_as_the_page_says(reader: Rea
     """Until then its databases wait, and say why."""
     reader.power("off", reader.a, reader.b, "away")
     reader.power("on", reader.a, reader.b)
-    reader.run("until ./on $a postgresql 'sudo journalctl -b -u patroni | grep \"waiting: not all\"'; do sleep 2; done")
+    reader.run(
+        "until ./on $a postgresql 'sudo journalctl -b -u patroni | grep \"waiting: cannot rule out\"'; do sleep 2; done"
+    )
     reader.type(STOPPED, 0)
     with citizens(reader.hall, "restart"):
         reader.power("on", "away")

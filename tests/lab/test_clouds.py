@@ -75,8 +75,10 @@ def test_publish_name_of_another_lab_is_refused(tmp_path: Path) -> None:
     path = clouds.publish_entries(place(tmp_path, "a"), {"east": ENTRY})
     before = path.read_text()
 
-    with pytest.raises(GateRefused, match="the lab a already has the entry east"):
+    with pytest.raises(GateRefused) as caught:
         clouds.publish_entries(place(tmp_path, "b"), {"east": ENTRY})
+    assert caught.value.code == "lab-cloud-entry-taken"
+    assert {"a", "east"} <= set(caught.value.what.en.split())
     assert path.read_text() == before
 
 

@@ -18,10 +18,10 @@ pytestmark = pytest.mark.skipif(not PYTHON.exists(), reason="the lab's processes
 SERVES = """
 import sys, time
 from pathlib import Path
-from lab.daemons import detach, hold, tell_ready
-detach()
-hold(Path(sys.argv[1]).with_suffix(".lock"))
-tell_ready()
+from lab.daemons import daemonize, hold_lock, signal_ready
+daemonize()
+hold_lock(Path(sys.argv[1]).with_suffix(".lock"))
+signal_ready()
 time.sleep(60)
 """
 FAILS = "raise SystemExit('no such wire')\n"
@@ -31,7 +31,7 @@ def spec(folder: Path, monkeypatch: pytest.MonkeyPatch, program: str) -> Path:
     """Write the program where the next process finds it as `trial`; return the file that it is told of."""
     (folder / "trial.py").write_text(program)
     (folder / "lab").symlink_to(daemons.TREE / "lab")
-    (folder / "failures.py").symlink_to(daemons.TREE / "failures.py")
+    (folder / "govcloud").symlink_to(daemons.TREE / "govcloud")
     monkeypatch.setattr(daemons, "TREE", folder)
     return folder / "trial.json"
 

@@ -112,7 +112,8 @@ def test_refusals_end_with_5_name_the_reason_and_the_rerun_completes(twin: Twin)
     near = f"{twin.name}.{twin.near}"
     errors = _errors(ended.document)
     assert set(errors) == {f"{near}.r-taken", f"{near}.r-plain", f"{near}.r-quota", f"{twin.name}.{twin.far}.r-quota"}
-    assert "project r-taken, of an unknown owner" in errors[f"{near}.r-taken"]
+    assert "project r-taken, owner unknown" in errors[f"{near}.r-taken"]
+    assert "resource-name-taken" in {error["code"] for error in ended.document["errors"]}
     assert "HTTP 400: spoiled by the test" in errors[f"{near}.r-plain"]
     assert "uota" in errors[f"{near}.r-quota"]
     assert (kept.description, kept.tags) == ("by hand", [])

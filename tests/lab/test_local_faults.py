@@ -27,6 +27,7 @@ pytestmark = [*LAB, pytest.mark.timeout(600)]
 ROOM = 32 * 1024
 """Bytes left on a disk that fills up in the middle of a run."""
 HELD_S = 60.0
+PROMPT = "Type yes to continue:"
 
 
 @pytest.fixture(scope="module")
@@ -73,7 +74,7 @@ def test_interrupt_in_the_middle_ends_with_130_and_a_sound_state(twin: Twin) -> 
 
     assert ended.code == 130, ended.text
     assert ended.document["interrupted"]
-    assert "run again to go on" in ended.err
+    assert "interrupted" in {error["code"] for error in ended.document["errors"]}
     assert "Traceback" not in told + ended.err
     assert _journals(twin) == [], "an operation was left open although it was waited for"
     assert twin.deploy().document["stacks"] != [], "the interruption came too late to interrupt anything"
@@ -189,15 +190,15 @@ def test_topology_that_changes_while_the_question_stands_is_not_built(twin: Twin
     twin.add(q_first=town.department("idle"))
     twin.proxy.forget()
     asked = Terminal(twin)
-    asked.wait_for("Type yes to go on")
+    asked.wait_for(PROMPT)
     twin.change(("departments/q-first/quota/vcpus", 44))
     asked.type("yes")
 
     assert asked.code() == 4, asked.text
-    assert "changed after it was planned" in asked.text
+    assert "changed after the plan" in asked.text
     assert not [call for call in twin.proxy.calls if call.changes]
     again = Terminal(twin)
-    again.wait_for("Type yes to go on")
+    again.wait_for(PROMPT)
     again.type("yes")
     assert again.code() == 0, again.text
     twin.assert_equal_sites()
@@ -208,7 +209,7 @@ def test_question_answered_with_anything_but_yes_touches_nothing(twin: Twin) -> 
     twin.add(n_first=town.department("idle"))
     twin.proxy.forget()
     asked = Terminal(twin)
-    asked.wait_for("Type yes to go on")
+    asked.wait_for(PROMPT)
     asked.type("y")
 
     assert asked.code() == 4, asked.text

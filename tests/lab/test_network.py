@@ -114,8 +114,9 @@ def test_site_cut_goes_on_inside_and_is_gone_outside(town: Town) -> None:
 
 def test_host_cut_is_alone_and_its_neighbour_goes_on(town: Town) -> None:
     """A host that is cut reaches nobody and is reached by nobody; one that two sites have must be named with its site."""
-    with pytest.raises(WrongUsage, match="several sites"):
+    with pytest.raises(WrongUsage) as caught:
         cut.cut_targets(town.cloud, town.place, NetworkTargets(hosts=("h1",)))
+    assert caught.value.code == "lab-host-ambiguous"
     cut.cut_targets(town.cloud, town.place, NetworkTargets(hosts=("one/h1",)))
 
     assert silent("", "10.96.1.2")
@@ -171,8 +172,9 @@ def transfer(town: Town, size: int = 1_000_000) -> float:
 
 def test_lab_asked_for_power_at_a_seat_refuses(town: Town) -> None:
     """Only the machine sees what is needed; who is told so does not take a site for powered."""
-    with pytest.raises(GateRefused, match="a seat inside a site"):
+    with pytest.raises(GateRefused) as caught:
         call_in_namespace(town.sites["one"].seat, lambda: start_lab(town.cloud, town.place, lambda *_: None))
+    assert caught.value.code == "lab-inside-site"
     assert not is_in_lab_namespace(town.place.name_prefix)
 
 
@@ -287,8 +289,8 @@ def test_commands_that_cut_slow_and_heal_are_seen_in_status(govcloud: tuple[Govc
     assert lines["one-two-red"] == ("slow", 25)
     assert lines["two-three-green"] == ("cut", 60)
     assert lines["one-two-blue"] == ("up", 30)
-    assert "slowed down: link one-two-red (+15 ms, -2 %)" in healed.out
-    assert "nothing is cut" in run.run("lab", "heal", path).out
+    assert "link one-two-red (+15 ms, -2 %)" in healed.out
+    assert run.run("lab", "heal", path, "--json").document["faults"] == []
 
 
 @pytest.mark.parametrize("words", ["cut", "slow --site one", "slow --latency 5", "cut --host nobody", "cut --site six"])

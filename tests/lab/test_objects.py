@@ -207,7 +207,7 @@ def test_full_disk_at_one_site_is_named_and_writes_go_on(city: CityHall, web: Pr
     try:
         put_object(web, south, name, b"kept")
         assert [get_local_object(web, server(city, site), name) for site in ("north", "away")] == [b"kept", b"kept"]
-        assert "its disk is full" in status(city)
+        assert "disk is full" in status(city)
     finally:
         shell(city, "south", f"rm {ballast}")
     until(lambda: get_local_object(web, south, name) == b"kept", 120)
@@ -248,4 +248,4 @@ def test_drill_counts_objects_beside_rows(city: CityHall) -> None:
     (store,) = document["objects"]
     assert store["acknowledged"] == store["at_every_site"] > 0
     assert "uploader" not in {row["kind"] for row in document["clients"]}
-    assert "found again" in (Path(document["folder"]) / "report.html").read_text(encoding="utf-8")
+    assert "read back" in (Path(document["folder"]) / "report.html").read_text(encoding="utf-8")

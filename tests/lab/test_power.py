@@ -39,8 +39,9 @@ def test_sites_of_names_and_feeds_come_once_in_the_files_order(city: Cloud) -> N
 @pytest.mark.parametrize("targets", [PowerTargets(sites=("grid",)), PowerTargets(feeds=("east",))])
 def test_sites_of_an_unknown_name_is_refused(city: Cloud, targets: PowerTargets) -> None:
     """A feed is no site, and a site no feed."""
-    with pytest.raises(WrongUsage, match="is called"):
+    with pytest.raises(WrongUsage) as caught:
         resolve_sites(city, targets)
+    assert caught.value.code == "lab-target-unknown"
 
 
 def test_site_that_does_not_come_back_is_still_without_power(
@@ -51,8 +52,8 @@ def test_site_that_does_not_come_back_is_still_without_power(
     place.run.mkdir()
     write_powered_off(place, {"east": True, "far": True})
 
-    def fails(*_: object, despite: tuple[str, ...]) -> None:
-        assert despite == ("east",)
+    def fails(*_: object, power_on: tuple[str, ...]) -> None:
+        assert power_on == ("east",)
         raise OutsideFailed(Text("a service does not answer", "有服务无应答"))
 
     monkeypatch.setattr(power, "start_lab", fails)

@@ -74,10 +74,10 @@ def test_deploy_where_the_vlan_is_taken_ends_before_its_first_change(flight: Fli
     try:
         found = flight.govcloud.run("preflight", flight.path, "--json", expect=1).document["sites"][flight.site]["P04"]
         assert found["verdict"] == "fail"
-        assert "taken by the network office" in found["remarks"][0]["there"]["en"]
+        assert "network office" in found["remarks"][0]["there"]["en"]
 
         ended = flight.govcloud.run("deploy", flight.path, "--yes", "--until", "build", expect=4)
-        assert "taken by the network office" in ended.err
+        assert "network office" in ended.err
     finally:
         flight.connection.network.delete_network(taken)
     assert flight.left() == []
@@ -118,12 +118,12 @@ def test_site_that_lacks_everything_is_told_so_at_once_and_built_when_it_has_it(
         (f"{site}/images", {"flighttown-a": "Debian"}),
     )
     told = {
-        "P02": "the catalogue has no block-storage",
-        "P03": "there is no role boss",
-        "P04": "there is no network outside",
-        "P05": "is in use by the subnet office",
-        "P06": "may make 0 more of network",
-        "P07": "1 compute host(s) take new servers",
+        "P02": "no block-storage endpoint",
+        "P03": "no role boss",
+        "P04": "no network outside",
+        "P05": "in use by the subnet office",
+        "P06": "0 left of its network quota",
+        "P07": "1 compute host(s) accept new servers",
         "P08": "Glance has no image Debian",
     }
     flight.write(town.changed(good, *wrong))

@@ -29,16 +29,16 @@ def lose_all_copies(hall: CityHall, leader: str, damage: str) -> None:
 
 def assert_whole(hall: CityHall, rows: str) -> None:
     assert [sql(hall, host, COUNT) for host in HOSTS] == [rows] * 3
-    until("all is well", lambda: hall.govcloud.run("status", hall.path, expect=None).code == 0)
+    until("a healthy status", lambda: hall.govcloud.run("status", hall.path, expect=None).code == 0)
     assert len(hall.govcloud.run("restore", hall.path, "--rehearse", "--json").document["copies"]) == 2
 
 
 def test_emptied_volumes_are_rebuilt_after_a_kill(hall: CityHall, primary: str) -> None:
     """Not while a copy runs. Afterwards the new timeline is archived, so that it can be restored in its turn."""
     words = ("restore", hall.path, "--rebuild", "--yes", "--json")
-    assert "still runs" in hall.govcloud.run(*words, expect=4).err
+    assert "still running" in hall.govcloud.run(*words, expect=4).err
     lose_all_copies(hall, primary, "find . -mindepth 1 -delete")
-    for last_words in ("stopping all copies", "starting as primary"):
+    for last_words in ("stopping all cluster members", "starting as primary"):
         started = hall.govcloud.start(*words)
         started.told(last_words)
         time.sleep(0 if "stopping" in last_words else 3)

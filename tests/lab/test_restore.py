@@ -85,7 +85,7 @@ def test_overwriting_live_rows_needs_a_second_person(hall: CityHall, primary: st
 
     assert sql(hall, primary, COUNT, "DELETE FROM deeds WHERE id > 10") == "100000"
     assert sql(hall, primary, *([f"SELECT count(*) FROM {kept}"] if scope else [f"\\c {kept}", COUNT])) == "10"
-    assert "used by another" in hall.govcloud.run(*words, "--approval", tmp_path / "li.na.ok", expect=4).err
+    assert "already used" in hall.govcloud.run(*words, "--approval", tmp_path / "li.na.ok", expect=4).err
     assert not scratch(hall)
 
 

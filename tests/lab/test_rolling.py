@@ -117,7 +117,7 @@ def test_size_that_no_cloud_can_give_is_refused_before_anything_changes(city: Ci
     try:
         for words in (("plan", city.path), ("deploy", city.path, "--yes")):
             ended = city.govcloud.run(*words, expect=4)
-            assert "disk_gb: 12" in ended.err, ended.text
+            assert "disk_gb to 12" in ended.err, ended.text
     finally:
         want(city, flavor(ram_gb=1))
     assert set(sizes(city).values()) == {1024}
@@ -142,5 +142,5 @@ def test_primary_that_is_no_longer_declared_hands_over_first(city: CityHall) -> 
         urns = re.findall(r"--delete '?(urn:[^\s']+)", now.run("plan", expect=None).text)
         ended = now.run("deploy", "--yes", *(f"--delete={urn}" for urn in urns))
 
-    assert f"switchover, {added} is removed" in ended.text
+    assert f"switching over because {added} " in ended.text
     now.well()

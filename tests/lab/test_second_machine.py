@@ -37,7 +37,7 @@ def test_second_machine_is_refused_rebuilds_the_state_and_changes_nothing(yard: 
     before, first = yard.census(), yard.govcloud
 
     refused = second.run("plan", yard.path, "--json", expect=4)
-    assert "the city secondtown stands at" in refused.err, refused.text
+    assert f"secondtown is deployed at {yard.site}" in refused.err, refused.text
     assert not any(stack["changes"] for stack in refused.document["stacks"])
     for command in ("deploy", "destroy"):
         assert "govcloud state recover" in second.run(command, yard.path, "--yes", expect=4).err

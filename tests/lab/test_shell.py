@@ -28,8 +28,9 @@ def place(tmp_path: Path) -> LabLayout:
 @pytest.mark.parametrize("name", ["db-1", "east/db-1", "east"])
 def test_way_in_to_what_is_off_says_how_to_start_it(place: LabLayout, name: str) -> None:
     """A host without a process and a site without a seat are not entered."""
-    with pytest.raises(OutsideFailed, match="not up") as failed:
+    with pytest.raises(OutsideFailed) as failed:
         build_shell_argv(read_city(), place, name, [])
+    assert failed.value.code == "lab-target-not-running"
 
     assert failed.value.fix.en
 

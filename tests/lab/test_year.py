@@ -54,7 +54,8 @@ def patch_that_does_not_start(city: YearCity) -> None:
     with city.used("a patch that does not start"):
         ended = city.deploy(expect=5)["patch"]
     assert (ended["done"], ended["errors"][0]["where"]) == ({}, standby)
-    assert "it was undone:" in ended["errors"][0]["what"]
+    assert ended["errors"][0]["code"] == "host-patch-failed"
+    assert "was rolled back:" in ended["errors"][0]["what"]
     city.well()
     city.on(standby, f"rm -r {unit}; systemctl daemon-reload")
 

@@ -47,9 +47,9 @@ def test_site_that_the_topology_does_not_describe_is_refused_before_the_first_ch
 
     found = remarks(stock.govcloud.run("preflight", town, "--json", expect=1, limit=LIMIT))
     assert found == {
-        "P03": ["there is no role manager; there are admin, member, reader"],
-        "P04": ["there is no physical network public; there are physnet1"],
-        "P09": ["this machine has no route to its subnets"],
+        "P03": ["Keystone has no role manager; existing roles: admin, member, reader"],
+        "P04": ["there is no physical network public; existing ones: physnet1"],
+        "P09": ["this machine has no route to the site's subnets"],
     }
 
     refused = stock.govcloud.run("deploy", town, "--until", "build", "--yes", expect=4, limit=LIMIT)
@@ -65,5 +65,5 @@ def test_operators_from_where_servers_let_nobody_in_are_named(stock: StockSite, 
     found = remarks(stock.govcloud.run("preflight", town, "--json", expect=1, limit=LIMIT))
 
     assert found == {
-        "P09": [f"this machine comes from {GATEWAY}, and servers let operators in from 10.250.0.0/16 only"]
+        "P09": [f"this machine connects from {GATEWAY}, but the servers accept operators only from 10.250.0.0/16"]
     }

@@ -54,8 +54,9 @@ def test_find_of_an_unknown_name_lists_what_there_is(sites: list[Room]) -> None:
 
 def test_find_of_a_name_at_two_sites_asks_which(sites: list[Room]) -> None:
     """Nothing is done to one of two."""
-    with pytest.raises(WrongUsage, match="several sites") as refused:
+    with pytest.raises(WrongUsage) as refused:
         find_machine(sites, "web")
+    assert refused.value.code == "lab-host-ambiguous"
 
     assert "east/web, west/web" in refused.value.fix.en
 

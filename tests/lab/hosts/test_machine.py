@@ -236,8 +236,9 @@ def test_boot_that_cannot_be_says_what_the_host_said(ground: Ground) -> None:
         (base / folder).mkdir(parents=True)
     (base / "user").write_text("debian")
     broken.save(replace(ground.spec(broken, "10.96.7.11"), base=str(base)))
-    with pytest.raises(OutsideFailed, match="did not start"):
+    with pytest.raises(OutsideFailed) as caught:
         broken.boot()
+    assert caught.value.code == "lab-host-boot-failed"
 
     assert not broken.running()
     broken.remove()

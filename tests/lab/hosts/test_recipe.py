@@ -39,8 +39,9 @@ def test_parse_of_the_shipped_recipe_names_its_user_and_no_service() -> None:
 )
 def test_parse_of_something_else_is_refused(text: str) -> None:
     """Bytes of another image, unknown keys and values that a command could take for something else."""
-    with pytest.raises(InputInvalid, match="no recipe"):
+    with pytest.raises(InputInvalid) as caught:
         parse_recipe(text)
+    assert caught.value.code == "lab-recipe-invalid"
 
 
 def test_recipes_of_the_example_are_its_yaml_images() -> None:
