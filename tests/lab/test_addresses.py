@@ -1,4 +1,4 @@
-"""Slots, links and indices of the labs."""
+"""Allocating address slots, link subnets and site indices for labs."""
 
 from __future__ import annotations
 
@@ -36,8 +36,8 @@ def test_slots_cover_the_range_without_overlap() -> None:
     assert all(network.subnet_of(BENCHMARK_RANGE) for network in networks)
 
 
-def test_lines_of_a_slot_never_overlap() -> None:
-    """All lines of the most sites a cloud has fit side by side into the lab's two blocks."""
+def test_link_subnets_of_a_slot_never_overlap() -> None:
+    """The links of the largest possible cloud fit into the lab's two blocks."""
     block, slot = management_block(MANAGEMENT, 7), slot_network(7)
     lines = [(make(7, index), slot) for make in (site_link, edge_link) for index in range(SITES_PER_LAB)]
     lines += [(make(MANAGEMENT, 7, n), block) for make in (operator_link, seat_link) for n in range(SITES_PER_LAB)]
@@ -47,41 +47,41 @@ def test_lines_of_a_slot_never_overlap() -> None:
     assert all(line.inside.network.subnet_of(within) for line, within in lines)
 
 
-def test_management_blocks_of_a_narrow_range_go_round() -> None:
-    """A range with room for two labs gives the third the block of the first."""
+def test_management_blocks_wrap_around_in_a_small_range() -> None:
+    """In a range that fits two labs, the third gets the block of the first."""
     narrow = IPv4Network("10.9.9.0/25")
 
     assert management_block(narrow, 0) == management_block(narrow, 2) != management_block(narrow, 1)
     assert management_block(narrow, 511).subnet_of(narrow)
 
 
-def test_choose_slot_management_block_taken_moves() -> None:
-    """A line of another program inside the lab's management block sends the lab elsewhere; a route to all does not."""
+def test_slot_moves_when_its_management_block_is_taken() -> None:
+    """A foreign route inside the block moves the lab; a default route does not."""
     own, whole = management_block(MANAGEMENT, 3), IPv4Network("10.0.0.0/8")
 
     assert choose_slot("city", MANAGEMENT, [whole], wanted=3) == 3
     assert choose_slot("city", MANAGEMENT, [IPv4Network((own.network_address, 30))], wanted=3) != 3
 
 
-def test_choose_slot_wanted_free_is_kept() -> None:
+def test_previous_slot_is_kept_when_free() -> None:
     """A lab keeps the slot it had."""
     assert choose_slot("city", MANAGEMENT, [], wanted=3) == 3
 
 
-def test_choose_slot_wanted_taken_moves() -> None:
-    """A wide route over the wanted slot sends the lab elsewhere."""
+def test_previous_slot_is_left_when_taken() -> None:
+    """A wide route that covers the slot moves the lab to another."""
     chosen = choose_slot("city", MANAGEMENT, [IPv4Network("198.18.0.0/16")], wanted=3)
 
     assert chosen is not None
     assert not slot_network(chosen).overlaps(IPv4Network("198.18.0.0/16"))
 
 
-def test_choose_slot_everything_taken_is_none() -> None:
-    """No slot is invented outside the range."""
+def test_no_slot_is_chosen_when_all_are_taken() -> None:
+    """No slot outside the range is used."""
     assert choose_slot("city", MANAGEMENT, [IPv4Network("198.18.0.0/15")]) is None
 
 
-def test_choose_slot_same_name_same_slot() -> None:
+def test_same_name_gets_the_same_slot() -> None:
     """The first choice depends on the name alone."""
     assert choose_slot("quanzhou", MANAGEMENT, []) == choose_slot("quanzhou", MANAGEMENT, [])
 
@@ -98,16 +98,16 @@ def test_choose_slot_same_name_same_slot() -> None:
         ("192.168.1.0/24", True, False),
     ],
 )
-def test_collisions_of_a_machine_route_with_the_city(*, network: str, near: bool, collides: bool) -> None:
-    """What is inside a zone collides, a wider route behind a gateway does not, a line inside management may stay."""
+def test_machine_routes_that_overlap_a_zone_collide(*, network: str, near: bool, collides: bool) -> None:
+    """A wider route through a gateway and a link inside the management range do not collide."""
     route = MachineRoute(IPv4Network(network), "eth9", near)
 
     assert bool(find_address_conflicts(read_city(), [route])) == collides
 
 
 @given(st.lists(st.sampled_from("abcdefgh"), unique=True), st.lists(st.sampled_from("abcdefgh"), unique=True))
-def test_number_sites_keeps_known_and_stays_unique(before: list[str], after: list[str]) -> None:
-    """Whatever sites come and go, the staying ones keep their index and no two share one."""
+def test_site_indices_are_stable_and_unique(before: list[str], after: list[str]) -> None:
+    """Existing sites keep their index when others are added or removed."""
     first = number_sites(before, {})
     second = number_sites(after, first)
 

@@ -1,4 +1,4 @@
-"""Merging labs into clouds.yaml without harming anything."""
+"""Merging lab entries into clouds.yaml without damaging other entries."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ def place(tmp_path: Path, cloud: str = "city") -> LabLayout:
     return LabLayout(cloud, root, tmp_path / "cache", tmp_path / "run" / cloud, tmp_path / "config" / "clouds.yaml")
 
 
-def test_entry_tells_one_raising_of_a_lab_from_the_next(tmp_path: Path) -> None:
-    """The same lab is told the same way each time it is raised further."""
+def test_entry_distinguishes_instances_of_a_lab(tmp_path: Path) -> None:
+    """Repeating `lab up` on the same lab gives the same entry."""
     site = plan_sites(read_city(), place(tmp_path), 0, {})[0]
     first, again, next_one = (
         clouds.build_entry(site, password)[clouds.GENERATION_KEY] for password in ("aa", "aa", "bb")
@@ -36,8 +36,8 @@ def test_entry_tells_one_raising_of_a_lab_from_the_next(tmp_path: Path) -> None:
     assert len(first) == 16
 
 
-def test_publish_fresh_writes_a_private_marked_file(tmp_path: Path) -> None:
-    """The file says who wrote it and only root reads it."""
+def test_first_publish_writes_a_private_marked_file(tmp_path: Path) -> None:
+    """The file starts with govcloud's marker, and only its owner can read it."""
     path = clouds.publish_entries(place(tmp_path), {"east": ENTRY})
 
     assert path.read_text().splitlines()[0] == clouds.MARKER
@@ -45,7 +45,7 @@ def test_publish_fresh_writes_a_private_marked_file(tmp_path: Path) -> None:
     assert yaml.safe_load(path.read_text())["clouds"] == {"east": ENTRY}
 
 
-def test_publish_again_leaves_the_file_alone(tmp_path: Path) -> None:
+def test_repeated_publish_does_not_rewrite_the_file(tmp_path: Path) -> None:
     """The same entries are not written twice."""
     path = clouds.publish_entries(place(tmp_path), {"east": ENTRY})
     before = path.stat()
@@ -55,7 +55,7 @@ def test_publish_again_leaves_the_file_alone(tmp_path: Path) -> None:
 
 
 def test_publish_second_lab_keeps_the_first(tmp_path: Path) -> None:
-    """Labs share the file."""
+    """Several labs share one file."""
     clouds.publish_entries(place(tmp_path, "a"), {"east": ENTRY})
     path = clouds.publish_entries(place(tmp_path, "b"), {"west": ENTRY})
 
@@ -63,7 +63,7 @@ def test_publish_second_lab_keeps_the_first(tmp_path: Path) -> None:
 
 
 def test_publish_renamed_entry_removes_the_old(tmp_path: Path) -> None:
-    """What the topology no longer names disappears."""
+    """Entries that the topology no longer names are removed."""
     clouds.publish_entries(place(tmp_path), {"old": ENTRY})
     path = clouds.publish_entries(place(tmp_path), {"new": ENTRY})
 
@@ -71,7 +71,7 @@ def test_publish_renamed_entry_removes_the_old(tmp_path: Path) -> None:
 
 
 def test_publish_name_of_another_lab_is_refused(tmp_path: Path) -> None:
-    """Two labs with one entry name would send a deployment to the wrong one."""
+    """Two labs with the same entry name could send a deployment to the wrong lab."""
     path = clouds.publish_entries(place(tmp_path, "a"), {"east": ENTRY})
     before = path.read_text()
 
@@ -87,8 +87,8 @@ def test_publish_name_of_another_lab_is_refused(tmp_path: Path) -> None:
     ["clouds: {mine: {}}\n", "", "\n# Written by `govcloud lab up`", "\xff binary"],
     ids=["yaml", "empty", "marker-not-first", "garbage"],
 )
-def test_publish_file_of_the_user_is_left_alone(tmp_path: Path, text: str) -> None:
-    """A file without our first line is the user's; ours goes beside the lab."""
+def test_publish_does_not_touch_the_users_file(tmp_path: Path, text: str) -> None:
+    """A file without the marker belongs to the user, so the entries go to the lab's directory."""
     here = place(tmp_path)
     here.clouds_yaml.parent.mkdir()
     here.clouds_yaml.write_bytes(text.encode("latin-1"))
@@ -101,8 +101,8 @@ def test_publish_file_of_the_user_is_left_alone(tmp_path: Path, text: str) -> No
 @pytest.mark.parametrize(
     "body", ["clouds: [", "- a\n- b\n", "clouds: 7\n", "govcloud-labs: {city: {a: 1}, b: 3}\nclouds: x\n"]
 )
-def test_publish_damaged_own_file_is_named(tmp_path: Path, body: str) -> None:
-    """A file of ours that someone broke is reported, not overwritten."""
+def test_publish_reports_a_corrupt_file(tmp_path: Path, body: str) -> None:
+    """A corrupt file with the marker is reported, not overwritten."""
     here = place(tmp_path)
     here.clouds_yaml.parent.mkdir()
     here.clouds_yaml.write_text(f"{clouds.MARKER}\n{body}")
@@ -123,7 +123,7 @@ def test_withdraw_one_of_two_keeps_the_other(tmp_path: Path) -> None:
 
 
 def test_withdraw_last_removes_the_file(tmp_path: Path) -> None:
-    """Nothing stays when no lab is left."""
+    """The file is deleted when its last lab is removed."""
     path = clouds.publish_entries(place(tmp_path), {"east": ENTRY})
     clouds.withdraw_entries(place(tmp_path))
 
@@ -132,7 +132,7 @@ def test_withdraw_last_removes_the_file(tmp_path: Path) -> None:
 
 
 def test_withdraw_never_touches_the_users_file(tmp_path: Path) -> None:
-    """Not even when it has an entry of the lab's name."""
+    """This holds even if the file has an entry with the lab's name."""
     here = place(tmp_path)
     here.clouds_yaml.parent.mkdir()
     here.clouds_yaml.write_text("clouds: {east: {}}\n")

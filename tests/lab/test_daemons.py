@@ -1,4 +1,4 @@
-"""The lab's own processes: started once, ready when the call returns, told when they cannot be."""
+"""Starting the lab's daemons: only once, ready on return, and with an error if they fail."""
 
 from __future__ import annotations
 
@@ -36,10 +36,8 @@ def spec(folder: Path, monkeypatch: pytest.MonkeyPatch, program: str) -> Path:
     return folder / "trial.json"
 
 
-def test_start_process_that_serves_is_ready_titled_and_nobodys_child(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """It holds its lock when the call returns, carries the lab's title, and a second start starts none."""
+def test_started_daemon_is_ready_titled_and_detached(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It holds its lock on return and has the lab's process title; a second start does nothing."""
     path = spec(tmp_path, monkeypatch, SERVES)
     lock = path.with_suffix(".lock")
     assert daemons.start_daemon("trial", path, lock, tmp_path / "log")
@@ -54,8 +52,8 @@ def test_start_process_that_serves_is_ready_titled_and_nobodys_child(
         os.kill(pid, signal.SIGKILL)
 
 
-def test_start_process_that_fails_is_told_with_its_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What the process said is in the log that the message names."""
+def test_failed_daemon_is_reported_with_its_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The daemon's output is in the log that the error names."""
     path = spec(tmp_path, monkeypatch, FAILS)
     with pytest.raises(OutsideFailed) as told:
         daemons.start_daemon("trial", path, path.with_suffix(".lock"), tmp_path / "log")

@@ -1,4 +1,4 @@
-"""Departments that come and go, and changes made by hand, at real sites."""
+"""Adding and removing departments, and repairing drift, at real sites."""
 
 from __future__ import annotations
 
@@ -56,8 +56,8 @@ def _new_names(before: census.Census, after: census.Census) -> list[str]:
     return [name for names in census.minus(after, before).values() for name in names]
 
 
-def test_added_department_is_built_and_no_other_shard_makes_a_call(twin: Twin) -> None:
-    """Only the new department's stacks run; the site's API sees nothing of the others."""
+def test_adding_a_department_touches_no_other(twin: Twin) -> None:
+    """Only the new department's stacks run, and no API call concerns the others."""
     others = _owned(twin, OLD)
     before, _ = twin.census()
     twin.proxy.forget()
@@ -78,8 +78,8 @@ def test_added_department_is_built_and_no_other_shard_makes_a_call(twin: Twin) -
     print(f"add a department: {counted} calls counted, {len(twin.proxy.calls)} seen, none of another department's")
 
 
-def test_refresh_asks_for_the_others_too(twin: Twin) -> None:
-    """Negative control: with --refresh the calls of the other departments are seen."""
+def test_refresh_reads_the_other_departments(twin: Twin) -> None:
+    """Negative control: with --refresh, the proxy sees calls for the other departments."""
     others = _owned(twin, OLD)
     twin.proxy.forget()
 
@@ -90,8 +90,8 @@ def test_refresh_asks_for_the_others_too(twin: Twin) -> None:
     assert ended.document["errors"] == []
 
 
-def test_removed_department_stays_until_named_and_then_goes_with_its_default_group(twin: Twin) -> None:
-    """Exit 4 tells the words to add; with them everything of the department is gone, and nothing else."""
+def test_removed_department_is_deleted_only_with_delete_option(twin: Twin) -> None:
+    """Exit 4 lists the options to add; with them, only that department is deleted, completely."""
     before, _ = twin.census()
     twin.add(r_gone=town.department("plain"))
     twin.deploy()
@@ -116,8 +116,8 @@ def test_removed_department_stays_until_named_and_then_goes_with_its_default_gro
     assert after["orphans"] == []
 
 
-def test_nothing_changed_makes_no_call_at_all(twin: Twin) -> None:
-    """A second deployment asks no site."""
+def test_unchanged_topology_makes_no_api_call(twin: Twin) -> None:
+    """A second deployment contacts no site."""
     twin.proxy.forget()
 
     ended = twin.deploy()
@@ -127,8 +127,8 @@ def test_nothing_changed_makes_no_call_at_all(twin: Twin) -> None:
     print(f"nothing to change: {ended.seconds:.2f} s, {ended.cpu:.2f} s of CPU")
 
 
-def test_changes_by_hand_are_named_by_drift_and_mended_by_refresh(twin: Twin) -> None:
-    """A renamed subnet, a rule too many, a quota and a lost rule: found, named, put right."""
+def test_manual_changes_are_reported_by_drift_and_reverted_by_refresh(twin: Twin) -> None:
+    """A renamed subnet, a changed quota and a deleted rule are each reported and repaired."""
     before, _ = twin.census()
     connection = twin.near_connection
     project = next(p for p in connection.identity.projects() if p.name == "o-archive")
@@ -153,8 +153,8 @@ def test_changes_by_hand_are_named_by_drift_and_mended_by_refresh(twin: Twin) ->
     twin.govcloud.run("drift", twin.path)
 
 
-def test_additions_are_named_then_removed_unless_accepted(twin: Twin) -> None:
-    """A volume is named with its maker and never removed; without a yes nothing is."""
+def test_unmanaged_resources_are_reported_and_removed_unless_accepted(twin: Twin) -> None:
+    """A volume is reported with its creator but never removed; nothing is removed without --yes."""
     site, text = twin.near_connection, twin.path.read_text(encoding="utf-8")
     network, project = site.network, next(site.identity.projects(name="o-archive"))
     ours = next(port for port in network.ports(project_id=project.id) if port.device_owner.startswith("compute:"))

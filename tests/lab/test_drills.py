@@ -1,4 +1,4 @@
-"""Three rehearsals of a real city: by whom it is taken over, what its citizens notice, what is left behind."""
+"""Drills against a deployed cloud: how it fails over, what clients see, and what is left behind."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ def recovered(hall: CityHall, code: int, *words: str) -> dict[str, Any]:
     return document
 
 
-def test_a_fault_in_force_is_seen_by_the_comparison(stage: CityHall) -> None:
-    """What finds nothing left below would find a cut line."""
+def test_snapshot_comparison_detects_an_active_fault(stage: CityHall) -> None:
+    """Negative control: the leftover check that the other tests use detects a cut link."""
     before = picture(stage.place)
     stage.govcloud.run("lab", "cut", stage.path, "--carrier", str(stage.cloud.links[0].carrier))
     try:
@@ -56,8 +56,8 @@ def test_a_fault_in_force_is_seen_by_the_comparison(stage: CityHall) -> None:
         stage.govcloud.run("lab", "heal", stage.path)
 
 
-def test_switchover_and_back_loses_nothing_and_is_short(stage: CityHall) -> None:
-    """A planned change of the primary, and back again."""
+def test_switchover_and_back_is_fast_and_loses_nothing(stage: CityHall) -> None:
+    """The primary moves to the other site and back."""
     before = picture(stage.place)
     drill = rehearsed(stage, "switchover-and-back")
 
@@ -66,8 +66,8 @@ def test_switchover_and_back_loses_nothing_and_is_short(stage: CityHall) -> None
     assert left(before, picture(stage.place)) == []
 
 
-def test_lost_site_is_taken_over_fast_without_a_lost_row(stage: CityHall) -> None:
-    """Two observers agree, the lost site is fenced, the synchronous copy takes the lease."""
+def test_site_loss_fails_over_fast_without_data_loss(stage: CityHall) -> None:
+    """Two observers agree, the lost site is fenced, and the synchronous standby takes the lease."""
     before = picture(stage.place)
     drill = rehearsed(stage, "site-network-loss-fast", "--site", "north")
 
@@ -78,8 +78,8 @@ def test_lost_site_is_taken_over_fast_without_a_lost_row(stage: CityHall) -> Non
     assert any(event["row"] == "two-observers" for event in events)
 
 
-def test_primary_that_crashes_is_back_by_itself(stage: CityHall) -> None:
-    """Its processes die, its host does not: whoever leads then, no row is lost."""
+def test_crashed_primary_recovers_automatically(stage: CityHall) -> None:
+    """Only its processes are killed; no row is lost, whichever member becomes primary."""
     before = picture(stage.place)
     drill = rehearsed(stage, "primary-crash")
 
@@ -88,8 +88,8 @@ def test_primary_that_crashes_is_back_by_itself(stage: CityHall) -> None:
     assert left(before, picture(stage.place)) == []
 
 
-def test_recover_leads_out_of_a_lost_site_and_makes_all_well_once_it_is_back(stage: CityHall) -> None:
-    """No drill is at work: the primary's site is cut off, and each time one command does what there is to do."""
+def test_recover_handles_a_lost_site_and_its_return(stage: CityHall) -> None:
+    """Without a drill, one `recover` fails over and another rejoins the site."""
     before = picture(stage.place)
     if recovered(stage, 0, "--plan-only")["services"]["records"]["leader"] != "north":
         stage.govcloud.run("switchover", stage.path, "--to", "north", "--yes")  # who serves clients stands at south
@@ -108,8 +108,8 @@ def test_recover_leads_out_of_a_lost_site_and_makes_all_well_once_it_is_back(sta
 
 
 @pytest.mark.city
-def test_one_line_of_two_is_not_missed(hall: CityHall) -> None:
-    """Nobody notices, which is seen by clients who would."""
+def test_losing_one_of_two_links_goes_unnoticed(hall: CityHall) -> None:
+    """The test clients lose no row."""
     before = picture(hall.place)
     drill = rehearsed(hall, "one-line-cut")
 

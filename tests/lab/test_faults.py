@@ -1,4 +1,4 @@
-"""A site that fails in the middle of a deployment: one clear message, the other site done, nothing lost or doubled."""
+"""API faults during a deployment: one clear error, the other site completes, and nothing is lost or duplicated."""
 
 from __future__ import annotations
 
@@ -48,8 +48,8 @@ def _wait(run: Started, until: Callable[[], bool]) -> None:
         time.sleep(0.01)
 
 
-def test_faults_that_can_be_mended_are_mended_in_the_same_run(twin: Twin) -> None:
-    """Answers lost after the effect are looked up, 429 waits as told, 401 logs in again, a slow answer is waited for."""
+def test_transient_faults_are_handled_in_the_same_run(twin: Twin) -> None:
+    """Lost responses are looked up, 429 honors Retry-After, 401 logs in again, and slow calls finish."""
     names = ("f-lost", "f-reset", "f-server", "f-busy", "f-token", "f-slow")
     templates = {"f-server": "plain"}
     twin.add(**{name: town.department(templates.get(name, "idle")) for name in names})
@@ -72,8 +72,8 @@ def test_faults_that_can_be_mended_are_mended_in_the_same_run(twin: Twin) -> Non
     assert twin.deploy().document["stacks"] == []
 
 
-def test_faults_whose_outcome_cannot_be_known_end_with_6_and_the_rerun_completes(twin: Twin) -> None:
-    """An error answer and a lost connection that had no effect look as if they might have had one."""
+def test_unknown_outcome_exits_with_6_and_the_rerun_completes(twin: Twin) -> None:
+    """After an HTTP 500 or a lost connection, the client cannot tell whether the call took effect."""
     names = ("u-error", "u-reset", "u-fine")
     twin.add(**{name: town.department("idle") for name in names})
     faults = [
@@ -93,8 +93,8 @@ def test_faults_whose_outcome_cannot_be_known_end_with_6_and_the_rerun_completes
     twin.assert_equal_sites()
 
 
-def test_refusals_end_with_5_name_the_reason_and_the_rerun_completes(twin: Twin) -> None:
-    """A quota too small, a name that someone else has taken, and a plain refusal, each in one department."""
+def test_rejections_exit_with_5_and_the_rerun_completes(twin: Twin) -> None:
+    """An exceeded quota, a name in use and an HTTP 400 each fail one department, with the reason."""
     small = {**town.QUOTA, "networks": 1, "security_group_rules": 2}
     twin.add(
         r_quota=town.department("idle", quota=small), r_taken=town.department("idle"), r_plain=town.department("idle")
@@ -122,8 +122,8 @@ def test_refusals_end_with_5_name_the_reason_and_the_rerun_completes(twin: Twin)
     twin.assert_equal_sites()
 
 
-def test_site_down_before_the_run_is_told_once_and_the_other_site_is_done(twin: Twin) -> None:
-    """Nothing is tried at a site whose Keystone does not answer."""
+def test_site_down_before_the_run_is_reported_once(twin: Twin) -> None:
+    """Nothing is changed at a site whose Keystone is unreachable; the other site completes."""
     twin.add(d_before=town.department("idle"))
     down = Fault("reset-before", "*", ".*", times=DOWN)
 
@@ -138,8 +138,8 @@ def test_site_down_before_the_run_is_told_once_and_the_other_site_is_done(twin: 
     twin.assert_equal_sites()
 
 
-def test_site_down_in_the_middle_is_told_and_the_other_site_is_done(twin: Twin) -> None:
-    """A site that goes down in the run ends it there; it is not tried department by department."""
+def test_site_failing_mid_run_does_not_stop_the_other(twin: Twin) -> None:
+    """The run stops at that site instead of trying each department."""
     names = [f"m-{number}" for number in range(5)]
     twin.add(**{name: town.department("idle") for name in names})
     trigger = 6
@@ -159,8 +159,8 @@ def test_site_down_in_the_middle_is_told_and_the_other_site_is_done(twin: Twin) 
     twin.assert_equal_sites()
 
 
-def test_record_of_calls_without_faults_is_not_empty(twin: Twin) -> None:
-    """Negative control: the proxy sees the calls of a deployment, so that seeing none means something."""
+def test_proxy_records_the_calls_of_a_deployment(twin: Twin) -> None:
+    """Negative control for the tests that assert that no call was made."""
     twin.add(c_control=town.department("idle"))
     twin.proxy.forget()
 
@@ -169,8 +169,8 @@ def test_record_of_calls_without_faults_is_not_empty(twin: Twin) -> None:
     assert sum(call.changes for call in twin.proxy.calls) > 10
 
 
-def test_comparison_of_sites_with_one_group_too_many_sees_it(twin: Twin) -> None:
-    """Negative control: a group made by hand at one site is named by the comparison of both."""
+def test_site_comparison_detects_an_extra_group(twin: Twin) -> None:
+    """Negative control: a group created manually at one site shows up as a difference."""
     group = twin.near_connection.identity.create_group(name="by-hand", domain_id="default")
     try:
         near, far = twin.census()

@@ -1,4 +1,4 @@
-"""The package index that pip is told of is the one uv uses."""
+"""uv uses the package index that is configured for pip."""
 
 from __future__ import annotations
 
@@ -24,20 +24,20 @@ def settings(machine: Path, **environ: str) -> dict[str, str]:
     return uv_settings({"HOME": str(machine / "home"), **environ}, machine)
 
 
-def test_settings_without_pip_settings_are_none(machine: Path) -> None:
-    """A machine that says nothing to pip leaves uv at its defaults."""
+def test_no_pip_settings_give_no_uv_settings(machine: Path) -> None:
+    """The defaults of uv stay in effect."""
     assert settings(machine) == {}
 
 
-def test_settings_from_file_of_machine_reach_uv(machine: Path) -> None:
+def test_system_pip_settings_reach_uv(machine: Path) -> None:
     """/etc/pip.conf sets the index and the certificates."""
     (machine / "etc/pip.conf").write_text("[global]\nindex-url = http://a/simple\ncert = /ca.crt\n", encoding="utf-8")
 
     assert settings(machine) == {"UV_DEFAULT_INDEX": "http://a/simple", "SSL_CERT_FILE": "/ca.crt"}
 
 
-def test_settings_of_user_and_environment_win_in_this_order(machine: Path) -> None:
-    """The environment beats the user's file, which beats the machine's."""
+def test_environment_overrides_user_and_system_settings(machine: Path) -> None:
+    """The environment overrides the user's file, which overrides the system's."""
     (machine / "etc/pip.conf").write_text("[global]\nindex-url = http://a/simple\n", encoding="utf-8")
     (machine / "home/.config/pip/pip.conf").write_text("[global]\nindex-url = http://b/simple\n", encoding="utf-8")
 
@@ -45,13 +45,13 @@ def test_settings_of_user_and_environment_win_in_this_order(machine: Path) -> No
     assert settings(machine, PIP_INDEX_URL="http://c/simple")["UV_DEFAULT_INDEX"] == "http://c/simple"
 
 
-def test_settings_already_given_to_uv_stay(machine: Path) -> None:
-    """What the user told uv itself is not overruled."""
+def test_explicit_uv_settings_are_kept(machine: Path) -> None:
+    """The pip settings do not override uv's own."""
     assert settings(machine, PIP_INDEX_URL="http://c/simple", UV_DEFAULT_INDEX="http://d/simple") == {}
 
 
-def test_settings_of_several_values_are_joined_as_uv_wants(machine: Path) -> None:
-    """Extra indexes are separated by spaces, folders of wheels by commas."""
+def test_multiple_values_are_joined_in_uvs_format(machine: Path) -> None:
+    """Extra indexes are separated by spaces, wheel directories by commas."""
     text = "[global]\nextra-index-url =\n    http://a/simple\n    http://b/simple\nfind-links = /w1 /w2\n"
     (machine / "etc/pip.conf").write_text(text, encoding="utf-8")
 
@@ -62,16 +62,16 @@ def test_settings_of_several_values_are_joined_as_uv_wants(machine: Path) -> Non
     }
 
 
-def test_settings_file_that_is_no_ini_is_left_out_aloud(machine: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """A broken pip.conf is named on stderr and does not stop anything."""
+def test_unparsable_pip_conf_is_skipped_with_a_warning(machine: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The file is named on stderr, and nothing fails."""
     (machine / "etc/pip.conf").write_text("index-url: [", encoding="utf-8")
 
     assert settings(machine) == {}
     assert "etc/pip.conf: " in capsys.readouterr().err
 
 
-def test_script_run_by_shell_quotes_values() -> None:
-    """A value cannot become a command of the shell that reads the exports."""
+def test_exported_values_are_shell_quoted() -> None:
+    """A value cannot inject a command into the shell that reads the exports."""
     line = f'eval "$({sys.executable} {indexes.__file__})" && printf %s "$UV_DEFAULT_INDEX"'
     environ = {**os.environ, "PIP_INDEX_URL": "http://a/$(exit;7)", "UV_DEFAULT_INDEX": ""}
     done = subprocess.run(["sh", "-c", line], env=environ, capture_output=True, text=True, check=True, timeout=30)

@@ -1,4 +1,4 @@
-"""Faults and fences by name, against real namespaces and lines."""
+"""The lab's fault injector and fencing, against real namespaces and links."""
 
 from __future__ import annotations
 
@@ -32,17 +32,15 @@ def injector(town: Town) -> Iterator[LabInjector]:
         made.heal(*applied)
 
 
-def test_injector_and_table_of_faults_know_the_same() -> None:
-    """What a scenario may say the lab can do, and nothing else."""
+def test_injector_supports_exactly_the_scenario_faults() -> None:
+    """The injector implements every fault that a scenario may name, and no other."""
     assert LabInjector(None, None).faults == set(FAULTS_BY_ID)  # type: ignore[arg-type]  # it touches nothing before it is asked
 
 
 @pytest.mark.parametrize(("fault", "kind", "name"), [("cut", "site", "one"), ("cut", "carrier", "red")])
 @pytest.mark.lab
-def test_injector_cut_that_is_repeated_and_healed_leaves_nothing(
-    town: Town, injector: LabInjector, fault: str, kind: str, name: str
-) -> None:
-    """Injecting twice is once; it is in force until it is healed, and healing twice is once."""
+def test_cut_and_heal_are_idempotent(town: Town, injector: LabInjector, fault: str, kind: str, name: str) -> None:
+    """The fault is active until it is healed, and repeating either call changes nothing."""
     for _ in range(2):
         injector.inject(fault, kind, name)
     assert injector.in_force() == {(fault, kind, name)}
@@ -54,8 +52,8 @@ def test_injector_cut_that_is_repeated_and_healed_leaves_nothing(
 
 
 @pytest.mark.lab
-def test_injector_slowness_of_a_line_is_felt_and_named(town: Town, injector: LabInjector) -> None:
-    """Both direct lines take 50 ms longer each way; what is in force has the drill's own name."""
+def test_slow_link_adds_latency_and_is_listed(town: Town, injector: LabInjector) -> None:
+    """Both direct links get 50 ms more each way, and the fault is listed under its drill name."""
     before = latency(town.host("one", "h2"), HOST["two"])
     for line in ("one-two-red", "one-two-blue"):
         injector.inject("slow-50ms", "link", line)
@@ -68,8 +66,8 @@ def test_injector_slowness_of_a_line_is_felt_and_named(town: Town, injector: Lab
 
 
 @pytest.mark.lab
-def test_injector_api_outage_mutes_the_control_plane_alone(town: Town, injector: LabInjector) -> None:
-    """Keystone's address says nothing while hosts of the site go on."""
+def test_api_outage_blocks_only_the_control_plane(town: Town, injector: LabInjector) -> None:
+    """Keystone is unreachable while the site's hosts keep responding."""
     site = town.sites["one"]
     assert not silent(town.sites["two"].seat, site.address)
     injector.inject("api-outage", "site", "one")
@@ -81,8 +79,8 @@ def test_injector_api_outage_mutes_the_control_plane_alone(town: Town, injector:
 
 
 @pytest.mark.lab
-def test_injector_of_a_fault_there_is_not_says_what_there_is(town: Town, injector: LabInjector) -> None:
-    """Nothing is noted of what cannot be done."""
+def test_unknown_fault_is_refused_with_the_valid_names(town: Town, injector: LabInjector) -> None:
+    """A fault that cannot be injected is not recorded."""
     with pytest.raises(WrongUsage):
         injector.inject("earthquake", "site", "one")
 

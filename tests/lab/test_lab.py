@@ -1,4 +1,4 @@
-"""A real lab: three OpenStack sites raised, cut, healed, repaired and taken down."""
+"""Starting, disconnecting, healing, repairing and tearing down a lab of three real OpenStack sites."""
 
 from __future__ import annotations
 
@@ -85,8 +85,8 @@ def traces(place: LabLayout) -> list[str]:
     return found + [str(folder) for folder in (place.root, place.run) if folder.exists()]
 
 
-def test_up_twice_changes_nothing(testcity: TestCity) -> None:
-    """A second up leaves every process alone and takes less than three seconds."""
+def test_second_up_changes_nothing(testcity: TestCity) -> None:
+    """A second `lab up` restarts no process and takes less than three seconds."""
     before, began = holders(testcity.raised.sites), time.monotonic()
     again = start_lab(testcity.cloud, testcity.place, quiet)
 
@@ -111,7 +111,7 @@ def test_every_service_answers_through_clouds_yaml(testcity: TestCity) -> None:
 
 
 def test_placement_inventory_equals_the_declared_capacity(testcity: TestCity) -> None:
-    """The sums over all compute hosts are the topology's figures, not over-committed."""
+    """The totals over all compute hosts equal the topology's capacity, without overcommit."""
     for name, site in testcity.cloud.sites.items():
         cloud = connect(testcity, name)
         rows = [
@@ -131,7 +131,7 @@ def test_placement_inventory_equals_the_declared_capacity(testcity: TestCity) ->
 
 
 def test_server_group_anti_affinity_holds_and_survives_a_restart(testcity: TestCity) -> None:
-    """Three members land on three hosts, and are ACTIVE still after nova was killed and raised again."""
+    """Three members are placed on three hosts and are still ACTIVE after Nova is killed and restarted."""
     cloud = connect(testcity, "east")
     image = cloud.image.create_image(name="tiny", disk_format="raw", container_format="bare", data=b"x")
     flavor = cloud.compute.create_flavor(name="tiny", vcpus=1, ram=64, disk=1)
@@ -161,8 +161,8 @@ def test_server_group_anti_affinity_holds_and_survives_a_restart(testcity: TestC
     cloud.close()
 
 
-def test_cut_takes_every_api_away_and_heal_brings_it_back(testcity: TestCity) -> None:
-    """Outside nothing answers, inside all goes on, other sites notice nothing."""
+def test_site_cut_blocks_every_api_until_healed(testcity: TestCity) -> None:
+    """The site's APIs are unreachable from outside but work inside, and other sites are unaffected."""
     west, east = site_of(testcity, "west"), site_of(testcity, "east")
     password = ensure_passwords(testcity.place.root).admin
     away = cut.NetworkTargets(sites=("west",))
@@ -185,8 +185,8 @@ def test_cut_takes_every_api_away_and_heal_brings_it_back(testcity: TestCity) ->
     assert all(reachable(west, service) for service in SERVICES)
 
 
-def test_up_after_kill_repairs_only_what_died(testcity: TestCity) -> None:
-    """Killing a database and a service: the next up brings back these two and leaves the rest."""
+def test_up_after_kill_restarts_only_dead_processes(testcity: TestCity) -> None:
+    """After a database and a service are killed, `lab up` restarts only those two."""
     far = site_of(testcity, "far")
     database = far.data / "ibdata1"
     before = holders(testcity.raised.sites)
@@ -200,8 +200,8 @@ def test_up_after_kill_repairs_only_what_died(testcity: TestCity) -> None:
     assert read_lab_status(testcity.cloud, testcity.place)[2].state == "up"
 
 
-def test_second_up_at_the_same_time_is_refused(testcity: TestCity) -> None:
-    """Two ups of one lab never work at once."""
+def test_concurrent_up_is_refused(testcity: TestCity) -> None:
+    """The error names the pid that holds the lab's lock."""
     code = "import fcntl,sys,time; f=open(sys.argv[1],'a'); fcntl.lockf(f, 2); print(1, flush=True); time.sleep(30)"
     command = ["/usr/bin/python3", "-c", code, str(testcity.place.run / "up.lock")]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as other:
@@ -213,7 +213,7 @@ def test_second_up_at_the_same_time_is_refused(testcity: TestCity) -> None:
 
 
 def test_check_leaves_nothing_behind(testcity: TestCity) -> None:
-    """Trying the machine makes and removes its own things, and every row has words in both languages."""
+    """The prerequisite check removes what it creates, and every result has text in both languages."""
 
     def machine() -> tuple[set[Path], str]:
         return set(Path("/run/netns").iterdir()), Path("/proc/self/mounts").read_text()
@@ -227,7 +227,7 @@ def test_check_leaves_nothing_behind(testcity: TestCity) -> None:
 
 
 def test_check_removes_what_a_killed_check_left(testcity: TestCity) -> None:
-    """A namespace named after a process that has ended goes; one of a living process stays."""
+    """A namespace named after a dead process is removed; one named after a live process is kept."""
     dead, living = "gc-check-4194305", f"gc-check-{os.getppid()}"
     for name in (dead, living):
         subprocess.run(["ip", "netns", "add", name], check=True, timeout=10)
@@ -242,7 +242,7 @@ def test_check_removes_what_a_killed_check_left(testcity: TestCity) -> None:
 
 
 def test_down_after_kill_of_everything_leaves_nothing(testcity: TestCity, tmp_path: Path) -> None:
-    """Everything killed, then down: no process, namespace, line, mount or file is left, and other labs go on."""
+    """No process, namespace, link, mount or file remains, and other labs keep running."""
     zones = {"core": Zone(cidr=IPv4Network("10.81.0.0/16"))}
     sites = {"far": testcity.cloud.sites["far"]}
     town = testcity.cloud.model_copy(update={"cloud": "testtown", "sites": sites, "links": (), "zones": zones})

@@ -1,4 +1,4 @@
-"""What the lab leaves out of OpenStack is there to be left out: a new release that renames it must not pass unseen."""
+"""The OpenStack internals that the lab patches still exist, so a release that renames one is noticed."""
 
 from __future__ import annotations
 
@@ -137,14 +137,14 @@ def probed(testcity: TestCity, probe: str, *words: str) -> Any:
     return json.loads(out.splitlines()[-1])
 
 
-def test_what_is_replaced_is_there(testcity: TestCity) -> None:
-    """Each name that is replaced exists before."""
+def test_patched_attributes_exist_upstream(testcity: TestCity) -> None:
+    """Every attribute that the lab replaces exists before it is patched."""
     assert probed(testcity, REPLACED) == [True] * 15
     assert probed(testcity, REPLACED_IN_KEYSTONE) == [True] * 4
 
 
-def test_relations_are_read_as_the_table_says(testcity: TestCity) -> None:
-    """Every relation exists and is read in our way, and none of them is without us."""
+def test_relationships_use_the_configured_loading_strategy(testcity: TestCity) -> None:
+    """Every relationship exists and uses the lab's strategy, which differs from the default."""
     lean, plain = probed(testcity, READ, "lean"), probed(testcity, READ, "plain")
 
     assert len(lean["wanted"]) > 30
@@ -152,8 +152,8 @@ def test_relations_are_read_as_the_table_says(testcity: TestCity) -> None:
     assert not any(read == wanted for read, wanted in zip(plain["read"], plain["wanted"], strict=True))
 
 
-def test_what_is_not_read_cannot_be_written(testcity: TestCity) -> None:
-    """No extension that writes what is left out is loaded, there are no agents, and no such name is misspelt."""
+def test_unloaded_relationships_cannot_be_written(testcity: TestCity) -> None:
+    """No extension or agent that writes them is enabled, and no extension name is misspelled."""
     loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
     site = loader.get_one(cloud=testcity.raised.sites[0].entry)
     with openstack.connection.Connection(config=site) as connection:
@@ -167,18 +167,18 @@ def test_what_is_not_read_cannot_be_written(testcity: TestCity) -> None:
     assert agents == []
 
 
-def test_token_that_one_service_asked_for_is_known_to_the_others(testcity: TestCity) -> None:
-    """What one cache stored another finds, as long as it is not too old."""
+def test_token_cache_is_shared_between_services(testcity: TestCity) -> None:
+    """One cache finds what another stored, until it expires."""
     assert probed(testcity, TOKENS) == ["b'fresh\\ntext'", "None", "None"]
 
 
-def test_what_has_ended_is_not_ended_again(testcity: TestCity) -> None:
-    """Every statement is followed by the end that was asked for, and by no second one."""
+def test_finished_transaction_is_not_ended_again(testcity: TestCity) -> None:
+    """Each statement is followed by the requested commit or rollback, and by no second one."""
     assert probed(testcity, ENDED) == ["one", "committed", "two", "rolled back"]
 
 
-def test_role_that_is_granted_holds_at_once(testcity: TestCity) -> None:
-    """Also one that an administrator grants himself where he is, though his roles are kept while he grants elsewhere."""
+def test_granted_role_takes_effect_immediately(testcity: TestCity) -> None:
+    """This includes a role that administrators grant themselves, although their roles are cached."""
     loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
     with openstack.connection.Connection(config=loader.get_one(cloud=testcity.raised.sites[0].entry)) as admin:
         role = admin.identity.post("/roles", json={"role": {"name": "late"}}).json()["role"]["id"]

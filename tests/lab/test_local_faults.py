@@ -1,4 +1,4 @@
-"""What goes wrong at the operator's own machine: stops, full disk, damaged state, two at once, a topology that moves."""
+"""Failures on the operator's machine: interrupts, a full disk, corrupt state, concurrent runs and edited input."""
 
 from __future__ import annotations
 
@@ -61,8 +61,8 @@ def _journals(twin: Twin) -> list[Path]:
     return [path for path in twin.state.glob("states/*.journal") if path.stat().st_size]
 
 
-def test_interrupt_in_the_middle_ends_with_130_and_a_sound_state(twin: Twin) -> None:
-    """Ctrl-C lets running operations end, starts no other, and the next deployment goes on."""
+def test_interrupt_exits_with_130_and_a_consistent_state(twin: Twin) -> None:
+    """Ctrl-C lets running operations finish and starts no others; the next deployment continues."""
     twin.add(i_one=town.department("idle"), i_two=town.department("idle"))
     with _held(twin) as network:
         run = twin.start()
@@ -81,8 +81,8 @@ def test_interrupt_in_the_middle_ends_with_130_and_a_sound_state(twin: Twin) -> 
     twin.assert_equal_sites()
 
 
-def test_second_deployment_at_once_is_refused_with_the_name_of_the_first(twin: Twin) -> None:
-    """The lock names its holder; the first deployment is not disturbed."""
+def test_concurrent_deployment_is_refused_and_names_the_first(twin: Twin) -> None:
+    """The error names the lock holder, and the first deployment is not disturbed."""
     twin.add(l_second=town.department("idle"))
     with _held(twin) as network:
         first = twin.start()
@@ -98,7 +98,7 @@ def test_second_deployment_at_once_is_refused_with_the_name_of_the_first(twin: T
 
 @pytest.mark.parametrize("room", [0, ROOM])
 def test_full_disk_stops_the_run_and_loses_nothing(twin: Twin, room: int) -> None:
-    """Without room no operation is begun; with room again the same command completes."""
+    """No operation starts on a full disk, and the same command completes once there is space."""
     twin.add(**{f"disk-{room}": town.department("idle")})
     ballast = twin.govcloud.home / "ballast"
     _fill(ballast, room)
@@ -124,8 +124,8 @@ def _fill(ballast: Path, room: int) -> None:
 
 
 @pytest.mark.parametrize("suffix", [".json", ".journal"])
-def test_damaged_state_is_named_left_alone_and_does_not_stop_others(twin: Twin, suffix: str) -> None:
-    """One stack's damaged file stops this stack only; put back, the deployment completes."""
+def test_corrupt_state_file_fails_only_its_stack(twin: Twin, suffix: str) -> None:
+    """The file is named and left unchanged; once it is restored, the deployment completes."""
     stack = f"{twin.name}.{twin.near}.l-base"
     path = twin.state / "states" / f"{stack}{suffix}"
     sound = path.read_bytes()
@@ -185,8 +185,8 @@ class Terminal:
         return self._process.wait(timeout=60)
 
 
-def test_topology_that_changes_while_the_question_stands_is_not_built(twin: Twin) -> None:
-    """A yes to one plan is no yes to another; asked again, it is built."""
+def test_topology_edited_during_the_prompt_is_not_deployed(twin: Twin) -> None:
+    """A confirmation applies only to the plan shown; the next run deploys the new plan."""
     twin.add(q_first=town.department("idle"))
     twin.proxy.forget()
     asked = Terminal(twin)
@@ -204,8 +204,8 @@ def test_topology_that_changes_while_the_question_stands_is_not_built(twin: Twin
     twin.assert_equal_sites()
 
 
-def test_question_answered_with_anything_but_yes_touches_nothing(twin: Twin) -> None:
-    """Even `y` is no yes."""
+def test_any_answer_but_yes_changes_nothing(twin: Twin) -> None:
+    """Even `y` is not accepted."""
     twin.add(n_first=town.department("idle"))
     twin.proxy.forget()
     asked = Terminal(twin)
@@ -217,8 +217,8 @@ def test_question_answered_with_anything_but_yes_touches_nothing(twin: Twin) -> 
     twin.deploy()
 
 
-def test_secrets_are_nowhere_in_clear(twin: Twin) -> None:
-    """No password, passphrase, private key or token is in the state, in what is printed, or in a command line."""
+def test_secrets_never_appear_in_plain_text(twin: Twin) -> None:
+    """No password, passphrase, private key or token is in the state, the output or a command line."""
     twin.proxy.forget()
     twin.add(s_keys=town.department("plain"))
     run = twin.start("--debug")

@@ -1,4 +1,4 @@
-"""The network between and inside the sites, with real namespaces and processes and a Neutron of the test's own."""
+"""The network between and inside the sites, with real namespaces and processes and a fake Neutron."""
 
 from __future__ import annotations
 
@@ -59,15 +59,15 @@ def near(measured: float | None, declared: float) -> bool:
 
 
 def test_host_is_reached_from_the_operator_and_from_other_sites(town: Town) -> None:
-    """One host answers the operator's seat, the seats inside, its neighbour, and hosts of the other sites."""
+    """A host is reachable from the operator, the site's workstation, its neighbor and hosts at other sites."""
     assert latency("", "10.96.1.2") is not None
     assert latency(town.host("one", "h2"), "10.96.1.2") is not None
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 20)
     assert near(latency(town.sites["three"].seat, "10.96.1.2"), 120)
 
 
-def test_cut_line_hands_over_to_the_parallel_one_and_heal_brings_it_back(town: Town) -> None:
-    """Two lines of 10 and 30 ms: the slower carries everything while the faster is cut."""
+def test_cut_link_fails_over_to_the_parallel_link_until_healed(town: Town) -> None:
+    """The 30 ms link carries all traffic while the 10 ms link is cut."""
     host, lines = town.host("two", "h2"), ("one-two-red",)
     for _ in range(2):
         cut.cut_targets(town.cloud, town.place, NetworkTargets(links=lines))
@@ -80,23 +80,23 @@ def test_cut_line_hands_over_to_the_parallel_one_and_heal_brings_it_back(town: T
     assert {line.state for line in read_link_statuses(town.place.run)} == {"up"}
 
 
-def test_both_lines_cut_goes_round_by_the_third_site(town: Town) -> None:
-    """Both lines to the third site declare transit: 120 ms each way instead of 10."""
+def test_traffic_transits_the_third_site_when_both_links_are_cut(town: Town) -> None:
+    """Both links to the third site allow transit, so latency becomes 120 ms instead of 10."""
     cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-red", "one-two-blue")))
 
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 240)
 
 
-def test_carrier_cut_takes_all_its_lines(town: Town) -> None:
-    """The carrier's lines go together: one parallel line stays, and the first site's line to the third is gone."""
+def test_carrier_cut_takes_down_all_its_links(town: Town) -> None:
+    """One parallel link remains, and the link from the first site to the third is down."""
     cut.cut_targets(town.cloud, town.place, NetworkTargets(carriers=("red",)))
 
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 60)
     assert silent(town.host("one", "h2"), "10.96.3.2")
 
 
-def test_site_cut_goes_on_inside_and_is_gone_outside(town: Town) -> None:
-    """Outside nothing of the site answers; inside its seat reaches its hosts and its own API, and others go on."""
+def test_cut_site_works_inside_and_is_unreachable_outside(town: Town) -> None:
+    """The site's workstation still reaches its hosts and API, and other sites are unaffected."""
     one = town.sites["one"]
     cut.cut_targets(town.cloud, town.place, NetworkTargets(sites=("one",)))
 
@@ -112,8 +112,8 @@ def test_site_cut_goes_on_inside_and_is_gone_outside(town: Town) -> None:
     assert near(latency(one.seat, town.sites["two"].address), 20)
 
 
-def test_host_cut_is_alone_and_its_neighbour_goes_on(town: Town) -> None:
-    """A host that is cut reaches nobody and is reached by nobody; one that two sites have must be named with its site."""
+def test_cut_host_is_isolated_and_its_neighbor_is_not(town: Town) -> None:
+    """A host name that exists at two sites must be qualified with its site."""
     with pytest.raises(WrongUsage) as caught:
         cut.cut_targets(town.cloud, town.place, NetworkTargets(hosts=("h1",)))
     assert caught.value.code == "lab-host-ambiguous"
@@ -129,7 +129,7 @@ def test_host_cut_is_alone_and_its_neighbour_goes_on(town: Town) -> None:
 
 
 def test_slow_site_adds_latency_and_loss(town: Town) -> None:
-    """Slowed by 30 ms, traffic between the others stays as it was, and half of the echoes are lost."""
+    """The site gets 30 ms more latency and loses half of the pings; traffic between other sites is unchanged."""
     slowness = LinkDegradation(latency_ms=30, loss=0.3)
     cut.slow_targets(town.cloud, town.place, NetworkTargets(sites=("three",)), slowness)
     found = [echo(town.host("three", "h2"), "10.96.1.3", 0.6) for _ in range(25)]
@@ -140,8 +140,8 @@ def test_slow_site_adds_latency_and_loss(town: Town) -> None:
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 20)
 
 
-def test_bandwidth_ceiling_holds(town: Town) -> None:
-    """A megabyte takes at least as long as 20 Mbit/s allow, and much less without the ceiling."""
+def test_bandwidth_limit_is_enforced(town: Town) -> None:
+    """A megabyte takes at least as long as 20 Mbit/s allows, and much less without the limit."""
     free = transfer(town)
     cut.slow_targets(town.cloud, town.place, NetworkTargets(sites=("one",)), LinkDegradation(bandwidth_mbps=20))
     held = transfer(town)
@@ -170,16 +170,16 @@ def transfer(town: Town, size: int = 1_000_000) -> float:
             return time.monotonic() - began
 
 
-def test_lab_asked_for_power_at_a_seat_refuses(town: Town) -> None:
-    """Only the machine sees what is needed; who is told so does not take a site for powered."""
+def test_starting_the_lab_from_inside_a_site_is_refused(town: Town) -> None:
+    """Only the lab machine itself can start the lab or power a site on."""
     with pytest.raises(GateRefused) as caught:
         call_in_namespace(town.sites["one"].seat, lambda: start_lab(town.cloud, town.place, lambda *_: None))
     assert caught.value.code == "lab-inside-site"
     assert not is_in_lab_namespace(town.place.name_prefix)
 
 
-def test_security_group_allows_what_it_says_and_nothing_else(town: Town) -> None:
-    """Port 22 is open to operators, not to tenants; 80 to members of the group; 81 to nobody."""
+def test_security_group_allows_only_its_rules(town: Town) -> None:
+    """Port 22 is open to operators but not tenants, 80 to group members, and 81 to nobody."""
     h1, h2, far = town.host("one", "h1"), town.host("one", "h2"), town.host("two", "h2")
 
     assert answers("", h1, "10.96.1.2", 22)
@@ -189,8 +189,8 @@ def test_security_group_allows_what_it_says_and_nothing_else(town: Town) -> None
     assert not answers(h2, h1, "10.96.1.2", 81)
 
 
-def test_security_group_rule_that_comes_is_taken_up_on_a_nudge(town: Town) -> None:
-    """The rule holds a moment after Neutron has told of it; a nudge about another group wakes nobody."""
+def test_new_security_group_rule_applies_after_a_notification(town: Town) -> None:
+    """A notification about an unrelated group triggers no sync."""
     neutron, h1 = town.neutrons["three"], town.host("three", "h1")
     assert not answers("", h1, "10.96.3.2", 443)
     neutron.rule("web", "tcp", 443, remote_ip_prefix="10.98.0.0/16")
@@ -209,8 +209,8 @@ def nudge(town: Town, site: str, words: str) -> None:
         line.sendto(words.encode(), str(town.sites[site].run / "net.nudge"))
 
 
-def test_stranger_at_the_edge_and_a_borrowed_address_are_dropped(town: Town) -> None:
-    """An interface that no port explains, and a host that takes its neighbour's address, reach nobody."""
+def test_unknown_interface_and_spoofed_address_are_dropped(town: Town) -> None:
+    """An interface without a Neutron port and a host using its neighbor's address reach nothing."""
     host, edge = town.host("two", "h2"), town.sites["two"].edge
     ip("-n", host, "address", "add", "10.96.2.9/26", "dev", "eth0")
     try:
@@ -244,8 +244,8 @@ def tap_of(town: Town, edge: str, bridge: str) -> bool:
     )
 
 
-def test_floating_address_leads_to_its_host(town: Town) -> None:
-    """The address answers from outside and from another site, where the rules of the host hold."""
+def test_floating_ip_reaches_its_host(town: Town) -> None:
+    """The address is reachable from outside and from another site, subject to the host's rules."""
     h1 = town.host("one", "h1")
 
     assert latency("", "10.97.1.9") is not None
@@ -254,8 +254,8 @@ def test_floating_address_leads_to_its_host(town: Town) -> None:
     assert near(latency(town.host("two", "h2"), "10.97.1.9"), 20)
 
 
-def test_unknown_target_is_refused_with_the_names_there_are(town: Town) -> None:
-    """A name that does not exist changes nothing and tells what exists."""
+def test_unknown_target_is_refused_with_the_valid_names(town: Town) -> None:
+    """An unknown name changes nothing, and the error lists the valid names."""
     with pytest.raises(WrongUsage) as told:
         cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-white",)))
 
@@ -272,8 +272,8 @@ def govcloud(town: Town, tmp_path: Path) -> tuple[Govcloud, Path]:
     return Govcloud(tmp_path / "home", town.place.clouds_yaml, GOVCLOUD_LAB_ROOT=labs), path
 
 
-def test_commands_that_cut_slow_and_heal_are_seen_in_status(govcloud: tuple[Govcloud, Path]) -> None:
-    """Each command tells what is in force, and status shows it on the lines."""
+def test_cut_slow_and_heal_are_shown_in_status(govcloud: tuple[Govcloud, Path]) -> None:
+    """Each command prints the active faults, and `lab status` shows them on the links."""
     run, path = govcloud
     run.run("lab", "cut", path, "--carrier", "green")
     slowed = run.run("lab", "slow", path, "--link", "one-two-red", "--latency", "15", "--loss", "2", "--json")
@@ -294,8 +294,8 @@ def test_commands_that_cut_slow_and_heal_are_seen_in_status(govcloud: tuple[Govc
 
 
 @pytest.mark.parametrize("words", ["cut", "slow --site one", "slow --latency 5", "cut --host nobody", "cut --site six"])
-def test_commands_without_a_target_or_a_measure_are_wrong_usage(govcloud: tuple[Govcloud, Path], words: str) -> None:
-    """What is missing or unknown is told, and nothing is cut."""
+def test_command_without_target_or_amount_is_a_usage_error(govcloud: tuple[Govcloud, Path], words: str) -> None:
+    """The error includes a fix, and no link is cut."""
     run, path = govcloud
     verb, *rest = words.split()
 
@@ -303,8 +303,8 @@ def test_commands_without_a_target_or_a_measure_are_wrong_usage(govcloud: tuple[
     assert {line.state for line in read_link_statuses(RUN_DIR / "wiretown")} == {"up"}
 
 
-def test_raise_after_kill_of_everything_repairs_it_and_keeps_the_fault(town: Town) -> None:
-    """Agents and lines killed: raised again they serve, what was cut is still cut, and a third raise does nothing."""
+def test_restart_after_kill_repairs_the_network_and_keeps_faults(town: Town) -> None:
+    """Killed agents and links are restarted, the cut stays active, and another start does nothing."""
     cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-red",)))
     wiring = read_wiring(town.place.run)
     locks = [*map(wiring.lock_path, wiring.links), *(site.run / "net.lock" for site in town.sites.values())]
@@ -323,7 +323,7 @@ def test_raise_after_kill_of_everything_repairs_it_and_keeps_the_fault(town: Tow
 
 
 def test_down_leaves_nothing_of_the_network(tmp_path: Path, town: Town) -> None:
-    """Every process, namespace, interface and route of the lab is gone; those of another lab are not touched."""
+    """Every process, namespace, interface and route of the lab is removed; other labs are not touched."""
     other = LabLayout("othertown", tmp_path / "lab", tmp_path, RUN_DIR / "othertown", tmp_path / "clouds.yaml")
     pair = {name: town.cloud.sites[name] for name in ("one", "two")}
     cloud = town.cloud.model_copy(update={"cloud": "othertown", "sites": pair, "links": town.cloud.links[:1]})

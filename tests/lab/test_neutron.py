@@ -1,4 +1,4 @@
-"""What is changed through the network API of a real OpenStack changes the network of a booted server."""
+"""Changes made through a real Neutron API take effect on the network of a booted server."""
 
 from __future__ import annotations
 
@@ -100,15 +100,15 @@ def street(testcity: TestCity) -> Iterator[Street]:
         connection.close()
 
 
-def test_server_is_reached_as_its_security_group_says(street: Street) -> None:
-    """Echoes come back to the operator's seat and to the seat inside; no port is open yet."""
+def test_server_is_reachable_as_its_security_group_allows(street: Street) -> None:
+    """Pings from the operator and from the site's workstation succeed; no TCP port is open yet."""
     assert latency("", street.address) is not None
     assert latency(street.site.seat, street.address) is not None
     assert not street.reached(22)
 
 
-def test_rule_that_is_made_and_taken_away_is_followed(street: Street) -> None:
-    """Neutron tells the edge at once: the port opens, and shuts again."""
+def test_added_and_removed_rule_takes_effect(street: Street) -> None:
+    """Neutron notifies the edge agent immediately, so the port opens and closes again."""
     rule = street.open(8443)
     assert eventually(lambda: street.reached(8443))
 
@@ -117,8 +117,8 @@ def test_rule_that_is_made_and_taken_away_is_followed(street: Street) -> None:
     assert eventually(lambda: not street.reached(8443))
 
 
-def test_floating_address_that_is_bound_and_unbound_is_followed(street: Street) -> None:
-    """The address leads to the server while it is bound."""
+def test_floating_ip_association_takes_effect(street: Street) -> None:
+    """The address reaches the server only while it is associated."""
     address = street.network.create_ip(floating_network_id=street.outer.id, port_id=street.port.id)
     where = address.floating_ip_address
     assert eventually(lambda: latency("", where) is not None)
@@ -128,8 +128,8 @@ def test_floating_address_that_is_bound_and_unbound_is_followed(street: Street) 
     assert eventually(lambda: silent("", where))
 
 
-def test_second_address_of_a_port_is_allowed_by_its_pair_only(street: Street) -> None:
-    """A server may use another address once the port says so: what a moving address needs."""
+def test_second_address_needs_an_allowed_address_pair(street: Street) -> None:
+    """A server may use another address once its port allows it, as a virtual IP requires."""
     moving = f"{INNER}.40"
     ip("-n", street.host, "address", "add", f"{moving}/32", "dev", "eth0")
     assert silent("", moving)
@@ -140,8 +140,8 @@ def test_second_address_of_a_port_is_allowed_by_its_pair_only(street: Street) ->
     ip("-n", street.host, "address", "delete", f"{moving}/32", "dev", "eth0")
 
 
-def test_network_of_a_server_that_is_gone_is_no_longer_announced(street: Street, testcity: TestCity) -> None:
-    """Without its interface the router and the operator's way to the subnet go; they come back with it."""
+def test_subnet_of_a_removed_server_is_no_longer_announced(street: Street, testcity: TestCity) -> None:
+    """The router and the route to the subnet disappear with the interface and return with it."""
     edge = street.site.edge
     ip("-n", edge, "link", "delete", tap_name(street.port.id))
     sync(str(street.site.run / "net.sock"))

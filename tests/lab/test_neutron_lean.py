@@ -1,4 +1,4 @@
-"""Neutron answers as it does elsewhere, though it reads less: what it tells of a change is what is read later."""
+"""The lab's optimized Neutron returns the same data for a change as for a later read."""
 
 from __future__ import annotations
 
@@ -74,8 +74,8 @@ def lasting(document: Document) -> Document:
     }
 
 
-def test_what_is_told_of_a_new_object_is_what_is_read(site: Site) -> None:
-    """Also of one that has others hanging on it from the start, of which nothing is read where there is none."""
+def test_create_response_equals_a_later_read(site: Site) -> None:
+    """This includes objects that are created with child objects."""
     network, subnet = make_subnet(site, "10.1.0.0/24")
     group = site.make("security-group", name="lean")
     pair = {"ip_address": "10.1.0.99"}
@@ -93,8 +93,8 @@ def test_what_is_told_of_a_new_object_is_what_is_read(site: Site) -> None:
     assert plain["allowed_address_pairs"] == []
 
 
-def test_router_is_told_with_its_gateway(site: Site) -> None:
-    """Each step of a call sees what the one before has written, and its port knows whose it is."""
+def test_router_response_includes_its_gateway(site: Site) -> None:
+    """Each step of a call sees the writes of the previous one, and the gateway port has its owner."""
     edge, outside = make_subnet(site, "198.51.100.0/24", **{"router:external": True})
     _, inside = make_subnet(site, "10.2.0.0/24")
     router = site.make("router", name="lean", external_gateway_info={"network_id": edge["id"]})
@@ -109,8 +109,8 @@ def test_router_is_told_with_its_gateway(site: Site) -> None:
     assert site.read("router", router["id"])["external_gateway_info"] is None
 
 
-def test_each_port_has_an_address_of_its_own(site: Site) -> None:
-    """All that are free are given, then none."""
+def test_each_port_gets_a_unique_address(site: Site) -> None:
+    """Every free address is allocated, and then creation fails."""
     network, _ = make_subnet(site, "10.3.0.0/29")
     given = {site.make("port", network_id=network["id"])["fixed_ips"][0]["ip_address"] for _ in range(5)}
 
@@ -118,8 +118,8 @@ def test_each_port_has_an_address_of_its_own(site: Site) -> None:
     assert site.refused("port", network_id=network["id"]) == "IpAddressGenerationFailure"
 
 
-def test_port_can_change_hands(site: Site) -> None:
-    """Only who is told to own what he owns already is not written down again."""
+def test_port_owner_can_be_changed(site: Site) -> None:
+    """The write is skipped only when the owner stays the same."""
     network, _ = make_subnet(site, "10.4.0.0/24")
     port = site.make("port", network_id=network["id"], device_id="one", device_owner="lean:one")
 

@@ -1,4 +1,4 @@
-"""Every resource type at a real site: made, read, compared, found, changed and deleted, as openstacksdk sees it."""
+"""Creating, reading, diffing, finding, updating and deleting every resource type at a real site."""
 
 from __future__ import annotations
 
@@ -51,13 +51,13 @@ def seen(world: World, case: Case, id_: str) -> Any:
 
 
 def test_every_type_has_a_case() -> None:
-    """No type goes untried."""
+    """No resource type is left untested."""
     assert sorted(case.type for case in CASES) == sorted(KINDS)
 
 
 @ROWS
-def test_object_lives_as_its_inputs_say(world: World, case: Case) -> None:
-    """From its creation to its deletion, seen with another client at each step."""
+def test_resource_lifecycle_follows_its_inputs(world: World, case: Case) -> None:
+    """Each step from creation to deletion is verified with openstacksdk."""
     provider = world.provider
     began = time.time()
     found, inputs = create(world, case)
@@ -122,13 +122,13 @@ def _gone(world: World, case: Case, found: CloudObject, inputs: dict[str, Any]) 
 
 @pytest.mark.parametrize("case", NO_UPDATE, ids=lambda case: case.type.rsplit(":", 1)[1])
 def test_type_without_update_is_replaced_for_every_change(case: Case) -> None:
-    """A type that has no case of an update has nothing to update in place, but what only concerns its deletion."""
+    """A type without an update case can update in place only the properties that affect its deletion."""
     kind = KINDS[case.type]
     assert {row.name for row in kind.properties if not row.force_new} <= {"device"}
 
 
-def test_project_takes_its_default_group_along(world: World) -> None:
-    """Neutron makes a group `default` for each project that it hears of, and would keep it for ever."""
+def test_deleting_a_project_deletes_its_default_security_group(world: World) -> None:
+    """Neutron creates a `default` group for each project and never deletes it by itself."""
     found = world.make("openstack:identity/project:Project", name=world.name("grouped"))
     # Listing a project's groups is what makes Neutron make the default one.
     assert [group.name for group in world.see.network.security_groups(project_id=found.id)] == ["default"]
@@ -138,7 +138,7 @@ def test_project_takes_its_default_group_along(world: World) -> None:
 
 
 def test_server_is_resized_in_place(world: World) -> None:
-    """Resize and confirm, and once more for a run that was interrupted between the two."""
+    """A run that was interrupted between resize and confirm is completed too."""
     type_ = "openstack:compute/instance:Instance"
     small, large = world.flavors
     inputs = {"flavorId": small, "imageId": world.image, "networks": [{"uuid": world.network}] if world.subnet else []}
@@ -156,8 +156,8 @@ def test_server_is_resized_in_place(world: World) -> None:
         world.provider.delete(type_, found.id, checked, found.outputs, SECONDS)
 
 
-def test_server_that_no_host_can_take_fails_with_novas_reason(world: World) -> None:
-    """And is not left behind."""
+def test_unschedulable_server_fails_with_novas_reason(world: World) -> None:
+    """The failed server is deleted."""
     type_ = "openstack:compute/instance:Instance"
     huge = world.make("openstack:compute/flavor:Flavor", name=world.name("huge"), ram=2**30, vcpus=1, disk=1)
     inputs = {
@@ -172,7 +172,7 @@ def test_server_that_no_host_can_take_fails_with_novas_reason(world: World) -> N
 
 
 def test_name_taken_is_refused_with_the_apis_message(world: World) -> None:
-    """Somebody else's project of the same name is neither changed nor taken over."""
+    """Another owner's project with the same name is neither changed nor adopted."""
     theirs = world.see.identity.create_project(name=world.name("theirs"), description="theirs")
     try:
         checked = world.check("openstack:identity/project:Project", {"name": world.name("theirs")})
@@ -184,8 +184,8 @@ def test_name_taken_is_refused_with_the_apis_message(world: World) -> None:
         world.see.identity.delete_project(theirs.id)
 
 
-def test_changed_by_hand_is_seen_and_put_right(world: World) -> None:
-    """Drift: read, compare, update."""
+def test_manual_change_is_detected_and_reverted(world: World) -> None:
+    """Read, diff and update together repair drift."""
     type_ = "openstack:networking/network:Network"
     checked = world.check(type_, {"name": world.name("drift"), "description": "ours", "tags": ["a"]})
     found = world.provider.create(type_, checked, SECONDS)
@@ -201,15 +201,15 @@ def test_changed_by_hand_is_seen_and_put_right(world: World) -> None:
 
 
 def test_private_key_made_by_nova_belongs_to_its_public_key(world: World) -> None:
-    """The create answer is the only place that it is told."""
+    """Only the create response contains the private key."""
     found = world.make("openstack:compute/keypair:Keypair", name=world.name("made"))
     private = serialization.load_pem_private_key(found.outputs["privateKey"].encode(), password=None)
     public = private.public_key().public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH)
     assert found.outputs["publicKey"].startswith(public.decode())
 
 
-def test_create_costs_as_many_calls_as_the_apis_ask_for(world: World) -> None:
-    """No redundant reading: the create answer gives the outputs."""
+def test_create_makes_no_redundant_api_calls(world: World) -> None:
+    """The outputs come from the create response, without another read."""
     role = _case("role:").type
     world.provider.find(role, world.check(role, {"name": world.name("nobody")}), frozenset(), SECONDS)  # logs in
     for case, calls in ((_case("groupV3"), 1), (_case("role:"), 1), (_case("secGroupRule"), 1), (_case("router:"), 2)):

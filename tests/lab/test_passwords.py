@@ -10,26 +10,26 @@ from pathlib import Path
 from lab.passwords import ensure_passwords, generate_fernet_key, keystone_hash, write_private
 
 
-def test_keep_passwords_second_call_returns_the_same(tmp_path: Path) -> None:
-    """Passwords are made once per lab."""
+def test_passwords_are_stable_within_a_lab(tmp_path: Path) -> None:
+    """Passwords are generated once per lab."""
     assert ensure_passwords(tmp_path) == ensure_passwords(tmp_path)
 
 
-def test_keep_passwords_other_lab_differs(tmp_path: Path) -> None:
+def test_passwords_differ_between_labs(tmp_path: Path) -> None:
     """Two labs never share a password."""
     (tmp_path / "other").mkdir()
 
     assert ensure_passwords(tmp_path).admin != ensure_passwords(tmp_path / "other").admin
 
 
-def test_passwords_repr_shows_none(tmp_path: Path) -> None:
+def test_repr_hides_the_passwords(tmp_path: Path) -> None:
     """A traceback or log line must not show them."""
     passwords = ensure_passwords(tmp_path)
 
     assert passwords.admin not in repr(passwords)
 
 
-def test_write_private_replaces_an_open_file_with_a_closed_one(tmp_path: Path) -> None:
+def test_write_private_tightens_file_permissions(tmp_path: Path) -> None:
     """Only the owner can read the file, whatever its mode was before."""
     path = tmp_path / "secret"
     path.write_text("old")

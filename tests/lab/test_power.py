@@ -1,4 +1,4 @@
-"""Which sites lose their power."""
+"""Selecting the sites to power off or on."""
 
 from __future__ import annotations
 
@@ -25,29 +25,29 @@ def city() -> Cloud:
     return cloud.model_copy(update={"sites": sites})
 
 
-def test_sites_of_a_feed_are_all_that_hang_on_it(city: Cloud) -> None:
-    """Sites that share a feed fail together; the others go on."""
+def test_power_feed_selects_all_its_sites(city: Cloud) -> None:
+    """Sites that share a feed fail together; the others are not selected."""
     assert resolve_sites(city, PowerTargets(feeds=("grid",))) == ("east", "west")
     assert resolve_sites(city, PowerTargets(feeds=("coast",))) == ("far",)
 
 
-def test_sites_of_names_and_feeds_come_once_in_the_files_order(city: Cloud) -> None:
-    """A site named twice is one site."""
+def test_selected_sites_are_unique_and_in_topology_order(city: Cloud) -> None:
+    """A site that is selected twice appears once."""
     assert resolve_sites(city, PowerTargets(sites=("far", "west"), feeds=("grid",))) == ("east", "west", "far")
 
 
 @pytest.mark.parametrize("targets", [PowerTargets(sites=("grid",)), PowerTargets(feeds=("east",))])
-def test_sites_of_an_unknown_name_is_refused(city: Cloud, targets: PowerTargets) -> None:
-    """A feed is no site, and a site no feed."""
+def test_unknown_site_or_feed_is_refused(city: Cloud, targets: PowerTargets) -> None:
+    """A feed name is not accepted as a site, nor a site name as a feed."""
     with pytest.raises(WrongUsage) as caught:
         resolve_sites(city, targets)
     assert caught.value.code == "lab-target-unknown"
 
 
-def test_site_that_does_not_come_back_is_still_without_power(
+def test_site_that_fails_to_start_stays_powered_off(
     city: Cloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Who asks again is not told that it was healed."""
+    """The site is recorded as powered on only after it has started."""
     place = LabLayout(city.name, tmp_path / "lab", tmp_path / "cache", tmp_path / "run", tmp_path / "clouds.yaml")
     place.run.mkdir()
     write_powered_off(place, {"east": True, "far": True})

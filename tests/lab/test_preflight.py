@@ -1,4 +1,4 @@
-"""Preflight at a real site: it passes, a small server proves it, and nothing stays behind."""
+"""Preflight at a real site: its findings, its trial server, and that it leaves nothing behind."""
 
 from __future__ import annotations
 
@@ -57,8 +57,8 @@ def flight(testcity: TestCity, tmp_path: Path) -> Flight:
     return Flight(tmp_path, testcity)
 
 
-def test_preflight_of_a_lab_fails_nowhere(flight: Flight) -> None:
-    """Neutron tells of no physical network there; packages are this machine's matter."""
+def test_preflight_passes_on_a_lab_site(flight: Flight) -> None:
+    """P04 is unknown because Neutron lists no physical network; P10 depends on this machine."""
     found = flight.verdicts(flight.govcloud.run("preflight", flight.path, "--json", expect=None))
     del found["P10"]
     assert {check for check, verdict in found.items() if verdict != "pass"} == {"P04"}
@@ -66,8 +66,8 @@ def test_preflight_of_a_lab_fails_nowhere(flight: Flight) -> None:
     assert flight.left() == []
 
 
-def test_deploy_where_the_vlan_is_taken_ends_before_its_first_change(flight: Flight) -> None:
-    """Preflight names the network in the way; deploy says the same with exit code 4 and makes nothing."""
+def test_deploy_with_a_used_vlan_is_refused_before_any_change(flight: Flight) -> None:
+    """Preflight names the conflicting network; deploy does too, exits with 4 and creates nothing."""
     (vlan,) = edge_vlans("flighttown", ["edge"]).values()
     segment = {"provider_network_type": "vlan", "provider_physical_network": "public"}
     taken = flight.connection.network.create_network(name="office", provider_segmentation_id=vlan, **segment)
@@ -108,8 +108,8 @@ def lacking(connection: census.Connection, taken: str) -> Iterator[None]:
         network.delete_network(office)
 
 
-def test_site_that_lacks_everything_is_told_so_at_once_and_built_when_it_has_it(flight: Flight) -> None:
-    """One message for each; deploy says the same, makes nothing, and the rerun completes."""
+def test_all_missing_prerequisites_are_reported_at_once(flight: Flight) -> None:
+    """Preflight and deploy report each problem once, and the rerun completes after they are fixed."""
     good = town.changed(flight.content, ("departments/bureau/applications/desk/template", "pair"))
     site = f"sites/{flight.site}"
     wrong = (
@@ -145,8 +145,8 @@ def test_site_that_lacks_everything_is_told_so_at_once_and_built_when_it_has_it(
     assert flight.left() == []
 
 
-def test_trial_that_was_killed_is_cleared_by_the_next(flight: Flight) -> None:
-    """After kill -9 a server stays; the next try removes it, proves the site and leaves nothing."""
+def test_killed_trial_is_cleaned_up_by_the_next(flight: Flight) -> None:
+    """SIGKILL leaves a server; the next trial removes it, passes and leaves nothing."""
     first = flight.govcloud.start("preflight", flight.path, "--try", "--json")
     first.told(WAITING)
     first.signal(signal.SIGKILL)
@@ -162,8 +162,8 @@ def test_trial_that_was_killed_is_cleared_by_the_next(flight: Flight) -> None:
     print(f"a server built, entered and taken away: {ended.seconds:.0f} s")
 
 
-def test_trial_interrupted_leaves_nothing(flight: Flight) -> None:
-    """Ctrl-C ends with 130, after everything is taken away."""
+def test_interrupted_trial_leaves_nothing(flight: Flight) -> None:
+    """Ctrl-C exits with 130 after the cleanup."""
     started = flight.govcloud.start("preflight", flight.path, "--try")
     started.told(WAITING)
     started.signal(signal.SIGINT)

@@ -1,4 +1,4 @@
-"""Finding processes by what the kernel knows."""
+"""Finding processes and lock holders through the kernel."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def keeper(tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
         process.kill()
 
 
-def test_holder_free_file_is_none(tmp_path: Path) -> None:
+def test_unlocked_file_has_no_holder(tmp_path: Path) -> None:
     """Neither a missing nor an unlocked file has a holder."""
     (tmp_path / "free").touch()
 
@@ -39,27 +39,27 @@ def test_holder_free_file_is_none(tmp_path: Path) -> None:
     assert lock_holder(tmp_path / "missing") is None
 
 
-def test_holder_locked_file_is_its_process(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
-    """The kernel names the process that keeps the lock."""
+def test_locked_file_reports_its_holder(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
+    """The kernel reports the process that holds the lock."""
     assert lock_holder(tmp_path / "lock") == keeper.pid
 
 
-def test_holder_after_kill_is_none(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
-    """A killed process leaves no lock behind, and kill returns only then."""
+def test_killed_process_holds_no_lock(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
+    """The kill returns only after the lock is released."""
     kill_processes({keeper.pid})
 
     assert not is_alive(keeper.pid)
     assert lock_holder(tmp_path / "lock") is None
 
 
-def test_locked_by_another_is_refused_with_its_pid(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
-    """The message names who is at work."""
+def test_held_lock_is_refused_with_the_holders_pid(tmp_path: Path, keeper: subprocess.Popen[str]) -> None:
+    """The error names the process that holds the lock."""
     with pytest.raises(GateRefused, match=f"pid {keeper.pid}"), file_lock(tmp_path / "lock"):
         pass
 
 
-def test_locked_file_its_holder_deleted_is_taken_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A lock on a file that no longer has a name keeps nobody else out."""
+def test_lock_file_deleted_by_its_holder_is_recreated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A lock on a deleted file would exclude no other process."""
     path, lockf = tmp_path / "lock", fcntl.lockf
     asked: list[int] = []
 
@@ -75,8 +75,8 @@ def test_locked_file_its_holder_deleted_is_taken_anew(tmp_path: Path, monkeypatc
     assert len(asked) == 2
 
 
-def test_command_line_amid_exec_waits_for_the_words() -> None:
-    """A parent goes on before the kernel shows its child's words: seen at once, about every third has none yet."""
+def test_command_line_waits_for_exec_to_finish() -> None:
+    """The kernel can show an empty command line for a child that has just been started."""
     for _ in range(40):
         with subprocess.Popen(["govlab nova", "60"], executable="/bin/sleep") as process:
             words = command_line(process.pid)
@@ -84,8 +84,8 @@ def test_command_line_amid_exec_waits_for_the_words() -> None:
         assert words == "govlab nova 60 "
 
 
-def test_command_line_of_the_dead_is_empty_at_once() -> None:
-    """A process that ended and was not waited for has no words and costs no time."""
+def test_command_line_of_a_zombie_is_empty_immediately() -> None:
+    """No time is spent waiting for a process that has already exited."""
     with subprocess.Popen(["/bin/true"], stdout=subprocess.PIPE) as process:
         os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
         began = time.monotonic()
@@ -93,8 +93,8 @@ def test_command_line_of_the_dead_is_empty_at_once() -> None:
     assert time.monotonic() - began < 0.5
 
 
-def test_of_lab_leaves_strangers_alone(tmp_path: Path) -> None:
-    """A shell or editor with a file of the lab open is not the lab's; a service of it is."""
+def test_lab_processes_exclude_unrelated_ones(tmp_path: Path) -> None:
+    """A shell or editor with a lab file open does not belong to the lab, but a lab service does."""
     stranger = [sys.executable, "-c", "import time; time.sleep(60)", f"{tmp_path}/log"]
     service = ["govlab nova", *stranger[1:]]
     with subprocess.Popen(stranger) as one, subprocess.Popen(service, executable=sys.executable) as two:
@@ -111,7 +111,7 @@ SIT = "import os,sys,time; os.chroot(sys.argv[1]); print('sitting', flush=True);
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its root directory")
 @pytest.mark.parametrize(("root", "ours"), [("/", True), ("/tmp", False)])
-def test_of_lab_process_under_another_root_is_not_ours(tmp_path: Path, root: str, *, ours: bool) -> None:
+def test_lab_processes_exclude_those_under_another_root(tmp_path: Path, root: str, *, ours: bool) -> None:
     """The same path in a container is another lab, which `lab down` must leave alone."""
     words = [f"govlab nova {tmp_path}/", "-c", SIT, root]
     with subprocess.Popen(words, executable=sys.executable, stdout=subprocess.PIPE, text=True) as process:

@@ -1,4 +1,4 @@
-"""What a lab goes by until it is told otherwise."""
+"""Settings that persist between `lab up` runs."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ def place(tmp_path: Path) -> LabLayout:
     return replace(resolve_layout("testcity", {}), root=tmp_path, run=tmp_path)
 
 
-def test_keep_boot_untold_is_services(place: LabLayout) -> None:
-    """A city has hundreds of servers; only those that carry a service boot."""
+def test_boot_mode_defaults_to_services(place: LabLayout) -> None:
+    """A cloud has hundreds of servers, so only those that run a service boot."""
     assert resolve_boot_mode(place, None) == "services"
 
 
-def test_keep_boot_goes_by_what_was_told_last(place: LabLayout) -> None:
-    """`lab up --boot all` holds for every later `lab up`, until told otherwise."""
+def test_last_boot_mode_is_remembered(place: LabLayout) -> None:
+    """`lab up --boot all` applies to every later `lab up` until it is changed."""
     resolve_boot_mode(place, "all")
 
     assert resolve_boot_mode(place, None) == "all"
@@ -32,8 +32,8 @@ def test_keep_boot_goes_by_what_was_told_last(place: LabLayout) -> None:
     assert resolve_boot_mode(place, None) == "services"
 
 
-def test_dark_is_what_was_written(place: LabLayout) -> None:
-    """No site is dark at first."""
+def test_powered_off_sites_are_persisted(place: LabLayout) -> None:
+    """Initially no site is powered off."""
     assert read_powered_off(place) == {}
     write_powered_off(place, {"east": True})
     assert read_powered_off(place) == {"east": True}

@@ -1,4 +1,4 @@
-"""The way into a host or a site."""
+"""Building the command that opens a shell in a host or a site."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ def place(tmp_path: Path) -> LabLayout:
 
 
 @pytest.mark.parametrize("name", ["db-1", "east/db-1", "east"])
-def test_way_in_to_what_is_off_says_how_to_start_it(place: LabLayout, name: str) -> None:
-    """A host without a process and a site without a seat are not entered."""
+def test_shell_in_a_stopped_target_says_how_to_start_it(place: LabLayout, name: str) -> None:
+    """A host without a process and a site without a workstation are refused."""
     with pytest.raises(OutsideFailed) as failed:
         build_shell_argv(read_city(), place, name, [])
     assert failed.value.code == "lab-target-not-running"
@@ -35,8 +35,8 @@ def test_way_in_to_what_is_off_says_how_to_start_it(place: LabLayout, name: str)
     assert failed.value.fix.en
 
 
-def test_way_in_to_an_unknown_name_lists_the_hosts(place: LabLayout) -> None:
-    """Who mistypes sees the names."""
+def test_shell_with_an_unknown_name_lists_the_hosts(place: LabLayout) -> None:
+    """The error lists the valid names."""
     with pytest.raises(WrongUsage) as refused:
         build_shell_argv(read_city(), place, "db-2", [])
 

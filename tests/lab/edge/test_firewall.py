@@ -1,4 +1,4 @@
-"""Security groups as nft text; the golden file is what nft is given."""
+"""Rendering security groups as nftables rules."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ GOLDEN = Path(__file__).parents[2] / "golden" / "lab" / "groups.nft"
 
 
 def test_render_small_site_is_the_golden_text() -> None:
-    """Two hosts of one group; GOVCLOUD_GOLDEN=1 writes the file anew."""
+    """Two hosts share one group; GOVCLOUD_GOLDEN=1 rewrites the golden file."""
     text = render_security_groups(read(small_site(), "h1", "h2"))
     if os.environ.get("GOVCLOUD_GOLDEN"):
         GOLDEN.parent.mkdir(parents=True, exist_ok=True)
@@ -28,8 +28,8 @@ def test_render_small_site_is_the_golden_text() -> None:
     assert text == GOLDEN.read_text(encoding="utf-8")
 
 
-def test_render_without_hosts_shuts_every_tap() -> None:
-    """An interface that nobody knows is shut, also when nobody is known."""
+def test_render_without_hosts_blocks_every_tap() -> None:
+    """Unknown interfaces are blocked even when there are no known hosts."""
     text = render_security_groups(NeutronSnapshot())
 
     assert text.count('"tap*" drop') == 4
@@ -39,7 +39,7 @@ def test_render_without_hosts_shuts_every_tap() -> None:
 
 
 def test_render_group_without_members_opens_nothing() -> None:
-    """A rule for a group that has no member matches nobody, not everybody."""
+    """A rule for an empty group matches no address, rather than every address."""
     neutron = small_site()
     neutron.rows["ports"] = [
         row for row in neutron.rows["ports"] if neutron.id("clients") not in row["security_groups"]
@@ -50,8 +50,8 @@ def test_render_group_without_members_opens_nothing() -> None:
     assert "dport 80" not in text
 
 
-def test_render_port_without_security_is_known_and_free() -> None:
-    """Port security off: the interface is not shut, and no rule holds it."""
+def test_port_without_port_security_is_unfiltered() -> None:
+    """The interface is not blocked, and no rule applies to it."""
     neutron = small_site()
     for row in neutron.rows["ports"]:
         row["port_security_enabled"] = False
@@ -76,7 +76,7 @@ CASES = (
 
 @pytest.mark.parametrize(("row", "match"), CASES, ids=lambda case: case if isinstance(case, str) else "")
 def test_render_rule_of_each_kind_has_its_match(row: dict[str, object], match: str) -> None:
-    """Protocols by name and number, ports, ranges and ICMP types."""
+    """Protocols by name and number, ports, ranges and ICMP types are all rendered."""
     neutron = small_site()
     neutron.rows["security-group-rules"] = []
     neutron.rule("web", **{**row, "remote_ip_prefix": "10.1.0.0/16"})  # type: ignore[arg-type]  # rows of Neutron
@@ -93,10 +93,10 @@ def test_render_rule_of_each_kind_has_its_match(row: dict[str, object], match: s
     st.sampled_from(["ingress", "egress"]),
     st.sets(st.sampled_from(["h1", "h2", "idle"])),
 )
-def test_render_of_any_rules_is_what_nft_takes(
+def test_nft_accepts_any_rendered_rules(
     cases: list[tuple[dict[str, object], str]], prefix: str | None, direction: str, hosts: set[str]
 ) -> None:
-    """The text is a script that nft finds nothing wrong with."""
+    """The rendered script passes nft's check."""
     neutron = small_site()
     for row, _ in cases:
         neutron.rule("web", **{**row, "remote_ip_prefix": prefix, "direction": direction})  # type: ignore[arg-type]  # rows of Neutron

@@ -1,4 +1,4 @@
-"""From Neutron's picture to what must be there."""
+"""Planning a site's bridges, routers and routes from a Neutron snapshot."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ def plan(neutron: Neutron, *names: str) -> SiteNetworkPlan:
 
 
 def test_plan_without_hosts_is_empty() -> None:
-    """No booted server, no bridge, no router, nothing announced."""
+    """Without a booted server there is no bridge, router or announced route."""
     assert plan(small_site()) == SiteNetworkPlan()
 
 
-def test_plan_one_host_makes_one_router_although_the_site_has_two() -> None:
-    """Only what leads to the host is made: its bridge, the external one, the router between."""
+def test_plan_has_only_the_router_that_a_host_needs() -> None:
+    """Only the host's bridge, the external bridge and the router between them are planned."""
     neutron = small_site()
     made = plan(neutron, "h1")
 
@@ -30,7 +30,7 @@ def test_plan_one_host_makes_one_router_although_the_site_has_two() -> None:
 
 
 def test_plan_edge_is_the_gateway_of_external_networks_only() -> None:
-    """The tenant's gateway is the router's leg, the router's gateway is the edge."""
+    """The tenant's gateway is the router, and the router's gateway is the edge."""
     neutron = small_site()
     made = plan(neutron, "h1")
     legs = {leg.device[:2]: leg for leg in made.routers[0].interfaces}
@@ -42,15 +42,15 @@ def test_plan_edge_is_the_gateway_of_external_networks_only() -> None:
 
 
 def test_plan_routed_tenant_is_announced_with_the_external_network() -> None:
-    """A router that does not translate makes its subnets known by their own addresses."""
+    """A router without SNAT announces its subnets."""
     made = plan(small_site(), "h1")
 
     assert made.routes == {"10.96.1.0/26": "10.97.1.5"}
     assert made.announced == ("10.96.1.0/26", "10.97.1.0/24")
 
 
-def test_plan_translating_router_announces_no_tenant() -> None:
-    """Behind a router that translates nothing is known by its own address."""
+def test_snat_router_announces_no_tenant_subnet() -> None:
+    """Addresses behind a router with SNAT are not routed."""
     neutron = small_site()
     neutron.rows["routers"][0]["external_gateway_info"]["enable_snat"] = True
     made = plan(neutron, "h1")
@@ -59,8 +59,8 @@ def test_plan_translating_router_announces_no_tenant() -> None:
     assert "snat to 10.97.1.5" in made.routers[0].nat
 
 
-def test_plan_floating_address_is_on_the_gateway_and_translated_both_ways() -> None:
-    """The router answers for the address and puts it in place of the host's."""
+def test_floating_ip_is_on_the_gateway_with_nat_both_ways() -> None:
+    """The router holds the address and translates it to and from the host's."""
     router = plan(small_site(), "h1").routers[0]
     outer = next(leg for leg in router.interfaces if leg.device.startswith("qg"))
 
@@ -70,7 +70,7 @@ def test_plan_floating_address_is_on_the_gateway_and_translated_both_ways() -> N
 
 
 def test_plan_two_routers_with_one_subnet_announces_the_first() -> None:
-    """Overlapping tenants are not sent to both."""
+    """Of two overlapping tenant subnets, only the first is routed."""
     neutron = small_site()
     neutron.rows["subnets"][1]["cidr"] = "10.96.1.0/26"
     neutron.port("twin", "other", "10.96.1.2", "compute:nova", "server-4", "web")

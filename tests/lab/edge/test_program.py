@@ -1,4 +1,4 @@
-"""What a plan makes of a site's edge, in a namespace of its own."""
+"""Applying a plan to a site's edge, in a separate namespace."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ def edge() -> Iterator[str]:
 
 
 @pytest.mark.lab
-def test_network_that_replaces_one_with_its_addresses_has_the_routes(edge: str) -> None:
-    """The bridge of the former network has no host behind it; a route over it leads nowhere."""
+def test_replacement_network_with_the_same_addresses_gets_the_routes(edge: str) -> None:
+    """Routes through the old network's bridge would reach no host."""
     programmer = NetworkConfigurator(edge, f"{edge}.")
     routes = {"10.99.2.0/24": "10.99.1.9"}
     for bridge in ("br-former", "br-new"):

@@ -1,4 +1,4 @@
-"""Reading what booted servers need, and no more."""
+"""Reading from Neutron only what booted servers need."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ from lab.edge.snapshot import NeutronSnapshot, tap_name
 from tests.lab.edge.town import SERVER, read, small_site
 
 
-def test_read_without_taps_asks_nothing() -> None:
-    """A city that nobody booted costs its Neutron nothing."""
+def test_read_without_taps_makes_no_request() -> None:
+    """Neutron is not queried when no server is booted."""
     neutron = small_site()
 
     assert read(neutron) == NeutronSnapshot()
     assert neutron.asked == 0
 
 
-def test_read_one_host_finds_its_way_out_and_no_other_tenant() -> None:
-    """The host's router and external network are found; the other tenant's are left alone."""
+def test_read_finds_the_hosts_router_and_no_other_tenant() -> None:
+    """The host's router and external network are read; the other tenant's are not."""
     neutron = small_site()
     picture = read(neutron, "h1")
 
@@ -27,14 +27,14 @@ def test_read_one_host_finds_its_way_out_and_no_other_tenant() -> None:
 
 
 def test_read_group_rule_finds_all_members_booted_or_not() -> None:
-    """A rule for a group counts members that are no hosts of the lab too."""
+    """A rule for a group also covers members that are not booted."""
     neutron = small_site()
 
     assert read(neutron, "h1").members == {neutron.id("clients"): ("10.96.1.3", "10.96.1.4")}
 
 
-def test_read_again_lists_the_ports_only_for_a_new_name() -> None:
-    """The long list of all ports is read when a name is unknown, and not again."""
+def test_second_read_lists_ports_only_for_a_new_name() -> None:
+    """The full port list is fetched only when an interface name is unknown."""
     neutron = small_site()
     reader = SnapshotReader(neutron.ask)
     taps = [tap_name(neutron.id("h1"))]
@@ -48,8 +48,8 @@ def test_read_again_lists_the_ports_only_for_a_new_name() -> None:
     assert before == known + 1
 
 
-def test_read_name_of_a_port_it_was_told_of_needs_no_list() -> None:
-    """Nudges name the ports that come, so that a host that boots does not cost a list of the whole city."""
+def test_notified_port_is_read_without_listing_all() -> None:
+    """Notifications name new ports, so booting a host does not list every port."""
     neutron = small_site()
     unknown, told = SnapshotReader(neutron.ask), SnapshotReader(neutron.ask)
     unknown.read([tap_name(neutron.id("h1"))])
@@ -61,8 +61,8 @@ def test_read_name_of_a_port_it_was_told_of_needs_no_list() -> None:
     assert neutron.asked - before == before - 1
 
 
-def test_read_name_of_no_port_is_left_out() -> None:
-    """An interface whose port was deleted has nothing behind it, and stays shut."""
+def test_interface_without_a_port_is_left_out() -> None:
+    """An interface whose port was deleted stays blocked."""
     neutron = small_site()
 
     assert [p.id for p in SnapshotReader(neutron.ask).read(["tap00000000-00", tap_name(neutron.id("h1"))]).ports] == [
@@ -70,8 +70,8 @@ def test_read_name_of_no_port_is_left_out() -> None:
     ]
 
 
-def test_read_more_ports_than_one_question_carries_finds_all() -> None:
-    """Long questions are cut into parts."""
+def test_read_finds_more_ports_than_fit_in_one_request() -> None:
+    """Long queries are split into several requests."""
     neutron = small_site()
     names = [f"many{number}" for number in range(QUERY_BATCH_SIZE + 5)]
     for number, name in enumerate(names):
@@ -80,8 +80,8 @@ def test_read_more_ports_than_one_question_carries_finds_all() -> None:
     assert len(read(neutron, *names).ports) == len(names)
 
 
-def test_concerns_names_what_is_in_force_and_no_bystander() -> None:
-    """A nudge counts for the host, its router, network and groups, and for members of groups that rules name."""
+def test_only_relevant_ids_trigger_a_sync() -> None:
+    """These are the host, its router, network and groups, and members of groups that its rules name."""
     neutron = small_site()
     concerns = read(neutron, "h1").list_watched_keys()
 

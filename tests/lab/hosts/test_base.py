@@ -1,4 +1,4 @@
-"""Where base systems live and where their packages come from."""
+"""Caching base images and choosing their package sources."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ http://mirror.example/debian bookworm main
 """
 
 
-def test_base_path_of_another_recipe_is_another(tmp_path: Path) -> None:
-    """A changed recipe never boots from the old base, an unchanged one always from the same."""
+def test_base_path_depends_on_the_recipe(tmp_path: Path) -> None:
+    """A changed recipe gets a new base image; an unchanged one reuses the same."""
     assert base_image_path(tmp_path, RECIPE) == base_image_path(tmp_path, RECIPE)
     assert base_image_path(tmp_path, RECIPE) != base_image_path(tmp_path, RECIPE + "packages: [jq]\n")
 
 
-def test_source_lines_are_the_machines_own_of_the_release() -> None:
-    """Other releases, other components and other archives stay out; nothing is listed twice."""
+def test_apt_sources_are_the_machines_for_that_release() -> None:
+    """Other releases, components and archives are excluded, and nothing is listed twice."""
     lines = list(source_lines(TOLD, BaseImageRecipe(suite="bookworm", architecture="amd64")))
 
     assert [line.split("] ")[-1].removeprefix("deb ") for line in lines] == [
@@ -42,8 +42,8 @@ def test_source_lines_are_the_machines_own_of_the_release() -> None:
     ]
 
 
-def test_make_base_that_exists_builds_nothing(tmp_path: Path) -> None:
-    """A base in the cache is taken as it is."""
+def test_cached_base_image_is_not_rebuilt(tmp_path: Path) -> None:
+    """A base image in the cache is used unchanged."""
     made = base_image_path(tmp_path, RECIPE)
     made.mkdir()
 
@@ -51,8 +51,8 @@ def test_make_base_that_exists_builds_nothing(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == [made]
 
 
-def test_make_base_cut_short_starts_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What a killed build left is removed, and a draft never takes the base's name before it is whole."""
+def test_interrupted_build_starts_from_scratch(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leftovers of a killed build are removed, and an incomplete image never gets the final name."""
     made = base_image_path(tmp_path, RECIPE)
     left = made.with_name(f"{made.name}.draft-4194305")
     (left / "root").mkdir(parents=True)
@@ -69,16 +69,16 @@ def test_make_base_cut_short_starts_anew(tmp_path: Path, monkeypatch: pytest.Mon
     assert not left.exists()
 
 
-def test_make_base_of_no_recipe_is_refused(tmp_path: Path) -> None:
-    """The image of another cloud does not boot here."""
+def test_invalid_recipe_is_refused(tmp_path: Path) -> None:
+    """A regular disk image cannot boot in the lab."""
     with pytest.raises(InputInvalid):
         ensure_base_image(tmp_path, "QFI\xfb")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("image", [b"a" * (64 * 1024 + 1), b"\xff\xfe\x00"])
-def test_main_with_another_image_says_so(tmp_path: Path, image: bytes) -> None:
-    """Nova asks in a process of its own; what it cannot boot ends with the reason and changes nothing."""
+def test_main_reports_an_image_that_is_not_a_recipe(tmp_path: Path, image: bytes) -> None:
+    """Nova runs the build in a subprocess, which exits with the reason and changes nothing."""
     done = subprocess.run(
         [sys.executable, "-m", "lab.hosts.base", tmp_path], input=image, capture_output=True, timeout=60, check=False
     )

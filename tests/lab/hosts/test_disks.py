@@ -1,4 +1,4 @@
-"""The names of a host's volumes."""
+"""The /dev/disk/by-id links of a host's volumes."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ FIRST = AttachedVolume("aaaaaaaa-1111-2222-3333-444444444444", "/dev/vdb", "/vol
 SECOND = AttachedVolume("bbbbbbbb-1111-2222-3333-444444444444", "/dev/vdc", "/volumes/b")
 
 
-def test_name_all_keeps_exactly_the_volumes(tmp_path: Path) -> None:
-    """A detached volume's name goes, the others lead to their devices."""
+def test_links_match_the_attached_volumes(tmp_path: Path) -> None:
+    """A detached volume's link is removed, and the others point to their devices."""
     write_by_id_links(tmp_path, [FIRST, SECOND])
     write_by_id_links(tmp_path, [SECOND])
 

@@ -7,8 +7,8 @@ from pathlib import Path
 from lab.hosts.limits import MINIMUM_LIMITS, raise_kernel_limits
 
 
-def test_raise_limits_raises_what_is_low_and_lowers_nothing(tmp_path: Path) -> None:
-    """A machine with more keeps it; a limit this kernel does not have is left out."""
+def test_limits_are_raised_but_never_lowered(tmp_path: Path) -> None:
+    """A higher value is kept, and a limit that this kernel lacks is skipped."""
     low, high, *_ = MINIMUM_LIMITS
     for name, value in ((low, 1), (high, MINIMUM_LIMITS[high] * 2)):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

@@ -37,23 +37,23 @@ def sites(tmp_path: Path) -> list[Room]:
     return rooms
 
 
-def test_find_by_name_by_site_and_by_identity(sites: list[Room]) -> None:
-    """A host answers to its name, to site/name, and to its server's id."""
+def test_host_is_found_by_name_site_and_id(sites: list[Room]) -> None:
+    """A host is found by its name, by site/name, and by its server ID."""
     assert find_machine(sites, "db-1").uuid == EAST
     assert find_machine(sites, "west/web").uuid == WEST
     assert find_machine(sites, TWIN).uuid == TWIN
 
 
-def test_find_of_an_unknown_name_lists_what_there_is(sites: list[Room]) -> None:
-    """Who mistypes sees the names."""
+def test_unknown_host_name_lists_the_hosts(sites: list[Room]) -> None:
+    """The error lists the valid names."""
     with pytest.raises(WrongUsage) as refused:
         find_machine(sites, "db-2")
 
     assert "east/db-1, east/web, west/web" in refused.value.fix.en
 
 
-def test_find_of_a_name_at_two_sites_asks_which(sites: list[Room]) -> None:
-    """Nothing is done to one of two."""
+def test_ambiguous_host_name_is_refused(sites: list[Room]) -> None:
+    """The error lists both candidates."""
     with pytest.raises(WrongUsage) as refused:
         find_machine(sites, "web")
     assert refused.value.code == "lab-host-ambiguous"
@@ -61,8 +61,8 @@ def test_find_of_a_name_at_two_sites_asks_which(sites: list[Room]) -> None:
     assert "east/web, west/web" in refused.value.fix.en
 
 
-def test_look_lists_hosts_by_name_and_leaves_out_the_unfinished(sites: list[Room]) -> None:
-    """What was never specified is no host yet."""
+def test_hosts_are_listed_by_name_without_incomplete_ones(sites: list[Room]) -> None:
+    """A directory without a spec file is not a host."""
     rows = read_host_statuses("east", list_machines(sites[0].namespace, sites[0].folder))
 
     assert [(row.name, row.running, row.address) for row in rows] == [

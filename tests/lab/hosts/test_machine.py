@@ -1,4 +1,4 @@
-"""Real hosts on this machine, without OpenStack: booted, broken, changed while they run, and gone without a trace."""
+"""Lab hosts without OpenStack: booting, failing, changing and removing them."""
 
 from __future__ import annotations
 
@@ -124,8 +124,8 @@ def boot_id(machine: LabMachine) -> int:
     return machine.init_pid() or 0
 
 
-def test_boot_ends_in_a_login_and_a_whole_system(ground: Ground, host: LabMachine) -> None:
-    """The operator's key opens it, sudo needs no password, no unit has failed."""
+def test_booted_host_accepts_login_and_is_healthy(ground: Ground, host: LabMachine) -> None:
+    """The operator's key is accepted, sudo needs no password, and no unit has failed."""
     said = ground.operator.run(ADDRESS, "hostname; sudo id -u; systemctl is-system-running --wait; cat /etc/machine-id")
 
     assert said.splitlines() == ["tried", "0", "running", host.uuid.replace("-", "")]
@@ -133,20 +133,20 @@ def test_boot_ends_in_a_login_and_a_whole_system(ground: Ground, host: LabMachin
 
 
 def test_boot_of_a_running_host_changes_nothing(host: LabMachine) -> None:
-    """Repeating it is safe."""
+    """Booting is idempotent."""
     before = boot_id(host)
     host.boot()
 
     assert boot_id(host) == before
 
 
-def test_host_without_a_way_out_has_no_package_sources(ground: Ground, host: LabMachine) -> None:
-    """Hosts install from the cloud's own repository, so the image names no other."""
+def test_new_host_has_no_package_sources(ground: Ground, host: LabMachine) -> None:
+    """Hosts install from the cloud's own repository, so the image lists no other."""
     assert ground.operator.run(ADDRESS, "cat /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null || true") == ""
 
 
-def test_reboot_from_inside_comes_back_with_keys_and_files(ground: Ground, host: LabMachine) -> None:
-    """The host's own reboot needs nobody, and the host stays who it was."""
+def test_reboot_from_inside_keeps_keys_and_files(ground: Ground, host: LabMachine) -> None:
+    """The host restarts by itself and keeps its SSH host keys."""
     before, keys = boot_id(host), host_keys(host.printed().decode())
     ground.operator.run(ADDRESS, "echo kept > kept; sync; " + soon("reboot"))
     wait_until("the host has not rebooted", lambda: host.init_pid() not in {before, None})
@@ -156,8 +156,8 @@ def test_reboot_from_inside_comes_back_with_keys_and_files(ground: Ground, host:
     assert host_keys(host.printed().decode()) == keys
 
 
-def test_poweroff_from_inside_ends_the_host(ground: Ground, host: LabMachine) -> None:
-    """What powers itself off is off until it is started."""
+def test_poweroff_from_inside_stops_the_host(ground: Ground, host: LabMachine) -> None:
+    """The host stays off until it is started."""
     ground.operator.run(ADDRESS, soon("poweroff"))
     wait_until("the host has not ended", lambda: not host.running())
 
@@ -165,8 +165,8 @@ def test_poweroff_from_inside_ends_the_host(ground: Ground, host: LabMachine) ->
     assert not responds(host)
 
 
-def test_host_without_power_is_silent_until_it_boots(ground: Ground, host: LabMachine) -> None:
-    """Its kernel is the machine's, which would go on refusing connections and answering pings."""
+def test_powered_off_host_is_unreachable_until_booted(ground: Ground, host: LabMachine) -> None:
+    """The shared kernel would otherwise keep refusing connections and answering pings."""
     assert responds(host)
     host.stop()
     assert not responds(host)
@@ -175,8 +175,8 @@ def test_host_without_power_is_silent_until_it_boots(ground: Ground, host: LabMa
     assert ground.operator.run(ADDRESS, "hostname") == "tried"
 
 
-def test_stop_with_grace_ends_in_order(ground: Ground, host: LabMachine) -> None:
-    """Services are stopped, and what they write then is there at the next boot."""
+def test_graceful_stop_shuts_services_down(ground: Ground, host: LabMachine) -> None:
+    """What services write while stopping is present at the next boot."""
     unit = "[Service]\\nExecStart=sleep inf\\nExecStopPost=touch /var/ended\\n"
     ground.operator.run(
         ADDRESS, f"printf '{unit}' | sudo tee /etc/systemd/system/last.service && sudo systemctl start last"
@@ -187,8 +187,8 @@ def test_stop_with_grace_ends_in_order(ground: Ground, host: LabMachine) -> None
     assert ground.operator.run(ADDRESS, "ls /var/ended") == "/var/ended"
 
 
-def test_kill_of_everything_then_boot_has_the_files(ground: Ground, host: LabMachine) -> None:
-    """A host that lost its power keeps what it had written."""
+def test_killed_host_keeps_its_files(ground: Ground, host: LabMachine) -> None:
+    """A host that loses power keeps what it had written."""
     ground.operator.run(ADDRESS, "echo written > written")
     kill_all(host)
     wait_until("still there", lambda: not host.running())
@@ -197,8 +197,8 @@ def test_kill_of_everything_then_boot_has_the_files(ground: Ground, host: LabMac
     assert ground.operator.run(ADDRESS, "cat written") == "written"
 
 
-def test_volume_comes_stays_and_goes_while_the_host_runs(ground: Ground, host: LabMachine) -> None:
-    """It is a disk under its device and its identity, there again after a power cut, and gone when detached."""
+def test_volume_can_be_attached_and_detached_while_running(ground: Ground, host: LabMachine) -> None:
+    """It appears under its device name and ID, survives a power cut, and disappears when detached."""
     file = ground.place.root / "volume"
     file.touch()
     os.truncate(file, 64 << 20)
@@ -217,8 +217,8 @@ def test_volume_comes_stays_and_goes_while_the_host_runs(ground: Ground, host: L
     assert run_command("losetup", "--associated", file) == ""
 
 
-def test_card_comes_and_goes_while_the_host_runs(ground: Ground, host: LabMachine) -> None:
-    """A further port is a further interface with its address."""
+def test_nic_can_be_attached_and_detached_while_running(ground: Ground, host: LabMachine) -> None:
+    """An additional port appears as an interface with its address."""
     assert host.next_card() == 1
     card = NicSpec("beefbeef-0000", NETWORK, "eth1", "fa:16:3e:00:00:0b", 1400, ("10.96.8.2/24",), ())
     host.attach_card(card)
@@ -228,8 +228,8 @@ def test_card_comes_and_goes_while_the_host_runs(ground: Ground, host: LabMachin
     assert "eth1" not in ground.operator.run(ADDRESS, "ip -br link")
 
 
-def test_boot_that_cannot_be_says_what_the_host_said(ground: Ground) -> None:
-    """A base without a system ends in an error with the reason, and in nothing that runs."""
+def test_failed_boot_reports_the_console_output(ground: Ground) -> None:
+    """A base image without an OS gives an error and leaves nothing running."""
     broken = ground.machine(2)
     base = ground.place.root / "no-base"
     for folder in ("root/etc", "root/home/debian"):
@@ -245,7 +245,7 @@ def test_boot_that_cannot_be_says_what_the_host_said(ground: Ground) -> None:
 
 
 def test_remove_leaves_nothing_of_the_host(ground: Ground) -> None:
-    """No process, namespace, interface, mount, control group or file."""
+    """No process, namespace, interface, mount, cgroup or file remains."""
     gone = ground.machine(3)
     gone.save(ground.spec(gone, "10.96.7.12"))
     gone.boot()
@@ -261,7 +261,7 @@ def test_remove_leaves_nothing_of_the_host(ground: Ground) -> None:
 
 
 def test_down_after_kill_of_everything_leaves_no_trace_of_hosts(ground: Ground, tmp_path: Path) -> None:
-    """Hosts that run, hosts that were killed, and their volumes: all of it is found by name."""
+    """Running hosts, killed hosts and their volumes are all found by name and removed."""
     place = replace(ground.place, cloud="hostbarn", root=tmp_path / "lab", run=RUN_DIR / "hostbarn")
     barn = replace(ground, place=place)
     file = place.root / "volume"
@@ -285,8 +285,8 @@ def test_down_after_kill_of_everything_leaves_no_trace_of_hosts(ground: Ground, 
     assert not any((left / barn.machine(number).uuid).exists() for number in (1, 2))
 
 
-def test_disk_of_a_host_is_as_large_as_its_flavor_says_and_may_fill_up(ground: Ground, host: LabMachine) -> None:
-    """What fills it to the last block takes nothing of the machine's disk, and the host goes on when it is gone."""
+def test_root_disk_has_the_flavors_size_and_can_fill_up(ground: Ground, host: LabMachine) -> None:
+    """Filling it uses no space on the lab machine, and the host recovers when the file is deleted."""
     before = shutil.disk_usage(ground.place.root).free
     size = int(ground.operator.run(ADDRESS, "df --output=size -B1M / | tail -1"))
     fill = "free=$(df --output=avail -B1 / | tail -1); sudo fallocate --length $free /ballast; sudo cp /bin/bash /more"
@@ -300,8 +300,8 @@ def test_disk_of_a_host_is_as_large_as_its_flavor_says_and_may_fill_up(ground: G
     assert ground.operator.run(ADDRESS, "echo well | sudo tee /well") == "well"
 
 
-def test_clock_of_one_unit_steps_and_comes_right_again(ground: Ground, host: LabMachine) -> None:
-    """The rest of the host keeps its time, both ways may be repeated, and nothing is left once it is right."""
+def test_clock_of_one_unit_can_be_shifted_and_restored(ground: Ground, host: LabMachine) -> None:
+    """Other units keep the real time, both operations are idempotent, and nothing is left behind."""
 
     def inside(*words: str) -> str:
         return run_command("nsenter", f"--target={host.init_pid()}", "--all", "--root", "--wdns=/", "--", *words)

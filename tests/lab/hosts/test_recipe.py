@@ -15,8 +15,8 @@ TOPOLOGY = Path(topology.__path__[0])
 SMALL = "suite: bookworm\narchitecture: amd64\n"
 
 
-def test_parse_of_the_shipped_recipe_names_its_user_and_no_service() -> None:
-    """The image of the example city lets Ansible in as debian; its services come from the cloud's repository."""
+def test_shipped_recipe_has_a_user_and_no_services() -> None:
+    """Ansible logs in as debian, and services are installed from the cloud's repository."""
     recipe = parse_recipe((TOPOLOGY / "images/debian-12.yaml").read_text())
 
     assert recipe.user == "debian"
@@ -37,15 +37,15 @@ def test_parse_of_the_shipped_recipe_names_its_user_and_no_service() -> None:
         SMALL + "hooks: [rm]",
     ],
 )
-def test_parse_of_something_else_is_refused(text: str) -> None:
-    """Bytes of another image, unknown keys and values that a command could take for something else."""
+def test_invalid_recipe_is_refused(text: str) -> None:
+    """Binary data, unknown keys and values that could inject commands are rejected."""
     with pytest.raises(InputInvalid) as caught:
         parse_recipe(text)
     assert caught.value.code == "lab-recipe-invalid"
 
 
-def test_recipes_of_the_example_are_its_yaml_images() -> None:
-    """`lab up` builds what the topology's images say, found beside the topology."""
+def test_example_recipes_are_its_yaml_images() -> None:
+    """`lab up` builds the recipes that the topology's images name, relative to the topology file."""
     path = TOPOLOGY / "quanzhou.yaml"
 
     assert find_recipes(load_cloud(path), path) == [TOPOLOGY / "images/debian-12.yaml"]

@@ -1,4 +1,4 @@
-"""What a host is told before its first boot."""
+"""The files written into a host before its first boot."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ def root(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_seed_gives_name_identity_and_name_servers(root: Path) -> None:
-    """The host is itself from its first moment; a link in the base is replaced, not followed."""
+def test_seed_sets_hostname_identity_and_nameservers(root: Path) -> None:
+    """A symlink in the base image is replaced, not followed."""
     seed_host(root, SPEC, "debian")
 
     assert (root / "etc/hostname").read_text() == "db-1\n"
@@ -33,8 +33,8 @@ def test_seed_gives_name_identity_and_name_servers(root: Path) -> None:
     assert not (root / "etc/resolv.conf").is_symlink()
 
 
-def test_seed_lets_the_key_in_and_nobody_read_it(root: Path) -> None:
-    """The key pair is the user's, with the modes that sshd insists on."""
+def test_seed_installs_the_key_with_private_permissions(root: Path) -> None:
+    """The key belongs to the user and has the modes that sshd requires."""
     seed_host(root, SPEC, "debian")
     keys = root / "home/debian/.ssh/authorized_keys"
 
@@ -43,15 +43,15 @@ def test_seed_lets_the_key_in_and_nobody_read_it(root: Path) -> None:
     assert stat.S_IMODE(keys.parent.stat().st_mode) == 0o700
 
 
-def test_seed_without_key_lets_nobody_in(root: Path) -> None:
-    """No key pair, no login."""
+def test_seed_without_key_authorizes_nobody(root: Path) -> None:
+    """A server without a key pair has no authorized key."""
     seed_host(root, replace(SPEC, key=None), "debian")
 
     assert not (root / "home/debian/.ssh").exists()
 
 
 def test_seed_runs_cloud_init_only_for_user_data(root: Path) -> None:
-    """Four starts of Python are spared where nothing is asked."""
+    """Skipping cloud-init saves four Python starts."""
     seed_host(root, SPEC, "debian")
 
     assert (root / CLOUD_INIT_DISABLED).exists()
@@ -59,7 +59,7 @@ def test_seed_runs_cloud_init_only_for_user_data(root: Path) -> None:
 
 
 def test_seed_hands_user_data_to_cloud_init_unchanged(root: Path) -> None:
-    """Any bytes pass, as Nova keeps them; others may not read them."""
+    """Arbitrary bytes are preserved, and other users cannot read them."""
     data = b"#cloud-config\n\xff"
     seed_host(root, replace(SPEC, user_data=base64.b64encode(data).decode()), "debian")
     told = json.loads((root / NOCLOUD_SEED_DIR / "meta-data").read_text())

@@ -1,4 +1,4 @@
-"""What a host is, as Nova, Neutron and Cinder gave it."""
+"""Building a host's spec from what Nova, Neutron and Cinder provide."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ SPEC = MachineSpec(
 )
 
 
-def test_read_card_of_a_port_has_its_addresses_and_routes() -> None:
-    """The MAC, the fixed address with its length, the gateway, routes, name servers and MTU are Neutron's."""
+def test_nic_has_the_ports_addresses_and_routes() -> None:
+    """The MAC, address, gateway, routes, nameservers and MTU come from Neutron."""
     assert read_nic(0, VIF) == NicSpec(
         port=VIF["id"],
         network=VIF["network"]["id"],
@@ -47,14 +47,14 @@ def test_read_card_of_a_port_has_its_addresses_and_routes() -> None:
     )
 
 
-def test_read_card_of_a_second_port_has_no_default_route() -> None:
-    """Two default routes would fight; the first card's counts."""
+def test_second_nic_has_no_default_route() -> None:
+    """Two default routes would conflict, so only the first NIC gets one."""
     assert read_nic(1, VIF).device == "eth1"
     assert not any(route.startswith("default") for route in read_nic(1, VIF).routes)
 
 
-def test_read_card_without_gateway_or_mtu_takes_the_usual() -> None:
-    """An isolated network leads nowhere, and Ethernet's MTU holds where nothing is said."""
+def test_nic_without_gateway_or_mtu_uses_defaults() -> None:
+    """An isolated network has no default route, and the MTU defaults to Ethernet's."""
     lonely = {**SUBNET, "gateway": None, "routes": []}
     card = read_nic(0, {**VIF, "network": {**VIF["network"], "subnets": [lonely], "meta": {}}})
 
@@ -62,8 +62,8 @@ def test_read_card_without_gateway_or_mtu_takes_the_usual() -> None:
     assert card.mtu == 1500
 
 
-def test_card_names_at_the_edge_fit_the_kernel() -> None:
-    """Interface names have at most 15 characters; they begin as everywhere in OpenStack."""
+def test_nic_device_names_fit_the_kernel_limit() -> None:
+    """Interface names have at most 15 characters and use the usual OpenStack prefixes."""
     card = SPEC.cards[0]
 
     assert (card.tap, card.bridge) == ("tap12345678-90", "br-abcdefab-cd")
@@ -71,21 +71,21 @@ def test_card_names_at_the_edge_fit_the_kernel() -> None:
 
 
 def test_read_spec_returns_what_was_dumped(tmp_path: Path) -> None:
-    """A host boots again from its file alone."""
+    """The spec file is enough to boot a host again."""
     (tmp_path / "spec.json").write_text(SPEC.dump())
 
     assert read_spec(tmp_path / "spec.json") == SPEC
     assert read_spec(tmp_path / "spec.json") != replace(SPEC, memory_mb=1)
 
 
-def test_spec_address_is_the_first_cards() -> None:
-    """What is shown of a host is where it is reached; a host without cards has none."""
+def test_host_address_is_that_of_the_first_nic() -> None:
+    """A host without NICs has no address."""
     assert SPEC.address == "10.64.0.70"
     assert replace(SPEC, cards=()).address == ""
 
 
 def test_read_volumes_skips_what_is_not_connected() -> None:
-    """Nova lists devices that Cinder has not given yet."""
+    """Nova lists devices that Cinder has not connected yet."""
     connected = {"mount_device": "/dev/vdb", "connection_info": {"data": {"device_path": "/volumes/a"}, "serial": "a"}}
     mappings = {"block_device_mapping": [connected, {"mount_device": "/dev/vdc", "connection_info": None}]}
 
@@ -93,6 +93,6 @@ def test_read_volumes_skips_what_is_not_connected() -> None:
     assert read_volumes(None) == ()
 
 
-def test_volume_serial_is_a_virtual_machines() -> None:
-    """A role finds a volume under the same name in production: virtio and twenty characters of its identity."""
+def test_volume_serial_matches_a_real_vm() -> None:
+    """As in production, the name is virtio and the first twenty characters of the volume ID."""
     assert SPEC.volumes[0].serial == "virtio-7ab9cf2c-f3eb-46fc-b"

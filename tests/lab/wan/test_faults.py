@@ -1,4 +1,4 @@
-"""Faults as data."""
+"""The effect of network faults on links, and how faults are stored."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ FAULTS = st.builds(
 
 
 @pytest.mark.parametrize("fault", [("link", "a-b-one"), ("site", "a"), ("site", "b"), ("carrier", "one")])
-def test_state_of_a_line_whose_fault_touches_it_is_cut(fault: tuple[str, str]) -> None:
-    """A line is cut with itself, with its carrier, and with either of its sites."""
+def test_link_is_cut_by_a_matching_fault(fault: tuple[str, str]) -> None:
+    """A link is cut by a fault on itself, its carrier or either of its sites."""
     assert compute_link_state(LINE, [NetworkFault("cut", *fault)]).cut  # type: ignore[arg-type]  # the kinds are literals
 
 
 @pytest.mark.parametrize("fault", [("link", "a-c-one"), ("site", "c"), ("carrier", "two"), ("host", "a")])
-def test_state_of_a_line_whose_fault_is_elsewhere_is_as_declared(fault: tuple[str, str]) -> None:
-    """Another line's, site's, carrier's or a host's fault leaves it alone."""
+def test_link_is_unaffected_by_other_faults(fault: tuple[str, str]) -> None:
+    """Faults on another link, site or carrier, or on a host, do not change it."""
     state = compute_link_state(LINE, [NetworkFault("cut", *fault)])  # type: ignore[arg-type]  # the kinds are literals
 
     assert (state.cut, state.latency_ms, state.loss, state.bandwidth_mbps) == (False, 2, 0, 1000)
 
 
-def test_state_of_a_line_slowed_twice_adds_up() -> None:
-    """Latencies add up; the worst loss and the lowest ceiling count."""
+def test_two_slowdowns_of_a_link_combine() -> None:
+    """Latencies add up; the highest loss and the lowest bandwidth apply."""
     slow = [
         NetworkFault("slow", "link", "a-b-one", latency_ms=5, loss=0.1, bandwidth_mbps=50),
         NetworkFault("slow", "site", "a", latency_ms=3, loss=0.2),
@@ -51,8 +51,8 @@ def test_state_of_a_line_slowed_twice_adds_up() -> None:
 
 @pytest.mark.slow
 @given(st.lists(FAULTS), st.lists(FAULTS))
-def test_injected_twice_is_injected_once(before: list[NetworkFault], new: list[NetworkFault]) -> None:
-    """Repeating changes nothing, and no act has a target twice."""
+def test_injecting_a_fault_is_idempotent(before: list[NetworkFault], new: list[NetworkFault]) -> None:
+    """No action lists the same target twice."""
     once = add_faults(before, new)
 
     assert add_faults(once, new) == once
@@ -61,8 +61,8 @@ def test_injected_twice_is_injected_once(before: list[NetworkFault], new: list[N
 
 @pytest.mark.slow
 @given(st.lists(FAULTS), st.lists(FAULTS))
-def test_healed_of_what_was_injected_leaves_the_others(before: list[NetworkFault], new: list[NetworkFault]) -> None:
-    """Healing takes away the named targets, cut and slowed, and nothing else."""
+def test_healing_removes_only_the_named_targets(before: list[NetworkFault], new: list[NetworkFault]) -> None:
+    """Both cuts and slowdowns of those targets are removed."""
     gone = {fault.target for fault in new}
     left = remove_faults(add_faults(before, new), gone)
 
@@ -72,6 +72,6 @@ def test_healed_of_what_was_injected_leaves_the_others(before: list[NetworkFault
 
 @pytest.mark.slow
 @given(st.lists(FAULTS))
-def test_faults_written_and_read_are_the_same(faults: list[NetworkFault]) -> None:
-    """What is kept in the file is all there is."""
+def test_faults_survive_a_file_round_trip(faults: list[NetworkFault]) -> None:
+    """The file holds every field of a fault."""
     assert parse_faults(dump_faults(faults)) == tuple(faults)

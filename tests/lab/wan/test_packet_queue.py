@@ -1,4 +1,4 @@
-"""One direction of a line, with a clock of the test's own."""
+"""The packet queue for one direction of a link, with a fake clock."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ STATE = LinkState(cut=False, latency_ms=5, loss=0, bandwidth_mbps=100)
 PACKET = bytes(1250)  # 0.1 ms at 100 Mbit/s
 
 
-def test_lane_packet_arrives_after_sending_and_latency() -> None:
-    """A packet takes the time to send it and then the latency, not less."""
+def test_packet_arrives_after_transmission_time_and_latency() -> None:
+    """A packet is never delivered earlier."""
     lane = PacketQueue()
     lane.enqueue(PACKET, 10.0, STATE)
 
@@ -25,8 +25,8 @@ def test_lane_packet_arrives_after_sending_and_latency() -> None:
     assert lane.pop_due(10.0052) == PACKET
 
 
-def test_lane_packets_in_a_row_wait_for_each_other() -> None:
-    """The bandwidth holds: the second packet is sent after the first."""
+def test_consecutive_packets_are_sent_in_sequence() -> None:
+    """The bandwidth limit delays the second packet until the first is sent."""
     lane = PacketQueue()
     for _ in range(2):
         lane.enqueue(PACKET, 0.0, STATE)
@@ -35,8 +35,8 @@ def test_lane_packets_in_a_row_wait_for_each_other() -> None:
     assert lane.next_due_at == pytest.approx(0.0052)
 
 
-def test_lane_more_than_fits_is_dropped() -> None:
-    """A sender that is faster than the line loses what would wait too long."""
+def test_packets_beyond_the_queue_limit_are_dropped() -> None:
+    """Packets that would wait too long are dropped."""
     lane, slow = PacketQueue(), replace(STATE, bandwidth_mbps=1)
     for _ in range(1000):
         lane.enqueue(PACKET, 0.0, slow)
@@ -44,8 +44,8 @@ def test_lane_more_than_fits_is_dropped() -> None:
     assert 200 < lane.counts.dropped < 900
 
 
-def test_lane_that_is_cut_takes_nothing_in() -> None:
-    """What is sent into a cut line is lost, and what was under way with it."""
+def test_cut_link_drops_all_packets() -> None:
+    """New packets and packets in flight are both lost."""
     lane = PacketQueue()
     lane.enqueue(PACKET, 0.0, STATE)
     lane.clear()
@@ -55,8 +55,8 @@ def test_lane_that_is_cut_takes_nothing_in() -> None:
     assert lane.counts.dropped == 2
 
 
-def test_lane_losing_half_loses_about_half() -> None:
-    """The share that is lost is the share that was asked for."""
+def test_loss_rate_matches_the_setting() -> None:
+    """With 50 % loss, about half of the packets are dropped."""
     lane = PacketQueue()
     for number in range(2000):
         lane.enqueue(PACKET, number / 100, replace(STATE, loss=0.5))
@@ -65,8 +65,8 @@ def test_lane_losing_half_loses_about_half() -> None:
 
 
 @given(st.lists(st.tuples(st.floats(0, 0.01), st.integers(1, 60000), st.floats(0, 50)), min_size=1, max_size=40))
-def test_lane_under_changing_latency_keeps_the_order(rows: list[tuple[float, int, float]]) -> None:
-    """Packets come out as they went in, although the latency changes under way."""
+def test_packet_order_survives_latency_changes(rows: list[tuple[float, int, float]]) -> None:
+    """Packets leave in arrival order even if the latency changes meanwhile."""
     lane, now, sent = PacketQueue(), 0.0, []
     for number, (pause, size, latency) in enumerate(rows):
         now += pause

@@ -1,4 +1,4 @@
-"""What is noted of faults at the moment a controller dies in the middle of putting them into force."""
+"""Which faults are recorded when the process dies while applying them."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ def wiring(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wiring:
 
 
 @pytest.mark.parametrize(("asked", "noted"), [((OLD, NEW), {OLD, NEW}), ((), {OLD}), ((NEW,), {OLD, NEW})])
-def test_settle_that_is_killed_leaves_every_fault_known_that_may_be_in_force(
+def test_killed_reconcile_records_every_possibly_active_fault(
     wiring: Wiring, monkeypatch: pytest.MonkeyPatch, asked: tuple[NetworkFault, ...], noted: set[NetworkFault]
 ) -> None:
-    """A new one from before it is in force, a healed one until it no longer is; the next heal then finishes."""
+    """A fault is recorded before it is applied and until it is removed, so the next heal finishes."""
 
     def die(*_: object) -> None:
         raise Killed
@@ -42,8 +42,8 @@ def test_settle_that_is_killed_leaves_every_fault_known_that_may_be_in_force(
 
 
 @pytest.mark.parametrize("asked", [(OLD, NEW), (), (NEW,)])
-def test_settle_that_ends_leaves_the_faults_it_was_asked_for(wiring: Wiring, asked: tuple[NetworkFault, ...]) -> None:
-    """Repeating it is free."""
+def test_completed_reconcile_records_the_requested_faults(wiring: Wiring, asked: tuple[NetworkFault, ...]) -> None:
+    """Repeating it changes nothing."""
     for _ in range(2):
         reconcile.reconcile_wan(wiring, faults=asked)
         assert reconcile.read_faults(wiring.run) == asked

@@ -1,4 +1,4 @@
-"""Which line carries what: followed hop by hop, as packets would be."""
+"""Choosing the links between sites, checked by following the routes hop by hop."""
 
 from __future__ import annotations
 
@@ -37,50 +37,50 @@ def walk(ways: Sequence[ActiveLink], start: str, end: str) -> list[str] | None:
     return taken
 
 
-def test_route_two_direct_lines_takes_the_faster() -> None:
-    """Parallel lines are alternatives; both directions choose alike."""
+def test_faster_of_two_direct_links_is_used() -> None:
+    """Both directions choose the same link."""
     assert walk([DIRECT_TWO, DIRECT_ONE], "a", "b") == ["one"]
     assert walk([DIRECT_TWO, DIRECT_ONE], "b", "a") == ["one"]
 
 
-def test_route_faster_line_gone_takes_the_other() -> None:
-    """What is left of two parallel lines carries everything."""
+def test_slower_link_is_used_when_the_faster_is_down() -> None:
+    """The remaining parallel link carries all traffic."""
     assert walk([DIRECT_TWO], "a", "b") == ["two"]
 
 
-def test_route_no_direct_line_goes_by_lines_that_declare_transit() -> None:
-    """The third site carries it when both lines say so."""
+def test_sites_without_a_direct_link_use_transit() -> None:
+    """The third site forwards traffic when both links allow transit."""
     assert walk(TO_C, "a", "b") == ["left", "right"]
 
 
-def test_route_one_line_without_transit_is_no_way_through() -> None:
-    """A line that does not declare transit carries its own two sites only."""
+def test_link_without_transit_forwards_nothing() -> None:
+    """Such a link carries only traffic between its own two sites."""
     closed = [TO_C[0], TO_C[1]._replace(transit=False)]
 
     assert walk(closed, "a", "b") is None
     assert walk(closed, "b", "c") == ["right"]
 
 
-def test_route_transit_packets_do_not_take_a_closed_faster_line() -> None:
-    """The site in the middle keeps its fast line to itself, and sends strangers by the open one."""
+def test_transit_traffic_avoids_a_faster_non_transit_link() -> None:
+    """The middle site uses its fast link only for its own traffic."""
     ways = [*TO_C, ActiveLink("fast", ("c", "b"), 1, transit=False)]
 
     assert walk(ways, "a", "b") == ["left", "right"]
     assert walk(ways, "c", "b") == ["fast"]
 
 
-def test_route_slow_direct_line_loses_to_a_faster_way_round() -> None:
-    """The latency decides, not the number of lines."""
+def test_faster_transit_path_beats_a_slow_direct_link() -> None:
+    """Latency decides, not the number of hops."""
     assert walk([DIRECT_ONE._replace(latency_ms=50), *TO_C], "a", "b") == ["left", "right"]
 
 
 def test_route_unreachable_site_is_dropped_silently() -> None:
-    """A prefix without a way has a route without a line, so that packets vanish as on a cut cable."""
+    """An unreachable prefix gets a blackhole route, so packets vanish as on a cut cable."""
     assert WanRoute("own", "10.0.3.0/24", None) in compute_routes([DIRECT_ONE], ANNOUNCED)["a"]
 
 
-def test_route_prefix_of_two_sites_leads_to_the_first_and_never_away_from_its_own() -> None:
-    """Overlapping networks stay where they are; the others reach the first site's."""
+def test_overlapping_prefix_is_routed_to_the_first_site() -> None:
+    """Each of the two sites keeps its own prefix local."""
     routes = compute_routes([DIRECT_ONE, *TO_C], {site: ("10.9.0.0/24",) if site in "ab" else () for site in SITES})
 
     assert [row for row in routes["a"] + routes["b"] if row.prefix == "10.9.0.0/24"] == []
@@ -109,8 +109,8 @@ def connected(ways: Sequence[ActiveLink], start: str) -> set[str]:
 
 @pytest.mark.slow
 @given(ANY_WAYS)
-def test_route_any_lines_reach_exactly_what_may_be_reached(ways: list[ActiveLink]) -> None:
-    """Every packet arrives or is dropped, never circles, and takes transit lines only where it takes several."""
+def test_random_links_reach_exactly_the_reachable_sites(ways: list[ActiveLink]) -> None:
+    """No packet loops, and a path of several hops uses only transit links."""
     by_name = {way.name: way for way in ways}
     for start in SITES:
         for end in set(SITES) - {start}:
@@ -123,8 +123,8 @@ def test_route_any_lines_reach_exactly_what_may_be_reached(ways: list[ActiveLink
 
 @pytest.mark.slow
 @given(ANY_WAYS)
-def test_route_any_lines_take_no_longer_than_the_fastest_direct_one(ways: list[ActiveLink]) -> None:
-    """A way round is taken only where it is not slower."""
+def test_random_links_are_never_slower_than_the_direct_one(ways: list[ActiveLink]) -> None:
+    """A transit path is used only if it is not slower."""
     by_name = {way.name: way for way in ways}
     for way in ways:
         taken = walk(ways, *way.ends)

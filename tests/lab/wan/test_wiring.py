@@ -1,4 +1,4 @@
-"""The wiring of a lab as its processes read it."""
+"""The description of a lab's sites and links that its daemons read."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ def city_wiring() -> Wiring:
     return build_wiring(cloud, place, plan_sites(cloud, place, 3, {}))
 
 
-def test_wiring_written_and_read_is_the_same() -> None:
-    """Every process of the lab sees what was wired."""
+def test_wiring_survives_a_file_round_trip() -> None:
+    """Every daemon reads the same wiring that was written."""
     wiring = city_wiring()
 
     assert Wiring.parse(wiring.to_json()) == wiring
 
 
-def test_wiring_of_the_city_has_its_sites_and_lines() -> None:
-    """Each site is a node that others reach by its seat and its API, each link a line by its name."""
+def test_wiring_has_the_topologys_sites_and_links() -> None:
+    """Each site is a node with a workstation and an API address, and each link keeps its name."""
     wiring = city_wiring()
 
     assert list(wiring.nodes) == ["east", "west", "far"]
@@ -36,7 +36,7 @@ def test_wiring_of_the_city_has_its_sites_and_lines() -> None:
 
 
 def test_wiring_names_of_the_longest_topology_fit_the_kernel() -> None:
-    """Devices have at most 15 characters, sockets at most 107, whatever the topology's names are."""
+    """Device names have at most 15 characters and socket paths at most 107, for any topology."""
     cloud = read_city()
     names = dict(zip(cloud.sites, ("a" * LONGEST, "b" * LONGEST, "c" * LONGEST), strict=True))
     links = [
