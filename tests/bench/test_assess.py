@@ -1,4 +1,4 @@
-"""What an assessment costs, and how that grows with the departments; a thousand random clouds played to the end."""
+"""The cost of an assessment, its growth with departments, and its accuracy on 1,000 random clouds."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def spent(cloud: Cloud) -> float:
 
 
 def test_assessment_of_200_departments_takes_less_than_two_seconds() -> None:
-    """Every single and every double failure of three sites, with the document."""
+    """This covers every single and double failure of three sites, including the JSON document."""
     seconds = spent(city(200))
 
     print(f"200 departments: {seconds:.2f} s")
@@ -52,7 +52,7 @@ def test_assessment_of_200_departments_takes_less_than_two_seconds() -> None:
 
 
 def test_assessment_grows_no_faster_than_n_log_n() -> None:
-    """From 50 to 3,300 departments."""
+    """It is measured from 50 to 3,300 departments."""
     few, many = 50, 3300
     first, last = spent(city(few)), spent(city(many))
 
@@ -61,8 +61,8 @@ def test_assessment_grows_no_faster_than_n_log_n() -> None:
 
 
 @pytest.mark.parametrize("first", range(0, CLOUDS, AT_ONCE))
-def test_a_thousand_random_clouds_do_what_was_said(first: int) -> None:
-    """Each single and each double failure has the grade that playing it gives."""
+def test_assessment_of_1000_random_clouds_matches_simulation(first: int) -> None:
+    """Every single and double failure gets the grade that simulating it gives."""
     wrong = []
     for seed in range(first, first + AT_ONCE):
         found, cloud = assess_cloud(random_cloud(seed)), random_cloud(seed)

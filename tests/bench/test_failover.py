@@ -1,4 +1,4 @@
-"""How long clients outside wait when a site is lost or left: by lease, by the fast protocol, and by switchover."""
+"""Client outage for each way to change the primary: lease expiry, fast failover and switchover."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ def outages(hall: CityHall, scenario: str, *, sited: bool) -> tuple[list[float],
     return seconds, lost
 
 
-def test_outage_by_each_way_and_its_ratio_to_the_lease(hall: CityHall) -> None:
-    """The lease is what happens when nobody does anything: the others are told as a share of it. No row is lost."""
+def test_outage_of_each_method_is_compared_with_the_lease(hall: CityHall) -> None:
+    """Lease expiry is the baseline, because it needs no intervention. No row is lost."""
     found = {scenario: outages(hall, scenario, sited=sited) for scenario, sited in KINDS.items()}
 
     floor = median(found["site-network-loss"][0])

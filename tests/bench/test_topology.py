@@ -1,4 +1,4 @@
-"""What loading and checking cost: next to a bare parse of the same text, as a whole command, and how that grows."""
+"""The cost of loading and validating a topology, compared with parsing alone, and its growth."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def frozen_heap() -> Iterator[None]:
 @pytest.mark.usefixtures("frozen_heap")
 @pytest.mark.parametrize("departments", [500, 3300])
 def test_loading_and_checking_costs_little_more_than_parsing(departments: int, tmp_path: Path) -> None:
-    """Marks, limits, model and checks together stay within a factor of the bare C parser and constructor."""
+    """Source positions, limits, model and checks stay within a fixed factor of the bare C parser."""
     text = city(departments)
     path = tmp_path / "city.yaml"
     path.write_text(text, encoding="utf-8")
@@ -73,7 +73,7 @@ def command(path: Path) -> float:
 
 
 def test_validation_of_3300_offices_is_quick_and_grows_no_faster_than_n_log_n(tmp_path: Path) -> None:
-    """All of the command: its start, 12 files, the plan of addresses, the review; the province alone has 42 offices."""
+    """The time covers startup, 12 files, address planning and review."""
     whole = ROOT / "topology" / "zhejiang"
     for name in ("cloud.yaml", "departments/province.yaml"):
         shutil.copy(whole / name, tmp_path)

@@ -1,4 +1,4 @@
-"""Counts what exists at a cloud through the OpenStack API alone, without any of this project's code."""
+"""Lists the resources in a cloud through the OpenStack API, without using any of this project's code."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def connect(cloud: str, clouds_file: Path | None = None) -> Connection:
 
 
 def take(connection: Connection, domain: str = "default") -> Census:
-    """Return kind -> sorted descriptions of everything at one cloud; a name begins with its project's."""
+    """Return sorted descriptions of all resources by kind; each name is prefixed with its project."""
     projects = {p.id: p for p in connection.identity.projects(domain_id=domain)}
     owners = {id_: project.name for id_, project in projects.items()}
     users = list(connection.identity.users(domain_id=domain))
@@ -158,7 +158,7 @@ def _compute(
 
 
 def minus(census: Census, before: Census) -> Census:
-    """Return what is in `census` and was not there before; kinds with nothing left are kept, empty."""
+    """Return the resources in `census` that did not exist before; kinds without any are kept as empty lists."""
     return {kind: sorted((Counter(names) - Counter(before[kind])).elements()) for kind, names in census.items()}
 
 
@@ -168,7 +168,7 @@ def neutral(census: Census, site: str) -> Census:
 
 
 def differences(one: Census, other: Census) -> list[str]:
-    """Return a line `kind - name` for each thing that only `one` has, `kind + name` for each only `other` has."""
+    """Return `kind - name` for each resource only in `one`, and `kind + name` for each only in `other`."""
     lost, extra = minus(one, other), minus(other, one)
     return [f"{kind} - {name}" for kind, names in lost.items() for name in names] + [
         f"{kind} + {name}" for kind, names in extra.items() for name in names

@@ -1,4 +1,4 @@
-"""Runs the govcloud command as a user would: a process of its own, with a state folder of its own."""
+"""Runs the govcloud command as a user would, in a separate process with its own state directory."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ PROGRAM = Path(sys.executable).with_name("govcloud")
 
 @dataclass(frozen=True)
 class Ended:
-    """How a command ended; `seconds` is wall time, `cpu` user and system time of the process and its children."""
+    """The result of a command. `seconds` is wall time; `cpu` is user and system time, including children."""
 
     words: tuple[str, ...]
     code: int
@@ -63,7 +63,7 @@ class Started:
         return running
 
     def told(self, words: str) -> str:
-        """Wait for words on standard error and return what was told there so far; `ended` tells the rest only."""
+        """Wait for a text on stderr and return the output so far, which the final result then omits."""
         assert self.process.stderr is not None
         text = ""
         while words not in text:
@@ -73,7 +73,7 @@ class Started:
         return text
 
     def ended(self, limit: float = LIMIT_SECONDS) -> Ended:
-        """Wait for the end; a command that takes longer than `limit` seconds is killed and fails the test."""
+        """Wait for the command to exit; after `limit` seconds, kill it and fail the test."""
         before = os.times()
         try:
             out, err = self.process.communicate(timeout=limit)
@@ -87,7 +87,7 @@ class Started:
 
 
 class Govcloud:
-    """The command with one state folder and one clouds.yaml; `through` are the words of another that runs it."""
+    """The govcloud command with one state directory and clouds.yaml; `through` is a wrapper command's argv."""
 
     def __init__(self, home: Path, clouds_file: Path, through: Sequence[str] = (), **environ: str) -> None:
         self.home, self.through = home, through
@@ -103,7 +103,7 @@ class Govcloud:
         return Started(tuple(map(str, words)), self.environ, self.through)
 
     def run(self, *words: str | Path, expect: int | None = 0, limit: float = LIMIT_SECONDS) -> Ended:
-        """Run to the end, within `limit` seconds; the exit code must be `expect` unless that is None."""
+        """Run the command for at most `limit` seconds; the exit code must be `expect` unless that is None."""
         ended = self.start(*words).ended(limit)
         assert expect is None or ended.code == expect, ended.text
         return ended

@@ -1,4 +1,4 @@
-"""Asks from inside a network namespace whether an address answers, and after how long."""
+"""Pings an address from inside a network namespace."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ REQUEST, REPLY = 8, 0
 
 
 def echo(namespace: str, address: str, seconds: float = 1.0) -> float | None:
-    """Return after how many milliseconds one ICMP echo came back, None when it did not; "" is our own namespace."""
+    """Return the round-trip time of one ping in ms, or None if it is lost; "" means the current namespace."""
 
     def ask() -> float | None:
         return _echo(address, seconds)

@@ -1,4 +1,4 @@
-"""A reverse proxy on loopback in front of one site's APIs: logs every call and spoils chosen ones."""
+"""A reverse proxy on loopback in front of one site's APIs that logs every call and injects faults."""
 
 from __future__ import annotations
 
@@ -43,11 +43,11 @@ class Fault:
 
     @property
     def hits(self) -> int:
-        """How many calls were spoiled so far."""
+        """The number of calls that this fault has affected."""
         return max(0, min(self.seen - self.first + 1, self.times))
 
     def takes(self, method: str, text: str) -> bool:
-        """Count a call; return whether it is to be spoiled."""
+        """Count a call and return whether the fault applies to it."""
         if self.method not in {method, "*"}:
             return False
         if not re.search(self.pattern, text):
@@ -73,12 +73,12 @@ class Call:
 
     @property
     def changes(self) -> bool:
-        """Whether it could have changed something; a login does not."""
+        """Whether the call could have changed a resource; a login cannot."""
         return self.method not in {"GET", "HEAD"} and not _TOKENS_PATH.search(self.path)
 
 
 class FaultProxy:
-    """Listens at `address` on the same ports as the APIs at `host`; addresses in answers are rewritten to its own."""
+    """A proxy at `address` on the same ports as the APIs at `host`; it rewrites addresses in responses."""
 
     def __init__(self, host: str, ports: Iterable[int], address: str) -> None:
         self.host, self.address = host, address
@@ -100,7 +100,7 @@ class FaultProxy:
             request_queue_size = 128
 
             def handle_error(self, request: Any, client_address: Any) -> None:
-                """A client that was killed in the middle of a call is what the tests are about."""
+                """Ignore the error, because these tests kill clients in the middle of calls."""
 
         return Server((self.address, listening), Handler)
 
@@ -182,7 +182,7 @@ class _Handler(BaseHTTPRequestHandler):
         raise AttributeError(name)
 
     def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the name that the base class gives it
-        """Say nothing: the log is `calls`."""
+        """Log nothing; calls are recorded in `calls`."""
 
     def _relay(self) -> None:
         body = self._body()

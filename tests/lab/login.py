@@ -1,4 +1,4 @@
-"""Logs in to hosts as an operator would: with a key of its own, and only where the host's key is the console's."""
+"""Logs in to hosts over SSH as an operator would, trusting only the host keys printed on the console."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ KEYS = re.compile(r"-----BEGIN SSH HOST KEY KEYS-----\n(.*?)-----END SSH HOST KE
 
 
 def host_keys(console: str) -> list[str]:
-    """Return the host keys, type and key, that the console showed last; none when it has shown none yet."""
+    """Return the host keys (type and key) that the console printed last, if any."""
     shown = KEYS.findall(console)
     return [" ".join(line.split()[:2]) for line in shown[-1].splitlines()] if shown else []
 
 
 @dataclass(frozen=True)
 class Operator:
-    """A key pair and a file of known hosts; `namespace` is where the operator sits, "" for the machine itself."""
+    """An SSH client with its own key pair and known hosts, run in `namespace` ("" for the lab machine)."""
 
     folder: Path
     namespace: str = ""
@@ -40,7 +40,7 @@ class Operator:
         known.write_text("".join(f"{line}\n" for line in [*kept, *(f"{address} {key}" for key in keys)]))
 
     def run(self, address: str, command: str, patience: float = 60.0) -> str:
-        """Return what the command printed on the host, as soon as it lets the operator in."""
+        """Run a command on the host as soon as it accepts the login, and return the output."""
         enter = ["ip", "netns", "exec", self.namespace] if self.namespace else []
         options = ("StrictHostKeyChecking=yes", "BatchMode=yes", "ConnectTimeout=2", "LogLevel=ERROR")
         files = (f"UserKnownHostsFile={self.folder}/known_hosts", f"IdentityFile={self.folder}/key")
@@ -63,7 +63,7 @@ class Operator:
 
 
 def wait_until(what: str, true: object, patience: float = 60.0) -> None:
-    """Return when calling `true` gives a true value; the test fails with `what` when that takes too long."""
+    """Wait until `true()` returns a true value; on timeout, fail the test with the message `what`."""
     assert callable(true)
     end = time.monotonic() + patience
     while not true():

@@ -1,4 +1,4 @@
-"""A Neutron that answers from a dictionary: what a site's agent asks, with the filters of the real one."""
+"""A fake Neutron that serves a site's edge agent from a dictionary, with the real API's filters."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ Row = dict[str, Any]
 
 @dataclass
 class Neutron:
-    """The rows of one site; `asked` counts the questions."""
+    """The Neutron resources of one site; `asked` counts the requests."""
 
     site: str
     rows: dict[str, list[Row]] = field(default_factory=dict)
     asked: int = 0
 
     def id(self, name: str) -> str:
-        """Return the id of what the site calls so, the same in every run."""
+        """Return the ID for a resource name, which is the same in every run."""
         return str(uuid.uuid5(uuid.NAMESPACE_DNS, f"{name}.{self.site}.example"))
 
     def ask(self, resource: str, filters: Mapping[str, Sequence[str]], fields: Sequence[str]) -> list[Row]:
@@ -60,7 +60,7 @@ class Neutron:
         )
 
     def router(self, name: str, outer: str, address: str, inner: str, gateway: str, *, snat: bool = False) -> None:
-        """Add a router between an external network, where it has an address, and one of a tenant."""
+        """Add a router between an external network, where it has an address, and a tenant network."""
         info = {"network_id": self.id(outer), "enable_snat": snat}
         self.add("routers", name, external_gateway_info=info, routes=[], admin_state_up=True)
         self.port(f"{name}-out", outer, address, "network:router_gateway", self.id(name))
@@ -85,7 +85,7 @@ class Neutron:
         self.add("security-group-rules", f"rule{len(self.rows.get('security-group-rules', []))}", **{**row, **more})
 
     def serve(self, namespace: str, address: str) -> None:
-        """Answer as Keystone and Neutron inside a namespace until the test process ends."""
+        """Serve the Keystone and Neutron APIs inside a namespace until the test process exits."""
 
         def start() -> None:
             for service in ("keystone", "neutron"):
@@ -127,4 +127,4 @@ class _Answers(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, *_: Any) -> None:
-        """Say nothing: the test's output is the test's."""
+        """Log nothing, to keep the test output clean."""

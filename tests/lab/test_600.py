@@ -1,4 +1,4 @@
-"""Six hundred resources at one real site: our deployment next to a bare client that makes the same calls."""
+"""Deploying 600 resources at a real site, compared with a bare HTTP client that makes the same calls."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class Cost:
 
 
 def test_600_resources_take_hardly_longer_than_a_bare_client(testcity: TestCity, tmp_path: Path) -> None:
-    """Median wall time at most 1.3 times that of the same calls from the standard library's HTTP client."""
+    """The median wall time is at most 1.3 times that of the standard library's HTTP client."""
     site = active_sites(testcity.cloud)[0]
     yard = Yard(tmp_path, testcity.clouds_yaml, testcity.cloud, site)
     departments = {f"b-{number:02}": town.department("idle") for number in range(DEPARTMENTS)}

@@ -1,4 +1,4 @@
-"""Servers that become hosts through Nova's own API: booted, used, broken and powered at one site."""
+"""Lab hosts that are booted, used, killed and powered through Nova's API at one site."""
 
 from __future__ import annotations
 
@@ -186,8 +186,8 @@ def server(town: Town, pair: tuple[Server, Server]) -> Server:
     return chosen
 
 
-def test_server_with_a_service_is_a_host_with_neutrons_address(town: Town, server: Server) -> None:
-    """From the operator's seat, over the router, to a shell with the server's name, MAC and address."""
+def test_service_server_boots_with_its_neutron_address(town: Town, server: Server) -> None:
+    """The operator gets a shell through the router, with the server's name, MAC and address."""
     said = town.operator.run(town.address(server), "hostname; cat /sys/class/net/eth0/address; ip -4 -br address")
     mac = next(iter(server.addresses.values()))[0]["OS-EXT-IPS-MAC:mac_addr"]
 
@@ -195,8 +195,8 @@ def test_server_with_a_service_is_a_host_with_neutrons_address(town: Town, serve
     assert town.address(server) in said
 
 
-def test_console_has_the_keys_in_its_last_lines_and_the_journal(town: Town, server: Server) -> None:
-    """Who asks for a few lines finds the keys; who asks for all sees the boot."""
+def test_console_shows_the_journal_and_ends_with_host_keys(town: Town, server: Server) -> None:
+    """The last few lines contain the SSH host keys; the full output contains the boot log."""
     last = town.cloud.compute.get_server_console_output(server, length=5)["output"]
 
     assert len(host_keys(last)) == 1
@@ -204,7 +204,7 @@ def test_console_has_the_keys_in_its_last_lines_and_the_journal(town: Town, serv
 
 
 def test_server_without_a_service_is_accepted_and_not_booted(town: Town) -> None:
-    """Hundreds of a department's servers take no process of this machine."""
+    """A department's ordinary servers use no process on this machine."""
     plain = town.create("plain", town.port(), metadata={"department": "x"})
 
     assert plain.status == "ACTIVE"
@@ -212,8 +212,8 @@ def test_server_without_a_service_is_accepted_and_not_booted(town: Town) -> None
     town.delete(plain)
 
 
-def test_server_from_an_image_that_is_no_recipe_ends_in_error(town: Town) -> None:
-    """The fault says what the image lacks; nothing of the host is left."""
+def test_server_from_a_non_recipe_image_ends_in_error(town: Town) -> None:
+    """The fault says that the image is not a recipe, and nothing of the host remains."""
     image = town.cloud.image.create_image(name="other", disk_format="raw", container_format="bare", data=b"\x00" * 600)
     told = {**town.common, "image_id": image.id, "metadata": {"govcloud_service": "x"}}
     failed = town.cloud.compute.create_server(name="other", networks=[{"port": town.port()}], **told)
@@ -225,8 +225,8 @@ def test_server_from_an_image_that_is_no_recipe_ends_in_error(town: Town) -> Non
     town.cloud.image.delete_image(image)
 
 
-def test_stop_start_and_reboots_are_the_hosts_own(town: Town, server: Server) -> None:
-    """Off means no process; on, soft and hard begin anew with the same keys and files."""
+def test_stop_start_and_reboot_act_on_the_host(town: Town, server: Server) -> None:
+    """A stopped host has no process; start and both reboots keep its keys and files."""
     address, machine = town.address(server), town.machine(server)
     town.operator.run(address, "echo kept > kept")
     town.cloud.compute.stop_server(server)
@@ -244,7 +244,7 @@ def test_stop_start_and_reboots_are_the_hosts_own(town: Town, server: Server) ->
 
 
 def test_volume_is_a_disk_of_the_host_until_it_is_detached(town: Town, server: Server) -> None:
-    """Cinder's volume is there under the device that Nova names, on whichever compute host."""
+    """The Cinder volume appears under the device name that Nova reports, on any compute host."""
     volume = town.cloud.block_storage.create_volume(name="tried", size=1)
     town.cloud.block_storage.wait_for_status(volume, "available", interval=0.3)
     town.cloud.compute.create_volume_attachment(server, volume_id=volume.id)
@@ -259,7 +259,7 @@ def test_volume_is_a_disk_of_the_host_until_it_is_detached(town: Town, server: S
 
 
 def test_kill_of_nova_leaves_hosts_running_and_watched(town: Town, server: Server) -> None:
-    """A host outlives nova; what it does afterwards nova sees again."""
+    """A host survives a Nova restart, and Nova notices its later state changes."""
     machine = town.machine(server)
     before = machine.init_pid()
     nova = next(service for service in SERVICES if service.name == "nova")
@@ -272,7 +272,7 @@ def test_kill_of_nova_leaves_hosts_running_and_watched(town: Town, server: Serve
 
 
 def test_delete_and_recreate_keeps_the_address_and_changes_the_keys(town: Town, server: Server) -> None:
-    """The port is the server's place; a host made again is another host, and the old one left nothing."""
+    """The port keeps the address, and nothing of the old host remains."""
     port = town.port()
     first = town.create("again", port, scheduler_hints={})
     keys, old, address = town.meet(first), town.machine(first), town.address(first)
@@ -288,10 +288,8 @@ def test_delete_and_recreate_keeps_the_address_and_changes_the_keys(town: Town, 
     town.delete(second)
 
 
-def test_power_of_a_site_goes_at_once_and_brings_back_what_ran(
-    town: Town, pair: tuple[Server, Server], server: Server
-) -> None:
-    """After the power cut nothing of the site answers; afterwards the host that ran runs, the stopped one does not."""
+def test_site_power_cycle_restarts_only_running_hosts(town: Town, pair: tuple[Server, Server], server: Server) -> None:
+    """The site is unreachable while off, and a host that was stopped before stays stopped."""
     other = next(one for one in pair if one.id != server.id)
     if town.state(other)[0] == "ACTIVE":
         town.cloud.compute.stop_server(other)
@@ -308,8 +306,8 @@ def test_power_of_a_site_goes_at_once_and_brings_back_what_ran(
     assert (town.state(server), town.state(other)) == (("ACTIVE", None), ("SHUTOFF", None))
 
 
-def test_power_of_a_host_goes_and_comes_back_through_nova(town: Town, server: Server) -> None:
-    """Nova sees the host die, and starts it again when it is given power."""
+def test_host_power_cycle_goes_through_nova(town: Town, server: Server) -> None:
+    """Nova notices that the host died and starts it when power returns."""
     targets = power.PowerTargets(hosts=(server.name,))
     power.power_off(town.city.cloud, town.place, targets)
     assert not town.machine(server).running()

@@ -1,4 +1,4 @@
-"""The page for the day without the tool, followed to the letter on a real city, with its faults in force."""
+"""Runs the commands of docs/manual-recovery.md verbatim against a deployed cloud with real faults."""
 
 from __future__ import annotations
 
@@ -130,8 +130,8 @@ def lost(hall: CityHall, citizen: Citizen) -> list[str]:
     return citizen.lost(hall.fleet.hosts_with("app_database")[0].address)
 
 
-def test_look_as_the_page_says_shows_who_leads_and_where_clients_go(reader: Reader) -> None:
-    """All sites answer, and the store has a leader."""
+def test_manual_inspection_shows_the_primary_and_dns(reader: Reader) -> None:
+    """All sites respond, and etcd has a leader."""
     said = reader.type("Look")
 
     assert "Sync Standby" in said
@@ -139,8 +139,8 @@ def test_look_as_the_page_says_shows_who_leads_and_where_clients_go(reader: Read
     assert said.count("city") >= len(reader.hall.fleet.hosts_with("dns_names"))
 
 
-def test_lost_site_as_the_page_says_is_taken_over_without_a_lost_row(reader: Reader) -> None:
-    """The lease runs out by itself; the fence is set and lifted on the way."""
+def test_manual_site_failover_loses_no_row(reader: Reader) -> None:
+    """The lease expires by itself, and the fence is set and later lifted."""
     hall = reader.hall
     with citizens(hall, "site") as citizen:
         hall.govcloud.run("lab", "cut", hall.path, "--site", reader.a)
@@ -157,8 +157,8 @@ def test_lost_site_as_the_page_says_is_taken_over_without_a_lost_row(reader: Rea
     assert lost(hall, citizen) == []
 
 
-def test_planned_moves_as_the_page_says_lose_no_row(reader: Reader) -> None:
-    """Inside the city, to the DR site, and back."""
+def test_manual_switchovers_lose_no_row(reader: Reader) -> None:
+    """The primary moves between the active sites, to the DR site, and back."""
     with citizens(reader.hall, "moves") as citizen:
         reader.type("Planned switchover")
         assert begin(reader.hall).a == reader.b
@@ -169,8 +169,8 @@ def test_planned_moves_as_the_page_says_lose_no_row(reader: Reader) -> None:
     assert lost(reader.hall, citizen) == []
 
 
-def test_survivor_as_the_page_says_serves_alone_and_takes_the_others_back(reader: Reader) -> None:
-    """The primary's site and the DR site lose their power."""
+def test_manual_survivor_serves_alone_and_rejoins_the_others(reader: Reader) -> None:
+    """The primary's site and the DR site lose power."""
     with citizens(reader.hall, "survivor") as citizen:
         reader.power("off", reader.a, "away")
         reader.type(SURVIVOR)
@@ -181,8 +181,8 @@ def test_survivor_as_the_page_says_serves_alone_and_takes_the_others_back(reader
     assert lost(reader.hall, citizen) == []
 
 
-def test_lost_city_as_the_page_says_is_served_from_the_dr_site_and_comes_back(reader: Reader) -> None:
-    """All that the DR site acknowledged is in the city afterwards."""
+def test_manual_dr_failover_and_failback_keep_dr_writes(reader: Reader) -> None:
+    """Everything that the DR site acknowledged is at the active sites afterwards."""
     reader.power("off", reader.a, reader.b)
     reader.type(CITY_LOST, 0)
     reader.type(CITY_LOST, 1)
@@ -194,8 +194,8 @@ def test_lost_city_as_the_page_says_is_served_from_the_dr_site_and_comes_back(re
     assert lost(reader.hall, citizen) == []
 
 
-def test_city_that_boots_without_its_dr_site_starts_as_the_page_says(reader: Reader) -> None:
-    """Until then its databases wait, and say why."""
+def test_manual_start_works_without_the_dr_site(reader: Reader) -> None:
+    """Until the operator starts them, the databases wait and log the reason."""
     reader.power("off", reader.a, reader.b, "away")
     reader.power("on", reader.a, reader.b)
     reader.run(
@@ -207,8 +207,8 @@ def test_city_that_boots_without_its_dr_site_starts_as_the_page_says(reader: Rea
         reader.type(STOPPED, 1)
 
 
-def test_full_store_as_the_page_says_takes_writes_again(reader: Reader) -> None:
-    """Its limit is lowered, and then reached by many versions of one key."""
+def test_manual_cleanup_makes_a_full_etcd_writable(reader: Reader) -> None:
+    """The quota is lowered and then exceeded with many versions of one key."""
     limit = "sudo sed -i s/^ETCD_QUOTA_BACKEND_BYTES=.*/ETCD_QUOTA_BACKEND_BYTES={}/ /etc/default/etcd"
     fill = (
         "for n in $(seq 60); do head -c 500000 /dev/zero | base64 -w0 | sudo etcdctl put /filler; done 2>&1 | tail -1"

@@ -1,4 +1,4 @@
-"""Programs that the lab runs."""
+"""The environment of the programs that the lab runs."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from lab.commands import run_command
 
 
 def test_programs_get_proxies_and_no_secrets(monkeypatch):
-    """A daemon would keep them in /proc for as long as the lab runs."""
+    """A daemon would expose secrets in /proc for as long as the lab runs."""
     for name in ("PULUMI_CONFIG_PASSPHRASE", "OS_PASSWORD", "GOVCLOUD_STORE", "https_proxy"):
         monkeypatch.setenv(name, "marked")
 

@@ -31,7 +31,7 @@ def parse(text: str) -> configparser.ConfigParser:
 
 
 def test_ini_renders_sections_and_options() -> None:
-    """One blank line between sections, one option per line."""
+    """Sections are separated by one blank line, with one option per line."""
     assert render_ini({"a": {"x": 1}, "b": {"y": "z"}}) == "[a]\nx = 1\n\n[b]\ny = z\n"
 
 
@@ -43,7 +43,7 @@ def test_render_every_service_has_its_file(site: LabSite) -> None:
 
 
 def test_render_nova_hosts_carry_the_declared_capacity(site: LabSite) -> None:
-    """What nova offers is what the topology declares."""
+    """Nova offers the capacity that the topology declares."""
     nova = parse(render_site_config(site, Path("/venv"), "secret", HOSTING)["nova.conf"])
     hosts = json.loads(nova["govlab"]["hosts"])
 
@@ -52,14 +52,14 @@ def test_render_nova_hosts_carry_the_declared_capacity(site: LabSite) -> None:
 
 
 def test_render_cinder_pool_carries_the_declared_capacity(site: LabSite) -> None:
-    """A TiB of the topology is 1024 GiB of the pool."""
+    """One TiB in the topology is 1024 GiB in the pool."""
     cinder = parse(render_site_config(site, Path("/venv"), "secret", HOSTING)["cinder.conf"])
 
     assert cinder["govlab"]["govlab_capacity_gb"] == str(site.capacity.disk_tb * 1024)
 
 
 def test_render_all_addresses_are_the_sites_own(site: LabSite) -> None:
-    """No service of a site asks another site, or the machine itself."""
+    """No service is configured with the address of another site or of the lab machine."""
     text = "".join(render_site_config(site, Path("/venv"), "secret", HOSTING).values())
 
     assert f"http://{site.address}:5000/v3" in text

@@ -1,4 +1,4 @@
-"""Controllers of drills that die behind each act of each kind of plan: another goes on, nothing is left, no row is lost."""
+"""Killing a drill's controller after each journal event, and resuming the run with another controller."""
 
 from __future__ import annotations
 
@@ -67,8 +67,8 @@ def is_well(hall: CityHall) -> bool:
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS.keys())
-def test_a_run_whose_controllers_all_die_comes_to_its_end(hall: CityHall, at: Controller, kind: Kind) -> None:
-    """No row is lost and nothing is left, though the promised time may be over by then."""
+def test_run_completes_although_every_controller_is_killed(hall: CityHall, at: Controller, kind: Kind) -> None:
+    """No row is lost and no fault remains, although the RTO may be exceeded."""
     assert is_well(hall)
     before = picture(hall.place)
     # A run that dies amid its faults only heals: the first controller lives longer each time, until plans were gone on with.

@@ -1,4 +1,4 @@
-"""kill -9 of a deployment at random moments: after the rerun, exactly what an undisturbed deployment makes."""
+"""Killing a deployment at random moments: the rerun gives exactly the result of an undisturbed deployment."""
 
 from __future__ import annotations
 
@@ -214,8 +214,8 @@ def _return(yard: Yard, phase: Phase) -> None:
         yard.deploy(phase.start)
 
 
-def test_kill_in_create_rerun_makes_exactly_what_is_asked(ground: Ground) -> None:
-    """Four kills of a first deployment, each on an empty site; the site is empty again after each destroy."""
+def test_rerun_completes_a_killed_create(ground: Ground) -> None:
+    """Four first deployments are killed, each on an empty site; each destroy empties the site again."""
     phase = Phase("create", ground.first, ground.first)
     ground.struck.destroy()
     reference = ground.reference(phase)
@@ -224,8 +224,8 @@ def test_kill_in_create_rerun_makes_exactly_what_is_asked(ground: Ground) -> Non
     assert sum(_kills(ground, phase, 4)) > 0
 
 
-def test_kill_in_update_rerun_ends_it(ground: Ground) -> None:
-    """Two kills while quotas and the servers' metadata change."""
+def test_rerun_completes_a_killed_update(ground: Ground) -> None:
+    """The deployment is killed twice while quotas and server metadata change."""
     other = town.changed(
         ground.first,
         ("departments/kt-archive/quota/vcpus", 41),
@@ -238,8 +238,8 @@ def test_kill_in_update_rerun_ends_it(ground: Ground) -> None:
     _kills(ground, Phase("update", ground.first, other), 2, Phase("update back", other, ground.first))
 
 
-def test_kill_in_replace_rerun_ends_it(ground: Ground) -> None:
-    """Two kills while an image, its old content named with --delete, gets another and a rule gets another port."""
+def test_rerun_completes_a_killed_replace(ground: Ground) -> None:
+    """The deployment is killed twice while an image and a security group rule are replaced."""
     other = town.changed(
         ground.first,
         (f"images/{NAME}-b/file", "a.raw"),
@@ -250,8 +250,8 @@ def test_kill_in_replace_rerun_ends_it(ground: Ground) -> None:
     _kills(ground, Phase("replace", ground.first, other), 2, Phase("replace back", other, ground.first))
 
 
-def test_kill_in_delete_rerun_ends_it(ground: Ground) -> None:
-    """Two kills while a removed department, named with --delete, goes; its default security group goes with it."""
+def test_rerun_completes_a_killed_delete(ground: Ground) -> None:
+    """The deployment is killed twice while a department and its default security group are deleted."""
     other = town.changed(ground.first, ("departments/kt-canals", None))
     ground.struck.deploy(ground.first)
     phase = Phase("delete", ground.first, other)
@@ -260,8 +260,8 @@ def test_kill_in_delete_rerun_ends_it(ground: Ground) -> None:
     assert not any("kt-canals" in name for names in ground.reference(phase).made.values() for name in names)
 
 
-def test_comparison_with_one_network_too_many_sees_it(ground: Ground) -> None:
-    """Negative control: a network made by hand is named by the comparison."""
+def test_comparison_detects_an_extra_network(ground: Ground) -> None:
+    """Negative control: a manually created network shows up as a difference."""
     ground.quiet.deploy(ground.first)
     before = ground.quiet.census()
     network = ground.quiet.connection.network.create_network(name="kt-by-hand")

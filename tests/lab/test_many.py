@@ -1,4 +1,4 @@
-"""A city with two databases, two applications, five etcd members and monitoring: hurt and changed while it is used."""
+"""Faults and changes under load in a cloud with two databases, two applications, five etcd members and monitoring."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def primary(city: CityHall, database: str) -> str:
 
 
 def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
-    """An alert or a panel on a metric that no exporter has would stay silent for ever."""
+    """An alert or panel on a metric that no exporter provides would never fire."""
     address = city.fleet.of_kind("monitoring")[0].address
     expressions = " ".join(alert["expr"] for alert in ALERTS).replace("group_left", "")
     wanted = set(re.findall(r"\b([a-z]+_\w+)\b(?![(=])", expressions))
@@ -105,8 +105,8 @@ def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
     assert [one for one in sorted(wanted) if not query_prometheus(city.web, address, one)] == []
 
 
-def test_weakened_commit_reaches_the_webhook_once(city: CityHall) -> None:
-    """Three servers see it; its end is told too."""
+def test_weakened_commit_alert_reaches_the_webhook_once(city: CityHall) -> None:
+    """Three monitoring servers see it, and its resolution is also sent."""
     host, name = primary(city, "archive"), "SynchronousCommitWeakened"
 
     def alter(words: str) -> None:
@@ -122,7 +122,7 @@ def test_weakened_commit_reaches_the_webhook_once(city: CityHall) -> None:
 
 
 def test_etcd_out_of_space_reaches_the_webhook(city: CityHall) -> None:
-    """The alarm is raised through etcd's own API, as a member does whose quota is used up."""
+    """The alarm is raised through etcd's API, as a member does when its quota is exhausted."""
     address = city.fleet.etcd_clusters()["quorum"][0].address
     alarm = {"alarm": "NOSPACE", "memberID": etcd.read_etcd(city.web, address).member}
     assert not received(city, "EtcdAlarm")
@@ -134,8 +134,8 @@ def test_etcd_out_of_space_reaches_the_webhook(city: CityHall) -> None:
         etcd.call_etcd(city.web, address, "maintenance/alarm", alarm | {"action": "DEACTIVATE"})
 
 
-def test_logs_reach_a_server_that_was_away(city: CityHall) -> None:
-    """The other servers get them in the meantime."""
+def test_logs_reach_a_server_after_its_outage(city: CityHall) -> None:
+    """The other servers receive them in the meantime."""
     mark, folder = f"marker-{time.time_ns()}", "/var/lib/monitoring/logs/deeds-north-1"
 
     def stored(host: str) -> str:
@@ -154,7 +154,7 @@ def test_logs_reach_a_server_that_was_away(city: CityHall) -> None:
 
 @pytest.mark.parametrize("site", ["north", "south"])
 def test_both_applications_survive_a_lost_site(city: CityHall, site: str) -> None:
-    """No row is lost, and the monitoring servers of the other sites tell of it."""
+    """No row is lost, and the monitoring servers at the other sites raise alerts."""
     wait("healthy", lambda: status(city)["ok"])
     before = len(received(city, "HostDown"))
     print("primaries:", primary(city, "records"), primary(city, "archive"))

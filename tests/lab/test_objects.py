@@ -1,4 +1,4 @@
-"""The object store of a real city: through lost sites, a partition, a full disk and bad uploads."""
+"""The object store of a deployed cloud under site loss, a partition, a full disk and bad uploads."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ def upload(city: CityHall, name: str, size: int, secret: str = "") -> Iterator[H
 
 
 def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: CityHall) -> None:
-    """Faults begin and end while eight clients write; afterwards every object is read at every site."""
+    """Faults start and end while eight clients write; afterwards every object is read at every site."""
     client = ObjectUploader(
         list_object_stores(city.fleet)["files"], ProbeClient(city.keys, 15.0, CONNECT_TIMEOUT_S), secrets.token_hex(4)
     )
@@ -123,8 +123,8 @@ def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: CityHall
     assert ledger["acknowledged"] == ledger["at_every_site"] == 10_000
 
 
-def test_large_objects_are_written_and_read_beside_the_disk(city: CityHall, web: ProbeClient) -> None:
-    """Prints MB/s of 64 objects of 4 MB, four at a time, and of the same bytes written to the volume directly."""
+def test_large_object_throughput_is_compared_with_the_disk(city: CityHall, web: ProbeClient) -> None:
+    """Prints the MB/s for 64 objects of 4 MB, four at a time, and for direct writes to the volume."""
     north, content, names = server(city, "north"), os.urandom(4_000_000), [f"large/{n}" for n in range(64)]
     with ThreadPoolExecutor(4) as pool:
         began = time.monotonic()
@@ -135,8 +135,8 @@ def test_large_objects_are_written_and_read_beside_the_disk(city: CityHall, web:
     print(shell(city, "north", f"dd if=/dev/zero of={VOLUME}/dd bs=4MB count=64 oflag=dsync 2>&1; rm {VOLUME}/dd"))
 
 
-def test_site_left_alone_reads_and_writes_only_when_told(city: CityHall, web: ProbeClient) -> None:
-    """Nothing is acknowledged at one site until an operator allows it; that reaches the others later."""
+def test_isolated_site_writes_only_when_an_operator_allows(city: CityHall, web: ProbeClient) -> None:
+    """Those writes are replicated to the other sites later."""
     away, name = server(city, "away"), secrets.token_hex(4)
     put_object(web, away, "before", b"before")
     with cut(city, "--link=north-away-two", "--link=south-away-three"):
@@ -163,7 +163,7 @@ def try_put(web: ProbeClient, place: Host, name: str, content: bytes) -> bool:
 
 
 def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHall, web: ProbeClient) -> None:
-    """New objects, an overwrite and a deletion reach the city; after the failback the isolated DR site refuses again."""
+    """Its writes and deletions reach the active sites; after failback, an isolated DR site refuses writes."""
     places = list_object_stores(city.fleet)["files"]
     (dr,) = (place for place in places if city.cloud.sites[place.site].role is SiteRole.DR)
     others, prefix = [place for place in places if place != dr], secrets.token_hex(4)
@@ -199,8 +199,8 @@ def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHa
     healed(city)
 
 
-def test_full_disk_at_one_site_is_named_and_writes_go_on(city: CityHall, web: ProbeClient) -> None:
-    """Even through the full server, which catches up once it has room."""
+def test_full_disk_at_one_site_is_reported_and_writes_continue(city: CityHall, web: ProbeClient) -> None:
+    """Writes succeed even through the full server, which catches up once it has space."""
     south, name, ballast = server(city, "south"), secrets.token_hex(4), f"{VOLUME}/ballast"
     fill = f"fallocate -l $(( $(df -B1 --output=avail {VOLUME} | tail -1) - 1000000 )) {ballast}"
     shell(city, "south", f"mountpoint {VOLUME}; {fill}; head -c 2000000 /dev/zero >> {ballast} || true")
@@ -214,7 +214,7 @@ def test_full_disk_at_one_site_is_named_and_writes_go_on(city: CityHall, web: Pr
 
 
 def test_bad_uploads_are_refused_and_overwrite_nothing(city: CityHall, web: ProbeClient) -> None:
-    """Half a file, a file over the limit, and the secret key of another account."""
+    """The cases are a truncated file, an oversized file, and another account's secret key."""
     put_object(web, server(city, "north"), "whole", b"whole")
     with upload(city, "whole", 2_000_000) as line:
         line.send(bytes(1_000_000))
@@ -226,8 +226,8 @@ def test_bad_uploads_are_refused_and_overwrite_nothing(city: CityHall, web: Prob
     assert {get_local_object(web, place, "whole") for place in list_object_stores(city.fleet)["files"]} == {b"whole"}
 
 
-def test_application_without_a_scan_needs_no_store(city: CityHall, web: ProbeClient) -> None:
-    """Scans go through another site while the own server is down, and are refused without a quorum."""
+def test_application_without_a_scan_needs_no_object_store(city: CityHall, web: ProbeClient) -> None:
+    """Scans use another site while the local server is down, and are refused without a quorum."""
     app, scan, key = city.fleet.of_kind("app")[0].address, b"%PDF-" + os.urandom(3_000_000), secrets.token_hex(8)
     until(lambda: web.get(f"http://{app}:8080/health").status == 200)
     with cut(city, "--host=files-south-1"):
@@ -240,8 +240,8 @@ def test_application_without_a_scan_needs_no_store(city: CityHall, web: ProbeCli
     healed(city)
 
 
-def test_drill_counts_objects_beside_rows(city: CityHall) -> None:
-    """They are in the result and in the report, and not among the clients of the RTO."""
+def test_drill_counts_objects_as_well_as_rows(city: CityHall) -> None:
+    """Objects appear in the result and the report, but the uploader does not count toward the RTO."""
     until(lambda: city.govcloud.run("status", city.path, expect=None).code == 0)
     document = rehearsed(city, "city-partition")
 

@@ -1,4 +1,4 @@
-"""The real Pulumi CLI as engine at a real site: what it builds, keeps and hands over."""
+"""The real Pulumi CLI as the engine at a real site."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def wanted(yard: Yard, testcity: TestCity, **more: str) -> town.Topology:
 
 
 def test_cli_builds_what_the_embedded_engine_builds(yard: Yard, testcity: TestCity) -> None:
-    """Counted through the OpenStack API: both engines leave the same things; a second run changes nothing."""
+    """According to the OpenStack API, both engines create the same resources; a second run changes nothing."""
     content = wanted(yard, testcity)
     built = yard.deploy(content, *ENGINE, "--json").document
     by_cli = yard.census()
@@ -78,8 +78,8 @@ def test_cli_builds_what_the_embedded_engine_builds(yard: Yard, testcity: TestCi
     assert not any(but_defaults(gone)[kind] for kind in census.UNIQUE)
 
 
-def test_cli_takes_over_a_state_and_hands_it_back(yard: Yard, testcity: TestCity, tmp_path: Path) -> None:
-    """What one engine built the other finds unchanged."""
+def test_state_moves_between_the_engines_unchanged(yard: Yard, testcity: TestCity, tmp_path: Path) -> None:
+    """Each engine finds nothing to change in what the other built."""
     yard.deploy(wanted(yard, testcity))
     before = yard.census()
     for engine in ("pulumi", "embedded"):
@@ -96,8 +96,8 @@ def test_cli_takes_over_a_state_and_hands_it_back(yard: Yard, testcity: TestCity
         } == {engine}
 
 
-def test_cli_destroys_nothing_that_holds_data_unnamed(yard: Yard, testcity: TestCity) -> None:
-    """A department that left is refused with exit 4 until it is named, and then gone."""
+def test_cli_deletes_data_only_with_delete_option(yard: Yard, testcity: TestCity) -> None:
+    """Removing a department is refused with exit code 4 until --delete names it."""
     yard.deploy(wanted(yard, testcity, c_gone="plain"), *ENGINE)
     before = yard.census()
 

@@ -1,4 +1,4 @@
-"""A database that has lost every copy comes back from its backups, on a deployed city."""
+"""Rebuilding a database from its backups after every member's data is lost."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def assert_whole(hall: CityHall, rows: str) -> None:
 
 
 def test_emptied_volumes_are_rebuilt_after_a_kill(hall: CityHall, primary: str) -> None:
-    """Not while a copy runs. Afterwards the new timeline is archived, so that it can be restored in its turn."""
+    """It is refused while a member runs. The new timeline is archived, so it can be restored too."""
     words = ("restore", hall.path, "--rebuild", "--yes", "--json")
     assert "still running" in hall.govcloud.run(*words, expect=4).err
     lose_all_copies(hall, primary, "find . -mindepth 1 -delete")
@@ -51,8 +51,8 @@ def test_emptied_volumes_are_rebuilt_after_a_kill(hall: CityHall, primary: str) 
     assert_whole(hall, "100000")
 
 
-def test_damaged_copies_are_kept_and_need_a_second_person(hall: CityHall, primary: str, tmp_path) -> None:
-    """As of a time before rows were deleted."""
+def test_damaged_data_is_kept_and_rebuild_needs_approval(hall: CityHall, primary: str, tmp_path) -> None:
+    """The database is rebuilt to a point in time before rows were deleted."""
     at = sql(hall, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
     lose_all_copies(hall, primary, "echo damaged >global/pg_control")
     words = ("restore", hall.path, "--rebuild", "--at", at, "--yes", "--json")

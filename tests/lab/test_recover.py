@@ -1,4 +1,4 @@
-"""One command leads a city out of each loss of sites, by SSH and the sites' own services alone; at last from the DR site."""
+"""`recover` after each kind of site loss, using only SSH and the sites' own services."""
 
 from __future__ import annotations
 
@@ -91,8 +91,8 @@ def told(what: str, noticed: Noticed) -> Noticed:
     return noticed
 
 
-def test_recover_has_the_other_site_serve_where_one_is_lost(town: Town) -> None:
-    """By a plan, or by the lease where that was quicker; no row is lost."""
+def test_recover_fails_over_when_one_site_is_lost(town: Town) -> None:
+    """A plan or the lease expiry, whichever is faster, promotes the standby; no row is lost."""
     duty = town.duty
     led_from(duty, "north")
     with Outside(town.hall, "site-loss") as outside:
@@ -108,7 +108,7 @@ def test_recover_has_the_other_site_serve_where_one_is_lost(town: Town) -> None:
 
 
 def test_survivor_serves_alone_until_the_others_are_back(town: Town) -> None:
-    """One site of the city is all that is left: two people say that the others are off. They wait when they boot."""
+    """Two people attest that the other sites are off. Their databases wait when they boot."""
     duty, hall = town.duty, town.hall
     led_from(duty, "north")
     with Outside(hall, "two-lost") as outside:
@@ -125,11 +125,8 @@ def test_survivor_serves_alone_until_the_others_are_back(town: Town) -> None:
     assert lost.lost == back.lost == 0
 
 
-def test_dr_site_serves_citizens_with_nothing_but_its_own(town: Town, tmp_path: Path) -> None:
-    """The city is dark, and so is the machine that built it: join, recover, two people, and citizens are served.
-
-    When the power is back, the city's databases wait until it is led home.
-    """
+def test_dr_site_serves_clients_with_only_its_own_resources(town: Town, tmp_path: Path) -> None:
+    """Both active sites and the deploying machine are lost; their databases later wait for the failback."""
     hall, away = town.hall, next(s for s in load_sites(town.hall.cloud, town.hall.place) if s.name == "away")
     led_from(town.duty, "north")
     with Outside(hall, "city-loss") as outside:

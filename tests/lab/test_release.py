@@ -1,4 +1,4 @@
-"""A city goes from Debian 12 to 13, and with it to the next PostgreSQL and etcd, as docs/maintenance.md says."""
+"""Upgrading a cloud from Debian 12 to 13, with the next PostgreSQL and etcd, as docs/maintenance.md describes."""
 
 from __future__ import annotations
 
@@ -59,8 +59,8 @@ def reimage(city: YearCity, *services: str) -> None:
         city.deploy("--reimage", "--no-patch")
 
 
-def test_city_moves_to_the_next_release_and_its_data_back(tmp_path_factory: pytest.TempPathFactory) -> None:
-    """No receipt is lost either way, and the new versions survive the loss of a site."""
+def test_release_upgrade_and_data_rollback_lose_nothing(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """No receipt is lost in either direction, and the new versions survive the loss of a site."""
     with deployed(YearCity(tmp_path_factory.mktemp("release"), YEAR)) as city:
         beside(city)
         rehearsal(city)

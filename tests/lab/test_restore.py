@@ -1,4 +1,4 @@
-"""Restores, absent repositories and long absences on a deployed city."""
+"""Restores, unreachable backup repositories and long standby outages in a deployed cloud."""
 
 from __future__ import annotations
 
@@ -52,8 +52,8 @@ def primary(hall: CityHall) -> str:
     return host
 
 
-def test_dropped_table_comes_back_after_interrupted_tries(hall: CityHall, primary: str) -> None:
-    """Neither Ctrl-C nor kill -9 leaves a scratch copy."""
+def test_dropped_table_is_restored_after_interrupted_attempts(hall: CityHall, primary: str) -> None:
+    """Neither Ctrl-C nor kill -9 leaves a scratch instance behind."""
     at = sql(hall, primary, "SELECT now()", "DROP TABLE deeds")
     words = ("restore", hall.path, "--at", at, "--table", "deeds", "--put-back", "--yes", "--json")
     for number, code in ((signal.SIGINT, 130), (signal.SIGKILL, -9)):
@@ -72,7 +72,7 @@ def test_dropped_table_comes_back_after_interrupted_tries(hall: CityHall, primar
 
 @pytest.mark.parametrize("scope", [("--table", "deeds"), ()], ids=["table", "cluster"])
 def test_overwriting_live_rows_needs_a_second_person(hall: CityHall, primary: str, tmp_path: Path, scope) -> None:
-    """The operator's own signature does not count, and another's counts once."""
+    """The operator's own approval is rejected, and another person's can be used only once."""
     at = sql(hall, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
     words = ("restore", hall.path, "--at", at, *scope, "--put-back", "--yes", "--json")
     plan = hall.govcloud.run(*words, "--keep", expect=4).document["plan_sha256"]
@@ -89,8 +89,8 @@ def test_overwriting_live_rows_needs_a_second_person(hall: CityHall, primary: st
     assert not scratch(hall)
 
 
-def test_repository_that_is_away_misses_nothing(hall: CityHall, primary: str) -> None:
-    """The other one restores to the present meanwhile, and the rehearsal passes only with both."""
+def test_unreachable_backup_repository_catches_up(hall: CityHall, primary: str) -> None:
+    """Meanwhile the other repository can restore to the present; the rehearsal passes only with both."""
     hall.govcloud.run("lab", "cut", hall.path, "--host", STORES[1])
     try:
         sql(hall, primary, "DELETE FROM deeds WHERE id > 10")
@@ -103,8 +103,8 @@ def test_repository_that_is_away_misses_nothing(hall: CityHall, primary: str) ->
 
 
 @pytest.mark.parametrize("way", ["archive", "new copy"])
-def test_standbys_beyond_their_slots_return_unasked(hall: CityHall, primary: str, way: str) -> None:
-    """The city's and the DR site's, from the archive or, while no repository answers, by a new copy."""
+def test_standbys_that_lost_their_slots_catch_up_automatically(hall: CityHall, primary: str, way: str) -> None:
+    """They use the WAL archive or, if no repository responds, a new base backup."""
     standbys, since = [host for host in (*CITY, DR) if host != primary], f"--since=@{time.time():.0f}"
     silent = STORES if way == "new copy" else ()
     for host in standbys:

@@ -1,4 +1,4 @@
-"""A database gets another size while clients write through both sites: one server at a time, and no row is lost."""
+"""Resizing a database one server at a time while clients write through both sites."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def sizes(city: CityHall) -> dict[str, int]:
 
 
 def test_database_is_resized_under_writing_clients_without_losing_a_row(city: CityHall, tmp_path: Path) -> None:
-    """The plan names the servers; clients at both sites are held up for seconds, not for as long as a server boots."""
+    """The plan names the servers, and clients wait for seconds rather than for a whole reboot."""
     want(city, flavor(ram_gb=2))
     (planned,) = city.govcloud.run("plan", city.path, "--json").document["servers"]
     assert (planned["effect"], set(planned["servers"])) == ("resizes", SERVERS)
@@ -95,8 +95,8 @@ def longest_gap(ends: list[float]) -> float:
     return max(after - before for before, after in pairwise(sorted(ends)))
 
 
-def test_deployment_killed_between_two_servers_goes_on(city: CityHall) -> None:
-    """Kill -9 after the first server: the next run changes the others, and the service is well in the end."""
+def test_deployment_killed_between_two_servers_resumes(city: CityHall) -> None:
+    """After kill -9, the next run resizes the remaining servers and the service is healthy."""
     want(city, flavor(ram_gb=1))
     started = city.govcloud.start("deploy", city.path, "--yes")
     started.told("records 2/3")
@@ -111,8 +111,8 @@ def test_deployment_killed_between_two_servers_goes_on(city: CityHall) -> None:
     assert city.govcloud.run("status", city.path, "--json", expect=None).code == 0
 
 
-def test_size_that_no_cloud_can_give_is_refused_before_anything_changes(city: CityHall) -> None:
-    """By `plan` and by `deploy`, with what to write instead."""
+def test_smaller_disk_is_refused_before_any_change(city: CityHall) -> None:
+    """Both `plan` and `deploy` refuse it and give the minimum size."""
     want(city, flavor(ram_gb=2, disk_gb=10))
     try:
         for words in (("plan", city.path), ("deploy", city.path, "--yes")):
@@ -123,8 +123,8 @@ def test_size_that_no_cloud_can_give_is_refused_before_anything_changes(city: Ci
     assert set(sizes(city).values()) == {1024}
 
 
-def test_primary_that_is_no_longer_declared_hands_over_first(city: CityHall) -> None:
-    """Clients wait for a switchover, not for the lease of a deleted server to end."""
+def test_removed_primary_switches_over_first(city: CityHall) -> None:
+    """Clients wait for a switchover, not for a deleted server's lease to expire."""
     now = YearCity(city.folder, city.source)
     site = "south" if now.primary() == "records-north-1" else "north"
     with now.edit() as data:

@@ -1,4 +1,4 @@
-"""A second operator with an empty home at a real site: refused, then the state is rebuilt, and nothing is to be changed."""
+"""A second machine without state is refused, rebuilds the state from a real site, and then has nothing to change."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def yard(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 
 def test_second_machine_is_refused_rebuilds_the_state_and_changes_nothing(yard: Yard, tmp_path: Path) -> None:
-    """Every object is counted by openstacksdk before and after: none is made, none doubled, none lost."""
+    """A count with openstacksdk before and after shows that nothing was created, duplicated or lost."""
     key = tmp_path / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True, timeout=20)
     second = Govcloud(tmp_path / "second", Path(yard.govcloud.environ["OS_CLIENT_CONFIG_FILE"]))

@@ -1,4 +1,4 @@
-"""A whole city with replicated services: deployed, used, looked at, hurt and repaired."""
+"""Using, inspecting, breaking and repairing a deployed cloud with replicated services."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ CITIZENS = 4
 
 
 def test_deploy_again_changes_nothing_on_any_host(hall: CityHall) -> None:
-    """Every play over every host a second time: not one task changes anything."""
+    """A second run of every play on every host reports no changed task."""
     ended = hall.govcloud.start("deploy", hall.path, "--yes", "--json", "--refresh").ended(DEPLOY_SECONDS)
 
     assert ended.code == 0, ended.text
@@ -37,7 +37,7 @@ def test_deploy_again_changes_nothing_on_any_host(hall: CityHall) -> None:
 
 
 def test_receipt_written_at_one_site_is_read_at_the_other(hall: CityHall) -> None:
-    """Through the service itself, with TLS that trusts the cloud's authority alone."""
+    """The requests go through the application, with TLS that trusts only the cloud's CA."""
     north, south = (
         next(p for p in hall.fleet.hosts_with("app_database") if p.site == site) for site in ("north", "south")
     )
@@ -50,15 +50,15 @@ def test_receipt_written_at_one_site_is_read_at_the_other(hall: CityHall) -> Non
     assert (seen.site, seen.answered_by) == ("north", "south")
 
 
-def test_status_of_a_healthy_city_says_who_leads(hall: CityHall) -> None:
-    """All is well, one primary, one synchronous copy, and a margin of one member."""
+def test_status_of_a_healthy_cloud_shows_the_primary(hall: CityHall) -> None:
+    """There is one primary and one synchronous standby, and one member failure is tolerated."""
     ended = hall.govcloud.run("status", hall.path, "--json", expect=None)
 
     assert ended.code == 0, ended.text
 
 
-def test_status_with_a_dark_site_answers_in_time_and_calls_it_unknown(hall: CityHall) -> None:
-    """What cannot be seen is unknown, never well."""
+def test_status_reports_an_unreachable_site_as_unknown_in_time(hall: CityHall) -> None:
+    """What cannot be observed is reported as unknown, never as healthy."""
     hall.govcloud.run("lab", "cut", hall.path, "--site", "away")
     try:
         ended = hall.govcloud.run("status", hall.path, "--json", expect=None)
@@ -71,8 +71,8 @@ def test_status_with_a_dark_site_answers_in_time_and_calls_it_unknown(hall: City
     assert ended.seconds < 15
 
 
-def test_cutting_either_direct_line_is_hardly_noticed(hall: CityHall) -> None:
-    """Traffic moves to the other line; no receipt is lost."""
+def test_cutting_either_direct_link_is_hardly_noticed(hall: CityHall) -> None:
+    """Traffic moves to the other link, and no receipt is lost."""
     app = next(iter(hall.fleet.hosts_with("app_database")))
     with Citizen(hall.fleet, hall.keys, "lines") as citizen:
         for line in ("north-south-one", "north-south-two"):
@@ -95,7 +95,7 @@ def role_of(hall: CityHall, role: str) -> Host:
 
 
 def test_write_is_not_acknowledged_before_the_other_site_has_it(hall: CityHall) -> None:
-    """With its copy cut off a write blocks; acknowledged is what the copy has, or what nobody waits for any more."""
+    """A write blocks while the standby is cut off, until the standby has it or is no longer synchronous."""
     app = next(iter(hall.fleet.hosts_with("app_database")))
     began = time.monotonic()
     submit_form(hall.web, app.address, "before-the-copy-is-cut", "王小明")
@@ -129,8 +129,8 @@ def dr_lag(hall: CityHall) -> tuple[int | None, float | None]:
     return server["lag_bytes"], server["lag_seconds"]
 
 
-def test_lag_of_the_dr_site_is_told_under_load(hall: CityHall) -> None:
-    """Small while citizens apply, seen to grow when its lines are slow, and gone once all is quiet."""
+def test_dr_site_lag_is_reported_under_load(hall: CityHall) -> None:
+    """The lag is small under load, grows when the links are slow, and disappears when idle."""
     with ExitStack() as crowd:
         for number in range(CITIZENS):
             crowd.enter_context(Citizen(hall.fleet, hall.keys, f"lag-{number}"))
@@ -148,8 +148,8 @@ def test_lag_of_the_dr_site_is_told_under_load(hall: CityHall) -> None:
     assert dr_lag(hall)[0] == 0
 
 
-def test_server_deleted_by_hand_is_made_and_configured_again(hall: CityHall) -> None:
-    """Through the OpenStack API alone: gone, then `deploy` repairs it and the cluster takes it back."""
+def test_manually_deleted_server_is_recreated_and_configured(hall: CityHall) -> None:
+    """After deletion through the OpenStack API, `deploy` recreates it and it rejoins the cluster."""
     copy = role_of(hall, "replica")
     connection = hall.connect(copy.site)
     server = next(s for s in connection.compute.servers(all_projects=True) if s.name == copy.host)
@@ -163,8 +163,8 @@ def test_server_deleted_by_hand_is_made_and_configured_again(hall: CityHall) -> 
     assert read_patroni(hall.web, copy.address).role == "replica"
 
 
-def test_secrets_of_the_city_are_nowhere_in_clear(hall: CityHall) -> None:
-    """Passwords of the cluster are in no file of the operator's machine and in no process's words."""
+def test_cluster_secrets_never_appear_in_plain_text(hall: CityHall) -> None:
+    """No cluster password is in a file on the operator's machine or in a command line."""
     canaries = [text for text in hall.keys.passwords.values() if len(text) > 15]
     assert canaries
     words = subprocess.run(["ps", "axww", "-o", "args"], capture_output=True, text=True, timeout=30, check=True).stdout

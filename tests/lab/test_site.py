@@ -14,7 +14,7 @@ IFNAMSIZ = 15
 
 @pytest.mark.parametrize("vcpus", [1, 2, 3, 4, 7, 4000])
 def test_share_adds_up_to_the_declared_capacity(vcpus: int) -> None:
-    """No vCPU, MiB or GiB is lost or made up, and no host is without a vCPU."""
+    """The totals of vCPUs, MiB and GiB are exact, and every host has at least one vCPU."""
     hosts = split_capacity(Capacity(vcpus=vcpus, ram_gb=21, disk_tb=3), "east")
 
     assert sum(host["vcpus"] for host in hosts.values()) == vcpus
@@ -24,7 +24,7 @@ def test_share_adds_up_to_the_declared_capacity(vcpus: int) -> None:
 
 
 def test_share_ample_capacity_has_hosts_for_anti_affinity() -> None:
-    """Four hosts let groups of up to four servers keep apart."""
+    """Four hosts allow anti-affinity groups of up to four servers."""
     assert len(split_capacity(Capacity(vcpus=100, ram_gb=100, disk_tb=1), "east")) == 4
 
 

@@ -1,4 +1,4 @@
-"""A database that had its data on the root disk gets a volume, and takes them there while clients write."""
+"""Moving a database's data from the root disk to a new volume while clients write."""
 
 from __future__ import annotations
 
@@ -41,8 +41,8 @@ def disks(city: CityHall) -> dict[str, str]:
     return {host: city.govcloud.run("lab", "shell", city.path, host, "--", *told).out.strip() for host in SERVERS}
 
 
-def test_data_are_taken_to_new_volumes_under_a_writing_client(city: CityHall, tmp_path: Path) -> None:
-    """They stay where they are until that is asked for; then no row is lost, and the service does not wait for copies."""
+def test_data_moves_to_new_volumes_under_a_writing_client(city: CityHall, tmp_path: Path) -> None:
+    """The data moves only on request; no row is lost, and the service stays up during the copy."""
     city.path.write_text(STAGE.read_text(encoding="utf-8"), encoding="utf-8")
     city.govcloud.start("deploy", city.path, "--yes").ended(DEPLOY_SECONDS)
     assert "/dev/vdb" not in disks(city).values()

@@ -1,4 +1,4 @@
-"""A year of a city in two hours: its certificates age, and each month has one event and three drills."""
+"""A simulated year in two hours: certificates age, and each month has one event and three drills."""
 
 from __future__ import annotations
 
@@ -272,7 +272,7 @@ def end_of_month(city: YearCity, month: int) -> None:
 
 
 def test_city_loses_no_row_in_a_year(city: YearCity) -> None:
-    """Each event asserts what it is told by, and what clients noticed."""
+    """Each event checks how it is reported and what clients experienced."""
     for month, event in enumerate(MONTHS):
         print(f"month {month + 1}: {event.__name__}")
         city.well()
@@ -280,8 +280,8 @@ def test_city_loses_no_row_in_a_year(city: YearCity) -> None:
         end_of_month(city, month)
 
 
-def test_hosts_are_not_trusted_beyond_their_work(city: YearCity) -> None:
-    """An application reaches no etcd, and a repository cannot hand out other packages than the controller's."""
+def test_hosts_have_only_the_access_they_need(city: YearCity) -> None:
+    """An application cannot reach etcd, and a repository cannot serve packages of its own."""
     tls, member = "cd /etc/govcloud/tls", city.fleet.etcd_clusters()["quorum"][0].address
     ask = f"{tls}; curl -so /dev/null -m 5 --cert host.crt --key host.key https://{member}:2379/version; echo $?"
     assert (city.on("records-north-1", ask), city.on("permits-north-1", ask)) == ("0", "7")

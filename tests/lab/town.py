@@ -1,4 +1,4 @@
-"""The topologies that the tests deploy: small, and none of their names is used by the lab's own city."""
+"""Small topologies for tests to deploy, whose names do not collide with the lab's own topology."""
 
 from __future__ import annotations
 

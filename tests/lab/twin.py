@@ -1,4 +1,4 @@
-"""Two sites of the lab built from one topology, the first one reached through a proxy that can spoil calls."""
+"""Two lab sites deployed from one topology, the first through a fault-injecting proxy."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ STATE_SIZE = "64m"
 
 
 class Twin:
-    """Grows one topology at both sites; `near` is behind the proxy, `far` is not. The state has a disk of its own."""
+    """One topology deployed at two sites: `near` is behind the proxy, `far` is not. The state has its own disk."""
 
     def __init__(self, folder: Path, clouds_file: Path, lab: Cloud, name: str, address: str) -> None:
         self.folder, self.name, self.lab = folder, name, lab
@@ -74,11 +74,11 @@ class Twin:
         return self.govcloud.run("deploy", self.path, "--yes", "--json", *words, expect=expect)
 
     def destroy(self) -> None:
-        """Destroy everything that was deployed; a site then is as it was."""
+        """Destroy everything that was deployed."""
         self.govcloud.run("destroy", self.path, "--yes")
 
     def census(self) -> tuple[census.Census, census.Census]:
-        """Return what was built at the near and at the far site, names of sites neutral."""
+        """Return the resources created at the near and far sites, with site names replaced by SITE."""
         near, far = (
             census.neutral(census.minus(census.take(connection), before), site)
             for connection, before, site in (
@@ -89,14 +89,14 @@ class Twin:
         return near, far
 
     def assert_equal_sites(self) -> None:
-        """Nothing lost and nothing doubled: the spoiled site holds exactly what the other one does."""
+        """Assert that the site behind the proxy has exactly the same resources as the other."""
         near, far = self.census()
         assert census.differences(far, near) == []
         assert census.doubled(near) == {}
         assert near["orphans"] == []
 
     def far_is_done(self, ended: Ended) -> bool:
-        """Whether the other site's part of a deployment was done."""
+        """Return whether the far site's part of the deployment completed."""
         stacks = ended.document["sites"][self.far]["stacks"]
         return bool(stacks["done"] and not stacks["failed"] and not stacks["skipped"])
 
@@ -110,7 +110,7 @@ def _endpoints(connection: Connection) -> tuple[str, set[int]]:
 
 @contextmanager
 def small_disk(folder: Path) -> Iterator[None]:
-    """Mount a small file system of memory at a folder while the block runs."""
+    """Mount a small tmpfs on a directory for the duration of the block."""
     folder.mkdir(parents=True)
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={STATE_SIZE}", "tmpfs", folder], check=True, timeout=10)
     try:
@@ -121,7 +121,7 @@ def small_disk(folder: Path) -> Iterator[None]:
 
 @contextmanager
 def raised(testcity: TestCity, folder: Path, name: str, address: str) -> Iterator[Twin]:
-    """Yield a twin whose proxy runs; what it deployed is destroyed afterwards."""
+    """Yield a two-site deployment with its proxy running, and destroy what it deployed afterwards."""
     twin = Twin(folder, testcity.clouds_yaml, testcity.cloud, name, address)
     with small_disk(twin.govcloud.home), twin.proxy:
         try:

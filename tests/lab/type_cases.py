@@ -1,4 +1,4 @@
-"""One row per resource type: what is made, what is changed, and how openstacksdk sees it."""
+"""One test case per resource type: what to create, what to change, and what openstacksdk must see."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.lab.type_world import PUBLIC_KEY, Inputs, Seen, World
 
 @dataclass(frozen=True)
 class Case:
-    """`seen` maps a change ({} for none) to what must be seen then; `lasting`: it can't be gone (a quota)."""
+    """A test case. `seen` maps a change ({} for none) to the expected state; `lasting` means undeletable (quotas)."""
 
     type: str
     inputs: Inputs
@@ -33,7 +33,7 @@ def _get(connection: Any, service: str, kind: str, id_: str, **more: Any) -> Any
 
 
 def _shown(service: str, kind: str, *keys: str) -> Seen:
-    """Return the reader of some attributes of a kind of object."""
+    """Return a function that reads some attributes of one kind of object."""
 
     def see(connection: Any, id_: str) -> Any:
         found = _get(connection, service, kind, id_)

@@ -1,4 +1,4 @@
-"""Objects of every kind that the tests of the resource types build on, made through the provider at a real site."""
+"""The resources that the resource type tests depend on, created through the provider at a real site."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ PUBLIC_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGJuY2RlZmdoaWprbG1ub3BxcnN0dX
 
 
 class World:
-    """Makes objects with a prefix of its own, each on first use, and removes them in reverse order."""
+    """A factory that creates prefixed resources on first use and deletes them in reverse order."""
 
     def __init__(self, provider: OpenStackProvider, connection: Any, prefix: str, folder: Path) -> None:
         self.provider, self.see, self.prefix, self.folder = provider, connection, prefix, folder
@@ -79,7 +79,7 @@ class World:
 
     @cached_property
     def router(self) -> str:
-        """A router between the subnet and the outside."""
+        """A router between the subnet and the external network."""
         made = self.make("openstack:networking/router:Router", name=self.name("base"), externalNetworkId=self.pool_id)
         ends = {"routerId": made.id, "subnetId": self.subnet}
         self.make("openstack:networking/routerInterface:RouterInterface", **ends)

@@ -1,4 +1,4 @@
-"""Plugs a stand-in for a booted server into a site's edge, and asks what reaches what."""
+"""Connects fake servers to a site's edge and checks what is reachable."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def ip(*words: str) -> None:
 
 
 def plug(host: str, edge: str, port: str, mac: str, address: str) -> None:
-    """Make what a booted server is to the network: a namespace whose card ends at the edge, in a subnet of 64."""
+    """Create a fake server: a namespace whose NIC is connected to the edge, in a subnet of 64 addresses."""
     ensure_namespace(host)
     far = ("name", "eth0", "address", mac, "netns", host)
     ip("-n", edge, "link", "add", tap_name(port), "type", "veth", "peer", *far)
@@ -27,18 +27,18 @@ def plug(host: str, edge: str, port: str, mac: str, address: str) -> None:
 
 
 def latency(namespace: str, address: str) -> float | None:
-    """Return the best of some echoes in ms, None when none comes back."""
+    """Return the lowest round-trip time of several pings in ms, or None if all are lost."""
     found = [ms for _ in range(4) if (ms := echo(namespace, address, 0.5)) is not None]
     return min(found) if found else None
 
 
 def silent(namespace: str, address: str) -> bool:
-    """Tell whether nothing comes back from an address."""
+    """Return whether an address does not respond to pings."""
     return all(echo(namespace, address, 0.3) is None for _ in range(2))
 
 
 def answers(namespace: str, host: str, address: str, port: int) -> bool:
-    """Tell whether a connection from one namespace reaches a server that listens inside another."""
+    """Return whether a connection from one namespace reaches a server that listens in another."""
     with call_in_namespace(host, lambda: socket.create_server(("", port))):
 
         def connect() -> bool:
@@ -52,7 +52,7 @@ def answers(namespace: str, host: str, address: str, port: int) -> bool:
 
 
 def eventually(fact: Callable[[], bool], seconds: float = 30.0) -> bool:
-    """Wait until the fact is true; return whether it became so in time."""
+    """Wait for a condition and return whether it became true in time."""
     end = time.monotonic() + seconds
     while not (true := fact()) and time.monotonic() < end:
         time.sleep(0.1)
@@ -60,7 +60,7 @@ def eventually(fact: Callable[[], bool], seconds: float = 30.0) -> bool:
 
 
 def sync(agent: str) -> None:
-    """Have the site's agent behind the socket take up what its Neutron says, as Nova does."""
+    """Make the edge agent at the socket sync with Neutron, as Nova does."""
     with socket.socket(socket.AF_UNIX) as line:
         line.settimeout(60)
         line.connect(agent)

@@ -1,4 +1,4 @@
-"""A town of three sites that has nothing but its network: real namespaces and processes, Neutrons of the test's own."""
+"""A three-site lab that has only its network: real namespaces and processes, and fake Neutrons."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ LINE = "{{between: [{ends}], kind: leased, latency_ms: {ms}, bandwidth_mbps: {mb
 
 
 def topology() -> dict[str, Any]:
-    """Return three sites: two parallel lines, and a way round over lines that declare transit."""
+    """Return a topology of three sites with two parallel links and a transit path."""
     sites = {name: yaml.safe_load(SITE.format(name=name, role=role, city=city)) for name, role, city in ROWS}
     lines = [
         yaml.safe_load(LINE.format(ends=ends, ms=ms, mbps=mbps, carrier=carrier, transit=transit))
@@ -58,7 +58,7 @@ LINES = (
 
 @dataclass(frozen=True)
 class Town:
-    """`neutrons` are the sites' answers; hosts `h1` and `h2` of each site are booted."""
+    """A lab without OpenStack. `neutrons` holds each site's fake Neutron; hosts `h1` and `h2` are connected."""
 
     cloud: Cloud
     place: LabLayout
@@ -70,11 +70,11 @@ class Town:
         return f"{self.sites[site].namespace}.h-{self.neutrons[site].id(name)[:13]}"
 
     def sync(self, site: str) -> None:
-        """Have the site's agent take up what its Neutron says, as Nova does."""
+        """Make the site's edge agent sync with Neutron, as Nova does."""
         sync(str(self.sites[site].run / "net.sock"))
 
     def boot(self, site: str, name: str, address: str) -> None:
-        """Boot a server of the site, as far as the network can tell."""
+        """Connect a fake server to the site's network."""
         neutron = self.neutrons[site]
         mac = next(row["mac_address"] for row in neutron.rows["ports"] if row["id"] == neutron.id(name))
         plug(self.host(site, name), self.sites[site].edge, neutron.id(name), mac, address)
@@ -90,7 +90,7 @@ class Town:
 
 @contextmanager
 def raised_town(home: Path) -> Iterator[Town]:
-    """Three sites of network only, with two hosts each."""
+    """Yield a network-only lab of three sites with two hosts each."""
     cloud = Cloud.model_validate(topology())
     place = LabLayout(cloud.name, home / "lab" / cloud.name, home / "cache", RUN_DIR / cloud.name, home / "clouds.yaml")
     lacking = missing(cloud, place)

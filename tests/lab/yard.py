@@ -1,4 +1,4 @@
-"""One site with a state folder, a topology and a record of what was there before: where a test builds."""
+"""Deploys test topologies at one lab site and tracks the resources that they create."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def active_sites(cloud: Cloud) -> tuple[str, ...]:
 
 
 class Yard:
-    """Builds one topology after another at one site, and counts what is there."""
+    """A site with its own state directory, where topologies are deployed one after another."""
 
     def __init__(self, folder: Path, clouds_file: Path, lab: Cloud, site: str) -> None:
         self.site = site
@@ -41,7 +41,7 @@ class Yard:
         return self.govcloud.start("deploy", self.path, "--site", self.site, "--yes", *words)
 
     def deploy(self, content: town.Topology, *words: str, expect: int | None = 0) -> Ended:
-        """Deploy the topology at the site, to the end."""
+        """Deploy the topology at the site and wait for the result."""
         town.write(self.folder, content)
         return self.govcloud.run("deploy", self.path, "--site", self.site, "--yes", *words, expect=expect)
 
@@ -63,7 +63,7 @@ class Yard:
         return census.neutral(census.minus(census.take(self.connection), self.before), self.site)
 
     def lost(self) -> list[str]:
-        """Return what was there before the first deployment and is gone."""
+        """Return the resources that existed before the first deployment and are now missing."""
         gone = census.minus(self.before, census.take(self.connection))
         return [f"{kind}: {name}" for kind, names in gone.items() for name in names]
 

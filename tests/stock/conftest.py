@@ -1,4 +1,4 @@
-"""The stock site, raised once and left running; tests that ask for it sit in its operator's network namespace."""
+"""The stock site, started once and left running; tests that use it run in its operator's network namespace."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ BUNDLE_SECONDS = 1200.0
 
 @dataclass(frozen=True)
 class StockSite:
-    """`entry` is its name in `clouds_yaml`, `image` a real guest's disk in qcow2, `home` the state folder of `govcloud`."""
+    """The stock site. `entry` is its name in `clouds_yaml`, `image` a qcow2 guest disk, `home` the state directory."""
 
     place: StockPaths
     image: Path
@@ -50,7 +50,7 @@ class StockSite:
         return Govcloud(self.home, self.clouds_yaml)
 
     def write_town(self, folder: Path) -> Path:
-        """Return the town in this folder, with its images beside it."""
+        """Write the test topology and its images into the directory, and return its path."""
         (folder / "halt.raw").write_bytes(HALT.ljust(510, b"\0") + b"\x55\xaa" + bytes(1 << 20))
         (folder / "debian-12.qcow2").symlink_to(self.image)
         return Path(shutil.copy(TOWN, folder))

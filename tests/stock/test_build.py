@@ -1,4 +1,4 @@
-"""Before anything is built: what an ordinary OpenStack lacks for a topology is named, and nothing is made."""
+"""Preflight names what a stock OpenStack lacks for a topology, before anything is created."""
 
 from __future__ import annotations
 
@@ -39,10 +39,8 @@ def remarks(ended: Ended) -> dict[str, list[str]]:
     }
 
 
-def test_site_that_the_topology_does_not_describe_is_refused_before_the_first_change(
-    stock: StockSite, tmp_path: Path
-) -> None:
-    """Preflight names the roles, the network and the way in; deploy says the same and makes nothing."""
+def test_mismatched_site_is_refused_before_any_change(stock: StockSite, tmp_path: Path) -> None:
+    """Preflight reports the role, the network and the route; deploy refuses and creates nothing."""
     town, before = write_town(stock, tmp_path, {"external", "roles", "access"}), stock.census()
 
     found = remarks(stock.govcloud.run("preflight", town, "--json", expect=1, limit=LIMIT))
@@ -58,8 +56,8 @@ def test_site_that_the_topology_does_not_describe_is_refused_before_the_first_ch
     assert stock.census() == before
 
 
-def test_operators_from_where_servers_let_nobody_in_are_named(stock: StockSite, tmp_path: Path) -> None:
-    """Who says how servers are entered, but not from where, learns his own address before anything is built."""
+def test_operator_outside_the_management_range_is_reported(stock: StockSite, tmp_path: Path) -> None:
+    """The finding gives the operator's source address and the allowed range."""
     town = write_town(stock, tmp_path, {"management"})
 
     found = remarks(stock.govcloud.run("preflight", town, "--json", expect=1, limit=LIMIT))

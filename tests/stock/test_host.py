@@ -1,4 +1,4 @@
-"""A cloud on an ordinary OpenStack: built, its host of a real image entered over SSH and configured, and gone again."""
+"""Deploying, configuring and destroying a cloud with a real guest image on a stock OpenStack."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def keys(memory: Path) -> list[Path]:
 
 
 def test_cloud_is_built_its_host_configured_and_nothing_left(stock: StockSite, tmp_path: Path) -> None:
-    """Killed at its work, the command leaves no key in memory; repeated, it configures the host and proves the service."""
+    """A killed run leaves no key in memory; the rerun configures the host and verifies the service."""
     town, before = stock.write_town(tmp_path), stock.census()
     memory = Path(tempfile.mkdtemp(dir="/dev/shm", prefix="gc-"))  # short: ssh keeps sockets there
     govcloud = Govcloud(stock.home, stock.clouds_yaml, XDG_RUNTIME_DIR=str(memory))

@@ -1,4 +1,4 @@
-"""One small site as Neutron sees it: two hosts of one tenant, a third nobody booted, and another tenant's network."""
+"""One small site in a fake Neutron: two hosts of one tenant, an unbooted server, and another tenant's network."""
 
 from __future__ import annotations
 
@@ -34,5 +34,5 @@ def small_site(site: str = "one", number: int = 1) -> Neutron:
 
 
 def read(neutron: Neutron, *names: str) -> NeutronSnapshot:
-    """Return the picture in which these ports belong to booted servers."""
+    """Return the Neutron snapshot in which these ports belong to booted servers."""
     return SnapshotReader(neutron.ask).read([tap_name(neutron.id(name)) for name in names])

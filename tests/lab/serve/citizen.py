@@ -1,4 +1,4 @@
-"""A citizen outside the sites: asks the entrance, applies, and writes down what was acknowledged and when."""
+"""A client outside the sites that submits applications and records what was acknowledged and when."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ CALL_S = 2.0
 
 @dataclass
 class Citizen:
-    """`acknowledged` is (monotonic seconds, receipt number), `errors` is (monotonic seconds, reason)."""
+    """A test client. `acknowledged` holds (monotonic seconds, receipt number), `errors` (seconds, reason)."""
 
     fleet: Fleet
     keys: ProbeCredentials
@@ -43,7 +43,7 @@ class Citizen:
         self._thread.join(4 * CALL_S)
 
     def _work(self) -> None:
-        """Apply again and again; an application without a receipt is sent again, under its key, wherever DNS leads."""
+        """Submit applications in a loop; retry one without a receipt under the same key, wherever DNS points."""
         servers = cycle(place.address for place in self.fleet.hosts_with("dns_names"))
         name = next(iter(self.fleet.hosts_with("dns_names"))).variables
         full = f"{name['dns_names'][0]['name']}.{name['dns_domain']}"
@@ -64,5 +64,5 @@ class Citizen:
         return max((after - before for (before, _), (after, _) in pairwise(self.acknowledged)), default=float("inf"))
 
     def lost(self, address: str) -> list[str]:
-        """Return the receipts that a copy of the application does not know."""
+        """Return the receipts that an application instance cannot find."""
         return [number for _, number in self.acknowledged if look_up_receipt(self._web, address, number) is None]

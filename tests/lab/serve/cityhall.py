@@ -1,4 +1,4 @@
-"""A deployed city with services: its lab, its command, its hosts, and keys to look at them."""
+"""A cloud with services deployed in a lab, with the command, hosts and credentials that tests need."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ DEPLOY_SECONDS = 900.0
 
 @dataclass(frozen=True)
 class CityHall:
-    """`path` is the topology in a folder of its own, out of `source`; the lab, the state and clouds.yaml are beside it."""
+    """A deployed test cloud. `folder` holds its copy of the `source` topology, its lab, state and clouds.yaml."""
 
     folder: Path
     source: Path = CITY
@@ -71,7 +71,7 @@ class CityHall:
         shutil.copytree(Path(topology.__path__[0]) / "images", self.folder / "images", dirs_exist_ok=True)
 
     def short(self, name: str) -> Path:
-        """Return a scenario of the catalogue with a hold that a test can wait for."""
+        """Write a copy of a built-in scenario with a shorter hold time, and return its path."""
         path = self.folder / f"{name}.yaml"
         path.write_text((SCENARIOS / path.name).read_text().replace("hold: 10s", "hold: 3s"))
         return path

@@ -1,4 +1,4 @@
-"""Kills the controller of a drill behind each act of its journal in turn, and has another go on with the run."""
+"""Kills a drill's controller after each journal event in turn, and resumes the run with another controller."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ NOBODY_KNOWS = 5
 
 @dataclass(frozen=True)
 class Controller:
-    """The command on one machine; `drills` is where it keeps its runs, `people` the private keys of who signs."""
+    """The govcloud command on one machine. `drills` is its run directory, `people` the approvers' private keys."""
 
     govcloud: Govcloud
     topology: Path
@@ -63,7 +63,7 @@ class Controller:
             started = self._break_glass(run.name)
 
     def _kill_behind(self, started: Started, others: set[Path], passed: Sequence[str], count: int) -> list[str]:
-        """Return the new acts behind which the controller died, none when it came to its end before."""
+        """Return the new events after which the controller was killed, or none if it finished first."""
         while started.process.poll() is None:
             acts = [act for journal in self._journals() - others for act in _acts(journal) if act not in passed]
             if len(acts) >= count:
@@ -77,14 +77,14 @@ class Controller:
         return set(self.drills.glob("*/journal.jsonl"))
 
     def leading_site(self) -> str:
-        """Return where the primary is now: another place after each failover."""
+        """Return the site of the current primary, which changes with each failover."""
         told = self.govcloud.run("status", self.topology, "--json", expect=None).document
         databases = told["things"]["postgresql"].values()
         servers = [server for one in databases if not one["facts"]["standby"] for server in one["facts"]["servers"]]
         return str(next(server["site"] for server in servers if server["role"] == "primary"))
 
     def _break_glass(self, run: str) -> Started:
-        """Have two persons sign that a run goes on of which only a member of the store without a majority knows."""
+        """Have two people approve resuming a run that only an etcd member without quorum knows about."""
         words = ("drill", "resume", self.topology, run, "--break-glass")
         asked = self.govcloud.run(*words, "--json", expect=4).document["error"]["fix"]
         found = re.search(r"[0-9a-f]{64}", asked)
@@ -93,7 +93,7 @@ class Controller:
         return self.govcloud.start(*words, *signed, "--json")
 
     def agree(self, words: Sequence[str]) -> tuple[str, ...]:
-        """Have a second person sign the plan of a drill that may lose rows; return the words that go with it."""
+        """Have a second person approve the plan of a drill that may lose rows; return the extra arguments."""
         planned = self.govcloud.run("drill", "plan", self.topology, *words, "--json").document
         return ("--approval", str(self._sign(planned["plan_sha256"], next(iter(self.people)))), "--allow-data-loss")
 
@@ -106,7 +106,7 @@ class Controller:
 
 
 def _acts(journal: Path) -> Iterator[str]:
-    """Yield each act with whom it was done to."""
+    """Yield each journal event with its target."""
     for line in journal.read_bytes().splitlines(keepends=True) if journal.exists() else ():
         event: dict[str, Any] = json.loads(line) if line.endswith(b"\n") else {"kind": None}
         if event["kind"] in ACTS:

@@ -1,4 +1,4 @@
-"""An operator on duty: the command as a ministry has it, without a lab's own ways, and people who sign for him."""
+"""An on-call operator who runs govcloud as in production, without lab shortcuts, and the approvers who sign."""
 
 from __future__ import annotations
 
@@ -19,26 +19,26 @@ LIMIT_S, BACK_S = 900.0, 180.0
 
 
 def without_lab(place: LabLayout, seat: str = "") -> tuple[str, ...]:
-    """Return what a command is run by that finds neither files nor sockets of the lab; `seat` is a site's namespace."""
+    """Return a wrapper argv that hides the lab's files and sockets; `seat` is a site namespace to run in."""
     return (*HIDE, str(place.run), *(("nsenter", f"--net={NETNS / seat}", "--") if seat else ()))
 
 
 @dataclass(frozen=True)
 class Duty:
-    """`people` are the private keys of who may sign."""
+    """An operator who runs `recover`. `people` holds the approvers' private keys."""
 
     govcloud: Govcloud
     topology: Path
     people: Mapping[str, Path]
 
     def look(self) -> dict[str, Any]:
-        """Return what `recover` says and would do."""
+        """Return the JSON document of `recover --plan-only`."""
         ended = self.govcloud.run("recover", self.topology, "--plan-only", "--json", expect=None)
         assert ended.code in {0, 1}, ended.text
         return ended.document
 
     def way_out(self) -> dict[str, Any]:
-        """Wait until enough is seen for a plan that leads out of what is the matter, and return it."""
+        """Wait until `recover` has observed enough to offer a recovery plan, and return the plan."""
         until = time.monotonic() + BACK_S
         while (told := self.look())["way_out"] is None:
             assert time.monotonic() < until, told
@@ -46,7 +46,7 @@ class Duty:
         return found
 
     def recover(self, code: int, *off: str, signed: bool = False) -> dict[str, Any]:
-        """Lead out of what is the matter; people sign for the sites that they saw `off`, and for what may be lost."""
+        """Run `recover`, with attestations for the sites in `off` and an approval of data loss if needed."""
         way = self.way_out() if off or signed else {}
         words = self._signed(way["plan_sha256"], off) if way else ()
         ended = self.govcloud.run("recover", self.topology, "--yes", "--json", *words, expect=None, limit=LIMIT_S)
@@ -68,7 +68,7 @@ class Duty:
 
 
 def _times(run: Path) -> str:
-    """Return how long the steps of a run's plan were to take, and took."""
+    """Return the predicted and measured durations of a run's steps."""
     steps = [one for one in json.loads((run / "report.json").read_text())["steps"] if one["began_t"] is not None]
     told = ", ".join(f"{one['rule']} {one['measured_s']:.1f}" for one in steps)
     predicted, took = (sum(one[name] for one in steps) for name in ("predicted_s", "measured_s"))

@@ -1,4 +1,4 @@
-"""What the kernel and the disks show of a lab, so that two moments can be compared; no ledger is read."""
+"""Snapshots of a lab's kernel and disk state for finding leftover faults, independent of the lab's records."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ BALLAST = "govcloud-drill*"
 
 
 def picture(place: LabLayout) -> frozenset[str]:
-    """Return one line for each rule, delay, link, route, state of a line, frozen group, drill at work and file of it."""
+    """Return one line per rule, delay, interface, route, link state, frozen cgroup, drill process and drill file."""
     return frozenset((*_networks(place), *_lines(place), *_frozen(place), *_at_work(place), *_files(place)))
 
 
 def left(before: frozenset[str], after: frozenset[str]) -> list[str]:
-    """Return what is there and was not, and what was there and is not."""
+    """Return the lines that differ between two snapshots."""
     return sorted(f"+ {line}" for line in after - before) + sorted(f"- {line}" for line in before - after)
 
 

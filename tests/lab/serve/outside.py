@@ -1,4 +1,4 @@
-"""What citizens outside went through while something was wrong: a drill's clients, at work without a drill."""
+"""Measures what clients experience during a failure, by running the drill's test clients without a drill."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ HZ, HOLD_S = 10.0, 3.0
 
 @dataclass(frozen=True)
 class Noticed:
-    """`seconds` is from the first attempt that failed until all clients were served again, and stayed so."""
+    """The impact on clients. `seconds` runs from the first failed attempt until all were served steadily again."""
 
     seconds: float
     rows: int
@@ -26,7 +26,7 @@ class Noticed:
 
 
 class Outside:
-    """Clients at work for the length of the block, from before anything happens."""
+    """Test clients that run for the duration of a `with` block, starting before any fault."""
 
     def __init__(self, town: CityHall, name: str) -> None:
         self._clients = build_test_clients(town.fleet, town.keys, name)
@@ -46,7 +46,7 @@ class Outside:
         self._watch.__exit__(*error)
 
     def noticed(self) -> Noticed:
-        """Return what all of them went through; takes their rows away."""
+        """Return the impact on all clients, and delete their marker rows."""
         present = self._markers.present()
         counted = Counted(self._record, None, self._began_s, HOLD_S, None, 0.0, present, None)
         found = compute_measurements(self._clients, counted)

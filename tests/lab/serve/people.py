@@ -1,4 +1,4 @@
-"""People who sign: their keys, and the list beside a topology that says whose signatures count."""
+"""Creates approvers: their SSH keys and the approvers list beside a topology."""
 
 from __future__ import annotations
 

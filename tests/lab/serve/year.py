@@ -1,4 +1,4 @@
-"""A city that starts without Debian's security updates, and what a year of running it is made of."""
+"""A cloud that starts without Debian's security updates, and the operations of a simulated year."""
 
 from __future__ import annotations
 
@@ -123,7 +123,7 @@ class YearCity(CityHall):
         return json.loads(ended.stdout)
 
     def drill(self, scenario: str, tries: int = 3) -> dict[str, Any]:
-        """A drill has to pass; one that lost no row but proved nothing, as when this machine stalls, is repeated."""
+        """Run a drill that must pass; repeat it if it lost no row but was inconclusive, as when this machine stalls."""
         self.well()
         targets = {"site": self.primary().split("-")[-2], "link": "north-south-one"}
         words = [
@@ -145,7 +145,7 @@ class YearCity(CityHall):
 
     @contextmanager
     def used(self, change: str, most_gap: float = 15.0) -> Iterator[None]:
-        """Let a citizen apply at both active sites in turn, as DNS answers; no receipt may be lost."""
+        """Run a client against both active sites in turn, as DNS directs; no receipt may be lost."""
         self.well()
         now, began = replace(self), time.monotonic()
         with Citizen(now.fleet, now.keys, f"year-{time.time_ns()}") as citizen:

@@ -1,4 +1,4 @@
-"""What the stock site stands on is made once, and whole."""
+"""The stock site's cached build layers are built once and never left incomplete."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.stock.layers import cache_key, ensure_cached
 
 
 def test_folder_built_once_is_not_built_again(tmp_path: Path) -> None:
-    """The second call takes what the first one made."""
+    """The second call reuses the result of the first."""
     builds: list[Path] = []
 
     def build(draft: Path) -> None:
@@ -22,8 +22,8 @@ def test_folder_built_once_is_not_built_again(tmp_path: Path) -> None:
     assert len(builds) == 1
 
 
-def test_folder_whose_build_broke_off_is_made_from_nothing(tmp_path: Path) -> None:
-    """Nothing of the first build counts, neither as the folder nor inside the next draft."""
+def test_interrupted_build_restarts_from_scratch(tmp_path: Path) -> None:
+    """Nothing from the first attempt remains in the result or in the next draft."""
 
     def breaks(draft: Path) -> None:
         (draft / "half").write_text("")
@@ -36,6 +36,6 @@ def test_folder_whose_build_broke_off_is_made_from_nothing(tmp_path: Path) -> No
     assert list(ensure_cached(tmp_path / "a", lambda _: None).iterdir()) == []
 
 
-def test_key_of_other_texts_is_another() -> None:
-    """Texts that only differ in where one ends and the next begins are different too."""
+def test_different_inputs_give_different_keys() -> None:
+    """Inputs that differ only in where one ends and the next begins also get different keys."""
     assert len({cache_key("ab", "c"), cache_key("a", "bc"), cache_key("abc")}) == 3
