@@ -1,5 +1,5 @@
 ---
-- name: What every host has
+- name: Base system
   hosts: all
   become: true
   roles:

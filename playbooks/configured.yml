@@ -3,6 +3,6 @@
   hosts: all
   gather_facts: false
   tasks:
-    - name: Every play that concerns this host is done
+    - name: Record that all plays for this host have finished
       ansible.builtin.debug:
         msg: done

@@ -1,5 +1,5 @@
 ---
-- name: Packages for hosts without internet
+- name: Package repository
   hosts: runs_repository
   become: true
   roles:

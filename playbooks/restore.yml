@@ -1,6 +1,6 @@
 ---
-# Restores the latest backup of each cluster on the host that keeps it, beside nothing else, and compares it row by row.
-- name: Mark a point on each primary
+# Restores the latest backup of each cluster into a scratch server on its repository host, and compares all rows.
+- name: Create a restore point on each primary
   hosts: runs_backup
   become: true
   tasks:

@@ -8,8 +8,7 @@ import sys
 from collections import deque
 from collections.abc import Mapping
 from pathlib import Path
-from threading import Event as Flag
-from threading import Thread
+from threading import Event, Thread
 from typing import Any, TextIO
 
 import ansible_runner
@@ -29,22 +28,22 @@ def main() -> None:
     event_stream = os.fdopen(os.dup(1), "w", encoding="utf-8")
     os.dup2(2, 1)  # keep anything that libraries print out of the event stream
     job = json.loads(sys.stdin.readline())
-    stopped = Flag()
+    stopped = Event()
     Thread(target=_await_parent, args=(stopped,), daemon=True).start()
-    ended = run_ansible(job, event_stream, stopped)
+    result = run_ansible(job, event_stream, stopped)
     if stopped.is_set():
         # Ansible's workers outlive it, and a killed parent cannot clean them up.
         clean_up_run(Path(job["folder"]))
-    event_stream.write(encode_event(ended))
+    event_stream.write(encode_event(result))
     event_stream.flush()
 
 
-def run_ansible(job: Mapping[str, Any], event_stream: TextIO, stopped: Flag) -> RunFinished:
+def run_ansible(job: Mapping[str, Any], event_stream: TextIO, stopped: Event) -> RunFinished:
     """Run Ansible through ansible-runner, streaming each event to the parent without writing it to disk."""
     other_output: deque[str] = deque(maxlen=KEPT_LINES)
     translator = EventTranslator()
 
-    def hear(event: Mapping[str, Any]) -> bool:
+    def forward_event(event: Mapping[str, Any]) -> bool:
         translated = translator.translate(event)
         if translated:
             event_stream.write(encode_event(translated))
@@ -53,22 +52,22 @@ def run_ansible(job: Mapping[str, Any], event_stream: TextIO, stopped: Flag) -> 
             other_output.append(str(event.get("stdout") or ""))
         return False
 
-    ended = ansible_runner.run(
+    result = ansible_runner.run(
         private_data_dir=job["folder"],
         playbook=job["playbook"],
         inventory=[job["inventory"]],
         limit=",".join(job["limit"]),
         cmdline=f"--forks {int(job['forks'])} -e @{job['secrets']}",
         settings={"pexpect_timeout": POLL_SECONDS, "suppress_ansible_output": True},
-        event_handler=hear,
+        event_handler=forward_event,
         cancel_callback=stopped.is_set,
         suppress_env_files=True,
         quiet=True,
     )
-    return RunFinished(str(ended.status), int(ended.rc), "\n".join(part for part in other_output if part))
+    return RunFinished(str(result.status), int(result.rc), "\n".join(part for part in other_output if part))
 
 
-def _await_parent(stopped: Flag) -> None:
+def _await_parent(stopped: Event) -> None:
     """Stop the run when the parent requests it or exits."""
     sys.stdin.readline()
     stopped.set()

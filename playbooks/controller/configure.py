@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
-from threading import Event as Flag
+from threading import Event
 from typing import Protocol
 
 from govcloud.errors import GateRefused
@@ -76,8 +76,8 @@ def configure(
         TopologyInvalid, InputInvalid: the topology, passphrase or secrets file is invalid, or the bundle is missing.
         GateRefused: another command is running, a running cloud's secrets are missing, or the user did not confirm.
     """
-    home = get_state_directory(load_cloud(source).name, os.environ)
-    with lock_cloud(home, "govcloud deploy", terminal.note) as (stop, push_state):
+    state_dir = get_state_directory(load_cloud(source).name, os.environ)
+    with lock_cloud(state_dir, "govcloud deploy", terminal.note) as (stop, push_state):
         return configure_with_lock(source, options, terminal, stop, push_state, backends)
 
 
@@ -85,20 +85,20 @@ def configure_with_lock(
     source: Path,
     options: ConfigureOptions,
     terminal: ConfigureTerminal,
-    stop: Flag,
+    stop: Event,
     push_state: PushState,
     backends: ConfigureBackends | None = None,
 ) -> ConfigureReport:
     """Configure the hosts while the caller holds the cloud's lock. Each secret rotation stage is one pass."""
     started_at = time.monotonic()
     while True:
-        opened = open_inventory(source, os.environ, terminal.note, find_bundle)  # a stage may change the SSH key
-        clear_leftovers(opened.folder)
-        run = _ConfigurePass(opened, options, terminal, backends or ConfigureBackends(), stop, push_state)
+        loaded = open_inventory(source, os.environ, terminal.note, find_bundle)  # a stage may change the SSH key
+        clear_leftovers(loaded.folder)
+        run = _ConfigurePass(loaded, options, terminal, backends or ConfigureBackends(), stop, push_state)
         ends, plays = run.run(source), run.board.plays()
         options = replace(options, renew=(), refresh=False, stages=options.stages - bool(plays))
         if stop.is_set() or not run.advance_rotation(asked=options.stages > 0):
-            return ConfigureReport(opened.cloud.name, ends, plays, time.monotonic() - started_at, stop.is_set())
+            return ConfigureReport(loaded.cloud.name, ends, plays, time.monotonic() - started_at, stop.is_set())
         options = replace(options, yes=options.yes or bool(plays))
 
 
@@ -107,16 +107,16 @@ class _ConfigurePass:
 
     def __init__(
         self,
-        opened: LoadedInventory,
+        loaded: LoadedInventory,
         options: ConfigureOptions,
         terminal: ConfigureTerminal,
         backends: ConfigureBackends,
-        stop: Flag,
+        stop: Event,
         push_state: PushState,
     ) -> None:
-        self._opened, self._options, self._terminal = opened, options, terminal
+        self._loaded, self._options, self._terminal = loaded, options, terminal
         self._world, self._stop, self._share = backends, stop, push_state
-        self._store = ConfiguredHosts(opened.home.folder / CONFIGURED_HOSTS_FILE)
+        self._store = ConfiguredHosts(loaded.home.folder / CONFIGURED_HOSTS_FILE)
         self._plays = read_plays()
         self._stored_credentials: CloudSecrets | None = None
         self.board = PlayBoard((), ())
@@ -124,46 +124,46 @@ class _ConfigurePass:
     def run(self, source: Path) -> tuple[HostResult, ...]:
         """Configure the selected hosts and return the result of each."""
         entries = self._store.read()
-        credentials = self._credentials(entries) if self._opened.deployed.servers else None
-        selection = select_hosts(self._opened, credentials, self._plays, entries, self._options)
+        credentials = self._credentials(entries) if self._loaded.deployed.servers else None
+        selection = select_hosts(self._loaded, credentials, self._plays, entries, self._options)
         if not selection.changed or credentials is None:
-            return host_results(self._opened, selection, RawRunResults({}, {}, frozenset()))
+            return host_results(self._loaded, selection, RawRunResults({}, {}, frozenset()))
         self._require_bundle(source)
         self._confirm(selection)
         refresh, note = self._options.refresh, self._terminal.note
         login_errors = check_logins(
-            self._opened, selection.changed, entries, self._stop, self._world.host_access, refresh=refresh, note=note
+            self._loaded, selection.changed, entries, self._stop, self._world.host_access, refresh=refresh, note=note
         )
         done = self._run_plays([host for host in selection.changed if host not in login_errors], selection, credentials)
         ran = RawRunResults(
             login_errors, self.board.hosts(), frozenset(done), list_secret_strings(credentials), self._stop.is_set()
         )
-        return host_results(self._opened, selection, ran)
+        return host_results(self._loaded, selection, ran)
 
     def advance_rotation(self, *, asked: bool) -> bool:
         """Advance a secret rotation once every host has its current stage. Return whether another pass is needed."""
         kept, now = self._stored_credentials, datetime.now(UTC)
         if kept is None or kept.renewal is None:
             return False
-        waiting = select_hosts(self._opened, kept, self._plays, self._store.read(), ConfigureOptions()).changed
+        waiting = select_hosts(self._loaded, kept, self._plays, self._store.read(), ConfigureOptions()).changed
         last = kept.renewal.stage is RenewalStage.RETIRE
         if waiting or not (asked or last or renewal.is_renewal_urgent(kept, now)):
             return False
-        self._store_credentials(renewal.advance_renewal(self._opened.register, kept, now))
+        self._store_credentials(renewal.advance_renewal(self._loaded.register, kept, now))
         return not last
 
     @cached_property
     def _vault(self) -> Vault:
-        return open_vault(self._opened, os.environ, self._terminal.note)
+        return open_vault(self._loaded, os.environ, self._terminal.note)
 
     def _credentials(self, entries: Mapping[str, HostConfigRecord]) -> CloudSecrets:
         """Return the cloud's secrets, generating or rotating them as needed. They are stored before use."""
-        register, now = self._opened.register, datetime.now(UTC)
+        register, now = self._loaded.register, datetime.now(UTC)
         self._stored_credentials = self._vault.read(entries)
         credentials = renewal.renew_expiring(register, self._stored_credentials, now)
         if self._options.secrets_only:
             _refuse_other_changes(
-                select_hosts(self._opened, credentials, self._plays, entries, ConfigureOptions()), entries
+                select_hosts(self._loaded, credentials, self._plays, entries, ConfigureOptions()), entries
             )
         if self._options.renew:
             credentials = renewal.begin_renewal(register, credentials, self._options.renew, now)
@@ -180,14 +180,14 @@ class _ConfigurePass:
             self._stored_credentials = credentials
 
     def _require_bundle(self, source: Path) -> None:
-        repositories = self._opened.register.of_kind("repository")
-        if any("repository_bundle" not in self._opened.inventory.variables[host.name] for host in repositories):
+        repositories = self._loaded.register.of_kind("repository")
+        if any("repository_bundle" not in self._loaded.inventory.variables[host.name] for host in repositories):
             raise bundle_missing_error(source)
 
     def _confirm(self, selection: HostSelection) -> None:
         if self._options.yes:
             return
-        count, cloud = len(selection.changed), self._opened.cloud.name
+        count, cloud = len(selection.changed), self._loaded.cloud.name
         question = Text(
             f"{cloud}: configure {count} host(s). Type yes to continue:",
             f"{cloud}：将配置 {count} 台主机。输入 yes 继续：",
@@ -201,7 +201,7 @@ class _ConfigurePass:
 
     def _run_plays(self, hosts: Sequence[str], selection: HostSelection, credentials: CloudSecrets) -> set[str]:
         """Run the plays on hosts that accept SSH, and return the hosts that completed them."""
-        groups = groups_by_host(self._opened.inventory.groups)
+        groups = groups_by_host(self._loaded.inventory.groups)
         counts = [(play, sum(play.targets(groups[host]) for host in hosts)) for play in self._plays]
         plays = [(play, count) for play, count in counts if count]
         if not plays or self._stop.is_set():
@@ -210,13 +210,13 @@ class _ConfigurePass:
         self._store.put(self._entry(host, selection, HostConfigStatus.IN_PROGRESS) for host in hosts)
         passes = PlaySequence(
             [play for play, _ in plays],
-            render_static_inventory(self._opened.inventory, self._opened.ssh_targets),
+            render_static_inventory(self._loaded.inventory, self._loaded.ssh_targets),
             {
-                **secret_variables(self._opened.register, credentials),
-                **ssh_variables(credentials.ssh_keys, self._opened.deployed.keys.values()),
+                **secret_variables(self._loaded.register, credentials),
+                **ssh_variables(credentials.ssh_keys, self._loaded.deployed.keys.values()),
                 "disk_move": self._options.move_data,
             },
-            self._opened.folder,
+            self._loaded.folder,
             self.board,
             lambda host: self._store.put([self._entry(host, selection, HostConfigStatus.DONE)]),
             self._world.execute,
@@ -231,7 +231,7 @@ class _ConfigurePass:
     def _entry(self, host: str, selection: HostSelection, standing: HostConfigStatus) -> HostConfigRecord:
         now = datetime.now().astimezone().isoformat(timespec="seconds")
         digest = "" if host in self._options.again else selection.digests[host]
-        return HostConfigRecord(host, self._opened.deployed.servers[host], digest, standing, now)
+        return HostConfigRecord(host, self._loaded.deployed.servers[host], digest, standing, now)
 
 
 def _refuse_other_changes(selection: HostSelection, entries: Mapping[str, HostConfigRecord]) -> None:

@@ -76,13 +76,13 @@ def changed_parts(entry: HostConfigRecord, digest: str) -> tuple[str, ...]:
     return tuple(part for part, old, new in pairs if old != new)
 
 
-def configured_services(opened: LoadedInventory) -> tuple[str, ...]:
+def configured_services(loaded: LoadedInventory) -> tuple[str, ...]:
     """Return the services whose hosts are all configured and have not been re-created since."""
-    entries = ConfiguredHosts(opened.home.folder / CONFIGURED_HOSTS_FILE).read()
+    entries = ConfiguredHosts(loaded.home.folder / CONFIGURED_HOSTS_FILE).read()
     done = {
         host
-        for host, server in opened.deployed.servers.items()
+        for host, server in loaded.deployed.servers.items()
         if host in entries and entries[host].standing is HostConfigStatus.DONE and entries[host].server == server
     }
-    services = dict.fromkeys(host.service for host in opened.register.hosts)
-    return tuple(name for name in services if all(host.name in done for host in opened.register.of_service(name)))
+    services = dict.fromkeys(host.service for host in loaded.register.hosts)
+    return tuple(name for name in services if all(host.name in done for host in loaded.register.of_service(name)))

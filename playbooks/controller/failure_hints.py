@@ -94,7 +94,7 @@ DEFAULT_FIX = Text(
 
 def suggest_fix(reason: str) -> Text:
     """Return the suggested fix for a failure message."""
-    return next((row.fix for row in FAILURE_HINTS if re.search(row.pattern, reason)), DEFAULT_FIX)
+    return next((hint.fix for hint in FAILURE_HINTS if re.search(hint.pattern, reason)), DEFAULT_FIX)
 
 
 def sanitize_reason(reason: str, secrets: Iterable[str]) -> str:

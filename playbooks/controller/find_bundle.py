@@ -29,19 +29,19 @@ def find_bundle(cloud: Cloud, folder: Path) -> Path | None:
     return found if found.is_dir() else None
 
 
-def record_installed_packages(home: StateDirectory, installed: Iterable[tuple[str, str, str]]) -> None:
+def record_installed_packages(state_dir: StateDirectory, installed: Iterable[tuple[str, str, str]]) -> None:
     """Record the hosts' packages for the next bundle. Earlier entries are kept, because a host may be unreachable."""
     rows = set(installed)
-    seen = {row[:2] for row in rows}
-    rows |= {row for row in read_installed_packages(home) if row[:2] not in seen}
+    seen = {entry[:2] for entry in rows}
+    rows |= {entry for entry in read_installed_packages(state_dir) if entry[:2] not in seen}
     write_atomically(
-        home.folder / INSTALLED_PACKAGES_FILE, "".join(f"{' '.join(row)}\n" for row in sorted(rows)).encode()
+        state_dir.folder / INSTALLED_PACKAGES_FILE, "".join(f"{' '.join(entry)}\n" for entry in sorted(rows)).encode()
     )
 
 
-def read_installed_packages(home: StateDirectory) -> list[tuple[str, str, str]]:
+def read_installed_packages(state_dir: StateDirectory) -> list[tuple[str, str, str]]:
     """Return release, name and version of the packages that hosts had at the last deployment."""
-    path = home.folder / INSTALLED_PACKAGES_FILE
+    path = state_dir.folder / INSTALLED_PACKAGES_FILE
     text = path.read_text(encoding="utf-8", errors="replace") if path.exists() else ""
     return re.findall(r"^(\S+) (\S+) (\S+)$", text, re.MULTILINE)
 

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from threading import Event as Flag
+from threading import Event
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
@@ -34,10 +34,10 @@ class HostAccessBackends:
 
 
 def check_logins(
-    opened: LoadedInventory,
+    loaded: LoadedInventory,
     hosts: Iterable[str],
     entries: Mapping[str, HostConfigRecord],
-    stop: Flag,
+    stop: Event,
     host_access: HostAccessBackends,
     *,
     refresh: bool,
@@ -48,14 +48,14 @@ def check_logins(
     The host keys of new servers are first read from their console logs; with `refresh`, those of all servers are.
     """
     all_hosts = tuple(hosts)
-    jump_errors = _jump_host_errors({host: opened.ssh_targets[host] for host in all_hosts})
+    jump_errors = _jump_host_errors({host: loaded.ssh_targets[host] for host in all_hosts})
     wanted = {
-        host: (opened.register.by_name[host].address, opened.deployed.servers[host])
+        host: (loaded.register.by_name[host].address, loaded.deployed.servers[host])
         for host in all_hosts
         if host not in jump_errors
     }
-    sites = {host: opened.cloud.sites[opened.register.by_name[host].site] for host in wanted}
-    known = KnownHosts(opened.home.folder / KNOWN_HOSTS)
+    sites = {host: loaded.cloud.sites[loaded.register.by_name[host].site] for host in wanted}
+    known = KnownHosts(loaded.home.folder / KNOWN_HOSTS)
     known.update_addresses(wanted)
     if new_hosts := known.find_unknown(wanted):
         count = len(new_hosts)
@@ -74,7 +74,7 @@ def check_logins(
     if collected.keys:
         known.store(collected.keys)
     boot = max(BOOT_TIMEOUT_S, time.monotonic() - began)
-    targets = {host: (wanted[host][0], opened.ssh_targets[host]) for host in wanted if host not in collected.failures}
+    targets = {host: (wanted[host][0], loaded.ssh_targets[host]) for host in wanted if host not in collected.failures}
     timeouts = {
         host: KNOWN_HOST_TIMEOUT_S
         if _was_configured(entries.get(host), wanted[host][1])

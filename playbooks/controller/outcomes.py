@@ -28,9 +28,9 @@ class RawRunResults:
     stopped: bool = False
 
 
-def host_results(opened: LoadedInventory, selection: HostSelection, raw: RawRunResults) -> tuple[HostResult, ...]:
+def host_results(loaded: LoadedInventory, selection: HostSelection, raw: RawRunResults) -> tuple[HostResult, ...]:
     """Return the result of every selected host, in topology order."""
-    found = (_host_result(host.name, host.site, selection, raw) for host in opened.register.hosts)
+    found = (_host_result(host.name, host.site, selection, raw) for host in loaded.register.hosts)
     return tuple(end for end in found if end)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from threading import Event as Flag
+from threading import Event
 from typing import Any
 
 from govcloud.errors import OutsideFailed
@@ -18,9 +18,9 @@ from playbooks.controller.runner import AnsibleRun, run_plays
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
 FINAL_PLAYBOOK = PLAYBOOKS_DIR / "configured.yml"
-FINAL_TASK_NAME = "Every play that concerns this host is done"
+FINAL_TASK_NAME = "Record that all plays for this host have finished"
 """The name of the final task. A host reaches it only if no earlier task failed, which proves it is configured."""
-PlayExecutor = Callable[[AnsibleRun, Path, Callable[[AnsibleEvent], None], Flag], RunFinished]
+PlayExecutor = Callable[[AnsibleRun, Path, Callable[[AnsibleEvent], None], Event], RunFinished]
 
 
 @dataclass
@@ -36,7 +36,7 @@ class PlaySequence:
     execute: PlayExecutor = run_plays
     done: set[str] = field(default_factory=set)
 
-    def run(self, hosts: Sequence[str], stop: Flag) -> None:
+    def run(self, hosts: Sequence[str], stop: Event) -> None:
         """Run every play on `hosts`.
 
         Ansible aborts the whole run if all hosts of one play fail. In that case it is started again, with the remaining

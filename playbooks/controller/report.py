@@ -47,27 +47,27 @@ class ConfigureReport:
         """130 if interrupted, otherwise the highest exit code of any failure, otherwise 0."""
         if self.interrupted:
             return Interrupted.exit_code
-        return max((end.error.exit_code for end in self.hosts if end.error), default=0)
+        return max((result.error.exit_code for result in self.hosts if result.error), default=0)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         """Each distinct failure once, with all its hosts, and one error for an interruption."""
-        found = list(_group_errors([end.error for end in self.hosts if end.error]))
+        errors = list(_group_errors([result.error for result in self.hosts if result.error]))
         if self.interrupted:
             what = Text(
                 "interrupted; running tasks were aborted, run the command again to continue",
                 "已中断，进行中的任务被截断；重新执行即可继续",
             )
-            found.append(Interrupted(what, code="interrupted", where=self.cloud))
-        return tuple(found)
+            errors.append(Interrupted(what, code="interrupted", where=self.cloud))
+        return tuple(errors)
 
     def count(self, verdict: HostVerdict) -> int:
-        return Counter(end.verdict for end in self.hosts)[verdict]
+        return Counter(result.verdict for result in self.hosts)[verdict]
 
     @property
     def changed(self) -> int:
         """The number of tasks that changed something, summed over all hosts."""
-        return sum(end.changed for end in self.hosts)
+        return sum(result.changed for result in self.hosts)
 
     def document(self) -> dict[str, Any]:
         return {
@@ -77,7 +77,7 @@ class ConfigureReport:
             "seconds": round(self.seconds, 2),
             "interrupted": self.interrupted,
             "changed": self.changed,
-            "hosts": [_host_document(end) for end in self.hosts],
+            "hosts": [_host_document(result) for result in self.hosts],
             "plays": [_play_document(play) for play in self.plays],
         }
 
@@ -91,13 +91,15 @@ def _group_errors(errors: Sequence[GovcloudError]) -> Iterator[GovcloudError]:
         yield kind(what, code=code, where=", ".join(hosts), fix=fix)
 
 
-def _host_document(end: HostResult) -> dict[str, Any]:
-    error = {"what": end.error.what.en, "next": end.error.fix.en} if end.error else None
+def _host_document(result: HostResult) -> dict[str, Any]:
+    error = (
+        {"code": result.error.code, "what": result.error.what.en, "next": result.error.fix.en} if result.error else None
+    )
     return {
-        "host": end.host,
-        "site": end.site,
-        "verdict": str(end.verdict),
-        "changed": end.changed,
+        "host": result.host,
+        "site": result.site,
+        "verdict": str(result.verdict),
+        "changed": result.changed,
         "error": error,
     }
 

@@ -13,8 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from queue import Empty, SimpleQueue
-from threading import Event as Flag
-from threading import Thread
+from threading import Event, Thread
 from typing import IO, Any
 
 from govcloud.errors import OutsideFailed
@@ -46,25 +45,25 @@ class AnsibleRun:
     limit: Sequence[str]
 
 
-def run_plays(run: AnsibleRun, folder: Path, on_event: Callable[[AnsibleEvent], None], stop: Flag) -> RunFinished:
+def run_plays(run: AnsibleRun, folder: Path, on_event: Callable[[AnsibleEvent], None], stop: Event) -> RunFinished:
     """Run the plays, pass each event to `on_event`, and return the result. `folder` is the cloud's runtime folder.
 
     Raises OutsideFailed if the child process exits early or sends no event for 15 minutes.
     """
     with _run_folder(run, folder) as run_folder, _child_process(run_folder) as child:
-        ended = _relay_events(child, run, run_folder, on_event, stop)
-    if ended is None:
+        result = _relay_events(child, run, run_folder, on_event, stop)
+    if result is None:
         raise OutsideFailed(
             Text("the process that runs Ansible exited unexpectedly", "执行 Ansible 的进程意外退出"),
             code="ansible-process-died",
             fix=Text("run the command again to resume", "请重新执行命令，将从中断处继续"),
         )
-    return ended
+    return result
 
 
-def child_environment(run_folder: Path, ours: Mapping[str, str]) -> dict[str, str]:
+def child_environment(run_folder: Path, parent_environment: Mapping[str, str]) -> dict[str, str]:
     """Return the complete environment of the child process."""
-    inherited = {name: ours[name] for name in _INHERITED_VARIABLES if name in ours}
+    inherited = {name: parent_environment[name] for name in _INHERITED_VARIABLES if name in parent_environment}
     path = os.pathsep.join(
         (str(Path(sys.executable).parent), "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin")
     )
@@ -131,7 +130,7 @@ def _relay_events(
     run: AnsibleRun,
     run_folder: Path,
     on_event: Callable[[AnsibleEvent], None],
-    stop: Flag,
+    stop: Event,
 ) -> RunFinished | None:
     """Send the job to the child and relay its events. Return None if it exits without reporting a result."""
     job = {

@@ -52,7 +52,7 @@ class HostSelection:
 
 
 def select_hosts(
-    opened: LoadedInventory,
+    loaded: LoadedInventory,
     credentials: CloudSecrets | None,
     plays: Sequence[Play],
     entries: Mapping[str, HostConfigRecord],
@@ -62,18 +62,18 @@ def select_hosts(
 
     Raises WrongUsage if a limit matches no host or group.
     """
-    chosen = hosts_within_limit(opened, options)
-    missing = {host: _not_built_error(host) for host in chosen if host not in opened.deployed.servers}
-    digests = {} if credentials is None else _host_digests(opened, credentials, plays)
+    chosen = hosts_within_limit(loaded, options)
+    missing = {host: _not_built_error(host) for host in chosen if host not in loaded.deployed.servers}
+    digests = {} if credentials is None else _host_digests(loaded, credentials, plays)
     built = [host for host in chosen if host not in missing]
-    moving = opened.inventory.groups.get("runs_disk", ()) if options.move_data else ()
+    moving = loaded.inventory.groups.get("runs_disk", ()) if options.move_data else ()
     asked = built if options.refresh else moving
-    changed = tuple(h for h in built if h in asked or not _is_up_to_date(entries.get(h), opened, h, digests[h]))
+    changed = tuple(h for h in built if h in asked or not _is_up_to_date(entries.get(h), loaded, h, digests[h]))
     return HostSelection(changed, tuple(host for host in built if host not in changed), missing, digests)
 
 
-def hosts_within_limit(opened: LoadedInventory, options: ConfigureOptions) -> tuple[str, ...]:
-    known = _limit_targets(opened)
+def hosts_within_limit(loaded: LoadedInventory, options: ConfigureOptions) -> tuple[str, ...]:
+    known = _limit_targets(loaded)
     # Accept a group name with Ansible's underscores or with the hyphens used everywhere else.
     limit = [name if name in known else name.replace("-", "_") for name in options.limit]
     for name in limit:
@@ -90,23 +90,23 @@ def hosts_within_limit(opened: LoadedInventory, options: ConfigureOptions) -> tu
     wanted = {host for name in limit for host in known[name]}
     return tuple(
         host.name
-        for host in opened.register.hosts
+        for host in loaded.register.hosts
         if (not options.limit or host.name in wanted) and (not options.sites or host.site in options.sites)
         if host.name not in options.skip
     )
 
 
-def _limit_targets(opened: LoadedInventory) -> Mapping[str, Sequence[str]]:
+def _limit_targets(loaded: LoadedInventory) -> Mapping[str, Sequence[str]]:
     """Map each name that `--limit` accepts (group, site, service or host) to its hosts."""
-    hosts = opened.register.hosts
-    services = {h.service: [o.name for o in opened.register.of_service(h.service)] for h in hosts}
-    sites = {site: [host.name for host in hosts if host.site == site] for site in opened.cloud.sites}
-    return {**opened.inventory.groups, **sites, **services, **{host.name: [host.name] for host in hosts}}
+    hosts = loaded.register.hosts
+    services = {h.service: [o.name for o in loaded.register.of_service(h.service)] for h in hosts}
+    sites = {site: [host.name for host in hosts if host.site == site] for site in loaded.cloud.sites}
+    return {**loaded.inventory.groups, **sites, **services, **{host.name: [host.name] for host in hosts}}
 
 
-def _host_digests(opened: LoadedInventory, credentials: CloudSecrets, plays: Sequence[Play]) -> dict[str, str]:
-    groups = groups_by_host(opened.inventory.groups)
-    bundle = _bundle_digest(opened)
+def _host_digests(loaded: LoadedInventory, credentials: CloudSecrets, plays: Sequence[Play]) -> dict[str, str]:
+    groups = groups_by_host(loaded.inventory.groups)
+    bundle = _bundle_digest(loaded)
     return {
         host: host_digest(
             variables,
@@ -114,13 +114,13 @@ def _host_digests(opened: LoadedInventory, credentials: CloudSecrets, plays: Seq
             credentials.hosts[host].certificate,
             bundle,
         )
-        for host, variables in opened.inventory.variables.items()
+        for host, variables in loaded.inventory.variables.items()
     }
 
 
-def _bundle_digest(opened: LoadedInventory) -> str:
+def _bundle_digest(loaded: LoadedInventory) -> str:
     """Return a hash of the bundle that the repositories serve, or "" if there is none."""
-    variables = opened.inventory.variables.values()
+    variables = loaded.inventory.variables.values()
     found = (Path(str(each["repository_bundle"])) for each in variables if "repository_bundle" in each)
     # A refreshed bundle keeps its folder name, so hash its checksum file.
     return next(
@@ -128,10 +128,10 @@ def _bundle_digest(opened: LoadedInventory) -> str:
     )
 
 
-def _is_up_to_date(entry: HostConfigRecord | None, opened: LoadedInventory, host: str, digest: str) -> bool:
+def _is_up_to_date(entry: HostConfigRecord | None, loaded: LoadedInventory, host: str, digest: str) -> bool:
     if entry is None or entry.standing is not HostConfigStatus.DONE:
         return False
-    return (entry.server, entry.digest) == (opened.deployed.servers[host], digest)
+    return (entry.server, entry.digest) == (loaded.deployed.servers[host], digest)
 
 
 def _not_built_error(host: str) -> GovcloudError:

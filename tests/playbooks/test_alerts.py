@@ -21,7 +21,7 @@ needs_promtool = pytest.mark.skipif(not shutil.which("promtool"), reason="needs 
 
 
 def test_each_rule_of_status_has_an_alert() -> None:
-    """And no alert names a rule that does not exist."""
+    """No alert names a rule that does not exist."""
     alerted = {alert["labels"]["rule"] for alert in ALERTS if "rule" in alert["labels"]}
 
     assert sorted(alerted) == sorted(rule.id for rule in RULES)
@@ -51,7 +51,7 @@ def case(name: str, *, faulty: bool) -> dict[str, Any]:
 
 
 def filling_disk() -> dict[str, Any]:
-    """Return a disk that is full after six weeks: it is told twelve days before, and not yet sixteen."""
+    """Return a disk that is full after six weeks; the alert fires twelve days before that, but not sixteen."""
     (expr,) = (alert["expr"] for alert in ALERTS if alert["alert"] == "DiskFillsUp")
     series = {"avail": "1008-1x1000", "size": "1008x1000"}
     return {
@@ -82,8 +82,8 @@ def test_each_alert_fires_for_its_fault_only(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @needs_promtool
-def test_disk_that_fills_over_weeks_is_told_early(tmp_path: Path) -> None:
-    """Long before it has only 5% left."""
+def test_disk_that_fills_over_weeks_alerts_early(tmp_path: Path) -> None:
+    """The alert fires long before only 5% is left."""
     path = tmp_path / "tests.yml"
     path.write_text(json.dumps({"evaluation_interval": "1h", "tests": [filling_disk()]}), encoding="utf-8")
 
@@ -97,7 +97,7 @@ def test_disk_that_fills_over_weeks_is_told_early(tmp_path: Path) -> None:
 @pytest.mark.slow
 @needs_promtool
 def test_each_query_of_the_dashboard_is_valid_promql(tmp_path: Path) -> None:
-    """That they have data is tried on a city, in test_many.py."""
+    """test_many.py checks on a real cloud that they return data."""
     panels = json.loads(FILE.with_name("dashboard.json").read_text(encoding="utf-8"))["panels"]
     rules = [{"record": f"panel_{one['id']}", "expr": target["expr"]} for one in panels for target in one["targets"]]
     path = tmp_path / "rules.yml"

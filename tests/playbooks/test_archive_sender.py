@@ -8,7 +8,15 @@ from pathlib import Path
 import pytest
 
 import archive_sender
-from archive_sender import CONFLICT, Losses, drain, metrics, queued, size_of, trim
+from archive_sender import (
+    CONFLICT,
+    Losses,
+    format_queue_metrics,
+    list_queued,
+    parse_size,
+    send_oldest_batch,
+    trim_queue,
+)
 from health.probes.exporter import parse_host_metrics
 from tests.playbooks.backup_site import backup_site
 
@@ -36,26 +44,30 @@ def read_losses(queue: Path) -> set[tuple[str, str]]:
     return set(parse_host_metrics(page, 1).lost_wal)
 
 
-def test_repository_that_is_away_keeps_only_its_own_queue(queue: Path, losses: Losses) -> None:
+def test_unreachable_repository_blocks_only_its_own_queue(queue: Path, losses: Losses) -> None:
     """The other one gets everything, in order; status sees which one waits."""
     sent = []
 
-    assert not drain(queue / "far", lambda files: dict.fromkeys(files, 103), losses)
+    assert not send_oldest_batch(queue / "far", lambda files: dict.fromkeys(files, 103), losses)
     for _ in range(2):
-        assert drain(
+        assert send_oldest_batch(
             queue / "near", lambda files: sent.append([f.name for f in files]) or dict.fromkeys(files, 0), losses
         )
 
     assert sent == [NAMES[:1], NAMES[1:]]
-    assert [file.name for file in queued(queue / "far")] == NAMES
+    assert [file.name for file in list_queued(queue / "far")] == NAMES
     now = queue.stat().st_mtime + 400
-    page = f"node_time_seconds {now}\n" + metrics(queue / "near", now) + metrics(queue / "far", now)
+    page = (
+        f"node_time_seconds {now}\n"
+        + format_queue_metrics(queue / "near", now)
+        + format_queue_metrics(queue / "far", now)
+    )
     assert parse_host_metrics(page, now).queued == pytest.approx({"near": 0, "far": 400}, abs=60)
 
 
 def test_conflicting_file_is_kept_and_counted(queue: Path, losses: Losses) -> None:
     """Two histories may have used the same name."""
-    assert drain(queue / "far", lambda files: dict.fromkeys(files, CONFLICT), losses)
+    assert send_oldest_batch(queue / "far", lambda files: dict.fromkeys(files, CONFLICT), losses)
 
     assert sorted(file.name for file in (queue / "far").iterdir()) == [*NAMES[1:], f"conflict-{NAMES[0]}"]
     assert read_losses(queue) == {("far", "conflict")}
@@ -66,9 +78,9 @@ def test_conflicting_file_is_kept_and_counted(queue: Path, losses: Losses) -> No
 )
 def test_full_queue_drops_its_oldest_segments(queue: Path, losses: Losses, limit: str, left: list[str], lost) -> None:
     """History files stay: later restores need them."""
-    trim(queue / "far", size_of(limit), 1 << 40, losses)
+    trim_queue(queue / "far", parse_size(limit), 1 << 40, losses)
 
-    assert [file.name for file in queued(queue / "far")] == left
+    assert [file.name for file in list_queued(queue / "far")] == left
     assert read_losses(queue) == lost
 
 
@@ -90,7 +102,7 @@ def test_batch_reaches_a_real_repository_file_by_file() -> None:
 import archive_sender as sender
 sender.WORK = Path("{site.folder}/work")
 push = lambda files: sender.push_batch(files, Path("{site.data}"), 2, ["--stanza=db"])
-result = sender.drain(Path("{queue}"), push, sender.Losses(Path("{site.folder}/losses.json")))
+result = sender.send_oldest_batch(Path("{queue}"), push, sender.Losses(Path("{site.folder}/losses.json")))
 """
         site.repository.chmod(0)
         assert site.python(send, as_root=True) is False

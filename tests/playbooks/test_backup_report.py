@@ -1,4 +1,4 @@
-"""What the metrics exporter is told of the backups."""
+"""The metrics that describe the backups."""
 
 from __future__ import annotations
 
@@ -9,32 +9,32 @@ from typing import Any
 
 import pytest
 
-from backup_report import archived, backups, needs_backup
+from backup_report import format_archive_metrics, format_backup_metrics, needs_backup
 
 
 def kept(label: str, kind: str, stop: int, *, error: bool = False) -> dict[str, Any]:
     return {"label": label, "type": kind, "timestamp": {"start": stop - 1, "stop": stop}, "error": error}
 
 
-def test_backups_of_both_kinds_tell_the_latest_of_each() -> None:
+def test_latest_backup_of_each_kind_is_exported() -> None:
     """The age that counts is that of the newest backup of a kind."""
     stanza = {"name": "db", "backup": [kept("1F", "full", 100), kept("1F_2I", "incr", 200), kept("3F", "full", 300)]}
 
-    assert list(backups(stanza)) == [
+    assert list(format_backup_metrics(stanza)) == [
         'govcloud_backup_timestamp_seconds{stanza="db",kind="full"} 300',
         'govcloud_backup_timestamp_seconds{stanza="db",kind="incremental"} 200',
     ]
 
 
-def test_backups_with_errors_are_not_told() -> None:
+def test_backups_with_errors_are_not_exported() -> None:
     """A backup with a damaged page is not a good one."""
     stanza = {"name": "db", "backup": [kept("1F", "full", 100), kept("2F", "full", 200, error=True)]}
 
-    assert list(backups(stanza)) == ['govcloud_backup_timestamp_seconds{stanza="db",kind="full"} 100']
+    assert list(format_backup_metrics(stanza)) == ['govcloud_backup_timestamp_seconds{stanza="db",kind="full"} 100']
 
 
-def test_archived_log_tells_when_its_newest_piece_came(tmp_path: Path) -> None:
-    """The newest piece counts, whatever its timeline and folder."""
+def test_archive_metric_has_the_time_of_the_newest_segment(tmp_path: Path) -> None:
+    """The newest segment counts, whatever its timeline and folder."""
     folder = tmp_path / "archive/db/15-1"
     for name, when in (("0000000100000000/a", 50), ("0000000100000001/b", 70), ("0000000200000000/c", 90)):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -42,14 +42,14 @@ def test_archived_log_tells_when_its_newest_piece_came(tmp_path: Path) -> None:
         os.utime(folder / name, (when, when))
     stanza = {"name": "db", "archive": [{"id": "15-1"}]}
 
-    assert list(archived(tmp_path, stanza)) == ['govcloud_archive_timestamp_seconds{stanza="db"} 90']
+    assert list(format_archive_metrics(tmp_path, stanza)) == ['govcloud_archive_timestamp_seconds{stanza="db"} 90']
 
 
-def test_archived_log_of_nothing_tells_nothing(tmp_path: Path) -> None:
-    """No archive is not an archive of 1970."""
+def test_empty_archive_exports_no_metric(tmp_path: Path) -> None:
+    """A timestamp of zero would look like an archive from 1970."""
     (tmp_path / "archive/db").mkdir(parents=True)
 
-    assert list(archived(tmp_path, {"name": "db", "archive": [{"id": "15-1"}]})) == []
+    assert list(format_archive_metrics(tmp_path, {"name": "db", "archive": [{"id": "15-1"}]})) == []
 
 
 @pytest.mark.parametrize(
@@ -63,8 +63,8 @@ def test_archived_log_of_nothing_tells_nothing(tmp_path: Path) -> None:
         ([(2, 9)], False, 900, False),
     ],
 )
-def test_wal_that_no_backup_leads_to_asks_for_one(tmp_path: Path, segments, backed_up, age, needed) -> None:
-    """A gap, a failback and a take-over do; a failover, a follower or a batch in transit does not."""
+def test_wal_that_cannot_be_replayed_triggers_a_backup(tmp_path: Path, segments, backed_up, age, needed) -> None:
+    """A gap, a failback and a takeover trigger one; a failover, a standby cluster or a batch in transit does not."""
     names = [f"{timeline:08X}{segment >> 8:08X}{segment & 255:08X}" for timeline, segment in segments]
     for name in names:
         file = tmp_path / "archive/db/15-1" / name[:16] / f"{name}-abc.zst"

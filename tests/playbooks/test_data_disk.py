@@ -1,4 +1,4 @@
-"""A host's data on its volume: real file systems on loop devices; only the service manager is played."""
+"""A host's data volume, with real file systems on loop devices and a fake systemd."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ import pytest
 
 import data_disk
 import disk_copy
-from data_disk import Place, Refused, move, place
+from data_disk import DataVolume, Refused, attach_volume, move_data
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("mkfs.xfs"), reason="needs root and xfsprogs")
 VOLUME = "1c9ee2a5-46c0-4b9e-9d56-0d1a7b3f0f11"
@@ -27,7 +27,7 @@ def carry_out(*words: object) -> str:
 
 
 @pytest.fixture
-def at(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Place]:
+def at(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[DataVolume]:
     """Give a host whose volume is empty, 320 MiB large, and attached."""
     (file := tmp_path / "volume").touch()
     os.truncate(file, 320 << 20)
@@ -38,7 +38,7 @@ def at(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Place]:
     monkeypatch.setattr(data_disk, "UNITS", tmp_path / "units")
     monkeypatch.setattr(data_disk, "STAGING", tmp_path / "staging")
     monkeypatch.setattr(data_disk, "APPEAR_SECONDS", 0)
-    where = Place(VOLUME, tmp_path / "data", ("database",))
+    where = DataVolume(VOLUME, tmp_path / "data", ("database",))
     run = data_disk.run
 
     def played(*words: str) -> str:
@@ -54,76 +54,76 @@ def at(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Place]:
 
 
 def during(swap: Callable[[], None]) -> None:
-    """Do it with no service at all."""
+    """Run the action without stopping any service."""
     swap()
 
 
-def device_of(at: Place) -> str:
-    return str(data_disk.find(at.volume).resolve())
+def device_of(at: DataVolume) -> str:
+    return str(data_disk.find_disk(at.volume).resolve())
 
 
-def test_an_empty_volume_is_made_ready_once(at: Place) -> None:
+def test_empty_volume_is_prepared_once(at: DataVolume) -> None:
     """The unit names the disk by the volume's id, and the service waits for it."""
-    assert f"mounted {at.path}" in place(at)
+    assert f"mounted {at.path}" in attach_volume(at)
     (at.path / "rows").write_text("kept")
-    assert place(at) == []
+    assert attach_volume(at) == []
     assert (at.path / "rows").read_text() == "kept"
     units = {path.name: path.read_text() for path in data_disk.UNITS.rglob("*.*") if path.is_file()}
     assert units["disk.conf"] == f"[Unit]\nRequiresMountsFor={at.path}\n"
     assert any(name.endswith(".mount") and VOLUME[:20] in text for name, text in units.items())
 
 
-def test_a_file_system_grows_with_its_volume(at: Place, tmp_path: Path) -> None:
-    """What Cinder has extended is there after the next run."""
-    place(at)
-    before = data_disk.size(at.path)
+def test_a_file_system_grows_with_its_volume(at: DataVolume, tmp_path: Path) -> None:
+    """The next run uses the space that Cinder added."""
+    attach_volume(at)
+    before = data_disk.count_blocks(at.path)
     os.truncate(tmp_path / "volume", 640 << 20)
     carry_out("losetup", "--set-capacity", device_of(at))
-    assert place(at) == [f"grew {at.path}"]
-    assert data_disk.size(at.path) > 1.5 * before
+    assert attach_volume(at) == [f"grew {at.path}"]
+    assert data_disk.count_blocks(at.path) > 1.5 * before
 
 
-def test_what_is_another_s_is_never_written_to(at: Place) -> None:
-    """A file system without our label, or partitions: refused, and as it was."""
+def test_foreign_disk_is_never_written_to(at: DataVolume) -> None:
+    """A disk with another file system or with partitions is refused and left unchanged."""
     carry_out("mkfs.ext4", "-q", "-L", "payroll", device_of(at))
-    with pytest.raises(Refused, match="ext4 that is not ours"):
-        place(at)
+    with pytest.raises(Refused, match=r"ext4 .*wipefs --all"):
+        attach_volume(at)
     assert carry_out("blkid", "-p", "-o", "value", "-s", "LABEL", device_of(at)) == "payroll"
 
 
-def test_a_volume_that_is_missing_is_named(at: Place) -> None:
+def test_a_volume_that_is_missing_is_named(at: DataVolume) -> None:
     """Nothing is written anywhere else instead."""
     with pytest.raises(Refused, match="volume 0000 is not attached"):
-        place(Place("0000", at.path, ()))
+        attach_volume(DataVolume("0000", at.path, ()))
 
 
-def test_data_on_the_root_disk_stay_until_they_are_moved(at: Place) -> None:
-    """Whole, with owners and links, and without what was gone when the service had stopped."""
+def test_data_on_the_root_disk_stay_until_they_are_moved(at: DataVolume) -> None:
+    """The move keeps owners and links, and omits files that were deleted before the service stopped."""
     (at.path / "base").mkdir(parents=True)
     (at.path / "base" / "rows").write_text("old")
     (at.path / "gone").write_text("soon")
     (at.path / "link").symlink_to("base/rows")
     os.chown(at.path / "base", 1234, 1234)
-    assert place(at) == []
-    assert data_disk.mounted(at.path) is None
+    assert attach_volume(at) == []
+    assert data_disk.find_mounted_device(at.path) is None
 
     def working(swap: Callable[[], None]) -> None:
         (at.path / "base" / "rows").write_text("new")
         (at.path / "gone").unlink()
         swap()
 
-    assert f"moved {at.path} to its volume" in move(at, working)
-    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert f"moved {at.path} to its volume" in move_data(at, working)
+    assert str(data_disk.find_mounted_device(at.path)) == device_of(at)
     assert (at.path / "link").read_text() == "new"
     assert (at.path / "base").stat().st_uid == 1234
     assert not (at.path / "gone").exists()
     assert not at.former.exists()
-    assert move(at, during) == []
+    assert move_data(at, during) == []
 
 
 @pytest.mark.parametrize("step", ["sync", "umount", "systemctl", "xfs_io"])
-def test_who_dies_while_moving_goes_on(at: Place, step: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """After an end at any step both `place` and `move` lead to the same data."""
+def test_interrupted_move_can_be_resumed(at: DataVolume, step: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a crash at any step, both `place` and `move` end with the same data."""
     at.path.mkdir()
     (at.path / "rows").write_text("kept")
     real = data_disk.run
@@ -135,18 +135,18 @@ def test_who_dies_while_moving_goes_on(at: Place, step: str, monkeypatch: pytest
 
     monkeypatch.setattr(data_disk, "run", dying)
     with pytest.raises(KeyboardInterrupt):
-        move(at, during)
+        move_data(at, during)
     monkeypatch.setattr(data_disk, "run", real)
-    place(at)
+    attach_volume(at)
     assert (at.path / "rows").read_text() == "kept"
-    move(at, during)
+    move_data(at, during)
     assert (at.path / "rows").read_text() == "kept"
-    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert str(data_disk.find_mounted_device(at.path)) == device_of(at)
     assert not at.former.exists()
 
 
 @contextmanager
-def slow_move(at: Place) -> Iterator[subprocess.Popen[bytes]]:
+def slow_move(at: DataVolume) -> Iterator[subprocess.Popen[bytes]]:
     """Run a move in a process group of its own, and yield it once a part of the file `table` is on the volume."""
     program = f"""
 import data_disk, disk_copy
@@ -154,7 +154,7 @@ from pathlib import Path
 data_disk.DISKS, data_disk.UNITS = Path("{data_disk.DISKS}"), Path("{data_disk.UNITS}")
 data_disk.STAGING = Path("{data_disk.STAGING}")
 disk_copy.RSYNC += ("--bwlimit=200",)
-data_disk.move(data_disk.Place("{at.volume}", Path("{at.path}"), ()), lambda swap: None)
+data_disk.move_data(data_disk.DataVolume("{at.volume}", Path("{at.path}"), ()), lambda swap: None)
 """
     argv, folder = [sys.executable, "-B", "-c", program], Path(data_disk.__file__).parent
     with subprocess.Popen(argv, cwd=folder, stdout=subprocess.DEVNULL, start_new_session=True) as process:
@@ -173,7 +173,7 @@ data_disk.move(data_disk.Place("{at.volume}", Path("{at.path}"), ()), lambda swa
 
 
 @pytest.fixture
-def table(at: Place) -> bytes:
+def table(at: DataVolume) -> bytes:
     """Put a file that nobody has written to for long on the root disk, and return its content."""
     at.path.mkdir()
     (at.path / "table").write_bytes(content := os.urandom(8 << 20))
@@ -182,22 +182,22 @@ def table(at: Place) -> bytes:
     return content
 
 
-def test_move_killed_in_the_middle_of_a_file_resumes_with_all_of_it(at: Place, table: bytes) -> None:
+def test_move_killed_in_the_middle_of_a_file_resumes_with_all_of_it(at: DataVolume, table: bytes) -> None:
     """The partial file is neither kept nor left behind, and extended attributes arrive."""
     with slow_move(at):
         pass
     (partial,) = data_disk.STAGING.iterdir()
     assert 0 < partial.stat().st_size < len(table)
 
-    move(at, during)
+    move_data(at, during)
 
-    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert str(data_disk.find_mounted_device(at.path)) == device_of(at)
     assert {path.name: path.read_bytes() == table for path in at.path.iterdir()} == {"table": True}
     assert os.getxattr(at.path / "table", "user.swift.metadata") == b"kept"
 
 
 @pytest.mark.parametrize("damage", ["short and newer", "same size and time"])
-def test_move_resumed_replaces_a_damaged_file(at: Place, table: bytes, damage: str) -> None:
+def test_move_resumed_replaces_a_damaged_file(at: DataVolume, table: bytes, damage: str) -> None:
     """A killed `cp` leaves the first kind of file, a power cut the second."""
     move_without_switch(at)
     copied = data_disk.STAGING / "table"
@@ -206,31 +206,33 @@ def test_move_resumed_replaces_a_damaged_file(at: Place, table: bytes, damage: s
         os.truncate(copied, len(table))
         os.utime(copied, (1e9, 1e9))
 
-    move(at, during)
+    move_data(at, during)
 
-    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert str(data_disk.find_mounted_device(at.path)) == device_of(at)
     assert (at.path / "table").read_bytes() == table
 
 
-def move_without_switch(at: Place) -> None:
+def move_without_switch(at: DataVolume) -> None:
     """Run a move that ends before the services stop."""
-    move(at, lambda _: None)
+    move_data(at, lambda _: None)
 
 
 @pytest.mark.usefixtures("table")
-def test_move_beside_a_running_copy_is_refused(at: Place) -> None:
+def test_move_beside_a_running_copy_is_refused(at: DataVolume) -> None:
     """The lock also holds when only rsync has survived."""
     with slow_move(at) as process:
         with pytest.raises(Refused):
-            place(at)
+            attach_volume(at)
         process.kill()
         process.wait(10)
         with pytest.raises(Refused):
-            move(at, during)
-    assert move(at, during)
+            move_data(at, during)
+    assert move_data(at, during)
 
 
-def test_move_whose_copy_differs_keeps_the_original(at: Place, table: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_move_whose_copy_differs_keeps_the_original(
+    at: DataVolume, table: bytes, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A process that was not stopped appends after every copy; the volume is not put in place."""
     run_rsync = disk_copy.run_rsync
 
@@ -242,15 +244,17 @@ def test_move_whose_copy_differs_keeps_the_original(at: Place, table: bytes, mon
 
     monkeypatch.setattr(disk_copy, "run_rsync", copy_then_append)
     with pytest.raises(disk_copy.CopyFailed, match="table"):
-        move(at, during)
-    assert place(at) == []
-    assert data_disk.mounted(at.path) is None
+        move_data(at, during)
+    assert attach_volume(at) == []
+    assert data_disk.find_mounted_device(at.path) is None
     assert (at.path / "table").read_bytes().startswith(table)
 
 
 @pytest.mark.parametrize("verb", ["daemon-reload", "start"])
 @pytest.mark.usefixtures("table")
-def test_move_that_fails_to_mount_keeps_later_writes(at: Place, verb: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_move_that_fails_to_mount_keeps_later_writes(
+    at: DataVolume, verb: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The services start again on the root disk, so the next run must not mount the stale copy."""
     run = data_disk.run
 
@@ -262,13 +266,13 @@ def test_move_that_fails_to_mount_keeps_later_writes(at: Place, verb: str, monke
     with monkeypatch.context() as patch:
         patch.setattr(data_disk, "run", fail)
         with pytest.raises(Refused):
-            move(at, during)
+            move_data(at, during)
     (at.path / "later").write_text("acknowledged")
 
-    place(at)
-    move(at, during)
+    attach_volume(at)
+    move_data(at, during)
 
-    assert str(data_disk.mounted(at.path)) == device_of(at)
+    assert str(data_disk.find_mounted_device(at.path)) == device_of(at)
     assert {path.name for path in at.path.iterdir()} == {"table", "later"}
 
 
@@ -281,16 +285,16 @@ def test_count_bytes_read_includes_child_processes() -> None:
         assert disk_copy.count_bytes_read(shell.pid) >= 9_000_000
 
 
-def test_a_half_filled_volume_is_no_data(at: Place) -> None:
-    """The server was made again while its data were copied: what is on the volume is worth nothing."""
+def test_half_filled_volume_is_formatted_again(at: DataVolume) -> None:
+    """The server was re-created during the copy, so the data on the volume are worthless."""
     carry_out("mkfs.xfs", "-q", "-L", data_disk.FILLING, device_of(at))
-    assert any("made a file system" in change for change in place(at))
+    assert any("made a file system" in change for change in attach_volume(at))
 
 
-def test_two_sets_of_data_are_told_apart_by_a_person(at: Place) -> None:
-    """Data on both disks: neither is overwritten."""
+def test_data_on_both_disks_are_left_to_the_operator(at: DataVolume) -> None:
+    """Neither set of data is overwritten."""
     carry_out("mkfs.xfs", "-q", "-L", data_disk.LABEL, device_of(at))
     at.path.mkdir()
     (at.path / "rows").write_text("which?")
     with pytest.raises(Refused, match="keep one of them"):
-        move(at, during)
+        move_data(at, during)

@@ -1,4 +1,4 @@
-"""A member without data starts only where that cannot break what a majority agreed."""
+"""An etcd member without data starts only where that cannot lose committed data."""
 
 from __future__ import annotations
 
@@ -11,13 +11,23 @@ from typing import Any
 import pytest
 
 import etcd_member
-from etcd_member import Gateway, Member, Refused, Settings, Unanswered, admit, first, forget, restart
+from etcd_member import (
+    Gateway,
+    Member,
+    NoResponse,
+    Refused,
+    Settings,
+    admit_member,
+    build_start_environment,
+    remove_undeclared,
+    restart,
+)
 
 MEMBERS = tuple(Member(name, f"10.0.0.{number}") for number, name in enumerate(("a", "b", "c"), 1))
 
 
 class Cluster(Gateway):
-    """The living members of a cluster, and what was asked of them."""
+    """A fake gateway for the running members of a cluster; it records the requests."""
 
     def __init__(self, living: str, known: list[dict[str, Any]], refusals: int = 0) -> None:
         super().__init__(None)
@@ -26,10 +36,10 @@ class Cluster(Gateway):
 
     def call(self, url: str, path: str, body: dict[str, Any]) -> dict[str, Any]:
         if not any(m.name in self.living and m.address in url for m in MEMBERS):
-            raise Unanswered("dark")
+            raise NoResponse("dark")
         if path.startswith("cluster/member/a") and self.refusals:
             self.refusals -= 1
-            raise Unanswered("reconfigure breaks active quorum")
+            raise NoResponse("reconfigure breaks active quorum")
         if path not in {"kv/range", "cluster/member/list"}:
             self.calls.append((path, body))
         if path == "cluster/member/remove":
@@ -40,7 +50,7 @@ class Cluster(Gateway):
 
 
 def known(*names: str) -> list[dict[str, Any]]:
-    """Return members as the store lists them."""
+    """Return members as etcd lists them."""
     return [
         {"ID": m.name * 3, "name": m.name, "peerURLs": [f"https://{m.address}:2380"]}
         for m in MEMBERS
@@ -50,12 +60,12 @@ def known(*names: str) -> list[dict[str, Any]]:
 
 @pytest.fixture
 def lost(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Settings:
-    """Give member a, without data, on a host whose service manager obeys."""
+    """Return the settings of member a, which has no data, on a host with a fake systemctl."""
     monkeypatch.setattr(etcd_member, "FIRST_START", tmp_path / "lib" / "etcd-first-start")
-    monkeypatch.setattr(etcd_member, "RUNS_WITH", tmp_path / "lib" / "etcd-runs-with")
-    monkeypatch.setattr(etcd_member, "READ", (tmp_path / "etcd.json", tmp_path / "etcd.env"))
+    monkeypatch.setattr(etcd_member, "CONFIG_DIGEST_FILE", tmp_path / "lib" / "etcd-runs-with")
+    monkeypatch.setattr(etcd_member, "CONFIG_FILES", (tmp_path / "etcd.json", tmp_path / "etcd.env"))
     monkeypatch.setattr(etcd_member, "PAUSE_SECONDS", 0.01)
-    monkeypatch.setattr(etcd_member, "system", lambda *_: None)
+    monkeypatch.setattr(etcd_member, "systemctl", lambda *_: None)
     return Settings("a", "quorum", MEMBERS, tmp_path / "data", 2379, 2380)
 
 
@@ -71,69 +81,71 @@ def started(settings: Settings) -> str | None:
 
 
 def test_admit_starts_a_new_cluster_when_no_member_has_data(lost: Settings) -> None:
-    """The first run of all."""
-    admit(lost, Cluster("", []), {"a", "b", "c"}, soon())
-    assert started(lost) == first("new")
+    """This is the first deployment."""
+    admit_member(lost, Cluster("", []), {"a", "b", "c"}, soon())
+    assert started(lost) == build_start_environment("new")
 
 
 @pytest.mark.slow
 def test_admit_is_refused_when_another_may_have_data_and_no_majority_answers(lost: Settings) -> None:
-    """A second cluster beside the first would be the end of both."""
+    """Bootstrapping a second cluster would cause split-brain."""
     with pytest.raises(Refused, match="b, c may have"):
-        admit(lost, Cluster("", []), {"a"}, soon())
+        admit_member(lost, Cluster("", []), {"a"}, soon())
     assert started(lost) is None
 
 
 def test_admit_removes_and_adds_a_member_that_lost_its_data(lost: Settings) -> None:
-    """Its old identity has promised things it no longer knows."""
+    """Under its old identity, it would have forgotten its Raft votes and log."""
     cluster = Cluster("abc", known("a", "b", "c"))
 
-    admit(lost, cluster, {"a"}, soon())
+    admit_member(lost, cluster, {"a"}, soon())
 
     added = ("cluster/member/add", {"peerURLs": ["https://10.0.0.1:2380"]})
     assert cluster.calls == [("cluster/member/remove", {"ID": "aaa"}), added]
 
 
-def test_admit_beside_members_that_are_still_to_come_names_only_those_that_are_there(lost: Settings) -> None:
-    """A store of three grows to five by one at a time: etcd does not start with more members than the others know."""
+def test_admit_lists_only_members_that_were_already_added(lost: Settings) -> None:
+    """A cluster grows from three to five one at a time: etcd does not start with members that the others lack."""
     declared = (*MEMBERS, Member("d", "10.0.0.4"), Member("e", "10.0.0.5"))
     with pytest.raises(Refused, match="d does not serve"):  # nobody starts it here
-        admit(replace(lost, name="d", members=declared), Cluster("abc", known("a", "b", "c")), {"d", "e"}, soon())
+        admit_member(
+            replace(lost, name="d", members=declared), Cluster("abc", known("a", "b", "c")), {"d", "e"}, soon()
+        )
 
     urls = ",".join(f"{m.name}=https://{m.address}:2380" for m in declared[:4])
     assert started(lost) == f"ETCD_INITIAL_CLUSTER_STATE=existing\nETCD_INITIAL_CLUSTER={urls}\n"
 
 
-def test_forget_takes_out_members_that_are_declared_no_more(lost: Settings) -> None:
-    """A server that is gone counts against the majority as long as the store knows it; a second look finds none."""
+def test_undeclared_members_are_removed(lost: Settings) -> None:
+    """They count towards the quorum size until they are removed; a second run finds none."""
     gone = {"ID": "ddd", "name": "d", "peerURLs": ["https://10.0.0.4:2380"]}
     cluster = Cluster("abc", [*known("a", "b", "c"), gone])
 
-    assert forget(lost, cluster, soon()) == "no longer members: d"
+    assert remove_undeclared(lost, cluster, soon()) == "no longer members: d"
     assert cluster.calls == [("cluster/member/remove", {"ID": "ddd"})]
-    assert forget(lost, cluster, soon()) == ""
+    assert remove_undeclared(lost, cluster, soon()) == ""
 
 
-def test_forget_leaves_a_member_alone_that_comes_back_elsewhere(lost: Settings) -> None:
-    """What has its name or its address is admitted by its own play."""
+def test_member_with_a_declared_name_or_address_is_kept(lost: Settings) -> None:
+    """Its own play adds it again."""
     moved = {"ID": "ccc", "name": "c", "peerURLs": ["https://10.0.0.9:2380"]}
     unborn = {"ID": "bbb", "peerURLs": ["https://10.0.0.2:2380"]}
     cluster = Cluster("a", [*known("a"), unborn, moved])
 
-    assert forget(lost, cluster, soon()) == ""
+    assert remove_undeclared(lost, cluster, soon()) == ""
     assert cluster.calls == []
 
 
-def test_forget_without_a_majority_says_so(lost: Settings) -> None:
-    """Nothing is taken out by force."""
-    with pytest.raises(Refused, match="cannot be asked"):
-        forget(lost, Cluster("", known("a", "b", "c")), soon())
+def test_removal_without_quorum_is_refused(lost: Settings) -> None:
+    """No member is removed by force."""
+    with pytest.raises(Refused, match="cannot list or remove"):
+        remove_undeclared(lost, Cluster("", known("a", "b", "c")), soon())
 
 
-def test_admit_asks_again_while_the_store_refuses_a_change(lost: Settings) -> None:
-    """The store refuses a second change for some seconds."""
+def test_admit_retries_while_etcd_refuses_a_change(lost: Settings) -> None:
+    """A second membership change is refused for a few seconds."""
     cluster = Cluster("abc", known("b", "c"), refusals=3)
-    admit(lost, cluster, {"a"}, time.time() + 5)
+    admit_member(lost, cluster, {"a"}, time.time() + 5)
     assert [path for path, _ in cluster.calls] == ["cluster/member/add"]
 
 
@@ -141,38 +153,38 @@ def test_admit_after_a_kill_between_adding_and_starting_adds_nothing_twice(lost:
     """A member that was added and never started has no name yet."""
     unstarted = {"ID": "new", "peerURLs": ["https://10.0.0.1:2380"]}
     cluster = Cluster("abc", [*known("b", "c"), unstarted])
-    admit(lost, cluster, {"a"}, soon())
+    admit_member(lost, cluster, {"a"}, soon())
     assert cluster.calls == []
 
 
-def test_data_of_a_first_start_that_never_served_is_none(lost: Settings) -> None:
+def test_bootstrap_that_never_served_counts_as_no_data(lost: Settings) -> None:
     """A play killed before the first majority can be run again."""
     (lost.data_dir / "member" / "wal").mkdir(parents=True)
     assert lost.has_data
     etcd_member.FIRST_START.parent.mkdir()
-    etcd_member.FIRST_START.write_text(first("new"))
+    etcd_member.FIRST_START.write_text(build_start_environment("new"))
     assert not lost.has_data
 
 
 def test_restart_is_refused_when_the_others_are_no_majority(lost: Settings) -> None:
-    """New settings wait rather than stop the store."""
+    """New settings stay pending rather than cost etcd its quorum."""
     with pytest.raises(Refused, match="only 1 of the 2"):
         restart(lost, Cluster("ab", []), soon())
 
 
 def test_restart_ends_when_the_member_serves_again(lost: Settings) -> None:
-    """With both others up one may go."""
+    """One member may restart while both others are up."""
     assert restart(lost, Cluster("abc", []), soon()) == "a serves"
 
 
 def renewed(settings: Settings) -> bool:
-    """Tell what the play is told: whether the member began with other settings."""
-    return bool(json.loads(etcd_member.look(settings))["renewed"])
+    """Return whether the play is told that the member runs with outdated settings."""
+    return bool(json.loads(etcd_member.describe_member(settings))["renewed"])
 
 
-def test_look_tells_of_settings_that_the_member_does_not_run_with(lost: Settings, tmp_path: Path) -> None:
-    """A play that died between the settings and the restart restarts the member the next time, and once."""
-    admit(lost, Cluster("", []), {"a", "b", "c"}, soon())
+def test_outdated_settings_are_reported(lost: Settings, tmp_path: Path) -> None:
+    """If a play dies between writing the settings and the restart, the next one restarts the member once."""
+    admit_member(lost, Cluster("", []), {"a", "b", "c"}, soon())
     assert not renewed(lost)
     (tmp_path / "etcd.env").write_text("ETCD_HEARTBEAT_INTERVAL=200\n")
     assert renewed(lost)

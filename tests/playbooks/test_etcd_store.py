@@ -1,4 +1,4 @@
-"""A real store of three takes two more members and loses them again, while a client writes."""
+"""A real etcd cluster grows from three members to five and shrinks again while a client writes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ import pytest
 from jinja2 import Environment
 
 import etcd_member
-from etcd_member import Gateway, Member, Settings, Unanswered
+from etcd_member import Gateway, Member, NoResponse, Settings
 from govcloud.parallel import NoAnswer
 from health.probes import etcd
 from health.probes.credentials import ProbeCredentials
@@ -56,13 +56,15 @@ class Store:
         old = [settings for settings in each if self._on(settings).has_data]
         new = [settings for settings in each if settings not in old]
         for settings in old:
-            etcd_member.forget(self._on(settings), self.gateway, time.time() + WAIT_SECONDS)
+            etcd_member.remove_undeclared(self._on(settings), self.gateway, time.time() + WAIT_SECONDS)
         for settings in new:
-            etcd_member.admit(self._on(settings), self.gateway, {s.name for s in new}, time.time() + WAIT_SECONDS)
+            etcd_member.admit_member(
+                self._on(settings), self.gateway, {s.name for s in new}, time.time() + WAIT_SECONDS
+            )
         for settings in old:
             etcd_member.restart(self._on(settings), self.gateway, time.time() + WAIT_SECONDS)
         for settings in each:
-            etcd_member.prove(self._on(settings), self.gateway, time.time() + WAIT_SECONDS)
+            etcd_member.wait_until_serving(self._on(settings), self.gateway, time.time() + WAIT_SECONDS)
 
     def names(self) -> set[str]:
         answer = self.gateway.call(f"https://{MEMBERS[0].address}:2379", "cluster/member/list", {})
@@ -93,9 +95,13 @@ class Store:
                 with (own / "log").open("ab") as log:
                     self.running[settings.name] = subprocess.Popen([self.program], env=environ, stdout=log, stderr=log)
 
-        for name, value in (("FIRST_START", own / "first"), ("RUNS_WITH", own / "runs"), ("READ", (own / "env",))):
+        for name, value in (
+            ("FIRST_START", own / "first"),
+            ("CONFIG_DIGEST_FILE", own / "runs"),
+            ("CONFIG_FILES", (own / "env",)),
+        ):
             self._patch.setattr(etcd_member, name, value)
-        self._patch.setattr(etcd_member, "system", system)
+        self._patch.setattr(etcd_member, "systemctl", system)
         return settings
 
     def stop(self, name: str) -> None:
@@ -129,7 +135,7 @@ def test_store_of_three_grows_to_five_and_back_while_a_client_writes(store: Stor
             for member in MEMBERS[:3]:
                 try:
                     store.gateway.call(f"https://{member.address}:2379", "kv/put", {"key": key, "value": key})
-                except Unanswered:
+                except NoResponse:
                     continue
                 acknowledged.append(key)
                 break
@@ -165,7 +171,7 @@ def client(store: Store, *names: str) -> ProbeClient:
 
 @pytest.mark.slow
 def test_host_that_is_no_client_cannot_write(store: Store) -> None:
-    """Although the same authority signed its certificate."""
+    """It is refused although the same CA signed its certificate."""
     store.play(MEMBERS[:1])
 
     etcd.put(client(store), MEMBERS[0].address, "key", "value")

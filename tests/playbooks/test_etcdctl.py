@@ -1,4 +1,4 @@
-"""`sudo etcdctl` on a host knows its member, and takes what it is told instead."""
+"""`sudo etcdctl` on a host defaults to the local member, and explicit options override the defaults."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ MINE = "--endpoints=https://10.0.0.1:2379"
     ],
 )
 def test_etcdctl_is_given_each_option_once(words: list[str], given: list[str]) -> None:
-    """The real one would end where an option stands in two places."""
+    """The real etcdctl fails if an option is given twice."""
     script = Environment(autoescape=False).from_string(TEMPLATE.read_text(encoding="utf-8"))
     text = script.render(ansible_managed="", etcd_address="10.0.0.1", etcd_client_port=2379)
     told = subprocess.run(

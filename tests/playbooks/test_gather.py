@@ -1,4 +1,4 @@
-"""A repository starts a new bundle from what it has, and trusts only what it has read."""
+"""A repository reuses files of earlier bundles for a new one, after verifying their checksums."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def test_gather_after_half_a_copy_names_the_broken_file(home: Path) -> None:
     assert not (home / "bundle-new" / "stray").exists()
 
 
-def test_gather_takes_no_spoilt_file_of_an_old_bundle(home: Path) -> None:
-    """The name alone proves nothing."""
+def test_gather_does_not_reuse_a_corrupt_file(home: Path) -> None:
+    """A matching name is not enough."""
     (home / "bundle-old" / "debs" / "a_1.deb").write_bytes(b"x")
     assert gather(home, "bundle-new") == ["debs/a_1.deb", "debs/b_1.deb"]
 
@@ -54,7 +54,7 @@ def test_gather_of_a_whole_bundle_misses_nothing(home: Path) -> None:
 
 
 def test_gather_keeps_what_is_served_and_clears_the_rest(home: Path) -> None:
-    """A bundle from before the last goes; the served one stays until the switch."""
+    """Older bundles are removed; the served one stays until the switch."""
     (home / "bundle-older").mkdir()
     (home / "bundle-older.sums").touch()
     gather(home, "bundle-new")

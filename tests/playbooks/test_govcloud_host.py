@@ -1,4 +1,4 @@
-"""Files are written whole, only when they differ, and what depends on them is done even after a kill."""
+"""Files are written atomically and only when they differ, and their follow-up actions survive a kill."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def pending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def systemctl(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Put a systemctl on PATH that knows some units and writes down what it is told to do; returns where."""
+    """Put a fake systemctl on PATH that records its calls; return the path of that record."""
     told = tmp_path / "told"
     program = tmp_path / "bin" / "systemctl"
     program.parent.mkdir()
@@ -59,7 +59,7 @@ def settings(folder: Path, **more: Any) -> dict[str, Any]:
 
 
 def test_put_of_a_new_file_writes_it_with_its_mode(tmp_path: Path) -> None:
-    """Folders on the way are made; the file is the owner's to write."""
+    """Missing parent folders are created."""
     file = settings(tmp_path)
     assert ensure_files([file], dry=False) == [file["path"]]
     path = Path(file["path"])
@@ -68,22 +68,22 @@ def test_put_of_a_new_file_writes_it_with_its_mode(tmp_path: Path) -> None:
 
 
 def test_put_without_content_writes_an_empty_file(tmp_path: Path) -> None:
-    """Ansible makes None of a template that comes to nothing."""
+    """Ansible turns an empty template into None."""
     file = settings(tmp_path, content=None)
     assert ensure_files([file], dry=False) == [file["path"]]
     assert Path(file["path"]).read_bytes() == b""
 
 
 def test_put_of_another_mode_is_a_change(tmp_path: Path) -> None:
-    """A file that others may read by now is set right."""
+    """A file whose mode was changed is corrected."""
     file = settings(tmp_path)
     ensure_files([file], dry=False)
     Path(file["path"]).chmod(0o644)
     assert ensure_files([file], dry=False) == [file["path"]]
 
 
-def test_put_in_dry_mode_tells_and_changes_nothing(tmp_path: Path) -> None:
-    """Ansible's check mode asks this."""
+def test_put_in_dry_mode_reports_and_changes_nothing(tmp_path: Path) -> None:
+    """Ansible's check mode uses this."""
     file = settings(tmp_path)
     assert ensure_files([file], dry=True) == [file["path"]]
     assert not Path(file["path"]).exists()
@@ -117,7 +117,7 @@ def test_put_runs_a_command_once_for_all_that_ask_for_it_and_before_the_next(tmp
     assert log.read_text() == "a\nb\n"
 
 
-def test_put_once_leaves_alone_what_is_there(tmp_path: Path) -> None:
+def test_put_once_keeps_an_existing_file(tmp_path: Path) -> None:
     """What runs on the host may have written something else since."""
     file = settings(tmp_path, once=True)
     assert ensure_files([file], dry=False) == [file["path"]]
@@ -147,8 +147,8 @@ def debian(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return done
 
 
-def test_install_brings_what_is_missing_with_fresh_lists_where_it_needs_them(debian: Path) -> None:
-    """What a kill has left half done is finished first; the next time the lists are there."""
+def test_install_updates_package_lists_only_when_needed(debian: Path) -> None:
+    """An interrupted dpkg run is completed first."""
     assert install_packages(["curl", "half", "chrony"], dry=False) == ["half", "chrony"]
     assert debian.read_text() == "dpkg --configure\nupdate\ninstall half chrony\n"
     debian.unlink()
@@ -157,20 +157,20 @@ def test_install_brings_what_is_missing_with_fresh_lists_where_it_needs_them(deb
 
 
 def test_install_of_nothing_missing_does_nothing(debian: Path) -> None:
-    """Nor does a trial run."""
+    """The same holds for a dry run."""
     assert install_packages([], dry=False) == install_packages(["curl"], dry=False) == []
     assert install_packages(["chrony"], dry=True) == ["chrony"]
     assert not debian.exists()
 
 
-def test_install_of_what_no_repository_has_says_so(debian: Path) -> None:
+def test_install_of_an_unknown_package_fails(debian: Path) -> None:
     """The reason is apt's own."""
     with pytest.raises(SystemExit, match="Unable to locate package nowhere"):
         install_packages(["nowhere"], dry=False)
 
 
-def test_make_of_a_folder_closes_it_from_the_first_run_on(tmp_path: Path) -> None:
-    """One that is right is left alone, one that others may enter by now is not."""
+def test_folder_gets_its_mode_on_every_run(tmp_path: Path) -> None:
+    """A correct folder is unchanged, and one with a wider mode is corrected."""
     folder = {"path": str(tmp_path / "a" / "b"), "mode": "0750"}
     assert ensure_directories([folder], dry=True) == [folder["path"]]
     assert not (tmp_path / "a").exists()
@@ -182,7 +182,7 @@ def test_make_of_a_folder_closes_it_from_the_first_run_on(tmp_path: Path) -> Non
 
 
 def test_put_gives_a_file_to_its_owner(tmp_path: Path) -> None:
-    """Also one whose owner's account is gone."""
+    """This includes a file whose previous owner no longer exists."""
     file = settings(tmp_path, owner="daemon", group="daemon")
     ensure_files([file], dry=False)
     path = Path(file["path"])
@@ -203,14 +203,14 @@ def test_clear_removes_what_a_release_dropped(tmp_path: Path) -> None:
     assert [Path(file["path"]).exists() for file in files] == [False, True, True]
 
 
-def test_serve_starts_only_what_does_not_run_from_boot_on(systemctl: Path) -> None:
-    """A unit that runs now and not after the next boot is not left so, nor one that has stopped."""
+def test_serve_starts_units_that_are_stopped_or_disabled(systemctl: Path) -> None:
+    """A unit must be both running and enabled."""
     units: dict[str, list[str]] = {"good.service": [], "stopped.service": [], "forgotten.timer": []}
     assert ensure_units(units, dry=False) == ["start stopped.service", "enable forgotten.timer"]
     assert systemctl.read_text() == "start stopped.service\n--no-reload enable forgotten.timer\n"
 
 
-def test_serve_restarts_what_runs_with_other_files_once(systemctl: Path, tmp_path: Path) -> None:
+def test_serve_restarts_a_unit_once_after_its_files_change(systemctl: Path, tmp_path: Path) -> None:
     """A file in a folder counts, whoever wrote it and whenever."""
     program = tmp_path / "program"
     (program / "pages").mkdir(parents=True)
@@ -223,7 +223,7 @@ def test_serve_restarts_what_runs_with_other_files_once(systemctl: Path, tmp_pat
 
 
 def test_serve_after_a_restart_that_failed_tries_again(systemctl: Path, tmp_path: Path) -> None:
-    """Who is killed, or refused, between the file and the restart does it the next time."""
+    """A restart that was interrupted or failed is repeated by the next run."""
     file = tmp_path / "a.conf"
     file.write_text("a = 1\n")
     units = {"stubborn.service": [str(file)]}
@@ -242,8 +242,8 @@ def test_retire_stops_only_what_was_served_and_once(systemctl: Path, tmp_path: P
     assert systemctl.read_text() == "restart good.service\ndisable --now good.service\n"
 
 
-def test_serve_in_dry_mode_tells_and_changes_nothing(systemctl: Path, tmp_path: Path) -> None:
-    """Ansible's check mode asks this."""
+def test_serve_in_dry_mode_reports_and_changes_nothing(systemctl: Path, tmp_path: Path) -> None:
+    """Ansible's check mode uses this."""
     for _ in range(2):
         assert ensure_units({"stopped.service": [], "good.service": [str(tmp_path)]}, dry=True) == [
             "start stopped.service",
@@ -259,7 +259,7 @@ def test_serve_of_a_unit_that_does_not_start_says_why(systemctl: Path) -> None:
     assert not systemctl.exists()
 
 
-def test_serve_lets_systemd_read_again_what_somebody_else_has_written(systemctl: Path, tmp_path: Path) -> None:
+def test_serve_reloads_systemd_after_an_outside_change(systemctl: Path, tmp_path: Path) -> None:
     """A package or another task may have brought the unit another file since systemd read it."""
     assert ensure_units({"stale.service": [str(tmp_path)]}, dry=False) == ["restart stale.service"]
     assert systemctl.read_text() == "daemon-reload\nrestart stale.service\n"
@@ -290,8 +290,8 @@ def test_put_after_a_kill_does_what_was_pending(tmp_path: Path, pending: Path) -
     assert json.loads(pending.read_text()) == []
 
 
-def test_main_that_cannot_write_says_where_and_nothing_of_the_content() -> None:
-    """One line a person can act on; what was to be written may be a key."""
+def test_write_error_names_the_path_but_not_the_content() -> None:
+    """The error is one line; the content may be a private key."""
     asked = {
         "packages": [],
         "folders": [],

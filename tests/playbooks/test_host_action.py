@@ -1,4 +1,4 @@
-"""Our own actions as plays call them, by real Ansible on this machine."""
+"""govcloud's action plugins, run by the real Ansible on this machine."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ def play(folder: Path, wanted: dict[str, Any], *words: str, action: str = "govcl
     return ended.stdout + ended.stderr
 
 
-def test_host_action_brings_a_file_and_tells_what_changed(tmp_path: Path) -> None:
-    """A trial run tells the same and writes nothing; a second run changes nothing."""
+def test_host_action_writes_a_file_and_reports_the_change(tmp_path: Path) -> None:
+    """Check mode reports the same and writes nothing; a second run changes nothing."""
     file = {"path": str(tmp_path / "a.conf"), "content": f"{CANARY} 泉州 'quoted'\n"}
 
     assert "changed=1" in play(tmp_path, {"files": [file]}, "--check")
@@ -57,7 +57,7 @@ def test_host_action_brings_a_file_and_tells_what_changed(tmp_path: Path) -> Non
     ],
 )
 def test_host_action_that_fails_says_why(tmp_path: Path, wanted: dict[str, Any], reason: str) -> None:
-    """The tool's own reason, or the word that the action does not know."""
+    """The error has the host script's reason or the unknown argument."""
     told = play(tmp_path, wanted)
 
     assert "failed=1" in told, told
@@ -65,8 +65,8 @@ def test_host_action_that_fails_says_why(tmp_path: Path, wanted: dict[str, Any],
     assert CANARY not in told
 
 
-def test_run_action_hands_every_word_on_as_it_is(tmp_path: Path) -> None:
-    """No shell sees them; what the command says and how it ends is told, and a trial run does nothing."""
+def test_run_action_passes_arguments_unchanged(tmp_path: Path) -> None:
+    """No shell is involved, the output and exit code are returned, and check mode runs nothing."""
     text = "泉州 $(id) 'quoted' \"twice\" ; {braced}"
     wanted = {"argv": ["/usr/bin/printf", "%s|%s", text, CANARY]}
 
@@ -85,8 +85,8 @@ def test_run_action_that_fails_says_how(tmp_path: Path) -> None:
     assert "no room" in told
 
 
-def test_hosts_that_take_turns_stop_after_the_first_that_fails(tmp_path: Path) -> None:
-    """Of its own service only; a host that has nothing to change does not fail for it."""
+def test_rolling_change_stops_after_the_first_failed_host(tmp_path: Path) -> None:
+    """Only hosts of the same service stop, and a host with nothing to change does not fail."""
     hosts = {"a1": "true", "a2": "false", "b1": "true", "a3": "true", "a4": "true"}
     inventory = "".join(f"{host} govcloud_service={host[0]} accepts=/bin/{word}\n" for host, word in hosts.items())
     (tmp_path / "hosts").write_text(inventory)

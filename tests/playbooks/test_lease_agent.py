@@ -1,4 +1,4 @@
-"""The agent lets HAProxy write to the holder of the lease, never to two, and keeps to the last it knew."""
+"""The agent routes writes to the lease holder, never to two servers, and keeps the last known holder."""
 
 from __future__ import annotations
 
@@ -18,9 +18,22 @@ from typing import Any
 
 import pytest
 from hypothesis import given, settings
-from hypothesis import strategies as some
+from hypothesis import strategies as st
 
-from lease_agent import AWAY, READY, Board, Lease, Member, Memory, Reading, Route, Service, Unanswered, answerer, ways
+from lease_agent import (
+    MAINTENANCE,
+    READY,
+    HolderCache,
+    Lease,
+    LeaseReading,
+    Member,
+    NoResponse,
+    RouteFile,
+    RoutingTable,
+    Service,
+    build_check_handler,
+    list_write_servers,
+)
 from tests.ports import free_port
 
 SAID = {
@@ -37,8 +50,8 @@ SERVICE = Service.of(SAID)
 SERVERS = ("db-a", "db-b", "db-c")
 
 
-class Store(BaseHTTPRequestHandler):
-    """A member of a consensus store that speaks the JSON gateway."""
+class FakeEtcd(BaseHTTPRequestHandler):
+    """A fake etcd member that serves the JSON gateway."""
 
     leaders: Mapping[str, str] = MappingProxyType({})
     status = 200
@@ -59,7 +72,7 @@ class Store(BaseHTTPRequestHandler):
 
 def member(leaders: dict[str, str], status: int = 200) -> ThreadingHTTPServer:
     """Return a member that serves until it is shut down."""
-    server = ThreadingHTTPServer(("127.0.0.1", 0), type("Member", (Store,), {"leaders": leaders, "status": status}))
+    server = ThreadingHTTPServer(("127.0.0.1", 0), type("Member", (FakeEtcd,), {"leaders": leaders, "status": status}))
     threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
     return server
 
@@ -77,18 +90,18 @@ def connect(port: int, scope: str = "citizen-db") -> Member:
     return Member(scope, str(port), lambda _: http.client.HTTPConnection("127.0.0.1", port, timeout=60))
 
 
-def board(route: str = "city", **holders: str | None) -> Board:
-    """Return a board on which these clusters (underscores for hyphens) have these holders."""
-    made = Board((SERVICE,), lambda: route)
+def board(route: str = "city", **holders: str | None) -> RoutingTable:
+    """Return a routing table in which these clusters (underscores for hyphens) have these holders."""
+    made = RoutingTable((SERVICE,), lambda: route)
     for scope, holder in holders.items():
         made.note(scope.replace("_", "-"), holder)
     return made
 
 
-def ask(on: Board, server: str) -> str:
+def ask(on: RoutingTable, server: str) -> str:
     """Ask as HAProxy does, and take the answer as delivered."""
     told = on.reply("citizen-db", server)
-    if told == AWAY:
+    if told == MAINTENANCE:
         on.delivered("citizen-db", server)
     return told
 
@@ -99,15 +112,15 @@ def test_lease_names_the_leader(led: int) -> None:
 
 
 def test_lease_without_a_leader_is_held_by_nobody(led: int) -> None:
-    """A store that answers without a leader is an answer."""
+    """A response without a leader key is a valid reading."""
     assert connect(led, scope="other").read_lease().holder is None
 
 
 def test_member_that_is_down_or_has_no_quorum_gives_no_reading() -> None:
-    """Unknown is not the same as nobody."""
+    """An unknown holder differs from no holder."""
     with member({"/service/citizen-db/leader": "old"}, status=503) as lonely:
         for port in (free_port(), lonely.server_port):
-            with pytest.raises(Unanswered):
+            with pytest.raises(NoResponse):
                 connect(port).read_lease()
         lonely.shutdown()
 
@@ -118,7 +131,7 @@ def test_member_that_hangs_does_not_delay_the_others(led: int) -> None:
     lease, stop = Lease("citizen-db", 0.02, lambda _, holder: holders.put(holder)), threading.Event()
     with socket.create_server(("127.0.0.1", 0)) as hanging:
         members = [connect(hanging.getsockname()[1]), connect(led)]
-        lease.accept(members[0].address, Reading("old", 1, time.monotonic()))
+        lease.accept(members[0].address, LeaseReading("old", 1, time.monotonic()))
         threads = [threading.Thread(target=lease.follow, args=(one, stop)) for one in members]
         for thread in threads:
             thread.start()
@@ -135,72 +148,72 @@ def test_late_answer_does_not_bring_back_the_old_holder() -> None:
     holders: list[str | None] = []
     lease, sent = Lease("citizen-db", 1, lambda _, holder: holders.append(holder)), time.monotonic() - 1
 
-    lease.accept("fast", Reading("db-b", 9, sent))
-    lease.accept("slow", Reading("db-a", 8, sent))
-    lease.accept("slow", Reading(None, 1, time.monotonic()))
+    lease.accept("fast", LeaseReading("db-b", 9, sent))
+    lease.accept("slow", LeaseReading("db-a", 8, sent))
+    lease.accept("slow", LeaseReading(None, 1, time.monotonic()))
 
     assert holders == ["db-b", None]
 
 
-def test_board_that_knows_nothing_opens_no_server() -> None:
-    """Before the first answer nothing is written."""
-    assert [ask(board(), server) for server in SERVERS * 2] == [AWAY] * 6
+def test_no_server_is_ready_before_the_first_reading() -> None:
+    """No writes are routed until etcd has answered."""
+    assert [ask(board(), server) for server in SERVERS * 2] == [MAINTENANCE] * 6
 
 
-def test_board_opens_the_holder_after_the_others_were_told() -> None:
-    """The holder waits until HAProxy has let every other server go."""
+def test_holder_is_ready_only_after_the_others_are_in_maintenance() -> None:
+    """The holder waits until HAProxy has been told about every other server."""
     known = board(citizen_db="db-a", citizen_db_c="db-c")
 
-    assert [ask(known, server) for server in ("db-a", "db-b", "db-a", "db-c", "db-a")] == [AWAY] * 4 + [READY]
+    assert [ask(known, server) for server in ("db-a", "db-b", "db-a", "db-c", "db-a")] == [MAINTENANCE] * 4 + [READY]
 
 
-def test_board_closes_the_old_holder_before_it_opens_the_new() -> None:
+def test_old_holder_is_closed_before_the_new_one_opens() -> None:
     """Two nodes that both pass their health check never share writes."""
     known = board(citizen_db="db-a")
     assert [ask(known, server) for server in SERVERS * 2][3] == READY
 
     known.note("citizen-db", "db-b")
 
-    assert [ask(known, server) for server in ("db-b", "db-c", "db-b", "db-a", "db-b")] == [AWAY] * 4 + [READY]
+    assert [ask(known, server) for server in ("db-b", "db-c", "db-b", "db-a", "db-b")] == [MAINTENANCE] * 4 + [READY]
 
 
-def test_board_of_a_lease_that_nobody_holds_opens_no_server() -> None:
-    """Between two primaries nothing is written."""
+def test_no_server_is_ready_without_a_holder() -> None:
+    """No writes are routed during an election."""
     known = board(citizen_db=None, citizen_db_c="db-c")
     assert READY not in [ask(known, server) for server in SERVERS * 2]
 
 
-def test_board_opens_dr_only_when_routed_there() -> None:
-    """The standby cluster's own lease opens nothing while the city serves."""
+def test_dr_server_is_ready_only_when_routed_there() -> None:
+    """The standby cluster's lease has no effect while the active sites serve."""
     at_dr = board("dr", citizen_db="db-a", citizen_db_c="db-c")
-    assert [ask(at_dr, server) for server in SERVERS] == [AWAY, AWAY, READY]
+    assert [ask(at_dr, server) for server in SERVERS] == [MAINTENANCE, MAINTENANCE, READY]
     by_name, at_city = (board(route, citizen_db="db-a", citizen_db_c="db-c") for route in ("citizen-db-c", "city"))
-    assert [ask(by_name, server) for server in SERVERS] == [AWAY, AWAY, READY]
-    assert [ask(at_city, server) for server in SERVERS * 2] == [AWAY] * 3 + [READY] + [AWAY] * 2
+    assert [ask(by_name, server) for server in SERVERS] == [MAINTENANCE, MAINTENANCE, READY]
+    assert [ask(at_city, server) for server in SERVERS * 2] == [MAINTENANCE] * 3 + [READY] + [MAINTENANCE] * 2
 
 
-def test_board_ignores_a_holder_that_is_no_server_of_the_service() -> None:
-    """A foreign name in the store opens nothing."""
+def test_unknown_holder_is_ignored() -> None:
+    """A holder that is not a server of the service makes no server ready."""
     known = board(citizen_db="db-c")
     assert READY not in [ask(known, server) for server in SERVERS * 2]
 
 
-def test_board_answers_a_foreign_service_with_nothing_open() -> None:
-    """A question about another service is answered, not opened."""
-    assert board(citizen_db="db-a").reply("payments", "db-a") == AWAY
+def test_unknown_service_gets_maintenance() -> None:
+    """The check is answered, but no server is ready."""
+    assert board(citizen_db="db-a").reply("payments", "db-a") == MAINTENANCE
 
 
-class Naive(Board):
-    """A board that opens whoever holds the lease at once."""
+class NaiveRoutingTable(RoutingTable):
+    """A faulty routing table that reports the lease holder ready at once."""
 
     def reply(self, service_name: str, server: str) -> str:
-        return READY if self.holders.get("citizen-db") == server else AWAY
+        return READY if self.holders.get("citizen-db") == server else MAINTENANCE
 
 
-EVENTS = some.lists(some.tuples(some.sampled_from(["note", "ask"]), some.sampled_from(SERVERS)), max_size=60)
+EVENTS = st.lists(st.tuples(st.sampled_from(["note", "ask"]), st.sampled_from(SERVERS)), max_size=60)
 
 
-def most_open(on: Board, events: list[tuple[str, str]]) -> int:
+def most_open(on: RoutingTable, events: list[tuple[str, str]]) -> int:
     """Return how many servers HAProxy had open at most, when it does what it is told in this order."""
     told: dict[str, str] = {}
     most = 0
@@ -216,21 +229,21 @@ def most_open(on: Board, events: list[tuple[str, str]]) -> int:
 @pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(EVENTS)
-def test_board_never_has_two_servers_open(events: list[tuple[str, str]]) -> None:
-    """Whatever order leases move and HAProxy asks in."""
+def test_two_servers_are_never_ready_at_once(events: list[tuple[str, str]]) -> None:
+    """This holds for any order of lease changes and agent checks."""
     assert most_open(board(), events) <= 1
 
 
-def test_board_that_opens_at_once_would_have_two_servers_open() -> None:
-    """The property above can fail."""
+def test_naive_table_makes_two_servers_ready() -> None:
+    """Negative control for the property above."""
     moved = [("note", "db-a"), ("ask", "db-a"), ("note", "db-b"), ("ask", "db-b")]
-    assert most_open(Naive((SERVICE,), lambda: "city"), moved) == 2
+    assert most_open(NaiveRoutingTable((SERVICE,), lambda: "city"), moved) == 2
 
 
-def test_route_keeps_its_last_word(tmp_path: Path) -> None:
-    """A file that is gone changes nothing, and at first the city serves."""
+def test_route_file_keeps_its_last_value(tmp_path: Path) -> None:
+    """A missing file changes nothing, and the initial value is `city`."""
     file = tmp_path / "route"
-    route = Route(file)
+    route = RouteFile(file)
     assert route() == "city"
     file.write_text("dr\n")
     assert route() == "dr"
@@ -238,9 +251,9 @@ def test_route_keeps_its_last_word(tmp_path: Path) -> None:
     assert route() == "dr"
 
 
-def test_memory_gives_back_what_it_kept(tmp_path: Path) -> None:
-    """An agent that restarts while no store answers knows the last holder."""
-    memory = Memory(tmp_path / "holders.json")
+def test_holder_cache_returns_what_was_saved(tmp_path: Path) -> None:
+    """An agent that restarts while etcd is down knows the last holder."""
+    memory = HolderCache(tmp_path / "holders.json")
     assert memory.load() == {}
     memory.save({"citizen-db": "db-a", "other": None})
     assert memory.load() == {"citizen-db": "db-a", "other": None}
@@ -248,19 +261,19 @@ def test_memory_gives_back_what_it_kept(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("line", "told"), [(b"citizen-db db-a\n", b"ready up\n"), (b"nonsense\n", b"")])
 def test_answer_is_one_line(line: bytes, told: bytes) -> None:
-    """HAProxy's protocol: a line each way; what is no question gets no answer."""
+    """The protocol has one line each way; a malformed request gets no reply."""
     known = board(citizen_db="db-a")
     for server in SERVERS[1:]:
         ask(known, server)
-    with socketserver.TCPServer(("127.0.0.1", 0), answerer(known)) as listening:
+    with socketserver.TCPServer(("127.0.0.1", 0), build_check_handler(known)) as listening:
         threading.Thread(target=listening.handle_request, daemon=True).start()
         with socket.create_connection(listening.socket.getsockname(), timeout=5) as haproxy:
             haproxy.sendall(line)
             assert haproxy.recv(100) == told
 
 
-def test_ways_are_the_servers_up_for_writing() -> None:
-    """Maintenance, the whole backend, and the way to read do not count."""
+def test_write_servers_are_those_up_in_the_write_backend() -> None:
+    """Servers in maintenance, the backend total and the read backend do not count."""
     row = "{},{},0,0,0,0,2000,0,0,0,0,0,,0,0,0,0,{},1"
     status = [
         ("citizen-db-write", "db-a", "UP"),
@@ -269,4 +282,4 @@ def test_ways_are_the_servers_up_for_writing() -> None:
     ]
     status += [("citizen-db-write", "BACKEND", "UP"), ("other-write", "db-x", "UP")]
 
-    assert ways("citizen-db", "\n".join(row.format(*words) for words in status)) == ["db-a"]
+    assert list_write_servers("citizen-db", "\n".join(row.format(*words) for words in status)) == ["db-a"]

@@ -41,7 +41,7 @@ def parties(folder, verb: str, party: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.parametrize(("party", "code"), [("resolver", 1), ("former", 0), ("provider", 0)])
 def test_party_named_like_an_account_of_the_image_is_refused(tmp_path, party, code) -> None:
-    """No list of names knows every image."""
+    """A fixed list of reserved names cannot cover every image."""
     ended = parties(tmp_path, "check", party)
 
     assert (ended.returncode, "another name" in ended.stderr) == (code, bool(code)), ended.stderr

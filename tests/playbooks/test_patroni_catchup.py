@@ -8,26 +8,26 @@ from typing import Any
 import pytest
 
 import patroni_catchup
-from patroni_catchup import SEGMENT, History, forks_of, number, slot_limit_mb
+from patroni_catchup import SEGMENT_BYTES, WalHistory, compute_slot_limit_mb, parse_forks, parse_segment
 
-FORK = 5 * SEGMENT + 16
-UPSTREAM = History("7", 3, 300 * SEGMENT, forks_of("1\t0/5000010\tno target\n\n2\t0/9000000\tno target\n"))
+FORK = 5 * SEGMENT_BYTES + 16
+UPSTREAM = WalHistory("7", 3, 300 * SEGMENT_BYTES, parse_forks("1\t0/5000010\tno target\n\n2\t0/9000000\tno target\n"))
 
 
 @pytest.mark.parametrize(
     ("standby", "contained"),
     [
-        (History("7", 1, FORK, {}), True),
-        (History("7", 2, FORK + 8, {1: FORK}), True),
+        (WalHistory("7", 1, FORK, {}), True),
+        (WalHistory("7", 2, FORK + 8, {1: FORK}), True),
         (UPSTREAM, True),
-        (History("7", 1, FORK + 1, {}), False),
-        (History("8", 1, FORK, {}), False),
-        (History("7", 2, FORK + 8, {1: FORK + 1}), False),
-        (History("7", 3, UPSTREAM.end + 1, UPSTREAM.forks), False),
-        (History("7", 4, FORK, UPSTREAM.forks), False),
+        (WalHistory("7", 1, FORK + 1, {}), False),
+        (WalHistory("8", 1, FORK, {}), False),
+        (WalHistory("7", 2, FORK + 8, {1: FORK + 1}), False),
+        (WalHistory("7", 3, UPSTREAM.end + 1, UPSTREAM.forks), False),
+        (WalHistory("7", 4, FORK, UPSTREAM.forks), False),
     ],
 )
-def test_standby_with_wal_of_its_own_is_not_contained(standby: History, contained) -> None:
+def test_standby_with_wal_of_its_own_is_not_contained(standby: WalHistory, contained) -> None:
     """It may be the only copy of acknowledged rows."""
     assert UPSTREAM.contains(standby) is contained
 
@@ -37,14 +37,14 @@ def test_segment_with_a_fork_comes_from_the_later_timeline(segment: int, timelin
     """The earlier one may continue with abandoned records."""
     name = UPSTREAM.file(segment)
 
-    assert (int(name[:8], 16), number(name)) == (timeline, segment)
+    assert (int(name[:8], 16), parse_segment(name)) == (timeline, segment)
 
 
-def test_slot_limit_follows_the_room_on_the_disk() -> None:
+def test_slot_limit_follows_the_free_disk_space() -> None:
     """WAL that is already held does not shrink it, and small changes are ignored."""
-    assert slot_limit_mb(300 << 30, 0, 8192) == slot_limit_mb(200 << 30, 100 << 30, 8192) == 102400
-    assert slot_limit_mb(290 << 30, 0, 102400) == 102400
-    assert slot_limit_mb(0, 0, 8192) == 512
+    assert compute_slot_limit_mb(300 << 30, 0, 8192) == compute_slot_limit_mb(200 << 30, 100 << 30, 8192) == 102400
+    assert compute_slot_limit_mb(290 << 30, 0, 102400) == 102400
+    assert compute_slot_limit_mb(0, 0, 8192) == 512
 
 
 @pytest.mark.parametrize(
@@ -70,8 +70,8 @@ def test_diverged_data_are_replaced_only_after_a_rewind(interrupted, system, sta
     (tmp_path / ("standby.signal" if standby else "PG_VERSION")).touch()
     monkeypatch.setattr(patroni_catchup, "DATA", tmp_path)
     monkeypatch.setattr(patroni_catchup, "was_interrupted", lambda: interrupted)
-    monkeypatch.setattr(patroni_catchup, "control_data", lambda: {"Database system identifier": system})
-    monkeypatch.setattr(patroni_catchup, "own_history", lambda: History(system, 1, FORK + 1, {}))
+    monkeypatch.setattr(patroni_catchup, "read_control_data", lambda: {"Database system identifier": system})
+    monkeypatch.setattr(patroni_catchup, "read_local_history", lambda: WalHistory(system, 1, FORK + 1, {}))
 
     assert patroni_catchup.may_be_replaced_by(UPSTREAM) is replaced
 
@@ -98,9 +98,9 @@ def test_former_primary_is_reseeded_only_after_a_synchronous_failover(
     if failed:
         (tmp_path / "rewind-failed").touch()
     monkeypatch.setattr(patroni_catchup, "DATA", tmp_path)
-    monkeypatch.setattr(patroni_catchup, "FAILED", tmp_path / "rewind-failed")
+    monkeypatch.setattr(patroni_catchup, "FAILED_MARKER", tmp_path / "rewind-failed")
     monkeypatch.setattr(patroni_catchup, "was_interrupted", lambda: False)
-    monkeypatch.setattr(patroni_catchup, "own_history", lambda: History("7", 1, FORK + 1, {}))
+    monkeypatch.setattr(patroni_catchup, "read_local_history", lambda: WalHistory("7", 1, FORK + 1, {}))
     node: Any = SimpleNamespace(get=lambda _: config, history=lambda: history)
 
     assert patroni_catchup.may_be_replaced_by(UPSTREAM, patroni_catchup.list_synchronous_failovers(node)) is replaced
@@ -110,8 +110,8 @@ def test_former_primary_is_reseeded_only_after_a_synchronous_failover(
 def test_slow_replay_is_awaited_while_recovery_is_busy(busy, monkeypatch) -> None:
     """One segment takes ten minutes here; recovery that only waits for WAL is given up on."""
     segments = iter([5] * 1200 + [6])
-    monkeypatch.setattr(patroni_catchup, "awaited", lambda: next(segments))
+    monkeypatch.setattr(patroni_catchup, "find_recovery_segment", lambda: next(segments))
     monkeypatch.setattr(patroni_catchup, "is_replaying", lambda: busy)
     monkeypatch.setattr(patroni_catchup, "time", SimpleNamespace(sleep=lambda _: None))
 
-    assert patroni_catchup.moves_on(5) is busy
+    assert patroni_catchup.is_advancing(5) is busy

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 import psycopg
 import pytest
 
-from patroni_databases import reserve_connections, verifier, verifies
+from patroni_databases import build_verifier, matches_verifier, reserve_connections
 from tests.playbooks.database_host import replicated_pair
 
 # RFC 7677, section 3.
@@ -19,18 +19,18 @@ STORED = (
 )
 
 
-def test_verifier_is_the_standards() -> None:
-    """The example of the RFC comes out."""
-    assert verifier("pencil", SALT) == STORED
+def test_verifier_matches_the_rfc_example() -> None:
+    """The example is from RFC 7677."""
+    assert build_verifier("pencil", SALT) == STORED
 
 
 @pytest.mark.parametrize(
     ("stored", "password", "same"),
     [(STORED, "pencil", True), (STORED, "pencils", False), (None, "pencil", False), ("md5abc", "pencil", False)],
 )
-def test_verifies_tells_the_password_from_others(stored: str | None, password: str, *, same: bool) -> None:
-    """No password, another kind of verifier, another password: all are to be set anew."""
-    assert verifies(stored, password) is same
+def test_verifier_matches_only_its_password(stored: str | None, password: str, *, same: bool) -> None:
+    """A missing verifier, another kind of verifier and another password do not match."""
+    assert matches_verifier(stored, password) is same
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""Clusters' own settings become what is declared; who follows whom is left to plans."""
+"""Patroni's dynamic configuration is patched to the declared state; only plans change a cluster's role."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from patroni_dynamic import patch_of
+from patroni_dynamic import build_config_patch
 
 WANTED: dict[str, Any] = {"ttl": 20, "slots": {"dr": {"type": "physical"}}, "postgresql": {"parameters": {"ssl": "on"}}}
 STANDBY = {"host": "10.0.0.1,10.0.0.2", "primary_slot_name": "dr"}
@@ -32,49 +32,51 @@ def merged(current: dict[str, Any], patch: dict[str, Any]) -> dict[str, Any]:
         {"slots": {"old": {"type": "physical"}}, "postgresql": {"parameters": {"ssl": "off", "work_mem": "1GB"}}},
     ],
 )
-def test_patch_of_anything_is_empty_once_applied(current: dict[str, Any]) -> None:
+def test_patch_is_empty_once_applied(current: dict[str, Any]) -> None:
     """The second run changes nothing."""
-    patch = patch_of(current, WANTED, {})
+    patch = build_config_patch(current, WANTED, {})
 
     assert patch
-    assert patch_of(merged(current, patch), WANTED, {}) == {}
+    assert build_config_patch(merged(current, patch), WANTED, {}) == {}
 
 
-def test_patch_of_leaves_what_is_not_declared() -> None:
+def test_patch_keeps_undeclared_parameters() -> None:
     """A parameter that an operator set stays."""
     current = merged(WANTED, {"postgresql": {"parameters": {"work_mem": "1GB"}}})
-    assert patch_of(current, WANTED, {}) == {}
+    assert build_config_patch(current, WANTED, {}) == {}
 
 
-def test_patch_of_removes_a_slot_that_nobody_uses() -> None:
+def test_patch_removes_an_undeclared_slot() -> None:
     """A slot of a site that is gone would fill the disk."""
     current = merged(WANTED, {"slots": {"gone": {"type": "physical"}}})
-    assert patch_of(current, WANTED, {}) == {"slots": {"gone": None}}
+    assert build_config_patch(current, WANTED, {}) == {"slots": {"gone": None}}
 
 
-def test_patch_of_a_promoted_dr_cluster_does_not_demote_it() -> None:
-    """Whoever promoted it decides when it follows again."""
-    assert patch_of(WANTED, WANTED, STANDBY) == {}
-    assert patch_of(WANTED | {"standby_cluster": None}, WANTED, STANDBY) == {}
+def test_patch_does_not_demote_a_promoted_dr_cluster() -> None:
+    """Only a failback makes it a standby cluster again."""
+    assert build_config_patch(WANTED, WANTED, STANDBY) == {}
+    assert build_config_patch(WANTED | {"standby_cluster": None}, WANTED, STANDBY) == {}
 
 
-def test_patch_of_a_city_that_follows_does_not_promote_it() -> None:
-    """Two primaries would be the end of both."""
-    assert patch_of(WANTED | {"standby_cluster": {"host": "10.0.0.3"}}, WANTED, {}) == {}
+def test_patch_does_not_promote_a_demoted_cluster() -> None:
+    """That would cause split-brain."""
+    assert build_config_patch(WANTED | {"standby_cluster": {"host": "10.0.0.3"}}, WANTED, {}) == {}
 
 
-def test_patch_of_a_standby_cluster_renews_its_source() -> None:
-    """New addresses of the city reach a cluster that follows it."""
+def test_patch_updates_the_upstream_of_a_standby_cluster() -> None:
+    """New addresses of the active sites reach the standby cluster."""
     current = WANTED | {"standby_cluster": STANDBY | {"host": "10.0.0.9"}}
-    assert patch_of(current, WANTED, STANDBY) == {"standby_cluster": {"host": "10.0.0.1,10.0.0.2"}}
+    assert build_config_patch(current, WANTED, STANDBY) == {"standby_cluster": {"host": "10.0.0.1,10.0.0.2"}}
 
 
 def test_promoted_dr_cluster_keeps_its_slot_for_the_city() -> None:
     """Once it follows the city again, the slot is removed like any that is not declared."""
     slots, source = {"slots": {"db_city": {"type": "physical"}}}, {"host": "x"}
 
-    assert patch_of(slots, {"slots": {}}, source) == {}
-    assert patch_of({**slots, "standby_cluster": source}, {"slots": {}}, source) == {"slots": {"db_city": None}}
+    assert build_config_patch(slots, {"slots": {}}, source) == {}
+    assert build_config_patch({**slots, "standby_cluster": source}, {"slots": {}}, source) == {
+        "slots": {"db_city": None}
+    }
 
 
 def test_parameter_removed_from_the_topology_leaves_the_cluster() -> None:
@@ -83,7 +85,7 @@ def test_parameter_removed_from_the_topology_leaves_the_cluster() -> None:
     current = {"declared_parameters": ["max_worker_processes"], "postgresql": {"parameters": parameters}}
     wanted = {"declared_parameters": [], "postgresql": {"parameters": {}}}
 
-    assert patch_of(current, wanted, {}) == {
+    assert build_config_patch(current, wanted, {}) == {
         "declared_parameters": [],
         "postgresql": {"parameters": {"max_worker_processes": None}},
     }

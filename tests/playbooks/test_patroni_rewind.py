@@ -16,8 +16,8 @@ COPIES = "echo 'pg_rewind: need to copy 9 MB' >&2; "
 @pytest.fixture
 def rewind(tmp_path, monkeypatch):
     monkeypatch.setattr(patroni_rewind, "PROGRAMS", tmp_path)
-    monkeypatch.setattr(patroni_rewind, "MARKER", tmp_path / "rewinding")
-    monkeypatch.setattr(patroni_rewind, "FAILED", tmp_path / "rewind-failed")
+    monkeypatch.setattr(patroni_rewind, "REWIND_MARKER", tmp_path / "rewinding")
+    monkeypatch.setattr(patroni_rewind, "FAILED_MARKER", tmp_path / "rewind-failed")
 
     def run(script, *words):
         (tmp_path / "pg_rewind").write_text(f"#!/bin/sh\n{script}\n")
@@ -34,14 +34,14 @@ def rewind(tmp_path, monkeypatch):
 def test_only_a_failure_while_copying_damages_the_data(rewind, script, code, damaged) -> None:
     """Damaged data are not rewound again; Patroni's check for the program still passes."""
     assert (rewind(script), was_interrupted()) == (code, damaged)
-    assert patroni_rewind.FAILED.exists() is (code == 1 and not damaged)
+    assert patroni_rewind.FAILED_MARKER.exists() is (code == 1 and not damaged)
     assert rewind("exit 0") == int(damaged)
     assert (rewind("exit 0", "--help"), was_interrupted()) == (0, damaged)
 
 
 def test_running_rewind_is_recorded_but_not_interrupted(rewind) -> None:
     """The marker is there and locked before pg_rewind starts."""
-    path = patroni_rewind.MARKER
+    path = patroni_rewind.REWIND_MARKER
     assert rewind(f"test -e {path} && ! flock -n {path} true") == 0
     with path.open("w") as marker:
         fcntl.flock(marker, fcntl.LOCK_EX)

@@ -1,4 +1,4 @@
-"""What a restored backup is compared with, and how differences are told."""
+"""How a restored backup is compared with the primary, and how differences are reported."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from pathlib import Path
 import pytest
 
 import restore_check
-from restore_check import Scratch, differences, marking, read_sums, sum_of
+from restore_check import ScratchServer, build_checksum_query, build_mark_script, list_differences, parse_checksums
 from restore_process import Failed, run
 
-SUMS: restore_check.Sums = {"public.a": [3, "x"], "public.b": [0, "y"]}
+SUMS: restore_check.Checksums = {"public.a": [3, "x"], "public.b": [0, "y"]}
 
 
-def test_differences_of_equal_sums_are_none() -> None:
-    """The same rows are the same rows."""
-    assert differences(SUMS, dict(SUMS)) == []
+def test_equal_checksums_have_no_differences() -> None:
+    """Identical tables produce no report line."""
+    assert list_differences(SUMS, dict(SUMS)) == []
 
 
 @pytest.mark.parametrize(
@@ -29,14 +29,14 @@ def test_differences_of_equal_sums_are_none() -> None:
         (SUMS | {"public.a": [3, "w"]}, "public.a has 3 rows, but not the same ones"),
     ],
 )
-def test_differences_of_one_table_are_told(found: restore_check.Sums, line: str) -> None:
+def test_difference_in_one_table_is_reported(found: restore_check.Checksums, line: str) -> None:
     """A table that is missing, new, shorter or merely changed fails the test of a backup."""
-    assert differences(SUMS, found) == [line]
+    assert list_differences(SUMS, found) == [line]
 
 
-def test_marking_script_gives_locks_back_before_it_sums() -> None:
+def test_mark_script_releases_locks_before_checksumming() -> None:
     """Writers wait for the point alone, and the snapshot is taken before the locks are given back."""
-    lines = marking(["public.a", "public.b"], "restore-check-1-1").splitlines()
+    lines = build_mark_script(["public.a", "public.b"], "restore-check-1-1").splitlines()
     locked, made, freed = (
         next(n for n, line in enumerate(lines) if line.startswith(word))
         for word in ("LOCK TABLE public.a, public.b IN SHARE MODE", "SELECT pg_create_restore_point", "ROLLBACK TO")
@@ -48,24 +48,24 @@ def test_marking_script_gives_locks_back_before_it_sums() -> None:
     assert lines[-1] == "COMMIT;"
 
 
-def test_sum_of_a_quoted_table_keeps_its_name_whole() -> None:
-    """A name with quotes and spaces is read as one name, and told as one."""
-    assert sum_of('public."odd name"').count('"odd name"') == 2
+def test_checksum_query_keeps_a_quoted_table_name() -> None:
+    """A name with quotes and spaces stays one name."""
+    assert build_checksum_query('public."odd name"').count('"odd name"') == 2
 
 
-def test_sums_printed_by_psql_are_read_past_other_lines() -> None:
-    """What the script prints besides is not taken for a table."""
-    assert read_sums('f\n["public.a", 3, "x"]\n\n["public.b", 0, "y"]\n') == SUMS
+def test_checksum_parser_skips_other_lines() -> None:
+    """Other output of psql is not mistaken for a table."""
+    assert parse_checksums('f\n["public.a", 3, "x"]\n\n["public.b", 0, "y"]\n') == SUMS
 
 
-def test_run_of_a_failing_program_tells_its_complaint() -> None:
-    """The operator reads what the program said."""
+def test_failing_program_raises_its_error_output() -> None:
+    """The operator sees the program's own message."""
     with pytest.raises(Failed, match="no such thing"):
         run(["sh", "-c", "echo no such thing >&2; exit 3"])
 
 
 def test_run_of_an_endless_program_ends() -> None:
-    """Nothing waits for ever."""
+    """It is killed at the timeout."""
     with pytest.raises(Failed, match="did not end"):
         run(["sleep", "60"], seconds=0.05)
 
@@ -77,20 +77,20 @@ def answer_info(monkeypatch: pytest.MonkeyPatch, backups: list[dict[str, object]
     monkeypatch.setattr(restore_check, "run", say)
 
 
-def test_room_without_a_backup_names_the_unit_that_makes_one(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_missing_backup_error_names_the_backup_unit(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """A cluster without a backup is an error with a next step, not a success."""
     answer_info(monkeypatch, [])
 
     with pytest.raises(Failed, match="govcloud-backup-full@db"):
-        Scratch(tmp_path / "db", "db", tmp_path).room()
+        ScratchServer(tmp_path / "db", "db", tmp_path).check_space()
 
 
-def test_room_too_small_refuses_before_anything_is_written(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_too_little_space_is_refused_before_writing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """The disk of the repository is not filled by a test."""
     answer_info(monkeypatch, [{"label": "1F", "info": {"size": 1 << 60}}])
 
     with pytest.raises(Failed, match="MB free"):
-        Scratch(tmp_path / "db", "db", tmp_path).room()
+        ScratchServer(tmp_path / "db", "db", tmp_path).check_space()
     assert not (tmp_path / "db").exists()
 
 
@@ -101,7 +101,7 @@ def test_clear_after_a_killed_run_leaves_nothing(monkeypatch: pytest.MonkeyPatch
     (tmp_path / "db/data/postmaster.pid").write_text("1")
     monkeypatch.setattr(subprocess, "run", lambda words, **_: stopped.append(words[-1]))
 
-    Scratch(tmp_path / "db", "db", tmp_path).clear()
+    ScratchServer(tmp_path / "db", "db", tmp_path).clear()
 
     assert stopped == ["stop"]
     assert not (tmp_path / "db").exists()

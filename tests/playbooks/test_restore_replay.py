@@ -51,7 +51,8 @@ def test_scratch_copy_follows_raised_limits(site: BackupSite, order: dict) -> No
     """PostgreSQL pauses its replay at such a change until it is restarted."""
     state = site.python(f"""
 import restore_scratch as scratch
-scratch.ROOT, scratch.SETTINGS, scratch.SEALS = Path("{site.folder}"), Path("{site.settings}"), "{site.folder}/seals"
+scratch.ROOT, scratch.SETTINGS = Path("{site.folder}"), Path("{site.settings}")
+scratch.ENCRYPTION_CONFIG_DIR = "{site.folder}/seals"
 scratch.RESERVE_PERCENT = 0
 scratch.build(Path(scratch.prepare("scratch", json.dumps({order}))))
 result = scratch.renew("scratch", "60")
@@ -78,7 +79,7 @@ restore.pgbackrest = lambda *_: ["pgbackrest", "--stanza=db", f"--pg1-path={{res
     assert site.sql("SELECT sum(n) FROM deeds", socket=copy) == "3"
     assert site.sql("SELECT sum(n) FROM deeds") == "6"
     assert count_bytes(*site.folder.glob("tablespaces-*"))
-    site.python(f"{prepare}\nrestore.discard()", as_root=True)
+    site.python(f"{prepare}\nrestore.discard_copy()", as_root=True)
     assert not list(site.folder.glob("tablespaces-*"))
 
 
@@ -87,7 +88,7 @@ def test_playbook_check_passes_with_a_materialized_view(site: BackupSite, order:
     """PostgreSQL refuses to lock one."""
     report = site.python(f"""
 import restore_check as check
-check.SEALS, check.QUEUE = "{site.folder}/seals", Path("{site.folder}/queue")
+check.ENCRYPTION_CONFIG_DIR, check.QUEUE = "{site.folder}/seals", Path("{site.folder}/queue")
 result = check.restore("db", Path("{site.repository}"), Path("{site.folder}"), check.mark()["databases"])
 """)
 

@@ -80,12 +80,17 @@ def build_bundle(
     with _bundle_lock(lock, fcntl.LOCK_EX):
         stage = cache / f"{folder.name}.part"
         fetched, newer = 0, list[PackageUpdate]()
-        for one in (recipe, *recipe.newer):
-            place, before = stage if one is recipe else stage / one.suite, read_bundle_index(folder, one.suite)
-            on_hosts = {(name, version) for suite, name, version in installed if suite == one.suite}
-            fetched += _BundleBuilder(one, place, listen, etc, cache, before, on_hosts).build()
-            shutil.rmtree(place / TOOLS)
-            newer += find_updates(one.suite, before, read_bundle_index(stage, one.suite), place / "debs")
+        for suite_recipe in (recipe, *recipe.newer):
+            directory, before = (
+                stage if suite_recipe is recipe else stage / suite_recipe.suite,
+                read_bundle_index(folder, suite_recipe.suite),
+            )
+            on_hosts = {(name, version) for suite, name, version in installed if suite == suite_recipe.suite}
+            fetched += _BundleBuilder(suite_recipe, directory, listen, etc, cache, before, on_hosts).build()
+            shutil.rmtree(directory / TOOLS)
+            newer += find_updates(
+                suite_recipe.suite, before, read_bundle_index(stage, suite_recipe.suite), directory / "debs"
+            )
         sums.write_checksums(stage)
         _replace_folder(stage, folder)
         return replace(_report(folder, verify_bundle(folder), fetched), updates=tuple(newer))

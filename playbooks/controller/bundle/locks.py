@@ -31,10 +31,10 @@ def normalize_name(name: str) -> str:
 def parse_pins(text: str) -> Iterator[Pin]:
     """Yield the pins in a lock file. Raises ValueError for a line that is not a pin with hashes."""
     for line in text.replace("\\\n", " ").splitlines():
-        words = line.partition("#")[0].split()
-        if not words:
+        tokens = line.partition("#")[0].split()
+        if not tokens:
             continue
-        head, hashes = _PIN.match(words[0]), [_HASH.match(word) for word in words[1:]]
+        head, hashes = _PIN.match(tokens[0]), [_HASH.match(word) for word in tokens[1:]]
         if head is None or not hashes or None in hashes:
             raise ValueError(line.strip())
         yield Pin(normalize_name(head[1]), head[2], frozenset(h[1] for h in hashes if h))

@@ -52,7 +52,7 @@ class BundleRecipe:
             sorted(self.debian.items()),
             sorted((role, format_requirements(found)) for role, found in self.locks.items()),
             sorted(self.base),
-            [one.fingerprint for one in self.newer],
+            [recipe.fingerprint for recipe in self.newer],
         ]
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 
@@ -61,17 +61,20 @@ class BundleRecipe:
         return cache / f"bundle-{self.fingerprint}"
 
 
-def read_bundle_recipe(cloud: Cloud, folder: Path, home: Path = PLAYBOOKS_DIR) -> BundleRecipe:
+def read_bundle_recipe(cloud: Cloud, folder: Path, playbooks_dir: Path = PLAYBOOKS_DIR) -> BundleRecipe:
     """Return the recipe for the hosts of `cloud`, whose topology lies in `folder`.
 
     Raises:
         InputInvalid: the list of packages, a lock or an image's recipe cannot be used.
     """
-    document = _read_yaml_mapping(home / "bundle.yaml")
-    roles = _role_packages(cloud, home)
+    document = _read_yaml_mapping(playbooks_dir / "bundle.yaml")
+    roles = _role_packages(cloud, playbooks_dir)
     asked = {name: role["python"] for name, role in roles.items() if role.get("python")}
-    locks = {name: _read_lock(home / "locks" / f"{name}.txt", needs) for name, needs in {"build": [], **asked}.items()}
-    _require_consistent_pins({role: found for role, found in locks.items() if role != "build"}, home / "locks")
+    locks = {
+        name: _read_lock(playbooks_dir / "locks" / f"{name}.txt", needs)
+        for name, needs in {"build": [], **asked}.items()
+    }
+    _require_consistent_pins({role: found for role, found in locks.items() if role != "build"}, playbooks_dir / "locks")
     oldest, *newer = (
         BundleRecipe(
             suite=suite,
@@ -90,12 +93,12 @@ def read_bundle_recipe(cloud: Cloud, folder: Path, home: Path = PLAYBOOKS_DIR) -
     return replace(oldest, newer=tuple(newer))
 
 
-def _role_packages(cloud: Cloud, home: Path) -> dict[str, dict[str, Any]]:
+def _role_packages(cloud: Cloud, playbooks_dir: Path) -> dict[str, dict[str, Any]]:
     """Return the package list of each role; a list with `only_with: KIND` only for a cloud that has such a service.
 
     Packages under `with_pooler` count only for a cloud that has a connection pooler.
     """
-    lists = {path.parent.name: _read_yaml_mapping(path) for path in sorted(home.glob("roles/*/packages.yml"))}
+    lists = {path.parent.name: _read_yaml_mapping(path) for path in sorted(playbooks_dir.glob("roles/*/packages.yml"))}
     if any(service.pooler != "none" for service in cloud.services.values()):
         for found in lists.values():
             found["debian"] = [*found.get("debian", ()), *found.get("with_pooler", ())]
@@ -133,7 +136,7 @@ def _read_lock(path: Path, needs: list[str]) -> tuple[Pin, ...]:
     return found
 
 
-def _require_consistent_pins(locks: dict[str, tuple[Pin, ...]], home: Path) -> None:
+def _require_consistent_pins(locks: dict[str, tuple[Pin, ...]], playbooks_dir: Path) -> None:
     """Reject lock files that pin different versions of a package, because all roles share one wheel folder."""
     first: dict[str, tuple[str, str]] = {}
     for role, found in locks.items():
@@ -141,7 +144,7 @@ def _require_consistent_pins(locks: dict[str, tuple[Pin, ...]], home: Path) -> N
             other, version = first.setdefault(pin.name, (role, pin.version))
             if version != pin.version:
                 why = f"{other} pins {pin.name} {version}, but {role} pins {pin.version}"
-                raise _invalid_input_error(home, why, why)
+                raise _invalid_input_error(playbooks_dir, why, why)
 
 
 def _read_yaml_mapping(path: Path) -> dict[str, Any]:

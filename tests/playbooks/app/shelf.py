@@ -1,4 +1,4 @@
-"""A store in memory that fails when told to, and a client of the service over it."""
+"""An in-memory store that can be made to fail, and an HTTP client for a service that uses it."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from certificates.applications import Application, Receipt, new_number
 from certificates.readiness import Readiness
 from certificates.scans import Scans
 from certificates.settings import Entrance, Settings
-from certificates.store import KeyTaken, Primary, Unavailable, Wanted, always
+from certificates.store import IsClientWaiting, KeyTaken, Primary, Unavailable, always
 from certificates.web import build_app
 
 Result = TypeVar("Result")
@@ -37,7 +37,7 @@ SETTINGS = Settings(
 
 
 @dataclass
-class Shelf:
+class FakeStore:
     """Keeps receipts by key; raises `failure` instead, while there is one."""
 
     receipts: dict[str, tuple[Application, Receipt]] = field(default_factory=dict)
@@ -48,7 +48,7 @@ class Shelf:
         if self.failure:
             raise self.failure
 
-    async def receive(self, application: Application, wanted: Wanted = always) -> Receipt:
+    async def receive(self, application: Application, wanted: IsClientWaiting = always) -> Receipt:
         self.fail()
         if not await wanted():
             raise Unavailable
@@ -63,11 +63,11 @@ class Shelf:
         self.receipts[application.key] = application, receipt
         return receipt
 
-    async def find(self, number: str, wanted: Wanted = always) -> Receipt | None:
+    async def find(self, number: str, wanted: IsClientWaiting = always) -> Receipt | None:
         self.fail()
         return next((receipt for _, receipt in self.receipts.values() if receipt.number == number), None)
 
-    async def count(self, wanted: Wanted = always) -> dict[str, int]:
+    async def count(self, wanted: IsClientWaiting = always) -> dict[str, int]:
         self.fail()
         return {"received": len(self.receipts)}
 
@@ -77,15 +77,15 @@ class Shelf:
         return Primary("10.2.0.1", 2)
 
 
-def visit(
-    shelf: Shelf,
+def run_with_client(
+    shelf: FakeStore,
     talk: Callable[[httpx.AsyncClient], Awaitable[Result]],
     *,
     readiness: Readiness | None = None,
     scheme: str = "https",
     scans: Scans | None = None,
 ) -> Result:
-    """Return what `talk` makes of a client of the service over `shelf`."""
+    """Run `talk` with a client of the service and return its result."""
 
     async def session() -> Result:
         app = build_app(shelf, readiness or Readiness(serves=True, fresh=3), SETTINGS, scans)

@@ -1,4 +1,4 @@
-"""What is accepted as an application and as a receipt number."""
+"""Validation of applications and receipt numbers."""
 
 from datetime import date
 
@@ -6,18 +6,26 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from certificates.applications import ALPHABET, Application, Refused, masked, new_number, read_application, read_number
+from certificates.applications import (
+    ALPHABET,
+    Application,
+    Refused,
+    mask_name,
+    new_number,
+    read_application,
+    read_number,
+)
 
 GOOD = {"kind": "business", "applicant": " 泉州茶行 ", "contact": "0595-1234567"}
 
 
-def test_application_with_good_fields_is_read_trimmed() -> None:
-    """Spaces around a field do not make another application of it."""
+def test_valid_application_is_read_with_trimmed_fields() -> None:
+    """Surrounding spaces are removed from each field."""
     assert read_application(GOOD, "key-00000001") == Application("key-00000001", "business", "泉州茶行", "0595-1234567")
 
 
-def test_application_without_key_gets_one_of_its_own() -> None:
-    """Two applications that name no key are two applications."""
+def test_application_without_key_gets_a_random_key() -> None:
+    """Two applications without a key get different keys."""
     assert read_application(GOOD).key != read_application(GOOD).key
 
 
@@ -44,7 +52,7 @@ def test_application_with_key_in_its_fields_keeps_it() -> None:
         ("key", 12345678),
     ],
 )
-def test_application_with_wrong_field_is_refused_by_name(field: str, value: object) -> None:
+def test_invalid_field_is_refused_by_name(field: str, value: object) -> None:
     """The refusal names the field and only that one."""
     with pytest.raises(Refused) as refused:
         read_application(GOOD | {field: value})
@@ -52,8 +60,8 @@ def test_application_with_wrong_field_is_refused_by_name(field: str, value: obje
     assert refused.value.fields == (field,)
 
 
-def test_application_with_several_wrong_fields_names_all() -> None:
-    """A citizen corrects everything in one go."""
+def test_several_invalid_fields_are_all_named() -> None:
+    """The user can correct all of them at once."""
     with pytest.raises(Refused) as refused:
         read_application({})
 
@@ -62,15 +70,15 @@ def test_application_with_several_wrong_fields_names_all() -> None:
 
 @pytest.mark.slow
 @given(st.dates(date(2020, 1, 1), date(2099, 12, 31)))
-def test_number_just_made_is_read_back(day: date) -> None:
-    """What the service prints, it accepts, also in small letters and with spaces around it."""
+def test_generated_number_is_accepted(day: date) -> None:
+    """It is also accepted in lower case and with surrounding spaces."""
     number = new_number(day)
 
     assert read_number(f" {number.lower()} ") == number
 
 
 @given(st.integers(0, 20), st.sampled_from(ALPHABET))
-def test_number_with_one_wrong_letter_is_no_number(place: int, letter: str) -> None:
+def test_number_with_one_wrong_letter_is_rejected(place: int, letter: str) -> None:
     """A mistyped receipt number never finds somebody else's receipt."""
     number = new_number(date(2026, 3, 1))
     typed = number[:place] + letter + number[place + 1 :]
@@ -80,15 +88,15 @@ def test_number_with_one_wrong_letter_is_no_number(place: int, letter: str) -> N
 
 
 @given(st.integers(9, 17))
-def test_number_with_two_letters_swapped_is_no_number(place: int) -> None:
-    """Swapped neighbours show."""
+def test_number_with_two_swapped_letters_is_rejected(place: int) -> None:
+    """The check letter detects swapped neighbours."""
     number = new_number(date(2026, 3, 1))
     swapped = number[:place] + number[place + 1] + number[place] + number[place + 2 :]
 
     assert read_number(swapped) == (number if swapped == number else "")
 
 
-def test_number_with_letters_often_misread_is_read_as_meant() -> None:
+def test_easily_misread_letters_are_normalised() -> None:
     """O, I and L are not in the alphabet, so they can only mean 0 and 1."""
     number = next(n for n in (new_number(date(2026, 3, 1)) for _ in range(1000)) if "0" in n[9:] and "1" in n[9:])
 
@@ -100,4 +108,4 @@ def test_number_with_letters_often_misread_is_read_as_meant() -> None:
 )
 def test_masked_name_keeps_its_first_letter_only(name: str, shown: str) -> None:
     """Whoever finds a receipt number does not learn a name from it."""
-    assert masked(name) == shown
+    assert mask_name(name) == shown

@@ -1,4 +1,4 @@
-"""Which of several entrances a line is taken from, over entrances that answer, refuse or say nothing."""
+"""Connecting through several database proxies that answer, refuse or hang."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from typing import Any
 import psycopg
 import pytest
 
-from certificates.dialling import HEAD_START_S, Dialled, first_of
+from certificates.dialling import HEAD_START_S, ProxyConnection, connect_first
 from tests.playbooks.app.shelf import SETTINGS
 
 
-class Line:
+class FakeConnection:
     def __init__(self, name: str) -> None:
         self.name, self.closed = name, False
 
@@ -23,14 +23,14 @@ class Line:
 
 
 class Entrance:
-    """Refuses as often as told, then answers after `seconds`; `dropped` counts the dials that were given up."""
+    """A fake proxy that refuses a number of times, then answers after `seconds`; `dropped` counts cancelled dials."""
 
     def __init__(self, name: str, *, refuses: int = 0, seconds: float = 0.0, says: str = "refuses") -> None:
         self.name, self.refuses, self.seconds, self.says = name, refuses, seconds, says
         self.dials = self.dropped = 0
-        self.lines: list[Line] = []
+        self.lines: list[FakeConnection] = []
 
-    async def dial(self) -> Line:
+    async def dial(self) -> FakeConnection:
         self.dials += 1
         if self.dials <= self.refuses:
             raise psycopg.OperationalError(f"{self.name} {self.says}")
@@ -39,17 +39,17 @@ class Entrance:
         except asyncio.CancelledError:
             self.dropped += 1
             raise
-        self.lines.append(Line(self.name))
+        self.lines.append(FakeConnection(self.name))
         return self.lines[-1]
 
 
-def dial(*entrances: Entrance, seconds: float = 5) -> Line:
-    ways: list[Callable[[], Awaitable[Line]]] = [entrance.dial for entrance in entrances]
-    return asyncio.run(first_of(ways, seconds))
+def dial(*entrances: Entrance, seconds: float = 5) -> FakeConnection:
+    ways: list[Callable[[], Awaitable[FakeConnection]]] = [entrance.dial for entrance in entrances]
+    return asyncio.run(connect_first(ways, seconds))
 
 
-def test_own_entrance_that_answers_is_the_only_one_dialled() -> None:
-    """Nobody crosses the city while the own proxy leads to the primary."""
+def test_healthy_local_proxy_is_the_only_one_dialled() -> None:
+    """No connection goes to another site while the local proxy reaches the primary."""
     own, other = Entrance("own"), Entrance("other")
 
     assert dial(own, other).name == "own"
@@ -57,8 +57,8 @@ def test_own_entrance_that_answers_is_the_only_one_dialled() -> None:
 
 
 @pytest.mark.slow
-def test_dark_entrance_costs_its_head_start_only() -> None:
-    """Whoever hears nothing is left behind, not waited for."""
+def test_unreachable_proxy_costs_only_its_head_start() -> None:
+    """The next proxy is tried without waiting for a timeout."""
     dark, other, began = Entrance("dark", seconds=60), Entrance("other"), time.monotonic()
 
     assert dial(dark, other).name == "other"
@@ -67,8 +67,8 @@ def test_dark_entrance_costs_its_head_start_only() -> None:
 
 
 @pytest.mark.slow
-def test_entrance_without_a_primary_is_asked_again_soon() -> None:
-    """A proxy that has nowhere to lead refuses at once; it leads again within moments of a promotion."""
+def test_proxy_without_a_primary_is_retried_soon() -> None:
+    """Such a proxy refuses at once, and works again shortly after a promotion."""
     own, dark, began = Entrance("own", refuses=3), Entrance("dark", seconds=60), time.monotonic()
 
     assert dial(own, dark).name == "own"
@@ -77,8 +77,8 @@ def test_entrance_without_a_primary_is_asked_again_soon() -> None:
 
 
 @pytest.mark.slow
-def test_entrances_of_other_sites_are_asked_less_often() -> None:
-    """A primary that comes up is not held up by those that wait for it."""
+def test_remote_proxies_are_retried_less_often() -> None:
+    """This limits the load on a primary that is starting."""
     ways = [Entrance(name, refuses=1000) for name in ("own", "other", "third")]
     with pytest.raises(psycopg.OperationalError):
         dial(*ways, seconds=3.0)
@@ -88,8 +88,8 @@ def test_entrances_of_other_sites_are_asked_less_often() -> None:
 
 
 @pytest.mark.slow
-def test_primary_that_says_it_stops_is_asked_at_the_own_entrance_alone() -> None:
-    """The others would hear the same; once it says nothing any more they are asked again."""
+def test_restarting_primary_is_dialled_only_through_the_local_proxy() -> None:
+    """The other proxies are tried again once the primary no longer reports that it is restarting."""
     own, other = (
         Entrance("own", refuses=5, seconds=60, says="FATAL:  the database system is shutting down"),
         Entrance("other"),
@@ -100,8 +100,8 @@ def test_primary_that_says_it_stops_is_asked_at_the_own_entrance_alone() -> None
 
 
 @pytest.mark.slow
-def test_entrances_that_all_refuse_are_told_of_in_time() -> None:
-    """The reason is the own entrance's."""
+def test_refusal_by_all_proxies_raises_in_time() -> None:
+    """The error is that of the local proxy."""
     began = time.monotonic()
     with pytest.raises(psycopg.OperationalError, match="own refuses"):
         dial(Entrance("own", refuses=1000), Entrance("other", refuses=1000), seconds=0.5)
@@ -109,15 +109,15 @@ def test_entrances_that_all_refuse_are_told_of_in_time() -> None:
     assert time.monotonic() - began < 2
 
 
-def test_entrances_that_say_nothing_are_told_of_in_time() -> None:
-    """Silence is a failure like another."""
-    with pytest.raises(psycopg.OperationalError, match="no entrance answers"):
+def test_no_answer_from_any_proxy_raises_in_time() -> None:
+    """The error says that no proxy answers."""
+    with pytest.raises(psycopg.OperationalError, match="no proxy answers"):
         dial(Entrance("own", seconds=60), seconds=0.2)
 
 
 @pytest.mark.slow
-def test_line_that_comes_too_late_is_closed() -> None:
-    """Two that answer in the same moment leave no session behind at the database."""
+def test_surplus_connection_is_closed() -> None:
+    """If two proxies answer at once, no unused session stays open."""
     own, other = Entrance("own", seconds=HEAD_START_S), Entrance("other")
     line = dial(own, other)
     lines = [*own.lines, *other.lines]
@@ -127,8 +127,8 @@ def test_line_that_comes_too_late_is_closed() -> None:
 
 
 @pytest.mark.slow
-def test_connection_is_dialled_at_each_entrance_the_own_first(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each is named by itself, with the same words besides."""
+def test_every_proxy_is_dialled_with_the_local_one_first(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each attempt has its own host and the same other parameters."""
     dialled: list[tuple[Any, ...]] = []
 
     async def refuse(conninfo: str = "", **words: Any) -> None:
@@ -137,6 +137,6 @@ def test_connection_is_dialled_at_each_entrance_the_own_first(monkeypatch: pytes
 
     monkeypatch.setattr(psycopg.AsyncConnection, "connect", refuse)
     with pytest.raises(psycopg.OperationalError, match="refused"):
-        asyncio.run(Dialled.connect("", entrances=SETTINGS.entrances, seconds=0.4, passwords=["p"], dbname="d"))
+        asyncio.run(ProxyConnection.connect("", entrances=SETTINGS.entrances, seconds=0.4, passwords=["p"], dbname="d"))
 
     assert list(dict.fromkeys(dialled)) == [("", "near", "10.0.0.1", 5000, "d"), ("", "far", "10.1.0.1", 5001, "d")]

@@ -1,4 +1,4 @@
-"""Citizens who hang up while they wait: over a real server, and at the pool."""
+"""Clients that disconnect while their request waits, on a real server and in the connection pool."""
 
 from __future__ import annotations
 
@@ -17,24 +17,24 @@ from starlette.types import Receive, Scope, Send
 from certificates.applications import Application, Receipt
 from certificates.postgres import Database
 from certificates.readiness import Readiness
-from certificates.store import Unavailable, Wanted, always
+from certificates.store import IsClientWaiting, Unavailable, always
 from certificates.web import build_app
-from tests.playbooks.app.shelf import SETTINGS, Shelf
+from tests.playbooks.app.shelf import SETTINGS, FakeStore
 from tests.ports import free_port
 
 BODY = json.dumps({"kind": "residence", "applicant": "张三丰"}).encode()
 ASKED = b"POST /api/applications HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s" % (len(BODY), BODY)
 
 
-class Queue(Shelf):
-    """Lets an application wait for its turn, then asks whether it is still wanted."""
+class Queue(FakeStore):
+    """A store that delays an application, then checks whether its client is still connected."""
 
     def __init__(self) -> None:
         super().__init__()
         self.came, self.turn = asyncio.Event(), asyncio.Event()
         self.wanted: list[bool] = []
 
-    async def receive(self, application: Application, wanted: Wanted = always) -> Receipt:
+    async def receive(self, application: Application, wanted: IsClientWaiting = always) -> Receipt:
         self.came.set()
         await self.turn.wait()
         self.wanted.append(await wanted())
@@ -42,7 +42,7 @@ class Queue(Shelf):
 
 
 class Pool:
-    """Gives out one line, on which nothing may be asked; `given` counts how often."""
+    """A pool with one connection that accepts no queries; `given` counts how often it was handed out."""
 
     given = 0
 
@@ -53,8 +53,8 @@ class Pool:
 
 
 @asynccontextmanager
-async def connected(store: Shelf) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
-    """Serve as over TLS for the length of the block, and connect one citizen."""
+async def connected(store: FakeStore) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
+    """Serve as if over TLS while the block runs, and connect one client."""
     config, stopped, port = Config(), asyncio.Event(), free_port()
     config.bind, config.errorlog = [f"127.0.0.1:{port}"], None
     app = build_app(store, Readiness(serves=True, fresh=3), SETTINGS)
@@ -77,7 +77,7 @@ async def connected(store: Shelf) -> AsyncIterator[tuple[asyncio.StreamReader, a
 
 
 async def asked(queue: Queue, *, hangs_up: bool) -> bytes:
-    """Return what a citizen is answered over a real server, "" for one who hangs up before the turn comes."""
+    """Return the response of a real server, or "" if the client disconnects while it waits."""
     async with connected(queue) as (reader, writer):
         writer.write(ASKED)
         await asyncio.wait_for(queue.came.wait(), 10)
@@ -89,8 +89,8 @@ async def asked(queue: Queue, *, hangs_up: bool) -> bytes:
         return b"" if hangs_up else await asyncio.wait_for(reader.read(100), 10)
 
 
-def test_citizen_who_waits_is_answered_and_who_hung_up_is_not_wanted() -> None:
-    """The server tells the one from the other while the request waits."""
+def test_waiting_client_is_answered_and_disconnected_client_is_skipped() -> None:
+    """The server detects the disconnection while the request waits."""
 
     async def both() -> tuple[bytes, list[bool], list[bool], int]:
         waits, gone = Queue(), Queue()
@@ -104,20 +104,20 @@ def test_citizen_who_waits_is_answered_and_who_hung_up_is_not_wanted() -> None:
     assert (waited, hung_up, receipts) == ([True], [False], 0)
 
 
-def test_stranger_who_sends_half_a_request_is_let_go(monkeypatch: pytest.MonkeyPatch) -> None:
-    """His connection ends soon after the time for a body; it would be missing to others."""
+def test_client_that_sends_half_a_request_is_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The connection is closed soon after the body timeout."""
     monkeypatch.setattr("certificates.web.BODY_SECONDS", 0.2)
 
     async def half() -> bytes:
-        async with connected(Shelf()) as (reader, writer):
+        async with connected(FakeStore()) as (reader, writer):
             writer.write(ASKED[:-5])
             return await asyncio.wait_for(reader.read(), 10)
 
     assert b" 422" in asyncio.run(half())
 
 
-def test_database_asks_nothing_for_who_has_gone() -> None:
-    """The line goes to the next in the queue at once."""
+def test_database_runs_no_query_for_a_disconnected_client() -> None:
+    """The connection goes to the next request at once."""
 
     async def gone() -> bool:
         return False
@@ -125,7 +125,7 @@ def test_database_asks_nothing_for_who_has_gone() -> None:
     async def session() -> int:
         database, pool = Database(SETTINGS), Pool()
         database.pool = cast("Any", pool)
-        with pytest.raises(Unavailable, match="gone"):
+        with pytest.raises(Unavailable, match="disconnected"):
             await database.find("20260301-WJQ3RQAJS9-M", gone)
         with pytest.raises(AttributeError):  # negative control: for who waits, the line is used
             await database.find("20260301-WJQ3RQAJS9-M", always)

@@ -1,4 +1,4 @@
-"""What the pages say, and in which language."""
+"""The content and language of the HTML pages."""
 
 from collections.abc import Callable
 from html.parser import HTMLParser
@@ -44,13 +44,13 @@ class Links(HTMLParser):
         ("", "ZH-cn", "zh"),
     ],
 )
-def test_language_asked_or_accepted_is_spoken(asked: str, accepted: str, language: Language) -> None:
-    """What is asked for goes before what the browser says, and Chinese is what remains."""
+def test_language_follows_the_request_then_the_browser(asked: str, accepted: str, language: Language) -> None:
+    """The default is Chinese."""
     assert choose_language(asked, accepted) == language
 
 
 @pytest.mark.parametrize("texts", [KINDS, STATES, PAGE, REFUSALS])
-def test_words_in_every_table_have_both_languages(texts: dict[str, Words]) -> None:
+def test_every_text_has_both_languages(texts: dict[str, Words]) -> None:
     """No text is left out in either language, and no Chinese text is in English."""
     assert all(text.en and text.zh and not text.zh.isascii() and text.en.isascii() for text in texts.values())
 
@@ -59,7 +59,7 @@ def test_words_in_every_table_have_both_languages(texts: dict[str, Words]) -> No
 @pytest.mark.parametrize(
     "page", [start_page, lambda lang: receipt_page(lang, RECEIPT), lambda lang: states_page(lang, {})]
 )
-def test_page_of_any_kind_loads_nothing_from_elsewhere(page: Callable[[Language], str], language: Language) -> None:
+def test_no_page_loads_external_resources(page: Callable[[Language], str], language: Language) -> None:
     """Every address stays on this service, and every field has a label."""
     links = Links(page(language))
 
@@ -69,7 +69,7 @@ def test_page_of_any_kind_loads_nothing_from_elsewhere(page: Callable[[Language]
 
 
 def test_start_page_with_hostile_fields_escapes_them() -> None:
-    """What a citizen typed comes back as text, never as markup."""
+    """User input is returned as text, never as markup."""
     page = start_page("en", {"applicant": '"><script>alert(1)</script>', "key": "'><b>"}, ["kind"])
 
     assert "<script" not in page
@@ -86,13 +86,13 @@ def test_start_page_after_refusal_keeps_what_was_typed_and_its_key() -> None:
     assert REFUSALS["kind"].en in page
 
 
-def test_start_page_with_key_taken_offers_another() -> None:
+def test_start_page_replaces_a_key_that_is_taken() -> None:
     """A key that belongs to another application is not offered again."""
     assert "used-key" not in start_page("zh", {"key": "used-key"}, ["taken"])
 
 
 def test_receipt_page_shows_beijing_time_and_masks_the_name() -> None:
-    """The time is the citizen's, and the page does not tell the name."""
+    """The applicant's full name does not appear on the page."""
     page = receipt_page("zh", RECEIPT)
 
     assert "2026-03-01 12:00:00 +0800" in page
@@ -101,7 +101,7 @@ def test_receipt_page_shows_beijing_time_and_masks_the_name() -> None:
 
 
 def test_states_page_without_applications_lists_every_state() -> None:
-    """A state that nothing is in is still a state."""
+    """States with a count of zero are listed too."""
     page = states_page("zh", {"issued": 7})
 
     assert all(text.zh in page for text in STATES.values())

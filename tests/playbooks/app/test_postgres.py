@@ -30,7 +30,7 @@ async def proxy(port, to):
 
 
 async def sessions_used(database):
-    """Return entrance and backend of each request of one second."""
+    """Return the proxy and backend that each request used during one second."""
 
     async def session(connection):
         return connection.info.host, connection.info.backend_pid

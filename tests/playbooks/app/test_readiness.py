@@ -1,4 +1,4 @@
-"""When a copy says that it may be sent citizens."""
+"""When an instance reports that it is ready for traffic."""
 
 import asyncio
 
@@ -6,7 +6,7 @@ import pytest
 
 from certificates.readiness import Readiness, watch
 from certificates.store import Primary, Unavailable
-from tests.playbooks.app.shelf import Shelf
+from tests.playbooks.app.shelf import FakeStore
 
 PRIMARY = Primary("10.2.0.1", 2)
 
@@ -23,23 +23,21 @@ PRIMARY = Primary("10.2.0.1", 2)
         (False, True, 9, "draining"),
     ],
 )
-def test_readiness_at_an_age_of_its_last_look_says_its_state(
-    *, serves: bool, draining: bool, age: float, state: str
-) -> None:
-    """A recovery site stands by where an active one is unavailable; stopping goes before everything."""
+def test_state_depends_on_the_age_of_the_last_probe(*, serves: bool, draining: bool, age: float, state: str) -> None:
+    """A DR site reports standby instead of unavailable; draining overrides every other state."""
     readiness = Readiness(serves, fresh=3, draining=draining)
     readiness.saw(PRIMARY, 100)
 
     assert readiness.state(100 + age) == state
 
 
-def test_readiness_before_any_look_is_not_ready() -> None:
-    """Nothing seen is nothing known."""
+def test_instance_is_not_ready_before_the_first_probe() -> None:
+    """Readiness needs a successful probe."""
     assert Readiness(serves=True, fresh=3).state(0) == "unavailable"
 
 
-def watch_looks(shelf: Shelf, readiness: Readiness, looks: int) -> list[Primary | None]:
-    """Run `watch` until it has looked `looks` times, failing at the first; return what was known after each."""
+def watch_looks(shelf: FakeStore, readiness: Readiness, looks: int) -> list[Primary | None]:
+    """Run `watch` for `looks` probes, the first of which fails; return the state after each."""
     known: list[Primary | None] = []
 
     async def run() -> None:
@@ -59,16 +57,16 @@ def watch_looks(shelf: Shelf, readiness: Readiness, looks: int) -> list[Primary 
     return known
 
 
-def test_watch_over_a_passing_failure_becomes_ready() -> None:
-    """A primary that comes back is seen at the next look."""
+def test_watch_becomes_ready_after_a_transient_failure() -> None:
+    """The next probe detects the recovered primary."""
     readiness = Readiness(serves=True, fresh=3)
 
-    known = watch_looks(Shelf(failure=Unavailable("no primary")), readiness, 2)
+    known = watch_looks(FakeStore(failure=Unavailable("no primary")), readiness, 2)
 
     assert known[:2] == [None, PRIMARY]
 
 
 def test_watch_with_an_unknown_failure_ends_the_process() -> None:
-    """A defect is not taken for a primary that is away."""
+    """A bug is not treated as an unavailable primary."""
     with pytest.raises(RuntimeError, match="defect"):
-        asyncio.run(watch(Shelf(failure=RuntimeError("defect")), Readiness(True, 3), 0, lambda: 0, lambda: None))
+        asyncio.run(watch(FakeStore(failure=RuntimeError("defect")), Readiness(True, 3), 0, lambda: 0, lambda: None))

@@ -1,4 +1,4 @@
-"""Applications with a scan: stored first, given back to their owner, refused whole."""
+"""Applications with a scan: storing, downloading and refusing it."""
 
 import re
 from pathlib import Path
@@ -8,19 +8,21 @@ import pytest
 from obstore.store import LocalStore, MemoryStore
 
 from certificates.scans import LARGEST_SCAN, Scans, scan_name
-from tests.playbooks.app.shelf import Shelf, visit
+from tests.playbooks.app.shelf import FakeStore, run_with_client
 
 FIELDS = {"kind": "residence", "applicant": "张三丰", "key": "one-key-01"}
 PDF = b"%PDF-1.4\r\n" + bytes(range(256))
 
 
-def send(shelf: Shelf, scans: Scans | None, scan: bytes = PDF, path: str = "/api/applications") -> httpx.Response:
+def send(shelf: FakeStore, scans: Scans | None, scan: bytes = PDF, path: str = "/api/applications") -> httpx.Response:
     files = {"scan": ("扫描.pdf", scan)}
-    return visit(shelf, lambda client: client.post(path, data=FIELDS, files=files, follow_redirects=True), scans=scans)
+    return run_with_client(
+        shelf, lambda client: client.post(path, data=FIELDS, files=files, follow_redirects=True), scans=scans
+    )
 
 
-def get(shelf: Shelf, scans: Scans, path: str) -> httpx.Response:
-    return visit(shelf, lambda client: client.get(path), scans=scans)
+def get(shelf: FakeStore, scans: Scans, path: str) -> httpx.Response:
+    return run_with_client(shelf, lambda client: client.get(path), scans=scans)
 
 
 def broken(folder: Path) -> LocalStore:
@@ -29,8 +31,8 @@ def broken(folder: Path) -> LocalStore:
 
 
 def test_scan_comes_back_only_with_the_key(tmp_path: Path) -> None:
-    """A server that fails is passed over; the receipt number alone shows no scan."""
-    shelf, scans = Shelf(), Scans({"near": broken(tmp_path), "far": MemoryStore()})
+    """A failing server is skipped, and the receipt number alone gives no access to the scan."""
+    shelf, scans = FakeStore(), Scans({"near": broken(tmp_path), "far": MemoryStore()})
     path = send(shelf, scans).json()["scan"]
 
     answer = get(shelf, scans, f"{path}?key=one-key-01")
@@ -39,8 +41,8 @@ def test_scan_comes_back_only_with_the_key(tmp_path: Path) -> None:
 
 
 def test_form_with_a_scan_leads_to_a_link() -> None:
-    """The receipt that is looked up by its number has none."""
-    shelf, scans = Shelf(), Scans({"near": MemoryStore()})
+    """A receipt that is looked up by its number alone has no link."""
+    shelf, scans = FakeStore(), Scans({"near": MemoryStore()})
     page = send(shelf, scans, path="/applications")
 
     assert get(shelf, scans, re.findall(r'href="(/api/[^"]+)', page.text)[0]).content == PDF
@@ -59,39 +61,43 @@ def test_form_with_a_scan_leads_to_a_link() -> None:
 )
 def test_bad_scan_leaves_no_receipt_and_no_object(start: bytes, size: int, code: int, error: str) -> None:
     """The answer names what is wrong."""
-    shelf, store = Shelf(), MemoryStore()
+    shelf, store = FakeStore(), MemoryStore()
     answer = send(shelf, Scans({"near": store}), start.ljust(size))
 
     assert (answer.status_code, answer.json()["error"]) == (code, error)
     assert (shelf.receipts, store.list().collect()) == ({}, [])
 
 
-def test_half_an_upload_is_no_application() -> None:
-    """It is not taken for one without a scan either."""
+def test_incomplete_upload_is_refused() -> None:
+    """It is not stored as an application without a scan either."""
     whole = httpx.Request("POST", "/", data=FIELDS, files={"scan": ("a.pdf", PDF)})
     half, headers = whole.read()[:-100], {"content-type": whole.headers["content-type"]}
 
-    answer = visit(Shelf(), lambda client: client.post("/api/applications", content=half, headers=headers))
+    answer = run_with_client(
+        FakeStore(), lambda client: client.post("/api/applications", content=half, headers=headers)
+    )
 
     assert (answer.status_code, answer.json()["error"]) == (422, "incomplete")
 
 
-def test_store_that_is_away_stops_only_scans(tmp_path: Path) -> None:
+def test_unavailable_object_store_affects_only_scans(tmp_path: Path) -> None:
     """A browser sends an empty file without a name when none is chosen."""
-    shelf, scans = Shelf(), Scans({"near": broken(tmp_path)})
+    shelf, scans = FakeStore(), Scans({"near": broken(tmp_path)})
     assert send(shelf, scans).json()["error"] == "scans_unavailable"
     assert send(shelf, None).json()["error"] == "no_scans"
     assert not shelf.receipts
 
     form = httpx.Request("POST", "/", data=FIELDS, files={"scan": ("NONE", b"")})
     body, headers = form.read().replace(b"NONE", b""), {"content-type": form.headers["content-type"]}
-    answer = visit(shelf, lambda client: client.post("/applications", content=body, headers=headers), scans=scans)
+    answer = run_with_client(
+        shelf, lambda client: client.post("/applications", content=body, headers=headers), scans=scans
+    )
     assert answer.status_code == 303
 
 
-def test_damaged_scan_is_not_given_out() -> None:
-    """Its name is its hash."""
-    shelf, store = Shelf(), MemoryStore()
+def test_corrupt_scan_is_not_served() -> None:
+    """The content is checked against the hash in its name."""
+    shelf, store = FakeStore(), MemoryStore()
     scans = Scans({"near": store})
     path = send(shelf, scans).json()["scan"]
     store.put(scan_name(PDF), PDF[:-1])

@@ -1,4 +1,4 @@
-"""Settings read from their file, and what they make of the schema and the connection."""
+"""The application's settings, connection parameters and schema migrations."""
 
 import asyncio
 import json
@@ -11,21 +11,21 @@ from typing import Any, cast
 import psycopg
 import pytest
 
-from certificates.postgres import Connection, connection_words, severed_after, warnings_of
+from certificates.postgres import Connection, build_connection_parameters, collect_warnings, shut_down_after
 from certificates.schema import STEPS
 from certificates.settings import load_settings
 from tests.playbooks.app.shelf import SETTINGS
 
 
 def test_settings_written_as_json_are_read_back(tmp_path: Path) -> None:
-    """The file the role writes is all a copy needs to know."""
+    """The file that the role writes holds all settings of an instance."""
     (tmp_path / "settings.json").write_text(json.dumps(asdict(SETTINGS)))
 
     assert load_settings(tmp_path / "settings.json") == SETTINGS
 
 
 def test_settings_with_an_unknown_key_are_refused(tmp_path: Path) -> None:
-    """A typo stops the start instead of passing unseen."""
+    """A misspelt key stops the start."""
     (tmp_path / "settings.json").write_text(json.dumps(asdict(SETTINGS) | {"conections": 3}))
 
     with pytest.raises(TypeError, match="conections"):
@@ -33,15 +33,15 @@ def test_settings_with_an_unknown_key_are_refused(tmp_path: Path) -> None:
 
 
 def test_password_in_its_file_is_read_without_its_line_end(tmp_path: Path) -> None:
-    """The secret stands in a file of its own, never in the settings."""
+    """The password is in a separate file, never in the settings."""
     (tmp_path / "password").write_text("s3cret\n")
 
     assert replace(SETTINGS, password_file=str(tmp_path / "password")).passwords() == ["s3cret"]
 
 
-def test_connection_to_the_entrances_is_checked_and_writable() -> None:
-    """TLS from the cloud's CA, a primary or nothing, every wait bounded, commits synchronous."""
-    words = connection_words(SETTINGS)
+def test_connection_parameters_require_tls_and_a_writable_server() -> None:
+    """They also bound every wait and make commits synchronous."""
+    words = build_connection_parameters(SETTINGS)
 
     assert (words["sslmode"], words["sslrootcert"], words["target_session_attrs"]) == (
         "verify-ca",
@@ -55,12 +55,12 @@ def test_connection_to_the_entrances_is_checked_and_writable() -> None:
 
 
 def test_schema_steps_count_from_one_without_a_gap() -> None:
-    """A database knows from the last step it took which are missing."""
+    """The last applied migration then determines which ones are missing."""
     assert [step.id for step in STEPS] == list(range(1, len(STEPS) + 1))
 
 
-class Line:
-    """As much of a connection as is severed and warned on."""
+class FakeConnection:
+    """A fake connection with only a socket and notice handlers."""
 
     def __init__(self) -> None:
         self.mine, self.other = socket.socketpair()
@@ -82,12 +82,12 @@ class Notice:
 
 
 @pytest.mark.parametrize(("limit", "severed"), [(0.01, True), (60, False)])
-def test_line_that_lasts_too_long_is_severed(limit: float, *, severed: bool) -> None:
-    """A dead site never answers a cancel, so the line itself ends; within its time it is left alone."""
-    line = Line()
+def test_connection_is_shut_down_after_its_timeout(limit: float, *, severed: bool) -> None:
+    """An unreachable site never answers a cancel request, so the socket is closed instead."""
+    line = FakeConnection()
 
     async def wait() -> None:
-        with severed_after(cast("Connection", line), limit):
+        with shut_down_after(cast("Connection", line), limit):
             await asyncio.sleep(0.1)
 
     asyncio.run(wait())
@@ -103,11 +103,11 @@ def test_line_that_lasts_too_long_is_severed(limit: float, *, severed: bool) -> 
 
 
 @pytest.mark.parametrize(("severity", "heard"), [("WARNING", 1), ("NOTICE", 0)])
-def test_warning_of_the_server_is_heard(severity: str, heard: int) -> None:
-    """A commit whose wait was cancelled says so by a warning alone; a notice is no such thing."""
-    line = Line()
+def test_server_warnings_are_collected(severity: str, heard: int) -> None:
+    """A commit whose wait was cancelled reports only a warning; notices are ignored."""
+    line = FakeConnection()
 
-    with warnings_of(cast("Connection", line)) as warnings:
+    with collect_warnings(cast("Connection", line)) as warnings:
         line.handlers[0](Notice(severity))
     line.mine.close()
     line.other.close()

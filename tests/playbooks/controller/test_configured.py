@@ -1,4 +1,4 @@
-"""What is known of configured hosts survives, and a host is made from all that matters."""
+"""The stored record of configured hosts, and the digest of a host's inputs."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ def entry(host: str, standing: HostConfigStatus = HostConfigStatus.DONE) -> Host
 
 
 def test_entries_put_are_read_beside_the_others(tmp_path: Path) -> None:
-    """A host's entry takes the place of its earlier one only."""
+    """A new entry replaces only that host's earlier one."""
     store = ConfiguredHosts(tmp_path / "configured.json")
     store.put([entry("a"), entry("b", HostConfigStatus.IN_PROGRESS)])
     store.put([entry("b")])
@@ -22,14 +22,14 @@ def test_entries_put_are_read_beside_the_others(tmp_path: Path) -> None:
 
 
 def test_entries_that_are_damaged_count_as_none(tmp_path: Path) -> None:
-    """Every host is looked at again, which does no harm."""
+    """Every host is then configured again, which is harmless."""
     for text in ("", "{", '[{"host": "a"}]', '[{"host": "a", "standing": "odd"}]'):
         (tmp_path / "configured.json").write_text(text, encoding="utf-8")
         assert ConfiguredHosts(tmp_path / "configured.json").read() == {}
 
 
-def test_host_digest_changes_with_each_thing_a_host_is_made_from() -> None:
-    """Variables, plays, certificate, bundle: each of them alone."""
+def test_host_digest_changes_with_each_input() -> None:
+    """The inputs are variables, plays, certificate and bundle."""
     base = host_digest({"a": 1}, ["p"], "cert", "bundle")
 
     others = {

@@ -1,4 +1,4 @@
-"""Every failure comes with a next step, and with no secret in it."""
+"""Every failure gets a suggested fix and has its secrets redacted."""
 
 from __future__ import annotations
 
@@ -20,30 +20,30 @@ from playbooks.controller.failure_hints import DEFAULT_FIX, FAILURE_HINTS, sanit
         ("Could not get lock /var/lib/dpkg/lock-frontend", "lock"),
     ],
 )
-def test_next_step_fits_the_reason(reason: str, row: str) -> None:
-    """Real words of real failures find their row."""
+def test_suggested_fix_matches_the_reason(reason: str, row: str) -> None:
+    """Real failure messages match their hint."""
     assert suggest_fix(reason) == next(advice.fix for advice in FAILURE_HINTS if advice.id == row)
 
 
-def test_next_step_for_anything_else_is_to_run_again() -> None:
-    """There is always something to do."""
+def test_default_fix_is_to_run_again() -> None:
+    """An unknown failure also gets a suggestion."""
     assert suggest_fix("the moon is in the wrong house") == DEFAULT_FIX
 
 
-def test_advice_rows_have_ids_of_their_own() -> None:
-    """A row can be named."""
+def test_failure_hints_have_unique_ids() -> None:
+    """Each hint can be identified."""
     assert len({row.id for row in FAILURE_HINTS}) == len(FAILURE_HINTS)
 
 
-def test_bounded_takes_secrets_out_of_a_reason() -> None:
-    """Also where a role forgot to hide them."""
+def test_sanitize_reason_redacts_secrets() -> None:
+    """This holds even if a role does not hide them."""
     assert (
         sanitize_reason("password 's3cret' is wrong: s3cret", ["s3cret", ""])
         == "password '[secret]' is wrong: [secret]"
     )
 
 
-def test_bounded_makes_one_line_of_at_most_300_characters() -> None:
+def test_sanitize_reason_returns_one_line_of_at_most_300_characters() -> None:
     """A traceback of a module does not fill the screen."""
     found = sanitize_reason("a\n  b\n" + "x" * 1000, [])
 

@@ -1,4 +1,4 @@
-"""Nothing of a run stays behind: no process that carries its mark, no file."""
+"""Cleaning up after a run removes its processes and files."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def sleeper(run: Path | None, *words: str) -> subprocess.Popen[bytes]:
 
 
 def test_clear_ends_marked_processes_and_no_other(tmp_path: Path) -> None:
-    """A process of another run, or of nobody's, is left alone."""
+    """Unmarked processes and those of other runs keep running."""
     mine, theirs = tmp_path / "run-1", tmp_path / "run-2"
     mine.mkdir()
     (mine / "secrets.json").write_text("x")
@@ -36,8 +36,8 @@ def test_clear_ends_marked_processes_and_no_other(tmp_path: Path) -> None:
             process.wait(5)
 
 
-def test_clear_leftovers_takes_runs_and_leaves_keys(tmp_path: Path) -> None:
-    """Only folders of runs go."""
+def test_cleanup_removes_run_folders_and_keeps_keys(tmp_path: Path) -> None:
+    """Only run folders are removed."""
     (tmp_path / "run-1").mkdir()
     (tmp_path / "east.data.key").write_text("key")
 
@@ -46,6 +46,6 @@ def test_clear_leftovers_takes_runs_and_leaves_keys(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["east.data.key"]
 
 
-def test_marked_never_names_this_process(tmp_path: Path) -> None:
-    """Who clears up does not end itself."""
+def test_marked_processes_exclude_this_process(tmp_path: Path) -> None:
+    """The cleanup must not kill itself."""
     assert os.getpid() not in find_run_processes(tmp_path)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from inventories.derive import load_kind_settings
-from playbooks.controller import plays as order
+from playbooks.controller import plays as plays_module
 from playbooks.controller.plays import groups_by_host, read_plays
 from topology.kinds import SERVICE_KIND_NAMES
 
@@ -29,12 +29,12 @@ def books(tmp_path: Path) -> Path:
 
 @pytest.fixture(autouse=True)
 def forget() -> None:
-    """Read every folder anew."""
-    order._folder_digest.cache_clear()
+    """Clear the cache of folder digests."""
+    plays_module._folder_digest.cache_clear()
 
 
 def digests(books: Path) -> dict[str, str]:
-    order._folder_digest.cache_clear()
+    plays_module._folder_digest.cache_clear()
     return {play.name: play.digest for play in read_plays(books / "site.yml")}
 
 
@@ -59,7 +59,7 @@ def test_play_written_in_the_site_is_run_without_the_others(books: Path) -> None
 
 
 def test_play_concerns_hosts_of_its_groups(books: Path) -> None:
-    """`all` is everybody."""
+    """The pattern `all` matches every host."""
     base, database = read_plays(books / "site.yml")
 
     assert base.targets(())
@@ -90,7 +90,7 @@ def test_digest_changes_with_what_all_roles_share(books: Path) -> None:
 
 
 def test_pattern_beyond_a_list_of_groups_counts_as_all(books: Path) -> None:
-    """What cannot be judged is configured rather than forgotten."""
+    """With a pattern that cannot be evaluated, hosts are configured rather than skipped."""
     (books / "db.yml").write_text("- name: Database\n  hosts: runs_*:!site_far\n")
 
     assert read_plays(books / "site.yml")[1].groups == ("all",)
@@ -111,6 +111,6 @@ def test_read_plays_of_the_shipped_site_knows_every_role_it_names() -> None:
     }
 
 
-def test_groups_of_turns_groups_into_those_of_each_host() -> None:
-    """Hosts of groups become groups of hosts."""
+def test_groups_are_inverted_to_groups_per_host() -> None:
+    """The hosts of each group become the groups of each host."""
     assert groups_by_host({"a": ["x", "y"], "b": ["x"]}) == {"x": ("a", "b"), "y": ("a",)}

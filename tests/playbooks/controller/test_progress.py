@@ -1,4 +1,4 @@
-"""The board counts by play and by host."""
+"""Progress is counted per play and per host."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ def board() -> PlayBoard:
     return PlayBoard([("Base", 2), ("Etcd", 1)], ["a", "b"])
 
 
-def test_board_before_anything_waits() -> None:
+def test_all_plays_wait_before_the_run() -> None:
     """All plays are there from the start."""
     assert [(play.name, play.hosts, play.state) for play in board().plays()] == [
         ("Base", 2, "waiting"),
@@ -18,7 +18,7 @@ def test_board_before_anything_waits() -> None:
     ]
 
 
-def test_board_counts_tasks_of_the_running_play() -> None:
+def test_tasks_count_for_the_running_play() -> None:
     """A task counts for its play and its host; a skipped one for neither."""
     shown = board()
     shown.handle_event(PlayStarted("Base"))
@@ -32,7 +32,7 @@ def test_board_counts_tasks_of_the_running_play() -> None:
     assert (shown.hosts()["a"].changed, shown.hosts()["b"].ok) == (1, 1)
 
 
-def test_board_remembers_where_and_why_a_host_failed() -> None:
+def test_failed_host_keeps_its_task_and_reason() -> None:
     """Play, task and reason stay with the host when the next play begins."""
     shown = board()
     shown.handle_event(PlayStarted("Base"))
@@ -44,8 +44,8 @@ def test_board_remembers_where_and_why_a_host_failed() -> None:
     assert [(play.state, play.failed) for play in shown.plays()] == [("done", ("a",)), ("running", ())]
 
 
-def test_board_of_a_failure_that_is_ignored_counts_it_as_done() -> None:
-    """Where the role goes on, the host has not failed."""
+def test_ignored_failure_counts_as_done() -> None:
+    """If the role continues, the host has not failed."""
     shown = board()
     shown.handle_event(PlayStarted("Base"))
     shown.handle_event(TaskResult("a", "Look", TaskOutcome.IGNORED, "absent"))
@@ -54,8 +54,8 @@ def test_board_of_a_failure_that_is_ignored_counts_it_as_done() -> None:
     assert shown.plays()[0].failed == ()
 
 
-def test_board_for_a_play_that_concerns_nobody_stays_where_it_is() -> None:
-    """Ansible also tells of plays without hosts."""
+def test_play_without_hosts_changes_nothing() -> None:
+    """Ansible also reports plays without hosts."""
     shown = board()
     shown.handle_event(PlayStarted("Base"))
     shown.handle_event(PlayStarted("Nobody's"))

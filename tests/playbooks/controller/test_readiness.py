@@ -1,4 +1,4 @@
-"""Hosts are entered before they are configured, with patience for those that boot."""
+"""Hosts are checked over SSH before they are configured, with retries for those that are booting."""
 
 from __future__ import annotations
 
@@ -26,26 +26,26 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
 def answer(
     *, code: int = 0, free: int = 10**6, skew: float = 0.0, err: str = "", out: str | None = None
 ) -> SshProbeResult:
-    """Return what a host says whose clock is `skew` seconds ahead and whose fuller disk has `free` KiB."""
+    """Return the output of a host whose clock is `skew` seconds ahead and whose fuller disk has `free` KiB."""
     now = time.time()
     said = f"{int(now + skew)}\n{10**7}\n{free}\n" if out is None else out
     return SshProbeResult(code, said, err, now, now + 0.1)
 
 
 def failure(say: Callable[[], SshProbeResult], patience: float = 0.0) -> GovcloudError | None:
-    """Return why a host that answers so cannot be worked on."""
+    """Return the readiness error for a host that gives this response."""
     found = check_readiness({"db-1": ("10.0.0.2", DOOR)}, {"db-1": patience}, threading.Event(), lambda _, __: say())
     return found.get("db-1")
 
 
-def test_reach_of_a_sound_host_finds_nothing() -> None:
-    """Room on its disks, clock right within a minute."""
+def test_healthy_host_is_ready() -> None:
+    """It has free disk space and a clock that is right within a minute."""
     assert failure(answer) is None
     assert failure(lambda: answer(skew=50)) is None
     assert failure(lambda: answer(skew=-50)) is None
 
 
-def test_reach_of_a_host_with_a_full_disk_says_how_full() -> None:
+def test_full_disk_is_reported_with_its_free_space() -> None:
     """The fuller of its file systems counts."""
     found = failure(lambda: answer(free=50 * 1024))
 
@@ -55,7 +55,7 @@ def test_reach_of_a_host_with_a_full_disk_says_how_full() -> None:
 
 
 @pytest.mark.parametrize(("skew", "words"), [(3600, " s ahead"), (-7200, " s behind")])
-def test_reach_of_a_host_with_a_wrong_clock_says_how_wrong(skew: float, words: str) -> None:
+def test_wrong_clock_is_reported_with_its_offset(skew: float, words: str) -> None:
     """Certificates and leases depend on it."""
     found = failure(lambda: answer(skew=skew))
 
@@ -64,15 +64,15 @@ def test_reach_of_a_host_with_a_wrong_clock_says_how_wrong(skew: float, words: s
     assert "set the host's clock" in found.fix.en
 
 
-def test_reach_waits_for_a_host_that_boots() -> None:
-    """Refused twice, then in."""
+def test_booting_host_is_waited_for() -> None:
+    """The login succeeds after two refusals."""
     answers = [answer(code=255, err="connect to host: Connection refused")] * 2
     assert failure(lambda: answers.pop() if answers else answer(), patience=5) is None
     assert answers == []
 
 
-def test_reach_of_a_silent_host_ends_with_its_patience() -> None:
-    """The reason is ssh's own, the next step is to look at the server."""
+def test_unreachable_host_fails_at_the_timeout() -> None:
+    """The error has SSH's message and suggests checking the server."""
     found = failure(lambda: answer(code=255, err="warning: x\nconnect to host: No route to host"), patience=0.05)
 
     assert found is not None
@@ -81,8 +81,8 @@ def test_reach_of_a_silent_host_ends_with_its_patience() -> None:
     assert (found.where, found.exit_code) == ("db-1", 5)
 
 
-def test_reach_of_a_host_with_another_key_does_not_wait() -> None:
-    """Whoever answers there will not become somebody else."""
+def test_wrong_host_key_fails_without_retries() -> None:
+    """Waiting would not change the host key."""
     tries: list[int] = []
 
     def say() -> SshProbeResult:
@@ -95,16 +95,16 @@ def test_reach_of_a_host_with_another_key_does_not_wait() -> None:
     assert len(tries) == 1
 
 
-def test_reach_of_a_host_that_talks_nonsense_is_a_failure() -> None:
-    """A login banner is no clock."""
+def test_unparsable_response_is_a_failure() -> None:
+    """A login banner is not mistaken for the time."""
     found = failure(lambda: answer(out="Welcome!\n"))
 
     assert found is not None
     assert "answers something else: Welcome!" in found.what.en
 
 
-def test_command_to_enter_a_host_holds_no_value_of_the_topology_in_its_shell_line() -> None:
-    """What the remote shell reads is the same for every host."""
+def test_remote_command_contains_no_topology_values() -> None:
+    """The shell command is the same for every host."""
     words = ssh_command("10.0.0.2", DOOR)
 
     assert words[-1] == readiness.PROBE_COMMAND

@@ -1,4 +1,4 @@
-"""The child that runs Ansible knows nothing it need not, and leaves nothing."""
+"""The child process that runs Ansible gets a minimal environment and leaves nothing behind."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ SLEEPS = """\
 pytestmark = pytest.mark.slow
 
 
-def book(folder: Path, tasks: str) -> Path:
+def write_playbook(folder: Path, tasks: str) -> Path:
     path = folder / "try.yml"
     path.write_text(HEAD + tasks, encoding="utf-8")
     return path
@@ -88,10 +88,10 @@ def run(folder: Path, play: Path | str, heard: list[AnsibleEvent], stop: threadi
     )
 
 
-def test_run_plays_tells_plays_tasks_and_hosts(tmp_path: Path, folder: Path) -> None:
+def test_run_plays_reports_plays_tasks_and_hosts(tmp_path: Path, folder: Path) -> None:
     """One host fails, with its reason; the other is done."""
     heard: list[AnsibleEvent] = []
-    ended = run(folder, book(tmp_path, FAILS), heard)
+    ended = run(folder, write_playbook(tmp_path, FAILS), heard)
 
     assert (ended.status, ended.code) == ("failed", 2)
     assert PlayStarted("Try") in heard
@@ -107,10 +107,10 @@ def test_run_plays_takes_a_play_without_a_file(folder: Path) -> None:
     assert TaskResult("a-1", "Do", TaskOutcome.CHANGED) in heard
 
 
-def test_run_plays_tells_what_a_hidden_task_changed(tmp_path: Path, folder: Path) -> None:
-    """That nothing changed is said of roles that hide what they write, too."""
+def test_run_plays_reports_changes_of_a_hidden_task(tmp_path: Path, folder: Path) -> None:
+    """The change count is also right for roles that hide what they write."""
     heard: list[AnsibleEvent] = []
-    ended = run(folder, book(tmp_path, HIDDEN_CHANGES), heard)
+    ended = run(folder, write_playbook(tmp_path, HIDDEN_CHANGES), heard)
     of_a = {event.task: event.outcome for event in heard if isinstance(event, TaskResult) and event.host == "a-1"}
 
     assert ended.code == 0, ended
@@ -123,7 +123,7 @@ def test_run_plays_tells_what_a_hidden_task_changed(tmp_path: Path, folder: Path
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a host")
 def test_run_plays_gives_secrets_to_tasks_and_shows_them_nowhere(tmp_path: Path, folder: Path) -> None:
-    """The secret arrives, and no task hides why it failed; no event, argument, environment or file else has it."""
+    """The secret reaches the task and appears in no event, argument, environment or other file."""
     seen: list[str] = []
     heard: list[AnsibleEvent] = []
 
@@ -131,7 +131,12 @@ def test_run_plays_gives_secrets_to_tasks_and_shows_them_nowhere(tmp_path: Path,
         heard.append(event)
         seen.extend(leaks(folder))
 
-    run_plays(AnsibleRun([book(tmp_path, PUTS_SECRET)], INVENTORY, SECRETS, ["a-1"]), folder, hear, threading.Event())
+    run_plays(
+        AnsibleRun([write_playbook(tmp_path, PUTS_SECRET)], INVENTORY, SECRETS, ["a-1"]),
+        folder,
+        hear,
+        threading.Event(),
+    )
 
     assert (folder / "used-a-1").read_text(encoding="utf-8") == CANARY
     assert TaskResult("a-1", "Put it where there is no room", TaskOutcome.FAILED, "/dev/full: File exists") in heard
@@ -140,8 +145,8 @@ def test_run_plays_gives_secrets_to_tasks_and_shows_them_nowhere(tmp_path: Path,
     assert [path.name for path in folder.iterdir()] == ["used-a-1"]
 
 
-def test_leaks_when_there_is_one_finds_it(tmp_path: Path) -> None:
-    """The search can fail: a canary in an argument and in a file is seen."""
+def test_leak_search_finds_a_planted_canary(tmp_path: Path) -> None:
+    """Negative control: a canary in an argument and in a file is found."""
     (tmp_path / "run-1").mkdir()
     (tmp_path / "run-1" / "artifact").write_text(CANARY)
     leaky = subprocess.Popen(
@@ -157,18 +162,18 @@ def test_leaks_when_there_is_one_finds_it(tmp_path: Path) -> None:
         leaky.communicate(timeout=5)
 
 
-def test_run_plays_lends_the_child_no_variable_of_ours(
+def test_run_plays_passes_no_user_variables_to_the_child(
     tmp_path: Path, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What a user has in the environment is not there for Ansible, nor for ansible-runner to write down."""
+    """ansible-runner would write them to a file."""
     monkeypatch.setenv("OS_PASSWORD", CANARY)
     tasks = "    - name: Look\n      ansible.builtin.debug: {msg: \"{{ lookup('env', 'OS_PASSWORD') | length }}\"}\n"
     failing = tasks + "      failed_when: lookup('env', 'OS_PASSWORD') | length > 0\n"
 
-    assert run(folder, book(tmp_path, failing), []).code == 0
+    assert run(folder, write_playbook(tmp_path, failing), []).code == 0
 
 
-def test_environment_asks_for_host_keys_that_the_runner_would_not_check(tmp_path: Path) -> None:
+def test_child_environment_enables_host_key_checking(tmp_path: Path) -> None:
     """ansible-runner switches checking off unless it is told otherwise."""
     found = child_environment(tmp_path, {"HOME": "/root", "OS_PASSWORD": "x", "PYTHONPATH": "/x", "ANSIBLE_FORKS": "1"})
 
@@ -177,12 +182,12 @@ def test_environment_asks_for_host_keys_that_the_runner_would_not_check(tmp_path
 
 
 def test_run_plays_when_stopped_ends_every_process(tmp_path: Path, folder: Path) -> None:
-    """A task under way is cut short, its workers too."""
+    """The running task and its workers are ended."""
     stop, heard = threading.Event(), list[AnsibleEvent]()
     threading.Timer(6, stop.set).start()
     began = time.monotonic()
 
-    ended = run(folder, book(tmp_path, SLEEPS), heard, stop)
+    ended = run(folder, write_playbook(tmp_path, SLEEPS), heard, stop)
 
     assert ended.status == "canceled"
     assert time.monotonic() - began < 40
@@ -195,9 +200,9 @@ def killed(tmp_path: Path, folder: Path) -> Iterator[subprocess.Popen[str]]:
     text = f"""
 import json, sys, threading
 from pathlib import Path
-from playbooks.controller.runner import Run, run_plays
+from playbooks.controller.runner import AnsibleRun, run_plays
 inventory, secrets = json.loads(sys.stdin.readline()), json.loads(sys.stdin.readline())
-run_plays(Run([Path({str(book(tmp_path, SLEEPS))!r})], inventory, secrets, ["a-1"]), Path({str(folder)!r}),
+run_plays(AnsibleRun([Path({str(write_playbook(tmp_path, SLEEPS))!r})], inventory, secrets, ["a-1"]), Path({str(folder)!r}),
           lambda event: print(type(event).__name__, flush=True), threading.Event())
 """
     process = subprocess.Popen(
@@ -242,7 +247,7 @@ def leaks(folder: Path) -> list[str]:
 
 
 def content(path: Path) -> bytes:
-    """Return what a file holds; nothing for one that has gone."""
+    """Return the content of a file, or nothing if it no longer exists."""
     try:
         return path.read_bytes()
     except OSError:

@@ -2,7 +2,7 @@
 galaxy_info:
   role_name: app
   author: govcloud
-  description: The city's electronic certificates service
+  description: The example web service for electronic certificates
   license: Apache-2.0
   min_ansible_version: "2.19"
   platforms:

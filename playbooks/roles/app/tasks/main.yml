@@ -1,5 +1,5 @@
 ---
-- name: Make the service's account
+- name: Create the service account
   govcloud_host:
     files: "{{ app_account_files }}"
 - name: Install the libraries
@@ -12,7 +12,7 @@
     folders: [{path: /etc/govcloud/app, group: govcloud-app, mode: "0750"}]
     files: "{{ app_program_files + app_written_files }}"
     exact: ["{{ app_program }}"]
-- name: Serve, one copy at a time
+- name: Start or restart the service, one instance at a time
   govcloud_host:
     serve: {govcloud-app: "{{ app_reads }}"}
   throttle: 1

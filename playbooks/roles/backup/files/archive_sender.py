@@ -25,7 +25,7 @@ LOSSES = Path("/var/lib/govcloud-archive/losses.json")
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 CONFLICT = 45
 """pgBackRest's exit code for a file that the repository already has with other content."""
-LEAST_LIMIT = 256 << 20
+MIN_LIMIT_BYTES = 256 << 20
 BATCH_SECONDS = 600
 HELP = """\
 # HELP govcloud_archive_queue_bytes WAL that waits for a repository.
@@ -66,7 +66,7 @@ class Losses:
         return lines
 
 
-def queued(folder: Path) -> dict[Path, os.stat_result]:
+def list_queued(folder: Path) -> dict[Path, os.stat_result]:
     """Return the waiting files in WAL order."""
     found = {}
     for file in sorted(folder.glob("[0-9A-F]" * 8 + "*")):
@@ -89,7 +89,7 @@ def push_batch(files: Sequence[Path], data: Path, processes: int, options: Seque
     for file in files:
         (work / "wal" / file.name).symlink_to(file)
         (work / "wal/archive_status" / f"{file.name}.ready").touch()
-    words = [
+    argv = [
         "pgbackrest",
         *options,
         "--archive-async",
@@ -97,9 +97,9 @@ def push_batch(files: Sequence[Path], data: Path, processes: int, options: Seque
         f"--spool-path={work}",
         f"--lock-path={work}",
     ]
-    words += [f"--process-max={min(processes, len(files))}", "archive-push:async", str(work / "wal")]
+    argv += [f"--process-max={min(processes, len(files))}", "archive-push:async", str(work / "wal")]
     with suppress(subprocess.TimeoutExpired):  # what was sent until then counts
-        subprocess.run([*AS_POSTGRES, *words], timeout=BATCH_SECONDS, check=False)
+        subprocess.run([*AS_POSTGRES, *argv], timeout=BATCH_SECONDS, check=False)
     codes = {}
     for status in work.glob("archive/*/out/*"):
         if status.suffix == ".ok":
@@ -109,12 +109,12 @@ def push_batch(files: Sequence[Path], data: Path, processes: int, options: Seque
     return {file: codes.get(file.name, 1) for file in files}
 
 
-def drain(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: Losses) -> bool:
+def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: Losses) -> bool:
     """Send the oldest batch of a queue; return whether all of it left the queue.
 
     A conflicting file is set aside, because it could never be sent.
     """
-    files = list(queued(folder))[:BATCH]
+    files = list(list_queued(folder))[:BATCH]
     # A history file is sent alone: the segments of its timeline cannot be restored without it.
     end = next((index for index, file in enumerate(files) if file.suffix == ".history"), BATCH)
     files = files[: max(1, end)]
@@ -124,17 +124,20 @@ def drain(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losse
             if code == CONFLICT:
                 file.rename(file.with_name(f"conflict-{file.name}"))
                 losses.record(folder.name, "conflict")
-                print(f"{folder.name} has another {file.name}; ours is kept as conflict-{file.name}", flush=True)
+                print(
+                    f"{folder.name} has a different {file.name}; the local one is kept as conflict-{file.name}",
+                    flush=True,
+                )
             elif not code:
                 file.unlink()
     return set(codes.values()) <= {0, CONFLICT}
 
 
-def trim(folder: Path, most: int, free: int, losses: Losses) -> None:
-    """Drop the oldest WAL beyond `most` bytes or a third of the room: a gap is better than a full database disk."""
-    sizes = {file: stat.st_blocks * 512 for file, stat in queued(folder).items()}
+def trim_queue(folder: Path, max_bytes: int, free: int, losses: Losses) -> None:
+    """Drop the oldest WAL beyond `max_bytes` or a third of the available space: a gap is better than a full disk."""
+    sizes = {file: stat.st_blocks * 512 for file, stat in list_queued(folder).items()}
     total = sum(sizes.values())
-    limit = min(most, max(LEAST_LIMIT, (free + total) // 3))
+    limit = min(max_bytes, max(MIN_LIMIT_BYTES, (free + total) // 3))
     for file, size in sizes.items():
         if total > limit and file.suffix != ".history":
             print(f"queue full: {file.name} dropped, the archive at {folder.name} will have a gap", flush=True)
@@ -143,8 +146,8 @@ def trim(folder: Path, most: int, free: int, losses: Losses) -> None:
             total -= size
 
 
-def metrics(folder: Path, now: float) -> str:
-    stats, label = queued(folder).values(), f'{{repository="{folder.name}"}}'
+def format_queue_metrics(folder: Path, now: float) -> str:
+    stats, label = list_queued(folder).values(), f'{{repository="{folder.name}"}}'
     oldest = min((stat.st_mtime for stat in stats), default=now)
     return (
         f"govcloud_archive_queue_bytes{label} {sum(stat.st_blocks * 512 for stat in stats)}\n"
@@ -152,7 +155,7 @@ def metrics(folder: Path, now: float) -> str:
     )
 
 
-def size_of(text: str) -> int:
+def parse_size(text: str) -> int:
     """Return the bytes of a size such as 16GiB."""
     found = re.fullmatch(r"(\d+)([KMGTP]?)I?B?", text.upper())
     if not found:
@@ -165,14 +168,14 @@ def keep_sending(folder: Path, processes: int, losses: Losses) -> None:
     data = Path((SETTINGS / "pgbackrest.conf").read_text().partition("\npg1-path=")[2].splitlines()[0])
     send = partial(push_batch, data=data, processes=processes, options=options)
     while True:
-        if not drain(folder, send, losses):
+        if not send_oldest_batch(folder, send, losses):
             time.sleep(2)
-        elif len(queued(folder)) < BATCH:
+        elif len(list_queued(folder)) < BATCH:
             time.sleep(0.5)
 
 
 def main() -> int:
-    most, target = size_of(sys.argv[1]), Path(sys.argv[2]) / "govcloud_archive_queue.prom"
+    max_bytes, target = parse_size(sys.argv[1]), Path(sys.argv[2]) / "govcloud_archive_queue.prom"
     processes, losses = int(sys.argv[3]), Losses(LOSSES)
     folders = [QUEUE / name for name in (SETTINGS / "repositories").read_text().split()]
     senders = [Thread(target=partial(keep_sending, folder, processes, losses), daemon=True) for folder in folders]
@@ -180,13 +183,16 @@ def main() -> int:
         sender.start()
     while all(sender.is_alive() for sender in senders):
         for folder in folders:
-            trim(folder, most, shutil.disk_usage(QUEUE.parent).free, losses)
+            trim_queue(folder, max_bytes, shutil.disk_usage(QUEUE.parent).free, losses)
         with suppress(OSError):  # a full root disk must not stop the sending; stale metrics show as an old queue
-            fresh = target.with_suffix(".new")
-            fresh.write_text(
-                HELP + "".join(metrics(one, time.time()) + losses.format_metrics(one.name) for one in folders)
+            temporary = target.with_suffix(".new")
+            temporary.write_text(
+                HELP
+                + "".join(
+                    format_queue_metrics(queue, time.time()) + losses.format_metrics(queue.name) for queue in folders
+                )
             )
-            fresh.rename(target)
+            temporary.rename(target)
         time.sleep(5)
     return 1
 

@@ -18,8 +18,10 @@ def parse_segment_number(name: str) -> int:
 
 def list_segments(archives: Iterable[Path], first: str, last: str) -> list[str]:
     """Return the sorted names of the segments from `first` to `last` in the archives of some stanzas."""
-    groups = (one for archive in archives for one in archive.glob(f"*/{HEX * 16}"))
-    files = (file for one in groups if first[:16] <= one.name <= last[:16] for file in one.glob(f"{HEX * 24}-*.zst"))
+    groups = (group for archive in archives for group in archive.glob(f"*/{HEX * 16}"))
+    files = (
+        file for group in groups if first[:16] <= group.name <= last[:16] for file in group.glob(f"{HEX * 24}-*.zst")
+    )
     return sorted({file.name[:24] for file in files if first <= file.name[:24] <= last})
 
 
@@ -31,7 +33,7 @@ def list_last_batch(archives: Iterable[Path], last: str) -> list[str]:
 
 def find_end_before_hole(segments: Sequence[str]) -> str:
     """Return the last segment that a replay from the first one reaches, or an empty string if there is none."""
-    for one, following in pairwise(segments):
-        if parse_segment_number(following) != parse_segment_number(one) + 1:
-            return one
+    for segment, following in pairwise(segments):
+        if parse_segment_number(following) != parse_segment_number(segment) + 1:
+            return segment
     return segments[-1] if segments else ""

@@ -25,8 +25,8 @@ SETTINGS = Path(os.environ.get("PGBACKREST_CONFIG", "/etc/pgbackrest/pgbackrest.
 BUDGET_PERCENT = 75
 UPLOAD_RESERVE_PERCENT = 10
 """Backups leave this much of the volume free; the object store refuses uploads at 5%."""
-LEAST_BUDGET_PERCENT = 5
-"""What the object store never uses."""
+MIN_BUDGET_PERCENT = 5
+"""The minimum budget: the share of the volume that the object store never uses."""
 HIGH_WATER = 0.9
 """The share of the budget from which the repository frees space."""
 KEEP_DIFFERENTIALS = 2
@@ -48,7 +48,7 @@ class Usage:
 def compute_budget(total: int, available: int) -> int:
     """Return the budget on a volume of which `available` bytes are free or used by the repository."""
     wanted = min(total * BUDGET_PERCENT // 100, available - total * UPLOAD_RESERVE_PERCENT // 100)
-    return max(wanted, total * LEAST_BUDGET_PERCENT // 100)
+    return max(wanted, total * MIN_BUDGET_PERCENT // 100)
 
 
 class Repository:
@@ -60,13 +60,13 @@ class Repository:
         self.home = Path(settings["global"]["repo1-path"])
         self.scratch = self.home.with_name("scratch")
         self.days = {
-            name: int(own["repo1-retention-full"]) if own.get("repo1-retention-full-type") == "time" else 0
-            for name, own in settings.items()
-            if "pg1-path" in own
+            name: int(section["repo1-retention-full"]) if section.get("repo1-retention-full-type") == "time" else 0
+            for name, section in settings.items()
+            if "pg1-path" in section
         }
 
     def measure(self) -> Usage:
-        """Scratch copies count as free space: a restore must not make the repository give up backups."""
+        """Return the usage and budget. Scratch copies count as free space, so that a restore expires no backups."""
         used, disk = count_bytes(self.home), shutil.disk_usage(self.home)
         return Usage(used, compute_budget(disk.total, used + disk.free + count_bytes(self.scratch)))
 
@@ -79,17 +79,17 @@ class Repository:
         The first backup after a hole in the archive or on a new timeline may be the only way to the times after it.
         """
         backups = self.list_backups(stanza)
-        partial = [one["label"] for one in backups if one["type"] != "full"]
+        partial = [backup["label"] for backup in backups if backup["type"] != "full"]
         needed = set(partial[-keep:])
-        for earlier, one in pairwise(backups):
-            first, last = earlier["archive"]["stop"], one["archive"]["start"]
+        for earlier, backup in pairwise(backups):
+            first, last = earlier["archive"]["stop"], backup["archive"]["start"]
             segments = list_segments([self.home / "archive" / stanza], first, last)
             reached = segments[:1] == [first] and find_end_before_hole(segments) == last
             if earlier["error"] or first[:8] != last[:8] or not reached:
-                needed.add(one["label"])
-        for one in reversed(backups):
-            if one["label"] in needed:
-                needed.add(one["prior"])
+                needed.add(backup["label"])
+        for backup in reversed(backups):
+            if backup["label"] in needed:
+                needed.add(backup["prior"])
         return [label for label in partial if label not in needed]
 
     def expire_redundant(self, stanza: str, keep: int = KEEP_DIFFERENTIALS) -> None:
@@ -113,8 +113,11 @@ class Repository:
     def _expire_oldest_full(self) -> bool:
         candidates = []
         for stanza, days in self.days.items():
-            fulls = [one for one in self.list_backups(stanza) if one["type"] == "full"]
-            if any(not one["error"] and one["timestamp"]["stop"] <= time.time() - days * 86400 for one in fulls[1:]):
+            fulls = [backup for backup in self.list_backups(stanza) if backup["type"] == "full"]
+            if any(
+                not backup["error"] and backup["timestamp"]["stop"] <= time.time() - days * 86400
+                for backup in fulls[1:]
+            ):
                 candidates.append((fulls[0]["label"], stanza, len(fulls) - 1))
         for label, stanza, left in sorted(candidates):
             if self._expire(stanza, "--repo1-retention-full-type=count", f"--repo1-retention-full={left}"):
@@ -146,7 +149,11 @@ class Repository:
     def request_early_full_backups(self, usage: Usage) -> None:
         """Where WAL fills the budget, request a full backup while it still fits: the old WAL can then expire."""
         for stanza, days in self.days.items():
-            sizes = [one["info"]["repository"]["delta"] for one in self.list_backups(stanza) if one["type"] == "full"]
+            sizes = [
+                backup["info"]["repository"]["delta"]
+                for backup in self.list_backups(stanza)
+                if backup["type"] == "full"
+            ]
             if days or len(sizes) != 1 or not usage.is_tight(sizes[0]) or usage.used + sizes[0] > usage.budget:
                 continue
             if count_bytes(self.home / "archive" / stanza) > max(sizes[0], usage.budget // 10):

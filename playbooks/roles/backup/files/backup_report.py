@@ -41,7 +41,7 @@ HELP = """\
 """
 
 
-def backups(stanza: dict[str, Any]) -> Iterator[str]:
+def format_backup_metrics(stanza: dict[str, Any]) -> Iterator[str]:
     ends = {}
     for backup in stanza["backup"]:
         if not backup["error"]:
@@ -50,23 +50,23 @@ def backups(stanza: dict[str, Any]) -> Iterator[str]:
         yield f'govcloud_backup_timestamp_seconds{{stanza="{stanza["name"]}",kind="{kind}"}} {end}'
 
 
-def archived(home: Path, stanza: dict[str, Any]) -> Iterator[str]:
-    """Look at the newest folder of each timeline alone: an archive has thousands."""
+def format_archive_metrics(repository: Path, stanza: dict[str, Any]) -> Iterator[str]:
+    """Yield the metric of the last archived WAL. Only each timeline's newest folder is read: there are thousands."""
     newest = 0.0
     for database in stanza["archive"]:
-        folders = [f for f in (home / "archive" / stanza["name"] / database["id"]).glob("*") if f.is_dir()]
+        folders = [f for f in (repository / "archive" / stanza["name"] / database["id"]).glob("*") if f.is_dir()]
         latest = {folder.name[:8]: folder for folder in sorted(folders)}
         newest = max([newest, *(file.stat().st_mtime for folder in latest.values() for file in folder.iterdir())])
     if newest:
         yield f'govcloud_archive_timestamp_seconds{{stanza="{stanza["name"]}"}} {newest:.0f}'
 
 
-def needs_backup(home: Path, stanza: dict[str, Any], now: float) -> bool:
-    """Tell whether WAL arrives that no backup leads to: after a take-over, a failback, or a gap in the archive."""
+def needs_backup(repository: Path, stanza: dict[str, Any], now: float) -> bool:
+    """Return whether new WAL cannot be replayed from any backup, as after a takeover, a failback or an archive gap."""
     if not stanza["archive"]:
         return False
     last = stanza["backup"][-1]["archive"]["stop"] if stanza["backup"] else ""
-    archive = home / "archive" / stanza["name"] / stanza["archive"][-1]["id"]
+    archive = repository / "archive" / stanza["name"] / stanza["archive"][-1]["id"]
     folders = [folder for folder in archive.glob("*/") if folder.name >= last[:16]]
     files = [file for folder in folders for file in folder.glob("?" * 24 + "-*.zst") if file.name >= last]
     if not files or now - max(files).stat().st_mtime > RECENT_SECONDS:
@@ -77,7 +77,7 @@ def needs_backup(home: Path, stanza: dict[str, Any], now: float) -> bool:
     return not last or any(max(numbers) - min(numbers) >= len(numbers) for numbers in (timelines, segments))
 
 
-def describe_state(stanzas: list[str]) -> Iterator[str]:
+def format_state_metrics(stanzas: list[str]) -> Iterator[str]:
     budget = read_state(BUDGET) or {}
     yield from (f"{metric} {budget[key]:.0f}" for key, metric in BUDGET_METRICS.items() if key in budget)
     for stanza in stanzas:
@@ -105,19 +105,23 @@ def start_backup(stanza: str, kind: str, pause: int = PAUSE_SECONDS) -> None:
 
 
 def main() -> None:
-    home, target = Path(sys.argv[1]), Path(sys.argv[2]) / "govcloud_backup.prom"
-    asked = subprocess.run(["pgbackrest", "info", "--output=json"], capture_output=True, check=True, timeout=50)
-    lines = [line for stanza in json.loads(asked.stdout) for line in (*backups(stanza), *archived(home, stanza))]
-    lines += describe_state([stanza["name"] for stanza in json.loads(asked.stdout)])
+    repository, target = Path(sys.argv[1]), Path(sys.argv[2]) / "govcloud_backup.prom"
+    info = subprocess.run(["pgbackrest", "info", "--output=json"], capture_output=True, check=True, timeout=50)
+    lines = [
+        line
+        for stanza in json.loads(info.stdout)
+        for line in (*format_backup_metrics(stanza), *format_archive_metrics(repository, stanza))
+    ]
+    lines += format_state_metrics([stanza["name"] for stanza in json.loads(info.stdout)])
     with suppress(OSError):  # backups are repeated even if the root disk is full or no exporter is installed
-        fresh = target.with_suffix(".new")
-        fresh.write_text(HELP + "".join(f"{line}\n" for line in lines))
-        fresh.chmod(0o644)
-        fresh.rename(target)
-    for stanza in json.loads(asked.stdout):
+        temporary = target.with_suffix(".new")
+        temporary.write_text(HELP + "".join(f"{line}\n" for line in lines))
+        temporary.chmod(0o644)
+        temporary.rename(target)
+    for stanza in json.loads(info.stdout):
         for kind, pause in list_due_backups(stanza["name"]):
             start_backup(stanza["name"], kind, pause)
-        if needs_backup(home, stanza, time.time()):
+        if needs_backup(repository, stanza, time.time()):
             start_backup(stanza["name"], "incremental" if stanza["backup"] else "full")
 
 

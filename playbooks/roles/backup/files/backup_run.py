@@ -29,7 +29,7 @@ OVER_BUDGET = 2
 WATCH_SECONDS, BUDGET_SECONDS = 1.0, 15.0
 LOCK_POLL_SECONDS = 10.0
 FAILOVER_SECONDS = 60.0
-"""How long after a failure a new timeline is taken for its cause."""
+"""A new timeline that appears this soon after a failed backup means that a failover caused the failure."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class BackupRun:
 
     def find_missing_space(self) -> int:
         """Free space for a backup as large as the last of its kind; return how many bytes are still missing."""
-        same = [one for one in self.repository.list_backups(self.stanza) if one["type"] == self.kind]
+        same = [backup for backup in self.repository.list_backups(self.stanza) if backup["type"] == self.kind]
         expected = same[-1]["info"]["repository"]["delta"] if same else 0
         need = max(0, expected - count_bytes(*self._list_unfinished()))
         usage = enforce_budget(self.repository, need)
@@ -72,8 +72,8 @@ class BackupRun:
 
     def _attempt(self) -> Outcome:
         timelines = self._list_timelines()
-        words = ["pgbackrest", f"--stanza={self.stanza}", f"--type={self.kind}", "--log-level-console=info", "backup"]
-        with start(words, stderr=subprocess.STDOUT, start_new_session=True) as process:
+        argv = ["pgbackrest", f"--stanza={self.stanza}", f"--type={self.kind}", "--log-level-console=info", "backup"]
+        with start(argv, stderr=subprocess.STDOUT, start_new_session=True) as process:
             try:
                 outcome = self._watch(process, timelines)
             finally:
@@ -113,7 +113,7 @@ class BackupRun:
 
 
 def record_failure(stanza: str, kind: str, outcome: Outcome) -> None:
-    """A cluster without a primary, such as the DR site's, has nothing to back up: that counts only as an attempt."""
+    """Record and log a failed backup. On a cluster without a primary, such as the DR site's, it is only an attempt."""
     name = name_request(stanza, kind)
     state = read_state(name) or {}
     failures = state.get("failures", 0) + (outcome.code != NO_PRIMARY)

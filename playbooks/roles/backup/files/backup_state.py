@@ -1,4 +1,4 @@
-"""What a repository host remembers between runs: the backups that are due, and the state of its budget."""
+"""The persistent state of a repository host: the backups that are due, and the state of its disk budget."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Proves a backup: `mark` a point on the primary with sums of its tables, `restore` to it elsewhere, compare."""
+"""Verifies a backup: `mark` makes a restore point and table checksums, `restore` restores to it and compares."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from typing import Any
 
 from restore_locks import lock_out_writers, retry_locking
 from restore_process import (
+    ENCRYPTION_CONFIG_DIR,
     PROGRAMS,
     RESTORE_PROCESSES,
-    SEALS,
     Failed,
     count_bytes,
     measure_backends,
@@ -37,11 +37,11 @@ WHERE relkind = 'r' AND relpersistence = 'p' AND nspname !~ '^pg_' AND nspname <
 DATABASES = "SELECT json_agg(datname ORDER BY datname) FROM pg_database WHERE datallowconn AND NOT datistemplate"
 ARCHIVE_STALL_SECONDS = 120
 
-Sums = dict[str, list[int | str]]
+Checksums = dict[str, list[int | str]]
 
 
 def query(database: str, text: str, socket: Path | None = None) -> str:
-    """Return the output of a script on the live server, or on the one whose socket is in a folder."""
+    """Return the output of an SQL script on the live server, or on the server whose socket is in `socket`."""
     psql = ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *(["-h", str(socket)] if socket else [])]
     named = "SET application_name = 'govcloud-restore-check';"
     measure = partial(measure_backends, [*psql, "-d", "dbname=postgres application_name=govcloud-restore-check"])
@@ -58,18 +58,18 @@ FROM (
 """
 
 
-def sum_of(table: str) -> str:
-    """Return the query of a table's line: its (quoted) name, how many rows, a sum over all of them in one order.
+def build_checksum_query(table: str) -> str:
+    """Return the query for a table's quoted name, row count and order-independent checksum.
 
-    Rows are summed by the first two digits of their own sums first: one string of all of them has a limit of 1 GB.
+    Row hashes are first grouped by their first two digits, because a single string of all of them is limited to 1 GB.
     """
     return SUM.replace("TABLE", table)
 
 
-def marking(tables: list[str], point: str) -> str:
-    """Return the script that makes `point` and sums the tables as they were at that very point.
+def build_mark_script(tables: list[str], point: str) -> str:
+    """Return the SQL that creates a restore point and checksums the tables exactly as of that point.
 
-    Writers are held only while the point is made: the savepoint gives the locks back, and the snapshot stays.
+    Writers are blocked only while the point is created: the rollback releases the locks but keeps the snapshot.
     """
     return "\n".join(
         [
@@ -77,33 +77,33 @@ def marking(tables: list[str], point: str) -> str:
             f"{lock_out_writers(tables)};",
             f"SELECT pg_create_restore_point('{point}') IS NULL;",
             "ROLLBACK TO held;",
-            *map(sum_of, tables),
+            *map(build_checksum_query, tables),
             "COMMIT;",
         ]
     )
 
 
-def read_sums(printed: str) -> Sums:
-    lines = [json.loads(line) for line in printed.splitlines() if line.startswith("[")]
+def parse_checksums(output: str) -> Checksums:
+    lines = [json.loads(line) for line in output.splitlines() if line.startswith("[")]
     return {name: [rows, total] for name, rows, total in lines}
 
 
-def differences(wanted: Sums, found: Sums) -> list[str]:
-    """Return one line for each table that is missing, new, or not the same."""
-    told = []
+def list_differences(wanted: Checksums, found: Checksums) -> list[str]:
+    """Return one line for each table that is missing, new or different."""
+    mismatches = []
     for table in sorted(wanted.keys() | found.keys()):
         was, now = wanted.get(table), found.get(table)
         if was is None or now is None:
-            told.append(f"{table} is {'missing' if now is None else 'new'}")
+            mismatches.append(f"{table} is {'missing' if now is None else 'new'}")
         elif was[0] != now[0]:
-            told.append(f"{table} had {was[0]} rows, has {now[0]}")
+            mismatches.append(f"{table} had {was[0]} rows, has {now[0]}")
         elif was != now:
-            told.append(f"{table} has {now[0]} rows, but not the same ones")
-    return told
+            mismatches.append(f"{table} has {now[0]} rows, but not the same ones")
+    return mismatches
 
 
 def mark() -> dict[str, object]:
-    """Mark each database of this primary, wait until the log up to there is archived, return points and sums."""
+    """Create a restore point in each database, wait until its WAL is archived, and return points and checksums."""
     if query("postgres", "SELECT pg_is_in_recovery()") == "t":
         return {"primary": False}
     begin, databases = time.time(), {}
@@ -118,11 +118,11 @@ def mark() -> dict[str, object]:
 def mark_database(database: str, tables: list[str], prefix: str) -> dict[str, object]:
     """Return a restore point and the checksums at it. Names are unique: recovery stops at the first match."""
     point = f"{prefix}-{time.monotonic_ns()}"
-    return {"point": point, "tables": read_sums(query(database, marking(tables, point)))}
+    return {"point": point, "tables": parse_checksums(query(database, build_mark_script(tables, point)))}
 
 
 def await_archive(last: str) -> None:
-    """Wait until a segment has reached all repositories, for as long as the WAL before it keeps leaving."""
+    """Wait until a segment has reached all repositories. Raises Failed if archiving stalls."""
     before, since = None, time.monotonic()
     while True:
         archived = min(last, query("postgres", "SELECT last_archived_wal FROM pg_stat_archiver"))
@@ -136,11 +136,11 @@ def await_archive(last: str) -> None:
         time.sleep(0.5)
 
 
-class Scratch:
-    """A server in `folder` that replays a backup and takes no connection but from its own socket."""
+class ScratchServer:
+    """A temporary server in `folder` that replays a backup and listens only on its own Unix socket."""
 
-    def __init__(self, folder: Path, stanza: str, home: Path) -> None:
-        self.folder, self.stanza, self.home = folder, stanza, home
+    def __init__(self, folder: Path, stanza: str, repository: Path) -> None:
+        self.folder, self.stanza, self.repository = folder, stanza, repository
         self.data = folder / "data"
 
     def stop(self) -> None:
@@ -152,16 +152,16 @@ class Scratch:
         self.stop()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def room(self) -> dict[str, object]:
-        """Return the latest backup. Raises: Failed, if there is none or no room for it."""
-        words = ["pgbackrest", f"--stanza={self.stanza}", "info", "--output=json"]
-        backups = json.loads(run(words, seconds=60))[0]["backup"]
+    def check_space(self) -> dict[str, object]:
+        """Return the label and size of the latest backup. Raises Failed if there is none or it does not fit on disk."""
+        argv = ["pgbackrest", f"--stanza={self.stanza}", "info", "--output=json"]
+        backups = json.loads(run(argv, seconds=60))[0]["backup"]
         if not backups:
             raise Failed(f"{self.stanza} has no backup yet: systemctl start govcloud-backup-full@{self.stanza}")
         need, free = backups[-1]["info"]["size"], shutil.disk_usage(self.folder.parent).free
         if free < need * 1.2 + 2**30:
             raise Failed(
-                f"{self.folder.parent} has {free >> 20} MB free, the restored cluster needs {need >> 20} MB and some"
+                f"{self.folder.parent} has {free >> 20} MB free; the restore needs {need >> 20} MB plus 20% and 1 GB"
             )
         return {"backup": backups[-1]["label"], "bytes": need}
 
@@ -170,23 +170,23 @@ class Scratch:
             (self.folder / name).mkdir(parents=True, mode=0o700)
         settings = self.folder / "pgbackrest.conf"
         settings.write_text(
-            f"[global]\nrepo1-path={self.home}\nlog-level-file=off\nlock-path={self.folder}\n"
+            f"[global]\nrepo1-path={self.repository}\nlog-level-file=off\nlock-path={self.folder}\n"
             f"[{self.stanza}]\npg1-path={self.data}\n"
         )
-        words = [
+        argv = [
             f"--config={settings}",
-            f"--config-include-path={SEALS}",
+            f"--config-include-path={ENCRYPTION_CONFIG_DIR}",
             f"--stanza={self.stanza}",
             f"--tablespace-map-all={self.folder / 'tablespaces'}",
         ]
-        words += [f"--process-max={RESTORE_PROCESSES}", "--type=name", f"--target={point}", "--target-action=pause"]
-        run_while_progressing(["pgbackrest", *words, "restore"], partial(count_bytes, self.folder))
+        argv += [f"--process-max={RESTORE_PROCESSES}", "--type=name", f"--target={point}", "--target-action=pause"]
+        run_while_progressing(["pgbackrest", *argv, "restore"], partial(count_bytes, self.folder))
 
     def replay(self, point: str) -> None:
         """Start the server, or start it again, and wait until it has stopped at `point`."""
         (self.folder / "hba.conf").write_text("local all all peer\n")
         (self.folder / "server.conf").write_text("")
-        own = {
+        settings = {
             "config_file": self.folder / "server.conf",
             "hba_file": self.folder / "hba.conf",
             "data_directory": self.data,
@@ -200,36 +200,43 @@ class Scratch:
         }
         self.stop()
         state = "SELECT pg_get_wal_replay_pause_state()"
-        replay_wal(self.data, self.folder / "log", own, lambda: self.ask("postgres", state) == "paused")
+        replay_wal(self.data, self.folder / "log", settings, lambda: self.query("postgres", state) == "paused")
 
-    def ask(self, database: str, text: str) -> str:
+    def query(self, database: str, text: str) -> str:
         return query(database, text, self.folder / "socket")
 
-    def sums(self, database: str) -> Sums:
-        tables = json.loads(self.ask(database, TABLES).strip() or "[]") or []
-        return read_sums(self.ask(database, "\n".join(map(sum_of, tables))))
+    def read_checksums(self, database: str) -> Checksums:
+        tables = json.loads(self.query(database, TABLES).strip() or "[]") or []
+        return parse_checksums(self.query(database, "\n".join(map(build_checksum_query, tables))))
 
 
-def restore(stanza: str, home: Path, folder: Path, marked: dict[str, dict[str, Any]]) -> dict[str, object]:
-    """Restore the latest backup to each marked point in turn and compare; nothing of it is left."""
+def restore(stanza: str, repository: Path, folder: Path, marked: dict[str, dict[str, Any]]) -> dict[str, object]:
+    """Restore the latest backup to each restore point in turn, compare the checksums, and remove the copy."""
     if not marked:
         raise Failed(f"{stanza} has no table to compare")
-    scratch = Scratch(folder / stanza, stanza, home)
+    scratch = ScratchServer(folder / stanza, stanza, repository)
     report: dict[str, object] = {"stanza": stanza}
-    told, rows, begin = [], 0, time.monotonic()
+    mismatches, rows, begin = [], 0, time.monotonic()
     scratch.clear()
     try:
-        report |= scratch.room()
+        report |= scratch.check_space()
         scratch.restore(next(iter(marked.values()))["point"])
         report["restored_seconds"] = round(time.monotonic() - begin, 1)
         for database, wanted in marked.items():
             scratch.replay(wanted["point"])
-            told += [f"{database}: {line}" for line in differences(wanted["tables"], scratch.sums(database))]
+            mismatches += [
+                f"{database}: {line}" for line in list_differences(wanted["tables"], scratch.read_checksums(database))
+            ]
             rows += sum(int(table[0]) for table in wanted["tables"].values())
     finally:
         scratch.clear()
     tables = sum(len(wanted["tables"]) for wanted in marked.values())
-    return report | {"tables": tables, "rows": rows, "differences": told, "seconds": round(time.monotonic() - begin, 1)}
+    return report | {
+        "tables": tables,
+        "rows": rows,
+        "differences": mismatches,
+        "seconds": round(time.monotonic() - begin, 1),
+    }
 
 
 def main() -> int:
@@ -239,15 +246,15 @@ def main() -> int:
     second = verbs.add_parser("restore", help="the marked points are read from standard input")
     second.add_argument("stanza")
     second.add_argument("home", type=Path, help="the repository")
-    second.add_argument("folder", type=Path, help="where there is room for a cluster")
-    asked = parser.parse_args()
+    second.add_argument("folder", type=Path, help="a directory with enough space for the restored cluster")
+    args = parser.parse_args()
     try:
-        if asked.verb == "mark":
+        if args.verb == "mark":
             print(json.dumps(mark()))
             return 0
-        with (asked.folder / "lock").open("w") as lock:
+        with (args.folder / "lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
-            report = restore(asked.stanza, asked.home, asked.folder, json.load(sys.stdin))
+            report = restore(args.stanza, args.repository, args.folder, json.load(sys.stdin))
     except Failed as failed:
         print(failed, file=sys.stderr)
         return 2

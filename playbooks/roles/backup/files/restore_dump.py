@@ -80,12 +80,12 @@ def _dump_sample(server: Server, database: str, pg_dump: Sequence[str]) -> None:
     sys.stdout.buffer.write(rest.encode().replace(EMPTY_SEARCH_PATH, b"\n", 1))
 
 
-def _forward_output(words: Sequence[str], script: str = "") -> None:
+def _forward_output(argv: Sequence[str], script: str = "") -> None:
     """Run a program that writes to our standard output.
 
     It has no limit of its own, because it waits while the loader builds an index. It ends when the loader does.
     """
-    with start(words, stdout=None) as process:
+    with start(argv, stdout=None) as process:
         _, errors = process.communicate(script)
     if process.returncode:
         raise Failed(errors.strip()[-2000:])

@@ -18,8 +18,8 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from restore_process import ALIKE, Failed, kill_on_stall
-from restore_tables import KEPT, LIVE, SESSION, STAGING, Server, answer, checksum_query, identifier, literal
+from restore_process import SESSION_SETTINGS, Failed, kill_on_stall
+from restore_tables import KEPT, LIVE, SESSION, STAGING, Server, checksum_query, identifier, literal, run_subcommand
 
 SILENT_SECONDS = 60
 HEADER_BYTES = 2048
@@ -35,8 +35,8 @@ SELECT set_config('search_path', concat_ws(', ', 'pg_catalog', (
     AND setdatabase IN (0, d.oid) AND setrole IN (0, datdba)
 ), datdba::regrole, 'public'), false) FROM pg_database d WHERE datname = current_database();
 """
-# Rows are loaded with triggers off, so that no ON DELETE CASCADE reaches another table. Adding a twin of each foreign
-# key checks it; the twin is rolled back.
+# Rows are loaded with triggers off, so that no ON DELETE CASCADE reaches another table. Each foreign key is checked by
+# adding a duplicate of it, which is then rolled back.
 FOREIGN_KEYS = """
 SAVEPOINT checked;
 SELECT format('ALTER TABLE %s ADD %s', conrelid::regclass, pg_get_constraintdef(oid)) FROM pg_constraint
@@ -54,7 +54,7 @@ WHERE attrelid = {table}::regclass \\gexec
 """
 
 
-def frames(stream: BinaryIO) -> Iterator[bytes]:
+def read_frames(stream: BinaryIO) -> Iterator[bytes]:
     """Yield chunks, each sent after its length in four bytes; only a length of zero ends the stream properly."""
     while True:
         signal.alarm(SILENT_SECONDS)
@@ -79,15 +79,15 @@ def adapt_header(dump: Iterator[bytes]) -> Iterator[bytes]:
     yield from dump
 
 
-def require(condition: str, otherwise: str) -> str:
+def build_assertion(condition: str, otherwise: str) -> str:
     return (
         f"DO {literal(f'BEGIN IF NOT ({condition}) THEN RAISE USING MESSAGE = {literal(otherwise)}; END IF; END')};\n"
     )
 
 
-def verified(tables: dict[str, Any]) -> str:
+def build_checksum_checks(tables: dict[str, Any]) -> str:
     return "SET search_path = pg_catalog;\n" + "".join(
-        require(
+        build_assertion(
             f"({checksum_query(name, table)}) ->> 'checksum' = {literal(table['checksum'])}",
             f"{name} differs from the restored copy after loading",
         )
@@ -95,9 +95,9 @@ def verified(tables: dict[str, Any]) -> str:
     )
 
 
-def transact(server: Server, database: str, before: str, dump: Iterable[bytes], after: str) -> None:
+def run_in_transaction(server: Server, database: str, before: str, dump: Iterable[bytes], after: str) -> None:
     """Run a dump between two scripts in one transaction."""
-    options = " ".join(f"-c {setting}" for setting in ALIKE.split())
+    options = " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split())
     first, last = f"{SESSION} BEGIN;\n{before}\n", f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n"
     with tempfile.TemporaryFile() as errors:
         psql = subprocess.Popen(
@@ -123,47 +123,49 @@ def transact(server: Server, database: str, before: str, dump: Iterable[bytes], 
             raise Failed(errors.read().decode(errors="replace").strip()[-700:])
 
 
-def kept_name(prefix: str, name: str) -> str:
+def build_kept_name(prefix: str, name: str) -> str:
     """Return a name that needs no quotes and fits PostgreSQL's 63 bytes."""
     plain = "".join(char if char.isascii() and char.isalnum() else "_" for char in name.lower())
     return f"{prefix}_{plain}"[:63]
 
 
-def replace_rows(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    """Replace rows in place, so that views, grants and foreign keys stay attached; readers go on meanwhile."""
-    tables, kept = order["tables"], []
+def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    """Replace rows in place, so that views, grants and foreign keys stay attached. Readers are not blocked."""
+    tables, kept = request["tables"], []
     before = f"LOCK TABLE {', '.join(tables)} IN EXCLUSIVE MODE; SET LOCAL session_replication_role = replica;\n"
     for number, name in enumerate((name for name in tables if not tables[name]["partitioned"]), 1):
-        if order["overwrites"]:
-            kept.append(f"{KEPT}." + kept_name(f"t{order['stamp']}_{number}", name))
+        if request["overwrites"]:
+            kept.append(f"{KEPT}." + build_kept_name(f"t{request['stamp']}_{number}", name))
             before += f"CREATE SCHEMA IF NOT EXISTS {KEPT}; CREATE TABLE {kept[-1]} AS TABLE ONLY {name};\n"
             before += f"DELETE FROM ONLY {name};\n"
         else:
-            before += require(f"NOT EXISTS (TABLE ONLY {name})", f"{name} is no longer empty")
+            before += build_assertion(f"NOT EXISTS (TABLE ONLY {name})", f"{name} is no longer empty")
     checks = "".join(script.format(table=literal(name)) for script in (FOREIGN_KEYS, SEQUENCES) for name in tables)
-    transact(server, order["database"], before, dump, verified(tables) + checks)
+    run_in_transaction(server, request["database"], before, dump, build_checksum_checks(tables) + checks)
     return kept
 
 
-def create_table(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    transact(server, order["database"], "", dump, verified(order["tables"]))
+def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    run_in_transaction(server, request["database"], "", dump, build_checksum_checks(request["tables"]))
     return []
 
 
-def load_staging(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> None:
-    server.ask(DROP_STAGING + order["definition"])
+def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
+    server.ask(DROP_STAGING + request["definition"])
     # ANALYZE evaluates index expressions, so it needs the owner's search path, too.
-    transact(server, STAGING, "", dump, f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{verified(order['tables'])}")
+    run_in_transaction(
+        server, STAGING, "", dump, f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{build_checksum_checks(request['tables'])}"
+    )
 
 
-def swap_database(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
     """Load beside the live database, then rename both in one transaction."""
-    name = order["database"]
-    kept = [kept_name(f"{KEPT}_{order['stamp']}", name)] if order["overwrites"] else []
+    name = request["database"]
+    kept = [build_kept_name(f"{KEPT}_{request['stamp']}", name)] if request["overwrites"] else []
     renames = [*((identifier(name), new) for new in kept), (STAGING, identifier(name))]
     script = "".join(f"ALTER DATABASE {old} RENAME TO {new};" for old, new in renames)
     try:
-        load_staging(server, order, dump)
+        load_staging(server, request, dump)
         old = server.ask(f"SELECT oid FROM pg_database WHERE datname = {literal(name)}")
         with ThreadPoolExecutor() as pool:
             # The rename holds back new sessions while it waits for the existing ones to end.
@@ -176,10 +178,10 @@ def swap_database(server: Server, order: dict[str, Any], dump: Iterable[bytes]) 
     return kept
 
 
-def rehearse_load(server: Server, order: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    """Load beside the live database and drop the result, to prove that the dump can be loaded here."""
+def rehearse_load(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    """Load beside the live database and drop the result, to verify that the dump can be loaded here."""
     try:
-        load_staging(server, order, dump)
+        load_staging(server, request, dump)
     finally:
         server.ask(DROP_STAGING)
     return []
@@ -195,26 +197,26 @@ ACTIONS = {
 }
 
 
-def give_up(*_: object) -> None:
+def abort_transfer(*_: object) -> None:
     raise Failed("the transfer was interrupted")
 
 
 def load(socket: str = LIVE) -> list[str]:
-    """Read an order and a dump from standard input; return the names under which replaced data is kept."""
+    """Read a JSON request and a dump from standard input; return the names under which replaced data is kept."""
     for number in (signal.SIGALRM, signal.SIGHUP, signal.SIGTERM):
-        signal.signal(number, give_up)
-    server, stream = Server(socket), frames(sys.stdin.buffer)
-    order = json.loads(next(stream))
+        signal.signal(number, abort_transfer)
+    server, stream = Server(socket), read_frames(sys.stdin.buffer)
+    request = json.loads(next(stream))
     free = shutil.disk_usage(server.ask("SHOW data_directory")).free
-    if free < order["room"]:
-        raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {order['room'] >> 20} MB")
+    if free < request["room"]:
+        raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {request['room'] >> 20} MB")
     with Path(socket, "govcloud-restore.lock").open("w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise Failed("another restore is loading into this cluster") from None
-        return ACTIONS[order["action"]](server, order, adapt_header(stream))
+        return ACTIONS[request["action"]](server, request, adapt_header(stream))
 
 
 if __name__ == "__main__":
-    sys.exit(answer(load))
+    sys.exit(run_subcommand(load))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Reads, closes and opens a live database for `govcloud migrate`. A closed one lets in superusers only."""
+"""Reads, closes and reopens a live database for `govcloud migrate`. A closed database admits only superusers."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import sys
 
 from restore_process import PROGRAMS
 from restore_scratch import definition
-from restore_tables import LIVE, SESSION, STAGING, Server, answer, identifier, literal
+from restore_tables import LIVE, SESSION, STAGING, Server, identifier, literal, run_subcommand
 
 REHEARSAL = "'govcloud rehearsal'"
 STATE = """
@@ -62,9 +62,9 @@ def hold(database: str) -> None:
 
 
 def dump(database: str, snapshot: str) -> None:
-    words = ["pg_dump", *Server().address(database), "--no-subscriptions", "--encoding=UTF8", f"--snapshot={snapshot}"]
-    os.execv(PROGRAMS / "pg_dump", words)  # noqa: S606 - no shell
+    argv = ["pg_dump", *Server().address(database), "--no-subscriptions", "--encoding=UTF8", f"--snapshot={snapshot}"]
+    os.execv(PROGRAMS / "pg_dump", argv)  # noqa: S606 - no shell
 
 
 if __name__ == "__main__":
-    sys.exit(answer(state, close, reopen, drop_rehearsal, hold, dump))
+    sys.exit(run_subcommand(state, close, reopen, drop_rehearsal, hold, dump))

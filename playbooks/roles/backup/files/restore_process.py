@@ -12,9 +12,11 @@ from threading import Event, Thread
 from typing import Any
 
 PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
-SEALS = Path("/etc/pgbackrest/conf.d")
+ENCRYPTION_CONFIG_DIR = Path("/etc/pgbackrest/conf.d")
 # The text form of a row must not depend on the settings of either server.
-ALIKE = "TimeZone=UTC DateStyle=ISO IntervalStyle=postgres extra_float_digits=1 bytea_output=hex lock_timeout=10s"
+SESSION_SETTINGS = (
+    "TimeZone=UTC DateStyle=ISO IntervalStyle=postgres extra_float_digits=1 bytea_output=hex lock_timeout=10s"
+)
 STALL_SECONDS = 900.0
 MEASURE_SECONDS = 5.0
 RESTORE_PROCESSES = max(2, min(8, os.cpu_count() or 1))
@@ -72,33 +74,36 @@ def kill_on_stall(process: subprocess.Popen[Any], name: str, measure: Measure) -
         raise Stalled(f"{name} made no progress for {STALL_SECONDS:g} s")
 
 
-def start(words: Sequence[str | Path], **options: Any) -> subprocess.Popen[str]:
+def start(argv: Sequence[str | Path], **options: Any) -> subprocess.Popen[str]:
     """Start a program with pipes on its standard streams; `options` are further arguments of Popen."""
-    environment = os.environ | {"LC_ALL": "C", "PGOPTIONS": " ".join(f"-c {setting}" for setting in ALIKE.split())}
+    environment = os.environ | {
+        "LC_ALL": "C",
+        "PGOPTIONS": " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split()),
+    }
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    return subprocess.Popen(words, text=True, env=environment, **(pipes | options))
+    return subprocess.Popen(argv, text=True, env=environment, **(pipes | options))
 
 
-def run(words: Sequence[str | Path], text: str = "", seconds: float = 3600) -> str:
+def run(argv: Sequence[str | Path], text: str = "", seconds: float = 3600) -> str:
     """Return the output of a short program. Raises Failed."""
-    with start(words) as process:
+    with start(argv) as process:
         try:
             output, errors = process.communicate(text, seconds)
         except subprocess.TimeoutExpired as late:
-            raise Failed(f"{words[0]} did not end within {seconds:.0f} s") from late
+            raise Failed(f"{argv[0]} did not end within {seconds:.0f} s") from late
         finally:
             process.kill()
-    return _check_output(words[0], process.returncode, output, errors)
+    return _check_output(argv[0], process.returncode, output, errors)
 
 
-def run_while_progressing(words: Sequence[str | Path], measure: Measure, text: str = "") -> str:
+def run_while_progressing(argv: Sequence[str | Path], measure: Measure, text: str = "") -> str:
     """Return the output of a program whose run time depends on the size of the data. Raises Failed."""
-    with start(words) as process, kill_on_stall(process, str(words[0]), measure):
+    with start(argv) as process, kill_on_stall(process, str(argv[0]), measure):
         try:
             output, errors = process.communicate(text)
         finally:
             process.kill()
-    return _check_output(words[0], process.returncode, output, errors)
+    return _check_output(argv[0], process.returncode, output, errors)
 
 
 def _check_output(program: str | Path, code: int, output: str, errors: str) -> str:

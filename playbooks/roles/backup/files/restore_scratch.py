@@ -14,9 +14,9 @@ from typing import Any
 
 from backup_archive import find_end_before_hole, list_last_batch
 from restore_dump import dump
-from restore_process import RESTORE_PROCESSES, SEALS, Failed, count_bytes, run, run_while_progressing
+from restore_process import ENCRYPTION_CONFIG_DIR, RESTORE_PROCESSES, Failed, count_bytes, run, run_while_progressing
 from restore_replay import find_replayed_segment, replay_wal
-from restore_tables import STAGING, Server, answer, forks_of, literal
+from restore_tables import STAGING, Server, literal, parse_forks, run_subcommand
 
 ROOT = Path("/var/lib/pgbackrest/scratch")
 SETTINGS = Path("/etc/pgbackrest/pgbackrest.conf")
@@ -45,7 +45,7 @@ UNION ALL SELECT 3, format('ALTER ROLE %s IN DATABASE %I SET %I = %s;',
 
 
 def backups(*stanzas: str) -> list[dict[str, Any]]:
-    """Return the sound backups of some stanzas."""
+    """Return the error-free backups of the given stanzas."""
     return [
         {
             "stanza": stanza["name"],
@@ -62,7 +62,7 @@ def backups(*stanzas: str) -> list[dict[str, Any]]:
 
 
 def newest(*stanzas: str) -> dict[str, Any] | None:
-    """Return the last WAL segment of some stanzas, when it arrived, whose it is, and where its timeline came from."""
+    """Return the stanzas' last WAL segment, its arrival time, the system identifier and the timeline history."""
     ends = [
         (archive["max"], stanza["name"], archive["id"], stanza["db"][-1]["system-id"], _find_last_stop(stanza))
         for stanza in json.loads(run(["pgbackrest", "info", "--output=json"], seconds=60))
@@ -74,35 +74,41 @@ def newest(*stanzas: str) -> dict[str, Any] | None:
     segment, stanza, version, system, backed_up = max(ends)
     folder = Path("archive", stanza, version)
     # If the primary was lost while it sent a batch, a replay cannot get past the first segment that is missing.
-    batch = list_last_batch([repository() / folder.parent], segment)
-    segment = find_end_before_hole([one for one in batch if one >= backed_up]) or segment
-    arrived = max(file.stat().st_mtime for file in (repository() / folder / segment[:16]).glob(f"{segment}-*"))
+    batch = list_last_batch([read_repository_path() / folder.parent], segment)
+    segment = find_end_before_hole([name for name in batch if name >= backed_up]) or segment
+    arrived = max(
+        file.stat().st_mtime for file in (read_repository_path() / folder / segment[:16]).glob(f"{segment}-*")
+    )
     history = folder / f"{segment[:8]}.history"
-    known = run(["pgbackrest", f"--stanza={stanza}", "repo-get", history]) if (repository() / history).exists() else ""
-    return {"segment": segment, "archived": arrived, "system": str(system), "forks": forks_of(known)}
+    known = (
+        run(["pgbackrest", f"--stanza={stanza}", "repo-get", history])
+        if (read_repository_path() / history).exists()
+        else ""
+    )
+    return {"segment": segment, "archived": arrived, "system": str(system), "forks": parse_forks(known)}
 
 
 def _find_last_stop(stanza: dict[str, Any]) -> str:
     return str(stanza["backup"][-1]["archive"]["stop"]) if stanza["backup"] else ""
 
 
-def write(path: Path, document: object) -> None:
+def write_json(path: Path, document: object) -> None:
     path.with_suffix(".new").write_text(json.dumps(document))
     path.with_suffix(".new").rename(path)
 
 
-def prepare(name: str, order: str) -> str:
-    """Note what to restore, unless that copy exists; return the folder of its socket."""
+def prepare(name: str, request: str) -> str:
+    """Record the restore request, unless that copy exists; return the directory of its socket."""
     (ROOT / name).mkdir(mode=0o700, exist_ok=True)
     if not (ROOT / name / "order").exists():
-        write(ROOT / name / "state", {"phase": "waiting"})
-        write(ROOT / name / "order", json.loads(order))
+        write_json(ROOT / name / "state", {"phase": "waiting"})
+        write_json(ROOT / name / "order", json.loads(request))
     return str(ROOT / name)
 
 
 def renew(name: str, seconds: str) -> dict[str, Any]:
-    """Keep a copy for so many seconds from now and return its state."""
-    write(ROOT / name / "lease", time.monotonic() + float(seconds))
+    """Extend the lease of a copy to `seconds` from now and return its state."""
+    write_json(ROOT / name / "lease", time.monotonic() + float(seconds))
     state = dict(json.loads((ROOT / name / "state").read_text()))
     if state["phase"] == "replaying":
         state["progress"] = find_replayed_segment(ROOT / name / "log")
@@ -126,62 +132,69 @@ def serve(name: str) -> None:
 
 
 def build(folder: Path) -> None:
-    order = json.loads((folder / "order").read_text())
+    request = json.loads((folder / "order").read_text())
     try:
         for phase, step in (("waiting", await_wal), ("restoring", unpack), ("replaying", replay)):
-            write(folder / "state", {"phase": phase})
-            step(folder, order)
-        write(folder / "state", {"phase": "ready"})
+            write_json(folder / "state", {"phase": phase})
+            step(folder, request)
+        write_json(folder / "state", {"phase": "ready"})
     except (Failed, OSError) as failed:
-        write(folder / "state", {"phase": "failed", "error": str(failed)})
+        write_json(folder / "state", {"phase": "failed", "error": str(failed)})
 
 
-def repository() -> Path:
+def read_repository_path() -> Path:
     return Path(SETTINGS.read_text().partition("\nrepo1-path=")[2].splitlines()[0])
 
 
-def await_wal(folder: Path, order: dict[str, Any]) -> None:
+def await_wal(folder: Path, request: dict[str, Any]) -> None:
     """Wait for the primary's last segment for as long as earlier ones arrive; the replay shows if it was needed."""
-    segment, until, latest = order["segment"], time.monotonic() + ARRIVAL_SECONDS, ""
-    archives = [repository() / "archive" / stanza for stanza in order["stanzas"]]
+    segment, until, latest = request["segment"], time.monotonic() + ARRIVAL_SECONDS, ""
+    archives = [read_repository_path() / "archive" / stanza for stanza in request["stanzas"]]
     while segment and time.monotonic() < until:
-        groups = sorted((one.name, one) for archive in archives for one in archive.glob("*/" + "[0-9A-F]" * 16))
+        groups = sorted(
+            (directory.name, directory) for archive in archives for directory in archive.glob("*/" + "[0-9A-F]" * 16)
+        )
         arrived = max((file.name[:24] for _, group in groups[-1:] for file in group.glob("*.zst")), default="")
         if find_end_before_hole(list_last_batch(archives, segment)) == segment:
             return
         if latest < arrived < segment:
             latest, until = arrived, time.monotonic() + ARRIVAL_SECONDS
-            write(folder / "state", {"phase": "waiting", "progress": f"{arrived} / {segment}"})
+            write_json(folder / "state", {"phase": "waiting", "progress": f"{arrived} / {segment}"})
         time.sleep(0.3)
 
 
 def pgbackrest(folder: Path, stanza: str) -> list[str]:
-    return ["pgbackrest", f"--config={folder}/pgbackrest.conf", f"--config-include-path={SEALS}", f"--stanza={stanza}"]
+    return [
+        "pgbackrest",
+        f"--config={folder}/pgbackrest.conf",
+        f"--config-include-path={ENCRYPTION_CONFIG_DIR}",
+        f"--stanza={stanza}",
+    ]
 
 
-def unpack(folder: Path, order: dict[str, Any]) -> None:
-    need, free = order["size"] * 6 // 5, max(0, count_spare_bytes())
+def unpack(folder: Path, request: dict[str, Any]) -> None:
+    need, free = request["size"] * 6 // 5, max(0, count_spare_bytes())
     if free < need:
         raise Failed(f"{ROOT} has {free >> 20} MB to spare and {need >> 20} MB are needed: raise its volume_gb")
     (folder / "pgbackrest.conf").write_text(
-        f"[global]\nrepo1-path={repository()}\nlog-level-file=off\nlock-path={folder}\n"
-        + "".join(f"[{stanza}]\npg1-path={folder}/data\n" for stanza in order["stanzas"])
+        f"[global]\nrepo1-path={read_repository_path()}\nlog-level-file=off\nlock-path={folder}\n"
+        + "".join(f"[{stanza}]\npg1-path={folder}/data\n" for stanza in request["stanzas"])
     )
 
     def report_progress() -> int:
         done = count_bytes(folder / "data", folder / "tablespaces")
-        write(folder / "state", {"phase": "restoring", "progress": f"{done >> 20} / {order['size'] >> 20} MB"})
+        write_json(folder / "state", {"phase": "restoring", "progress": f"{done >> 20} / {request['size'] >> 20} MB"})
         return done
 
-    options = [f"--set={order['label']}", f"--tablespace-map-all={folder}/tablespaces"]
-    words = [*pgbackrest(folder, order["stanza"]), *options, f"--process-max={RESTORE_PROCESSES}", "restore"]
-    run_while_progressing(words, report_progress)
+    options = [f"--set={request['label']}", f"--tablespace-map-all={folder}/tablespaces"]
+    argv = [*pgbackrest(folder, request["stanza"]), *options, f"--process-max={RESTORE_PROCESSES}", "restore"]
+    run_while_progressing(argv, report_progress)
 
 
-def replay(folder: Path, order: dict[str, Any]) -> None:
+def replay(folder: Path, request: dict[str, Any]) -> None:
     """Replay to the time and promote: a paused replay would keep the locks of the transaction it stopped before."""
     data = folder / "data"
-    fetch = (f"{shlex.join(pgbackrest(folder, stanza))} archive-get %f %p" for stanza in order["stanzas"])
+    fetch = (f"{shlex.join(pgbackrest(folder, stanza))} archive-get %f %p" for stanza in request["stanzas"])
     settings = {
         "unix_socket_directories": str(folder),
         "listen_addresses": "",
@@ -192,8 +205,8 @@ def replay(folder: Path, order: dict[str, Any]) -> None:
         "max_logical_replication_workers": "0",
         "default_transaction_read_only": "on",
         "restore_command": " || ".join(fetch),
-        "recovery_target_time": order["at"],
-        "recovery_target_timeline": order["target_timeline"],
+        "recovery_target_time": request["at"],
+        "recovery_target_timeline": request["target_timeline"],
         "recovery_target_action": "promote",
     }
     (data / "postgresql.conf").write_text("".join(f"{name} = {literal(value)}\n" for name, value in settings.items()))
@@ -208,4 +221,4 @@ def definition(socket: str, database: str) -> str:
 
 
 if __name__ == "__main__":
-    sys.exit(answer(backups, newest, prepare, renew, serve, definition, dump))
+    sys.exit(run_subcommand(backups, newest, prepare, renew, serve, definition, dump))

@@ -66,7 +66,7 @@ def identifier(name: str) -> str:
 
 @dataclass(frozen=True)
 class Server:
-    """A server on this host, by the folder of its socket."""
+    """A PostgreSQL server on this host, identified by the directory of its socket."""
 
     socket: str = LIVE
 
@@ -99,10 +99,10 @@ class Server:
             f"SET TRANSACTION SNAPSHOT {literal(snapshot)}" if snapshot else "",
             lock_out_writers(found) if mark and found else "SAVEPOINT held",
             "SELECT to_json(clock_timestamp()); ROLLBACK TO held",
-            *(checksum_query(name, own) for name, own in found.items()),
+            *(checksum_query(name, details) for name, details in found.items()),
         ]
         at, *sums = map(json.loads, self.ask(";\n".join(script), database).splitlines())
-        return at, {name: found[name] | own for name, own in zip(found, sums, strict=True)}
+        return at, {name: found[name] | details for name, details in zip(found, sums, strict=True)}
 
     def describe_tables(self, database: str, table: str = "") -> dict[str, Any]:
         """Return one table with its partitions, or all tables and one entry for all large objects."""
@@ -110,7 +110,9 @@ class Server:
             oid = self.ask(f"SET search_path = public; SELECT to_regclass({literal(table)})::oid", database) or "0"
             query = f"{TABLES} AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
             return dict(json.loads(self.ask(query, database)))
-        found = {name: own | {"references": None} for name, own in json.loads(self.ask(TABLES, database)).items()}
+        found = {
+            name: details | {"references": None} for name, details in json.loads(self.ask(TABLES, database)).items()
+        }
         if size := self.ask(OBJECT_BYTES, database):
             found[CATALOG] = {"partitioned": False, "bytes": int(size), "references": None, "columns": []}
         return found
@@ -123,7 +125,7 @@ def survey(socket: str, database: str, table: str) -> dict[str, Any]:
 
 
 def mark(database: str) -> tuple[str, dict[str, Any]]:
-    """Return a time and the tables at exactly that time; a long transaction is outwaited without holding up others."""
+    """Return a time and the table checksums at exactly that time. Retries while long transactions hold locks."""
     server = Server()
     return retry_locking(lambda: server.tables(database, mark=True), lambda sql: server.ask(sql, database), database)
 
@@ -134,14 +136,14 @@ def progress(socket: str) -> str:
 
 
 def flush() -> dict[str, Any]:
-    """Have the WAL archived up to now. Recovery only stops at a time if it sees a later commit, so make one."""
+    """Switch to a new WAL segment after a commit: recovery stops at a target time only if it sees a later commit."""
     script = "SET synchronous_commit = local; SELECT txid_current(); SELECT pg_walfile_name(pg_switch_wal())"
     _, segment = Server().ask(script).splitlines()
     history = Server().ask(f"SELECT pg_read_file('pg_wal/{segment[:8]}.history', 0, 10000000, true)")
-    return {"segment": segment, "forks": forks_of(history)}
+    return {"segment": segment, "forks": parse_forks(history)}
 
 
-def forks_of(history: str) -> dict[str, str]:
+def parse_forks(history: str) -> dict[str, str]:
     """Return where each timeline of a history file ended."""
     return dict(line.split()[:2] for line in history.splitlines() if line[:1].isdigit())
 
@@ -150,7 +152,7 @@ def is_primary() -> bool:
     return Server().ask("SELECT pg_is_in_recovery()") == "f"
 
 
-def answer(*verbs: Callable[..., Any]) -> int:
+def run_subcommand(*verbs: Callable[..., Any]) -> int:
     """Call the function that the command line names and print its result as JSON."""
     os.chdir("/")
     try:
@@ -163,4 +165,4 @@ def answer(*verbs: Callable[..., Any]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(answer(survey, mark, progress, flush, is_primary, Server().databases))
+    sys.exit(run_subcommand(survey, mark, progress, flush, is_primary, Server().databases))

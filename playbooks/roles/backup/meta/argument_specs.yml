@@ -33,20 +33,20 @@ argument_specs:
           name: {type: str, required: true, description: The host's name.}
           address: {type: str, required: true, description: Its address.}
       backup_repositories: {type: list, elements: dict, description: "All hosts that keep them: name and address."}
-      backup_keep_full: {type: int, default: 2, description: "Full backups to keep, each with its increments and log."}
+      backup_keep_full: {type: int, default: 2, description: "Full backups to keep, each with its differential backups and WAL."}
       backup_schedule_full: {type: str, default: "Sun *-*-* 01:30", description: When full backups are made (systemd calendar).}
       backup_schedule_incremental: {type: str, default: "*-*-* 02:30", description: When differential ones are made.}
       backup_port: {type: int, default: 8432, description: The port of pgBackRest's server.}
       backup_data_dir: {type: path, description: The data directory of the databases.}
       backup_home: {type: path, default: /var/lib/pgbackrest/sealed, description: Where backups are kept.}
-      backup_passphrase: {type: str, no_log: true, description: What seals them; required where they are kept.}
+      backup_passphrase: {type: str, no_log: true, description: The encryption passphrase; required on repository hosts.}
       backup_queue_max:
         type: str
         default: 16GiB
-        description: WAL queued for a repository that is away; beyond it, that archive has a gap.
+        description: WAL queued for an unreachable repository; beyond it, that archive has a gap.
       backup_processes: {type: int, default: 2, description: WAL files that are sent to a repository at once.}
       backup_metrics_dir:
         type: path
         default: /var/lib/prometheus/node-exporter
-        description: Where the age of backups is told to the metrics exporter.
-      backup_scratch: {type: path, default: /var/lib/govcloud-restore, description: Where a restore is tried.}
+        description: The folder from which the node exporter reads the backup metrics.
+      backup_scratch: {type: path, default: /var/lib/govcloud-restore, description: The folder for test restores.}

@@ -1,11 +1,11 @@
 ---
-- name: Install pgBackRest, and answer the other side
+- name: Install pgBackRest and run its TLS server
   when: backup_client or backup_server
   govcloud_host:
     packages: "{{ ['pgbackrest'] + (['postgresql-' ~ base_release.postgresql] if backup_server else []) }}"
     folders: "{{ backup_folders if backup_server else [] }}"
     files: "{{ backup_module_files + backup_files + (backup_server_files if backup_server else backup_client_files) }}"
     serve: "{{ {'pgbackrest': backup_reads} | combine({'govcloud-archive': backup_sender_reads} if backup_client else {}) }}"
-- name: Keep the backups
+- name: Set up the backup repository
   when: backup_server
   ansible.builtin.import_tasks: server.yml

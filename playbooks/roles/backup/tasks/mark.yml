@@ -1,5 +1,5 @@
 ---
-- name: Make a point and sum every table as it is there
+- name: Create a restore point and checksum every table at that point
   ansible.builtin.command: /usr/local/lib/govcloud/restore_check.py mark
   become: true
   become_user: postgres

@@ -11,7 +11,7 @@
     label: "{{ item.key }}"
   register: backup_restored
   changed_when: false
-- name: Tell what was found
+- name: Show the result of the comparison
   ansible.builtin.debug:
     msg: "{{ backup_restored.results | map(attribute='stdout') | map('from_json') }}"
   when: backup_server

@@ -1,5 +1,5 @@
 ---
-- name: Look at what is kept
+- name: Read the state of the stanzas
   govcloud_run:
     argv: [pgbackrest, info, --output=json]
   become: true
@@ -7,8 +7,8 @@
   register: backup_info
   changed_when: false
   check_mode: false
-# where there is no primary, the name is made from the files of the standby alone
-- name: Make the clusters known
+# If the cluster has no primary, the stanza is created from the standby's files.
+- name: Create the missing stanzas
   govcloud_run:
     argv: [pgbackrest, "--stanza={{ item }}", "{{ '--no-online' if item in backup_following else '--online' }}", stanza-create]
   become: true
@@ -16,19 +16,19 @@
   loop: "{{ backup_unknown }}"
   throttle: 1
   changed_when: true
-- name: Prove that the log arrives
+- name: Verify that WAL is archived
   govcloud_run:
     argv: [pgbackrest, "--stanza={{ item }}", check]
   become: true
   become_user: postgres
   loop: "{{ backup_unknown | difference(backup_following) }}"
   register: backup_checked
-  # the primary may have moved a moment ago, and its archiver rests for a minute after it failed
+  # The primary may have just changed, and its archiver pauses for a minute after a failure.
   until: backup_checked is success
   retries: 4
   delay: 15
   changed_when: false
-- name: Take the backups from the root disk to the volume
+- name: Move the backups from the root disk to the volume
   govcloud_run:
     argv:
       - /usr/bin/python3
@@ -43,7 +43,7 @@
   register: backup_moved
   changed_when: "'changed' in backup_moved.stdout"
   when: disk_move | default(false) and disk_volume is defined
-- name: Back up by timer
+- name: Enable the backup timers
   govcloud_host:
     serve: "{{ dict((['govcloud-backup-budget.timer', 'govcloud-backup-report.timer'] + backup_timers) | zip_longest([], fillvalue=[])) }}"
 - name: Make the first backup in the background

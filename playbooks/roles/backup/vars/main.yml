@@ -1,7 +1,7 @@
 ---
 backup_client: "{{ backup_stanza is defined }}"
 backup_parties: "{{ backup_stanzas | map(attribute='hosts') | flatten | map(attribute='name') | unique }}"
-# a cluster that follows another has no primary of its own to back up until it is promoted
+# A standby cluster has no primary to back up until it is promoted.
 backup_following: "{{ backup_stanzas | selectattr('hosts.0.name', 'in', backup_followers) | map(attribute='name') }}"
 backup_followers: >-
   {{ backup_parties | map('extract', hostvars) | selectattr('patroni_standby_of', 'defined')
@@ -9,9 +9,9 @@ backup_followers: >-
 backup_delay_seconds: >-
   {{ 15 * (hostvars[backup_parties[0]].backup_repositories | map(attribute='name') | list).index(inventory_hostname) }}
 backup_settings: /etc/pgbackrest/pgbackrest.conf
-# read with the settings; a database learns from the repository how to seal what it sends
+# pgBackRest reads these with its settings; a database host gets the encryption settings from the repository.
 backup_seal: /etc/pgbackrest/conf.d/seal.conf
-# who serves reads the host's key by it
+# The group through which the TLS server reads the host's key.
 backup_account: /etc/sysusers.d/govcloud-postgres.conf
 backup_reads: ["{{ backup_settings }}", "{{ backup_seal }}", "{{ backup_account }}"]
 backup_folders:
@@ -43,7 +43,7 @@ backup_module_files: >-
   {{ files }}
 backup_files:
   - {path: "{{ backup_account }}", content: "m postgres govcloud-tls\n", run: [systemd-sysusers]}
-  # Debian's unit waits for three seconds before it looks whether the server has stayed.
+  # Debian's unit waits three seconds before it checks that the server is still running.
   - path: /etc/systemd/system/pgbackrest.service.d/govcloud.conf
     content: "[Service]\nExecStartPost=\nExecStartPost=/bin/sleep 0.3\nExecStartPost=/bin/sh -c '[ -n \"$MAINPID\" ]'\n"
   - {path: "{{ backup_settings }}", content: "{{ lookup('ansible.builtin.template', 'pgbackrest.conf.j2') }}"}
@@ -82,7 +82,7 @@ backup_tool_files:
     content: "{{ lookup('ansible.builtin.template', 'report.timer.j2') }}"
   - path: /etc/systemd/system/govcloud-scratch@.service
     content: "{{ lookup('ansible.builtin.template', 'scratch.service.j2') }}"
-  # what a power cut leaves of a scratch copy
+  # Removes scratch copies that a power cut left behind.
   - {path: /etc/tmpfiles.d/govcloud-scratch.conf, content: "R! /var/lib/pgbackrest/scratch/*\n"}
 backup_report_files:
   - path: /usr/local/lib/govcloud/backup_report.py
@@ -120,12 +120,12 @@ backup_following_files: >-
 backup_names: "{{ backup_stanzas | map(attribute='name') }}"
 backup_timers: "{{ ['full', 'incremental'] | product(backup_names) | map('join', '@') | map('regex_replace', '^(.*)$', 'govcloud-backup-\\1.timer') }}"
 backup_found: "{{ backup_info.stdout | from_json | items2dict(key_name='name', value_name='status') }}"
-# pgBackRest's own codes: 1 nothing is known of it, 2 it has no backup yet, 3 it is half known
+# pgBackRest's stanza status codes: 1 missing, 2 no backup yet, 3 partly created.
 backup_known: "{{ backup_found | dict2items | rejectattr('value.code', 'in', [1, 3]) | map(attribute='key') }}"
 backup_unknown: "{{ backup_names | difference(backup_known) }}"
 backup_full: "{{ backup_found | dict2items | selectattr('value.code', 'eq', 0) | map(attribute='key') }}"
 backup_empty: "{{ backup_names | difference(backup_full) | difference(backup_following) }}"
-# what the primary of each cluster kept here has marked
+# The restore points and checksums from the primary of each cluster that is backed up here.
 backup_marked: >-
   {%- set found = {} -%}
   {%- for stanza in backup_stanzas -%}

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Upgrades this host to the bundle and restarts what runs replaced code; until `done`, `undo` goes back."""
+"""Upgrades this host's packages to the bundle and restarts affected services. `undo` rolls back until `done` is run."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-# The versions from before, and when the patch began. It is there until the host is known to be healthy.
+# Records the previous versions and the start time. It exists until the host is known to be healthy.
 JOURNAL = Path("/var/lib/govcloud/patch.json")
 LOCK = Path("/run/govcloud-patch.lock")
 REBOOT = Path("/run/reboot-required")
 SERVICES = (Path("/opt/govcloud"), Path("/usr/local/lib/govcloud"))
-SECONDS = 1800
+TIMEOUT_S = 1800
 KEEP = ("--force-confdef", "--force-confold")
 APT = ("apt-get", "-y", "-q", "-o", "DPkg::Lock::Timeout=120", *(f"-oDpkg::Options::={option}" for option in KEEP))
 UPGRADE = (*APT, "upgrade", "--with-new-pkgs")
@@ -29,29 +29,29 @@ LEFT_RUNNING = re.compile(r"@|getty|^dbus")
 
 
 class Failed(Exception):
-    """What went wrong, for the operator."""
+    """A failure, with a message for the operator."""
 
 
-def run(*words: str) -> str:
+def run(*argv: str) -> str:
     environ = {**os.environ, "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
     try:
-        ended = subprocess.run(words, capture_output=True, text=True, timeout=SECONDS, check=False, env=environ)
+        result = subprocess.run(argv, capture_output=True, text=True, timeout=TIMEOUT_S, check=False, env=environ)
     except subprocess.TimeoutExpired as late:
-        raise Failed(f"{words[0]} did not end within {SECONDS} s") from late
-    if ended.returncode:
-        raise Failed(f"{words[0]}: {(ended.stderr or ended.stdout).strip()[-600:]}")
-    return ended.stdout
+        raise Failed(f"{argv[0]} did not end within {TIMEOUT_S} s") from late
+    if result.returncode:
+        raise Failed(f"{argv[0]}: {(result.stderr or result.stdout).strip()[-600:]}")
+    return result.stdout
 
 
-def stale_units(since: float, proc: Path = Path("/proc")) -> set[str]:
-    """Return the services with a process that maps a program or library that was replaced since a time."""
-    found = set()
+def list_stale_units(since: float, proc: Path = Path("/proc")) -> set[str]:
+    """Return the services that still map a program or library that was replaced after `since`."""
+    units = set()
     for process in proc.glob("[0-9]*"):
         with suppress(FileNotFoundError, ProcessLookupError):
             unit = re.search(r"/system\.slice/([^/\n]+\.service)", (process / "cgroup").read_text())
             if unit and not LEFT_RUNNING.search(unit[1]) and is_stale(process, since):
-                found.add(unit[1])
-    return found
+                units.add(unit[1])
+    return units
 
 
 def is_stale(process: Path, since: float) -> bool:
@@ -63,19 +63,19 @@ def is_stale(process: Path, since: float) -> bool:
     return any(not file.exists() or file.stat().st_ctime >= since for file in map(Path, files))
 
 
-def restart(journal: dict[str, Any]) -> None:
-    """Restart stale services. They are journaled first: one that fails to start has no process to be found by."""
-    stale = stale_units(journal["began"])
+def restart_stale_units(journal: dict[str, Any]) -> None:
+    """Restart stale services. They are journaled first, because one that fails to start cannot be detected again."""
+    stale = list_stale_units(journal["began"])
     running = {unit for unit in stale if run("systemctl", "show", "--value", "-p", "SubState", unit) == "running\n"}
     journal["units"] = sorted({*journal["units"], *running})
-    write(journal)
+    write_journal(journal)
     run("systemctl", "daemon-reexec")
     if journal["units"]:
         run("systemctl", "reset-failed", *journal["units"])
         run("systemctl", "restart", *journal["units"])
 
 
-def write(journal: dict[str, Any]) -> None:
+def write_journal(journal: dict[str, Any]) -> None:
     fresh = JOURNAL.with_suffix(".new")
     with fresh.open("w") as file:
         json.dump(journal, file)
@@ -84,13 +84,13 @@ def write(journal: dict[str, Any]) -> None:
     fresh.replace(JOURNAL)
 
 
-def upgradable() -> dict[str, str]:
+def list_upgradable() -> dict[str, str]:
     """Return the installed version of each package that apt would upgrade."""
     return dict(re.findall(r"^Inst (\S+) \[(\S+)\]", run(*UPGRADE, "--simulate"), re.MULTILINE))
 
 
 def pending() -> None:
-    if JOURNAL.exists() or REBOOT.exists() or upgradable():
+    if JOURNAL.exists() or REBOOT.exists() or list_upgradable():
         print("pending")
 
 
@@ -102,27 +102,27 @@ def apply() -> None:
         with suppress(Failed):
             run("dpkg", "--configure", "-a", *KEEP)
         run(*APT, "install", "--fix-broken", "--no-remove")
-    old = upgradable()
+    old = list_upgradable()
     if not (old or JOURNAL.exists() or REBOOT.exists()):
         return
     run(*UPGRADE, "--download-only")
     journal["was"] = old | journal["was"]
-    write(journal)
+    write_journal(journal)
     run(*UPGRADE)
     if any(name.startswith("linux-image-") for name in journal["was"]):
         REBOOT.touch()
-    restart(journal)
+    restart_stale_units(journal)
     print(json.dumps({"packages": sorted(journal["was"]), "restarted": journal["units"], "reboot": REBOOT.exists()}))
 
 
 def undo() -> None:
-    """Go back to the versions from before, where the bundle still has them; print the packages for which it has not."""
+    """Downgrade to the previous versions that the bundle still has, and print the packages that it lacks."""
     if JOURNAL.exists():
         journal = json.loads(JOURNAL.read_text())
         listed = set(re.findall(r"(\S+) \| +(\S+) \|", run("apt-cache", "madison", "apt", *journal["was"])))
         back = [f"{name}={version}" for name, version in journal["was"].items() if (name, version) in listed]
         run(*APT, "install", "--allow-downgrades", "--no-remove", *back)
-        restart(journal)
+        restart_stale_units(journal)
         print(*(name for name, version in journal["was"].items() if (name, version) not in listed))
     done()
 
@@ -141,7 +141,7 @@ def first() -> None:
 
 
 def report() -> None:
-    """Only refresh the host's metrics, as every verb does at its end."""
+    """Do nothing: every subcommand refreshes the host's metrics when it ends."""
 
 
 VERBS = {verb.__name__: verb for verb in (pending, apply, undo, done, first, report)}
@@ -153,7 +153,7 @@ def main() -> int:
     verb = VERBS[parser.parse_args().verb]
     try:
         with LOCK.open("w") as lock:
-            # A run whose operator was cut off goes on; each of its commands has a time limit.
+            # An earlier run continues if its SSH session was lost. The wait is bounded by its command timeouts.
             fcntl.flock(lock, fcntl.LOCK_EX)
             try:
                 verb()

@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: What every host of the cloud has
+    short_description: The base system of every host
     options: &options
       base_host: {type: str, required: true, description: The host's name.}
       base_address: {type: str, required: true, description: The host's address.}
@@ -26,7 +26,7 @@ argument_specs:
         type: list
         elements: dict
         default: []
-        description: People's groups on the hosts, by duty.
+        description: User groups on the hosts by duty.
         options:
           name: {type: str, required: true, description: The group.}
           duty: {type: str, required: true, choices: [operate, supervise, use], description: What it may do.}
@@ -34,24 +34,24 @@ argument_specs:
       base_networks: {type: list, elements: str, default: [], description: Networks of the cloud.}
       base_management: {type: str, default: "", description: The network operators come from.}
       base_management_here: {type: list, elements: str, default: [], description: Where they come from at this site alone.}
-      base_fences: {type: dict, default: {}, description: "What shuts out each other site: nftables rules by table."}
+      base_fences: {type: dict, default: {}, description: "The fence against each other site: nftables rules by table."}
       base_ca: {type: str, required: true, description: The cloud's CA certificate (PEM).}
       base_tls: {type: dict, required: true, description: "Certificate and key (PEM) by host name; secret."}
       base_clock_limit_seconds: {type: int, default: 5, description: How far a host's clock may be off.}
       base_time_servers: {type: list, elements: str, default: [], description: Time servers outside the cloud.}
-      base_journal_max: {type: str, default: 200M, description: What the journal may take on the disk.}
+      base_journal_max: {type: str, default: 200M, description: The journal's disk space limit.}
       base_targets:
         type: list
         elements: dict
         default: []
-        description: One host of each other site, to measure the way to it.
+        description: One host of each other site, to measure the round-trip time.
         options:
           site: {type: str, required: true, description: The site.}
           address: {type: str, required: true, description: The host there.}
           declared_ms: {type: float, required: true, description: The best round trip the links allow.}
       base_targets_every_seconds: {type: int, default: 30, description: How often round trips are measured.}
-      base_pings: {type: int, default: 3, description: Of so many the shortest counts.}
-      base_ssh_keys: {type: list, elements: str, description: Public keys that open the host besides that of the server}
+      base_pings: {type: int, default: 3, description: Pings per measurement; the fastest counts.}
+      base_ssh_keys: {type: list, elements: str, description: Public keys that may log in besides the server's key pair}
       base_ssh_revoked: {type: list, elements: str, description: Public keys that are refused}
       base_release: {type: dict, required: true, description: "Debian's suite, the version of its PostgreSQL, and its folder in the bundle"}
   identity:

@@ -2,7 +2,7 @@
 galaxy_info:
   role_name: base
   author: govcloud
-  description: What every host of the cloud has
+  description: The base system of every host
   license: Apache-2.0
   min_ansible_version: "2.19"
   platforms:

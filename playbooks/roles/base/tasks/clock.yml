@@ -1,7 +1,7 @@
 ---
-# The host's answer lies between the controller's times before and after it; only what is wrong by both is wrong, however
-# long a busy controller makes the answer take. `changed_when` is judged as the answer comes, an assertion much later.
-# Raw, as a module takes longer to arrive than all the rest does.
+# The host's time is compared with the controller's before and after the call. It is wrong only if it is off against both,
+# so a slow controller causes no false alarm. `changed_when` is evaluated when the result arrives, an assertion much later.
+# The task uses `raw`, because transferring a module would take longer than the measurement.
 - name: Compare the clocks
   ansible.builtin.raw: date "+%s.%N {{ now().timestamp() }}"
   register: base_clock

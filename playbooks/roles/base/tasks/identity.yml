@@ -1,5 +1,5 @@
 ---
-- name: Write what others know the host by
+- name: Write the host's names and certificates
   govcloud_host:
     release: "{{ base_release.suite }}"
     files: "{{ base_first_files }}"

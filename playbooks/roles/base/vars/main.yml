@@ -2,7 +2,7 @@
 base_identity_files:
   # Roles start services once they are configured; see invoke-rc.d(8).
   - {path: /usr/sbin/policy-rc.d, content: "#!/bin/sh\nexit 101\n", mode: "0755"}
-  # Patroni makes clusters, and those who try a backup; PostgreSQL's package makes none.
+  # Only Patroni and the restore tools create clusters; PostgreSQL's package must not.
   - {path: /etc/postgresql-common/createcluster.conf, content: "create_main_cluster = false\n"}
   - {path: /etc/hosts, content: "{{ lookup('ansible.builtin.template', 'hosts.j2') }}"}
   # An image may let cloud-init rewrite /etc/hosts at every boot. Of these files, the last by name wins.
@@ -13,7 +13,7 @@ base_identity_files:
     check: [/usr/local/sbin/govcloud-parties, check, "%s"]
     run: [/usr/local/sbin/govcloud-parties, apply, /etc/sysusers.d/govcloud.conf]
   - {path: /etc/govcloud/tls/ca.crt, content: "{{ base_ca }}"}
-  # A host without internet trusts its cloud's authority alone; to sort 140 others costs it seconds.
+  # A host without internet access trusts only its cloud's CA; processing 140 public CAs would take seconds.
   - path: /etc/ca-certificates.conf
     content: "# Written by govcloud: only /usr/local/share/ca-certificates is trusted\n"
     run: [update-ca-certificates, --fresh]
@@ -22,7 +22,7 @@ base_identity_files:
     run: [update-ca-certificates, --fresh]
   - {path: /etc/govcloud/tls/host.crt, content: "{{ base_tls[base_host].certificate }}"}
   - {path: /etc/govcloud/tls/host.key, content: "{{ base_tls[base_host].key }}", mode: "0640", group: govcloud-tls}
-# What the first task writes; a repository's host has only the names and certificates before it can serve.
+# The files of the first task. A repository host gets only the names and certificates until it serves packages.
 base_first_files: "{{ base_identity_files }}"
 base_bundle: "{{ hostvars[base_repositories[0].name].repository_bundle }}{{ base_release.folder }}"
 base_index_files:
@@ -68,7 +68,7 @@ base_system_files:
   - path: /etc/chrony/conf.d/govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'chrony.conf.j2') }}"
     restart: chrony
-# To shut a lost site out by hand; in force is what lies in /var/lib/govcloud/fences.
+# Rules for fencing a lost site by hand. Only the files in /var/lib/govcloud/fences are in force.
 base_fence_files: >-
   {{ dict(base_fences | map('regex_replace', '^', '/etc/govcloud/fences/') | zip(base_fences.values()))
      | dict2items(key_name='path', value_name='content') }}

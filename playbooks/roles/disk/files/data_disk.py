@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Puts a host's data on its volume: finds the disk by the volume's id, mounts it, lets its file system grow with it."""
+"""Puts a host's data on its Cinder volume: finds the disk by volume id, mounts it and grows its file system."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ DISKS = Path("/dev/disk/by-id")
 UNITS = Path("/etc/systemd/system")
 STAGING = Path("/run/govcloud/disk")
 METRICS = Path("/var/lib/prometheus/node-exporter/govcloud-disk.prom")
-# A disk's serial number has room for so much of a volume's id.
-SERIAL = 20
+# A disk's serial number holds only this many characters of the volume id.
+SERIAL_LENGTH = 20
 APPEAR_SECONDS = 60
-# A deployment ends a command that makes no progress much sooner.
-MOST_SECONDS = 6 * 3600
+# Only a last resort: the deployment ends a command that makes no progress much sooner.
+COMMAND_TIMEOUT_S = 6 * 3600
 UNIT = """[Unit]
 Description=Data of this host
 
@@ -41,16 +41,16 @@ WantedBy=local-fs.target
 """
 LABEL, FILLING = "govcloud", "gov-filling"
 NOTHING_FOUND = 2
-"""What blkid ends with on a disk that has no file system, no partitions, nothing."""
+"""The exit code of blkid for a blank disk."""
 
 
 class Refused(Exception):
-    """The volume is left as it is; the text says why and what to do."""
+    """The volume was left unchanged; the message says why and what to do."""
 
 
 @dataclass(frozen=True)
-class Place:
-    """`path` is where the data are wanted, `units` the services that must not start without them."""
+class DataVolume:
+    """A data volume, its mount point `path`, and the systemd `units` that must not start without it."""
 
     volume: str
     path: Path
@@ -58,80 +58,82 @@ class Place:
 
     @property
     def former(self) -> Path:
-        """Where the data on the root disk wait until those on the volume have proven themselves."""
+        """Where the old data on the root disk are kept until the services run on the volume."""
         return self.path.with_name(f"{self.path.name}.before-volume")
 
 
-def place(at: Place) -> list[str]:
-    """Mount the volume where the data are wanted and return what changed.
+def attach_volume(data: DataVolume) -> list[str]:
+    """Mount the volume at the data directory and return the changes.
 
-    Data that lie there on the root disk already stay: `move` takes them over.
+    If the directory already has data on the root disk, nothing is mounted: `move_data` migrates them.
     """
     with hold_lock():
-        return prepare_volume(at)
+        return prepare_volume(data)
 
 
-def prepare_volume(at: Place) -> list[str]:
-    """Do the work of `place` for a caller that holds the lock."""
-    disk, changes = find(at.volume), []
-    if not unit_of(at).exists():
-        if occupied(at.path):
-            tell(at, on_root=True)
+def prepare_volume(data: DataVolume) -> list[str]:
+    """Do the work of `attach_volume` for a caller that holds the lock."""
+    disk, changes = find_disk(data.volume), []
+    if not get_mount_unit(data).exists():
+        if has_files(data.path):
+            write_location_metric(data, on_root=True)
             return []
-        if label(disk) != LABEL:
-            changes = make(disk, LABEL)
-        declare(at, disk)
-    return [*changes, *mount(at, disk), *grow(at)]
+        if read_label(disk) != LABEL:
+            changes = make_file_system(disk, LABEL)
+        enable_mount_unit(data, disk)
+    return [*changes, *mount(data, disk), *grow_file_system(data)]
 
 
-During = Callable[[Callable[[], None]], None]
-"""Stops services, calls what it is given, starts them, and returns once they are well."""
+WithServicesStopped = Callable[[Callable[[], None]], None]
+"""Stops the services, calls the given function, starts them again, and returns once they are healthy."""
 
 
-def move(at: Place, during: During) -> list[str]:
-    """Take data from the root disk to the volume and return what changed.
+def move_data(data: DataVolume, while_stopped: WithServicesStopped) -> list[str]:
+    """Move the data from the root disk to the volume and return the changes.
 
     Most is copied while the services run. A move that was interrupted verifies what it had copied, then continues.
     """
     with hold_lock() as lock:
-        if unit_of(at).exists() or not occupied(at.path):
-            return [*prepare_volume(at), *clear(at)]
-        disk = find(at.volume)
-        if label(disk) == LABEL:
-            raise Refused(f"there are data on volume {at.volume} and in {at.path}: keep one of them, empty the other")
-        if not label(disk):
-            make(disk, FILLING)
+        if get_mount_unit(data).exists() or not has_files(data.path):
+            return [*prepare_volume(data), *remove_old_data(data)]
+        disk = find_disk(data.volume)
+        if read_label(disk) == LABEL:
+            raise Refused(
+                f"there are data on volume {data.volume} and in {data.path}: keep one of them, empty the other"
+            )
+        if not read_label(disk):
+            make_file_system(disk, FILLING)
         STAGING.mkdir(mode=0o700, parents=True, exist_ok=True)
-        if not mounted(STAGING):
+        if not find_mounted_device(STAGING):
             run("mount", "-o", "noatime", str(disk), str(STAGING))
-        copy_live(at.path, STAGING, lock)
+        copy_live(data.path, STAGING, lock)
         run("sync", "--file-system", str(STAGING))  # now, so that it does not prolong the outage
-        during(lambda: switch_to_volume(at, disk, lock))
-        return [f"moved {at.path} to its volume", *clear(at)]
+        while_stopped(lambda: switch_to_volume(data, disk, lock))
+        return [f"moved {data.path} to its volume", *remove_old_data(data)]
 
 
-def switch_to_volume(at: Place, disk: Path, lock: int) -> None:
+def switch_to_volume(data: DataVolume, disk: Path, lock: int) -> None:
     """Complete the copy and mount it in place of the data; the services are stopped."""
-    copy_final(at.path, STAGING, lock)
+    copy_final(data.path, STAGING, lock)
     run("sync", "--file-system", str(STAGING))  # umount would not report a failed write
     run("umount", str(STAGING))
     try:
-        declare(at, disk)  # from here on the data on the volume count
-        mount(at, disk)
+        enable_mount_unit(data, disk)  # from here on, the data on the volume are authoritative
+        mount(data, disk)
     except BaseException:
-        # The services are about to start on the root disk again, which makes the copy stale: it must not count.
-        if not mounted(at.path):
-            if at.former.exists() and not occupied(at.path):
-                at.former.rename(at.path)
-            unit_of(at).unlink(missing_ok=True)
-            flush(at.path.parent, UNITS)
+        # The services will restart on the root disk, which makes the copy stale, so it must never be mounted.
+        if not find_mounted_device(data.path):
+            if data.former.exists() and not has_files(data.path):
+                data.former.rename(data.path)
+            get_mount_unit(data).unlink(missing_ok=True)
+            flush(data.path.parent, UNITS)
             run("systemctl", "daemon-reload")
         raise
 
 
 @contextmanager
 def hold_lock() -> Iterator[int]:
-    """Keep every other run of this program out, and yield the lock's descriptor. Raises Refused while it is held."""
+    """Lock out other runs of this program and yield the lock's descriptor. Raises Refused if another run holds it."""
     path = STAGING.with_suffix(".lock")
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("a") as file:
@@ -142,13 +144,13 @@ def hold_lock() -> Iterator[int]:
         yield file.fileno()
 
 
-def find(volume: str) -> Path:
+def find_disk(volume: str) -> Path:
     """Return the disk of a volume, which may have been attached a moment ago. Raises Refused."""
     until = time.monotonic() + APPEAR_SECONDS
     while True:
         names = sorted(DISKS.iterdir()) if DISKS.is_dir() else []
         for name in names:
-            if volume[:SERIAL] in name.name and "-part" not in name.name:
+            if volume[:SERIAL_LENGTH] in name.name and "-part" not in name.name:
                 return name
         if time.monotonic() > until:
             raise Refused(
@@ -157,95 +159,101 @@ def find(volume: str) -> Path:
         time.sleep(1)
 
 
-def label(disk: Path) -> str:
-    """Return the label of our file system on a disk, empty for a disk without anything. Raises Refused for others'."""
-    told = subprocess.run(
+def read_label(disk: Path) -> str:
+    """Return the label of govcloud's file system on a disk, or "" if it is blank. Raises Refused for other content."""
+    result = subprocess.run(
         ["blkid", "-p", "-o", "export", str(disk)], capture_output=True, text=True, timeout=60, check=False
     )
-    if told.returncode == NOTHING_FOUND:
+    if result.returncode == NOTHING_FOUND:
         return ""
-    words = dict(line.split("=", 1) for line in told.stdout.splitlines() if "=" in line)
-    if told.returncode or words.get("LABEL") not in {LABEL, FILLING}:
-        held = words.get("TYPE") or words.get("PTTYPE") or told.stderr.strip() or "something unknown"
-        raise Refused(f"{disk} holds {held} that is not ours, nothing was written: save it, then `wipefs --all {disk}`")
-    return words["LABEL"]
+    fields = dict(line.split("=", 1) for line in result.stdout.splitlines() if "=" in line)
+    if result.returncode or fields.get("LABEL") not in {LABEL, FILLING}:
+        content = fields.get("TYPE") or fields.get("PTTYPE") or result.stderr.strip() or "something unknown"
+        raise Refused(
+            f"{disk} holds {content} not made by govcloud; nothing was written. "
+            f"Back it up, then run `wipefs --all {disk}`"
+        )
+    return fields["LABEL"]
 
 
-def make(disk: Path, name: str) -> list[str]:
+def make_file_system(disk: Path, name: str) -> list[str]:
     run("mkfs.xfs", "-q", "-f", "-L", name, str(disk))
     return [f"made a file system on {disk}"]
 
 
-def unit_of(at: Place) -> Path:
-    """Return the file of the unit that mounts the volume: it is there once the data on the volume count."""
-    return UNITS / run("systemd-escape", "--path", "--suffix=mount", str(at.path)).strip()
+def get_mount_unit(data: DataVolume) -> Path:
+    """Return the path of the volume's mount unit. The file exists once the data on the volume are authoritative."""
+    return UNITS / run("systemd-escape", "--path", "--suffix=mount", str(data.path)).strip()
 
 
-def declare(at: Place, disk: Path) -> None:
-    """Have the disk mounted at every start, and the services wait for it: they do not start on an empty folder."""
-    for service in at.units:
-        write(UNITS / f"{service}.service.d" / "disk.conf", f"[Unit]\nRequiresMountsFor={at.path}\n")
-    write(unit_of(at), UNIT.format(disk=disk, path=at.path))
+def enable_mount_unit(data: DataVolume, disk: Path) -> None:
+    """Mount the disk at every boot, and make the services require it so that they never start on an empty folder."""
+    for service in data.units:
+        write(UNITS / f"{service}.service.d" / "disk.conf", f"[Unit]\nRequiresMountsFor={data.path}\n")
+    write(get_mount_unit(data), UNIT.format(disk=disk, path=data.path))
     run("systemctl", "daemon-reload")
-    run("systemctl", "enable", unit_of(at).name)
+    run("systemctl", "enable", get_mount_unit(data).name)
     run("sync", "--file-system", str(UNITS))  # systemctl does not flush the link that it makes
 
 
-def mount(at: Place, disk: Path) -> list[str]:
+def mount(data: DataVolume, disk: Path) -> list[str]:
     """Mount the disk now. Raises Refused where something else is mounted."""
     changes = []
-    if not mounted(at.path):
-        if occupied(at.path):
-            at.path.rename(at.former)
-        at.path.mkdir(parents=True, exist_ok=True)
-        flush(at.path.parent)
-        run("systemctl", "start", unit_of(at).name)
-        changes = [f"mounted {at.path}"]
-    if mounted(at.path) != disk.resolve():
-        raise Refused(f"{mounted(at.path)} is mounted at {at.path}, not volume {at.volume} ({disk}): unmount it first")
-    if label(disk) == FILLING:
-        run("xfs_io", "-c", f"label -s {LABEL}", str(at.path))
-    tell(at, on_root=False)
+    if not find_mounted_device(data.path):
+        if has_files(data.path):
+            data.path.rename(data.former)
+        data.path.mkdir(parents=True, exist_ok=True)
+        flush(data.path.parent)
+        run("systemctl", "start", get_mount_unit(data).name)
+        changes = [f"mounted {data.path}"]
+    if find_mounted_device(data.path) != disk.resolve():
+        raise Refused(
+            f"{find_mounted_device(data.path)} is mounted at {data.path}, not volume {data.volume} ({disk}): "
+            "unmount it first"
+        )
+    if read_label(disk) == FILLING:
+        run("xfs_io", "-c", f"label -s {LABEL}", str(data.path))
+    write_location_metric(data, on_root=False)
     return changes
 
 
-def grow(at: Place) -> list[str]:
-    """Let the file system have all of its disk."""
-    before = size(at.path)
-    run("xfs_growfs", str(at.path))
-    return [f"grew {at.path}"] if size(at.path) != before else []
+def grow_file_system(data: DataVolume) -> list[str]:
+    """Grow the file system to the size of its disk."""
+    before = count_blocks(data.path)
+    run("xfs_growfs", str(data.path))
+    return [f"grew {data.path}"] if count_blocks(data.path) != before else []
 
 
-def clear(at: Place) -> list[str]:
-    """Remove what lay on the root disk before; the services run on the volume by now."""
-    if not at.former.exists():
+def remove_old_data(data: DataVolume) -> list[str]:
+    """Remove the old data from the root disk; the services run on the volume by now."""
+    if not data.former.exists():
         return []
-    remove_tree(at.former)
-    return [f"removed {at.former}"]
+    remove_tree(data.former)
+    return [f"removed {data.former}"]
 
 
-def mounted(path: Path) -> Path | None:
+def find_mounted_device(path: Path) -> Path | None:
     """Return the device that is mounted at exactly this path."""
-    found = None
+    device = None
     for line in Path("/proc/self/mountinfo").read_text(encoding="utf-8").splitlines():
         head, _, tail = line.partition(" - ")
         if head.split()[4] == str(path):
-            found = Path(tail.split()[1]).resolve()
-    return found
+            device = Path(tail.split()[1]).resolve()
+    return device
 
 
-def occupied(path: Path) -> bool:
+def has_files(path: Path) -> bool:
     return any(files for _, _, files in os.walk(path))
 
 
-def size(path: Path) -> int:
+def count_blocks(path: Path) -> int:
     return os.statvfs(path).f_blocks
 
 
-def tell(at: Place, *, on_root: bool) -> None:
-    """Let the metrics say whether data lie on the root disk although they have a volume."""
+def write_location_metric(data: DataVolume, *, on_root: bool) -> None:
+    """Export whether the data are still on the root disk although the host has a volume."""
     if METRICS.parent.is_dir():
-        write(METRICS, f'govcloud_data_on_root_disk{{path="{at.path}"}} {int(on_root)}\n')
+        write(METRICS, f'govcloud_data_on_root_disk{{path="{data.path}"}} {int(on_root)}\n')
 
 
 def write(path: Path, text: str) -> None:
@@ -267,48 +275,52 @@ def flush(*paths: Path) -> None:
             os.close(descriptor)
 
 
-def run(*words: str) -> str:
-    """Return what a command says. Raises Refused with its reason when it fails."""
-    done = subprocess.run(words, capture_output=True, text=True, timeout=MOST_SECONDS, check=False)
-    if done.returncode:
-        raise Refused(f"{' '.join(words)}: {(done.stderr or done.stdout).strip()} (exit code {done.returncode})")
-    return done.stdout
+def run(*argv: str) -> str:
+    """Return the output of a command. Raises Refused with its error if it fails."""
+    result = subprocess.run(argv, capture_output=True, text=True, timeout=COMMAND_TIMEOUT_S, check=False)
+    if result.returncode:
+        raise Refused(f"{' '.join(argv)}: {(result.stderr or result.stdout).strip()} (exit code {result.returncode})")
+    return result.stdout
 
 
 def control_services(phase: str, command: str) -> None:
     """Run a command that stops or starts services; its progress lines pass through. Raises Refused."""
     report_progress(phase)
-    done = subprocess.run(shlex.split(command), stderr=subprocess.PIPE, text=True, timeout=MOST_SECONDS, check=False)
-    if done.returncode:
-        raise Refused(f"{command}: {done.stderr.strip()} (exit code {done.returncode})")
+    result = subprocess.run(
+        shlex.split(command), stderr=subprocess.PIPE, text=True, timeout=COMMAND_TIMEOUT_S, check=False
+    )
+    if result.returncode:
+        raise Refused(f"{command}: {result.stderr.strip()} (exit code {result.returncode})")
 
 
-def between(stop: str, start: str) -> During:
-    """Return what runs one command before and another one after, however it ends."""
+def stop_and_start(stop: str, start: str) -> WithServicesStopped:
+    """Return a wrapper that runs `stop` before an action and `start` after it, even if the action fails."""
 
-    def during(swap: Callable[[], None]) -> None:
+    def while_stopped(swap: Callable[[], None]) -> None:
         try:
             control_services("stopping the services", stop)
             swap()
         finally:
             control_services("starting the services", start)
 
-    return during
+    return while_stopped
 
 
-def main(words: list[str] | None = None) -> int:
-    """Place or move; prints 'changed: ...' when something was; 0 done, 2 refused."""
+def main(argv: list[str] | None = None) -> int:
+    """Run `place` or `move` and print 'changed: ...' if anything changed. Return 0, or 2 if it was refused."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("verb", choices=("place", "move"))
     parser.add_argument("--volume", required=True)
     parser.add_argument("--path", type=Path, required=True)
-    parser.add_argument("--units", default="", help="services that need the data, by comma")
-    parser.add_argument("--stop", default="", help="command that stops them, in order")
-    parser.add_argument("--start", default="", help="command that starts them and ends once they are well")
-    told = parser.parse_args(words)
-    at = Place(told.volume, told.path, tuple(filter(None, told.units.split(","))))
+    parser.add_argument("--units", default="", help="comma-separated services that need the data")
+    parser.add_argument("--stop", default="", help="command that stops them cleanly")
+    parser.add_argument("--start", default="", help="command that starts them and waits until they are healthy")
+    args = parser.parse_args(argv)
+    data = DataVolume(args.volume, args.path, tuple(filter(None, args.units.split(","))))
     try:
-        changes = place(at) if told.verb == "place" else move(at, between(told.stop, told.start))
+        changes = (
+            attach_volume(data) if args.verb == "place" else move_data(data, stop_and_start(args.stop, args.start))
+        )
     except (Refused, CopyFailed) as why:
         print(why, file=sys.stderr)
         return 2
@@ -317,6 +329,6 @@ def main(words: list[str] | None = None) -> int:
 
 
 if __name__ == "__main__":
-    # As an exception, so that services which were stopped are started again.
+    # Turn SIGTERM into an exception, so that stopped services are started again.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     sys.exit(main())

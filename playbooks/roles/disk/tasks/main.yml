@@ -1,5 +1,5 @@
 ---
-- name: Install what puts data on a volume
+- name: Install the data volume tools
   govcloud_host:
     packages: [rsync, xfsprogs]
     files:
@@ -8,9 +8,9 @@
       - path: /usr/local/lib/govcloud/data_disk.py
         mode: "0755"
         content: "{{ lookup('ansible.builtin.file', 'data_disk.py', rstrip=false) }}"
-- name: Put the data on the volume
+- name: Mount the data volume
   govcloud_run:
-    # The job of the data moves: a move that an interrupted deployment left running ends before any service is touched.
+    # Shares its job with the data moves, so a move left by an interrupted deployment ends before any service is touched.
     job: data-disk
     argv:
       - /usr/bin/python3

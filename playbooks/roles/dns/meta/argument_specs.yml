@@ -1,11 +1,11 @@
 ---
 argument_specs:
   main:
-    short_description: The cloud's names, answered at every site
+    short_description: DNS (GSLB) for the cloud at every site
     options:
       dns_address: {type: str, required: true, description: The address to answer at.}
       dns_domain: {type: str, required: true, description: The zone.}
-      dns_ttl: {type: int, default: 5, description: "Seconds a resolver may keep an entrance's answer."}
+      dns_ttl: {type: int, default: 5, description: "Seconds a resolver may cache the answer for a service name."}
       dns_check_interval: {type: int, default: 1, description: Seconds between two health checks of an address.}
       dns_check_timeout: {type: int, default: 2, description: Seconds until an address that does not answer is unhealthy.}
       dns_servers:
@@ -25,7 +25,7 @@ argument_specs:
         type: list
         elements: dict
         required: true
-        description: Entrances, each with its groups of addresses; the first group with a healthy address answers.
+        description: Service names, each with its groups of addresses; the first group with a healthy address answers.
         options:
           name: {type: str, required: true, description: The name in the zone.}
           port: {type: int, required: true, description: The port of the health check.}

@@ -2,7 +2,7 @@
 galaxy_info:
   role_name: dns
   author: govcloud
-  description: The cloud's names, answered at every site
+  description: DNS (GSLB) for the cloud at every site
   license: Apache-2.0
   min_ansible_version: "2.19"
   platforms:

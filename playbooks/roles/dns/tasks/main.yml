@@ -2,8 +2,8 @@
 - name: Install PowerDNS
   govcloud_host:
     packages: [pdns-server, pdns-backend-bind]
-# one site at a time, so that the zone is always answered
-- name: Write settings and zone, and serve
+# One site at a time, so that a DNS server is always available.
+- name: Write the settings and the zone, and run PowerDNS
   govcloud_host:
     files: "{{ dns_files }}"
     serve: {pdns: "{{ dns_files | map(attribute='path') }}"}

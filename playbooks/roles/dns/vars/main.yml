@@ -1,5 +1,5 @@
 ---
-# nothing is transferred, so the serial only has to tell one zone from another
+# There are no zone transfers, so the serial only has to differ between versions of the zone.
 dns_serial: "{{ ([dns_servers, dns_hosts, dns_names, dns_ttl] | to_json | hash('sha256'))[:7] | int(base=16) + 1 }}"
 dns_files:
   - {path: /etc/powerdns/pdns.conf, content: "{{ lookup('ansible.builtin.template', 'pdns.conf.j2') }}"}

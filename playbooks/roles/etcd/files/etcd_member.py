@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Admits, restarts and proves the member of the consensus store on this host."""
+"""Adds, restarts and checks the etcd member on this host, and removes members that are no longer declared."""
 
 from __future__ import annotations
 
@@ -17,34 +17,34 @@ from pathlib import Path
 from typing import Any
 
 SETTINGS = Path("/etc/govcloud/etcd.json")
-# There from a first start until the member has served once.
+# The environment for a start without data. It exists until the member has served a read.
 FIRST_START = Path("/var/lib/govcloud/etcd-first-start")
 TLS = Path("/etc/govcloud/tls")
-# What etcd reads when it starts, and a digest of that from when it last did: a play may die between the two.
-READ = (
+# The files that etcd reads at start. Their digest is recorded after each start, as a play may die before the restart.
+CONFIG_FILES = (
     SETTINGS,
     Path("/etc/govcloud/etcd-ca.crt"),
     Path("/etc/default/etcd"),
     Path("/etc/systemd/system/etcd.service.d/govcloud.conf"),
 )
-RUNS_WITH = Path("/var/lib/govcloud/etcd-runs-with")
+CONFIG_DIGEST_FILE = Path("/var/lib/govcloud/etcd-runs-with")
 CALL_SECONDS = 3.0
 ELECTION_SECONDS = 5.0
-# The store refuses a change of members for some seconds after the last one.
+# etcd refuses a membership change for a few seconds after the previous one.
 PAUSE_SECONDS = 1.0
 
 
 class Refused(Exception):
-    """The member must not start or restart now; the text says why and what to do."""
+    """The member must not start or restart now; the message says why and what to do."""
 
 
-class Unanswered(Exception):
-    """A member gave no answer, or an error."""
+class NoResponse(Exception):
+    """A member did not answer, or answered with an error."""
 
 
 @dataclass(frozen=True)
 class Member:
-    """A member as declared."""
+    """An etcd member as declared in the topology."""
 
     name: str
     address: str
@@ -52,7 +52,7 @@ class Member:
 
 @dataclass(frozen=True)
 class Settings:
-    """What the play says of this member and its cluster."""
+    """The settings of this member and its cluster, as written by the play."""
 
     name: str
     cluster: str
@@ -64,10 +64,15 @@ class Settings:
     @classmethod
     def read(cls, path: Path = SETTINGS) -> Settings:
         """Return the settings in `path`."""
-        said = json.loads(path.read_text(encoding="utf-8"))
-        members = tuple(Member(m["name"], m["address"]) for m in said["members"])
+        fields = json.loads(path.read_text(encoding="utf-8"))
+        members = tuple(Member(m["name"], m["address"]) for m in fields["members"])
         return cls(
-            said["name"], said["cluster"], members, Path(said["data_dir"]), said["client_port"], said["peer_port"]
+            fields["name"],
+            fields["cluster"],
+            members,
+            Path(fields["data_dir"]),
+            fields["client_port"],
+            fields["peer_port"],
         )
 
     @property
@@ -80,9 +85,11 @@ class Settings:
 
     @property
     def has_data(self) -> bool:
-        """Tell whether this member holds what a cluster agreed; a first start that never served is no data."""
-        unborn = FIRST_START.exists() and FIRST_START.read_text(encoding="utf-8") == first("new")
-        return (self.data_dir / "member" / "wal").is_dir() and not unborn
+        """Return whether this member has cluster data. The WAL of a bootstrap that never served does not count."""
+        never_served = FIRST_START.exists() and FIRST_START.read_text(encoding="utf-8") == build_start_environment(
+            "new"
+        )
+        return (self.data_dir / "member" / "wal").is_dir() and not never_served
 
     def client(self, member: Member) -> str:
         return f"https://{member.address}:{self.client_port}"
@@ -92,86 +99,86 @@ class Settings:
 
 
 class Gateway:
-    """The store's JSON gateway, spoken to with the host's certificate."""
+    """A client for etcd's JSON gateway that authenticates with the host's certificate."""
 
     def __init__(self, context: ssl.SSLContext | None) -> None:
         self.context = context
 
     def call(self, url: str, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        """Return the answer to a POST of `body`; Unanswered when there is none within CALL_SECONDS."""
+        """POST `body` and return the response. Raises NoResponse on an error or after CALL_SECONDS."""
         address = f"{url}/v3/{path}"
-        asked = urllib.request.Request(address, json.dumps(body).encode(), method="POST")  # noqa: S310 (Settings makes https)
+        request = urllib.request.Request(address, json.dumps(body).encode(), method="POST")  # noqa: S310 (Settings makes https)
         try:
-            with urllib.request.urlopen(asked, timeout=CALL_SECONDS, context=self.context) as answer:  # noqa: S310 (as above)
-                return dict(json.load(answer))
+            with urllib.request.urlopen(request, timeout=CALL_SECONDS, context=self.context) as response:  # noqa: S310 (as above)
+                return dict(json.load(response))
         except urllib.error.HTTPError as error:
-            raise Unanswered(error.read().decode(errors="replace").strip()) from error
+            raise NoResponse(error.read().decode(errors="replace").strip()) from error
         except (OSError, ValueError) as error:
-            raise Unanswered(str(error)) from error
+            raise NoResponse(str(error)) from error
 
     def serves(self, url: str) -> bool:
-        """Tell whether the member at `url` answers a linearizable read, thus is part of a majority."""
+        """Return whether the member at `url` answers a linearizable read, which shows that it has quorum."""
         try:
             self.call(url, "kv/range", {"key": "AA=="})
-        except Unanswered:
+        except NoResponse:
             return False
         return True
 
 
 def context() -> ssl.SSLContext:
-    """Return TLS with the cloud's CA and this host's certificate."""
+    """Return a TLS context with the cloud's CA and this host's certificate."""
     made = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
     made.load_cert_chain(TLS / "host.crt", TLS / "host.key")
     return made
 
 
-def living(settings: Settings, gateway: Gateway) -> str | None:
-    """Return the URL of another member that is part of a majority, or None."""
+def find_healthy_member(settings: Settings, gateway: Gateway) -> str | None:
+    """Return the URL of another member that has quorum, or None."""
     return next((url for url in map(settings.client, settings.others) if gateway.serves(url)), None)
 
 
-def admit(settings: Settings, gateway: Gateway, empty: set[str], deadline: float) -> str:
-    """Let this member, which has no data, start: in a new cluster if all have none, else through the living ones.
+def admit_member(settings: Settings, gateway: Gateway, empty: set[str], deadline: float) -> str:
+    """Start this member without data: bootstrap a new cluster if all members are empty, otherwise join the others.
 
     Raises:
         Refused: other members may have data and no majority answers.
     """
     others = {m.name for m in settings.others}
     if others <= empty:
-        start("new")
-        note_settings()
+        start_without_data("new")
+        record_config_digest()
         return f"{settings.name}: first start of {settings.cluster}"
-    found = living(settings, gateway)
-    while found is None and time.time() < deadline:
+    url = find_healthy_member(settings, gateway)
+    while url is None and time.time() < deadline:
         time.sleep(PAUSE_SECONDS)
-        found = living(settings, gateway)
-    if found is None:
+        url = find_healthy_member(settings, gateway)
+    if url is None:
         raise Refused(
-            f"{settings.name} has no data, and {', '.join(sorted(others - empty))} may have: no majority "
-            f"of {settings.cluster} answers. Bring the other members up, then run this again (without --limit)"
+            f"{settings.name} has no data, but {', '.join(sorted(others - empty))} may have some, and no majority "
+            f"of {settings.cluster} answers. Start the other members, then run this again (without --limit)"
         )
-    start("existing", rejoin(settings, gateway, found, deadline))
-    prove(settings, gateway, deadline)
-    note_settings()
+    start_without_data("existing", rejoin(settings, gateway, url, deadline))
+    wait_until_serving(settings, gateway, deadline)
+    record_config_digest()
     return f"{settings.name}: joined {settings.cluster} again, its data comes from the others"
 
 
 def rejoin(settings: Settings, gateway: Gateway, url: str, deadline: float) -> str:
-    """Make the living members forget this member's lost data, and expect it anew; return who they are then, for etcd.
+    """Remove this member's old entry from the cluster and add it again; return the value of ETCD_INITIAL_CLUSTER.
 
-    Members that are declared as well but not admitted yet are not among them: etcd would not start.
+    Declared members that have not been added yet are left out, because etcd would not start with them.
     """
-    mine = settings.peer(settings.me)
+    peer_url = settings.peer(settings.me)
     while True:
         try:
             known = gateway.call(url, "cluster/member/list", {})["members"]
-            old = [m for m in known if m.get("name") == settings.name or mine in m.get("peerURLs", [])]
+            old = [m for m in known if m.get("name") == settings.name or peer_url in m.get("peerURLs", [])]
             for member in [m for m in old if m.get("name")]:
                 gateway.call(url, "cluster/member/remove", {"ID": member["ID"]})
             if not old or old[0].get("name"):
-                gateway.call(url, "cluster/member/add", {"peerURLs": [mine]})
+                gateway.call(url, "cluster/member/add", {"peerURLs": [peer_url]})
             known = gateway.call(url, "cluster/member/list", {})["members"]
-        except Unanswered as error:
+        except NoResponse as error:
             if time.time() > deadline:
                 raise Refused(f"{settings.name} could not be added to {settings.cluster} again: {error}") from error
             time.sleep(PAUSE_SECONDS)
@@ -180,42 +187,42 @@ def rejoin(settings: Settings, gateway: Gateway, url: str, deadline: float) -> s
             return ",".join(f"{named.get(u) or m.get('name') or m['ID']}={u}" for m in known for u in m["peerURLs"])
 
 
-def forget(settings: Settings, gateway: Gateway, deadline: float) -> str:
-    """Make the store forget members that are declared no more, one by one; each of them counts against its majority."""
+def remove_undeclared(settings: Settings, gateway: Gateway, deadline: float) -> str:
+    """Remove the members that are no longer declared, one at a time; each of them counts towards the quorum size."""
     names, peers = {m.name for m in settings.members}, {settings.peer(m) for m in settings.members}
-    gone: list[str] = []
+    removed: list[str] = []
     while True:
         try:
-            url = living(settings, gateway) or settings.client(settings.me)
+            url = find_healthy_member(settings, gateway) or settings.client(settings.me)
             known = gateway.call(url, "cluster/member/list", {})["members"]
             old = [m for m in known if m.get("name") not in names and not peers & set(m.get("peerURLs", []))]
             for member in old:
                 gateway.call(url, "cluster/member/remove", {"ID": member["ID"]})
-                gone.append(member.get("name") or member["ID"])
-        except Unanswered as error:
+                removed.append(member.get("name") or member["ID"])
+        except NoResponse as error:
             if time.time() > deadline:
-                raise Refused(f"{settings.cluster} cannot be asked for its members: {error}") from error
+                raise Refused(f"cannot list or remove members of {settings.cluster}: {error}") from error
             time.sleep(PAUSE_SECONDS)
         else:
-            return f"no longer members: {', '.join(gone)}" if gone else ""
+            return f"no longer members: {', '.join(removed)}" if removed else ""
 
 
-def start(state: str, members: str = "") -> None:
+def start_without_data(state: str, members: str = "") -> None:
     """Start without data, as a member of a `new` or an `existing` cluster of these members."""
     FIRST_START.parent.mkdir(exist_ok=True)
-    FIRST_START.write_text(first(state, members), encoding="utf-8")
-    system("daemon-reload")
-    system("enable", "etcd")
-    system("start", "--no-block", "etcd")
+    FIRST_START.write_text(build_start_environment(state, members), encoding="utf-8")
+    systemctl("daemon-reload")
+    systemctl("enable", "etcd")
+    systemctl("start", "--no-block", "etcd")
 
 
-def first(state: str, members: str = "") -> str:
-    """Return the environment of a first start; without members those of the settings count."""
+def build_start_environment(state: str, members: str = "") -> str:
+    """Return the environment for a start without data. If `members` is empty, the configured members apply."""
     return f"ETCD_INITIAL_CLUSTER_STATE={state}\n" + f"ETCD_INITIAL_CLUSTER={members}\n" * bool(members)
 
 
 def restart(settings: Settings, gateway: Gateway, deadline: float) -> str:
-    """Restart this member if the others are a majority without it; single members just restart."""
+    """Restart this member once the others have quorum without it. A single-member cluster restarts at once."""
     needed = min(len(settings.members) // 2 + 1, len(settings.others))
     # The member before this one may just have restarted, and an election may be under way.
     until = min(deadline, time.time() + ELECTION_SECONDS)
@@ -225,74 +232,78 @@ def restart(settings: Settings, gateway: Gateway, deadline: float) -> str:
         time.sleep(PAUSE_SECONDS)
     if serving < needed:
         raise Refused(
-            f"{settings.name} was not restarted: only {serving} of the {needed} others needed serve. Its new settings "
-            "wait; bring the other members up, then run the command again"
+            f"{settings.name} was not restarted: only {serving} of the {needed} other members needed are healthy. Its "
+            "new settings are pending: start the other members, then run the command again"
         )
-    system("daemon-reload")
-    system("restart", "--no-block", "etcd")
+    systemctl("daemon-reload")
+    systemctl("restart", "--no-block", "etcd")
     time.sleep(PAUSE_SECONDS)
-    said = prove(settings, gateway, deadline)
-    note_settings()
-    return said
+    message = wait_until_serving(settings, gateway, deadline)
+    record_config_digest()
+    return message
 
 
-def prove(settings: Settings, gateway: Gateway, deadline: float) -> str:
-    """Wait until this member answers a linearizable read; its token of a first start is used up then."""
+def wait_until_serving(settings: Settings, gateway: Gateway, deadline: float) -> str:
+    """Wait until this member answers a linearizable read, then remove the first-start file."""
     while not gateway.serves(settings.client(settings.me)):
         if time.time() > deadline:
-            raise Refused(f"{settings.name} does not serve: see 'journalctl -u etcd', and whether the others are up")
+            raise Refused(f"{settings.name} does not serve reads: see 'journalctl -u etcd' and check the other members")
         time.sleep(0.3)
     FIRST_START.unlink(missing_ok=True)
     return f"{settings.name} serves"
 
 
-def system(*words: str) -> None:
+def systemctl(*argv: str) -> None:
     """Run systemctl."""
-    subprocess.run(["systemctl", *words], check=True, timeout=60)
+    subprocess.run(["systemctl", *argv], check=True, timeout=60)
 
 
-def digest() -> str:
-    """Return a digest of what etcd reads when it starts."""
-    held = hashlib.sha256()
-    for path in READ:
-        held.update(hashlib.sha256(path.read_bytes() if path.exists() else b"").digest())
-    return held.hexdigest()
+def compute_config_digest() -> str:
+    """Return a digest of the files that etcd reads when it starts."""
+    hasher = hashlib.sha256()
+    for path in CONFIG_FILES:
+        hasher.update(hashlib.sha256(path.read_bytes() if path.exists() else b"").digest())
+    return hasher.hexdigest()
 
 
-def note_settings() -> None:
-    """Note that the member runs with the settings as they are now."""
-    RUNS_WITH.parent.mkdir(exist_ok=True)
-    RUNS_WITH.write_text(digest(), encoding="ascii")
+def record_config_digest() -> None:
+    """Record that the member runs with the current configuration files."""
+    CONFIG_DIGEST_FILE.parent.mkdir(exist_ok=True)
+    CONFIG_DIGEST_FILE.write_text(compute_config_digest(), encoding="ascii")
 
 
-def look(settings: Settings) -> str:
-    """Return what the play decides by, as JSON."""
-    renewed = not (RUNS_WITH.exists() and RUNS_WITH.read_text(encoding="ascii") == digest())
-    found = {"name": settings.name, "cluster": settings.cluster, "data": settings.has_data, "renewed": renewed}
-    return json.dumps(found)
+def describe_member(settings: Settings) -> str:
+    """Return as JSON whether this member has data and whether its configuration changed since it started."""
+    renewed = not (
+        CONFIG_DIGEST_FILE.exists() and CONFIG_DIGEST_FILE.read_text(encoding="ascii") == compute_config_digest()
+    )
+    state = {"name": settings.name, "cluster": settings.cluster, "data": settings.has_data, "renewed": renewed}
+    return json.dumps(state)
 
 
-def main(words: list[str] | None = None) -> int:
-    """Do one thing; 0 done, 2 refused."""
+def main(argv: list[str] | None = None) -> int:
+    """Run one subcommand. Return 0, or 2 if it was refused."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("verb", choices=("look", "forget", "admit", "restart", "prove"))
-    parser.add_argument("--empty", default="", help="members known to have no data, by comma")
+    parser.add_argument("--empty", default="", help="comma-separated members that are known to have no data")
     parser.add_argument("--wait", type=float, default=60.0, metavar="SECONDS")
-    told = parser.parse_args(words)
-    settings, deadline = Settings.read(), time.time() + told.wait
-    if told.verb == "look":
-        print(look(settings))
+    args = parser.parse_args(argv)
+    settings, deadline = Settings.read(), time.time() + args.wait
+    if args.verb == "look":
+        print(describe_member(settings))
         return 0
     gateway = Gateway(context())
     try:
-        if told.verb == "admit":
-            said = admit(settings, gateway, set(told.empty.split(",")) - {""}, deadline)
+        if args.verb == "admit":
+            message = admit_member(settings, gateway, set(args.empty.split(",")) - {""}, deadline)
         else:
-            said = {"forget": forget, "restart": restart, "prove": prove}[told.verb](settings, gateway, deadline)
+            message = {"forget": remove_undeclared, "restart": restart, "prove": wait_until_serving}[args.verb](
+                settings, gateway, deadline
+            )
     except Refused as why:
         print(why, file=sys.stderr)
         return 2
-    print(said)
+    print(message)
     return 0
 
 

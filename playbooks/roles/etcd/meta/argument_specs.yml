@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: A member of the consensus store
+    short_description: An etcd member
     options:
       etcd_name: {type: str, required: true, description: "Name of this member, unique in its cluster"}
       etcd_address: {type: str, required: true, description: Address of this member}
@@ -15,13 +15,13 @@ argument_specs:
           name: {type: str, required: true, description: Name of the member}
           address: {type: str, required: true, description: Address of the member}
       etcd_heartbeat_ms: {type: int, required: true, description: Interval of the leader's heartbeats}
-      etcd_election_ms: {type: int, required: true, description: Silence after which followers elect}
+      etcd_election_ms: {type: int, required: true, description: Election timeout}
       etcd_data_dir: {type: path, description: Where the member keeps its data}
       etcd_client_port: {type: int, description: Port for clients}
       etcd_peer_port: {type: int, description: Port for members}
       etcd_metrics_port: {type: int, description: Loopback port of health and metrics}
       etcd_compaction_retention: {type: str, description: Age of revisions that are dropped}
-      etcd_quota_bytes: {type: int, description: Size at which the store refuses writes}
+      etcd_quota_bytes: {type: int, description: Size at which etcd refuses writes}
       etcd_wait_seconds: {type: int, description: How long a member may take to answer}
-      etcd_ca: {type: str, description: The authorities that clients and peers are checked against}
+      etcd_ca: {type: str, description: The CAs that clients and peers are checked against}
       etcd_clients: {type: list, elements: str, description: Addresses of the hosts that may reach its ports}

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: govcloud
-  description: A member of the consensus store
+  description: An etcd member
   license: Apache-2.0
   min_ansible_version: "2.19"
   platforms:

@@ -8,7 +8,7 @@
       - etcd_election_ms >= 5 * etcd_heartbeat_ms
     fail_msg: >-
       etcd of {{ etcd_cluster }}: names and addresses of members must be unique, {{ etcd_name }} must be one of them,
-      and the election ({{ etcd_election_ms }} ms) at least five heartbeats ({{ etcd_heartbeat_ms }} ms)
+      and the election timeout ({{ etcd_election_ms }} ms) must be at least five heartbeats ({{ etcd_heartbeat_ms }} ms)
     quiet: true
 
 - name: Install etcd, write the tool and the settings
@@ -16,7 +16,7 @@
     packages: [etcd-server, etcd-client]
     files: "{{ etcd_files }}"
 
-- name: Look for data
+- name: Check whether the member has data
   govcloud_run:
     argv: [/usr/bin/python3, /usr/local/lib/govcloud/etcd_member.py, look]
   register: etcd_found
@@ -31,7 +31,7 @@
     no_block: true
   when: etcd_look.data
 
-- name: Forget the members that are declared no more
+- name: Remove the members that are no longer declared
   govcloud_run:
     argv: [/usr/bin/python3, /usr/local/lib/govcloud/etcd_member.py, forget, "--wait={{ etcd_wait_seconds }}"]
   register: etcd_forgotten
@@ -39,7 +39,7 @@
   changed_when: etcd_forgotten.stdout | trim | length > 0
   when: etcd_look.data and etcd_look.renewed
 
-- name: Admit the members without data
+- name: Add the members that have no data
   govcloud_run:
     argv:
       - /usr/bin/python3
@@ -62,7 +62,7 @@
   changed_when: true
   when: etcd_look.data and etcd_look.renewed
 
-- name: Prove that the member serves
+- name: Verify that the member answers reads
   govcloud_run:
     argv: [/usr/bin/python3, /usr/local/lib/govcloud/etcd_member.py, prove, "--wait={{ etcd_wait_seconds }}"]
   changed_when: false

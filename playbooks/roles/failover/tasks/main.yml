@@ -5,7 +5,7 @@
     serve: {govcloud-failover: "{{ failover_files | map(attribute='path') | list }}"}
   when: failover_clusters | length > 0
 
-- name: Stop the failover agent where no tier asks for it
+- name: Stop the failover agent if no tier needs it
   govcloud_host:
     retire: [govcloud-failover]
   register: failover_retired

@@ -1,4 +1,7 @@
-"""Tells HAProxy which server holds the lease of its cluster, one at a time; keeps to the last known holder."""
+"""Answers HAProxy's agent checks so that only the holder of Patroni's leader lease receives writes.
+
+While etcd does not answer, the last known holder keeps receiving them.
+"""
 
 from __future__ import annotations
 
@@ -22,18 +25,18 @@ from typing import Any
 TLS = Path("/etc/govcloud/tls")
 ROUTE = Path("/etc/govcloud/route")
 HAPROXY = "/run/haproxy/admin.sock"
-READY, AWAY = "ready up", "maint"
+READY, MAINTENANCE = "ready up", "maint"
 CITY = "city"
 OUTAGE_SECONDS = 3.0
 
 
-class Unanswered(Exception):
-    """An etcd member did not say who holds the lease."""
+class NoResponse(Exception):
+    """An etcd member did not answer a read of the lease."""
 
 
 @dataclass(frozen=True)
-class Scope:
-    """A Patroni cluster: its nodes, and the addresses of its consensus store."""
+class PatroniCluster:
+    """A Patroni cluster: its nodes and the addresses of its etcd members."""
 
     name: str
     nodes: frozenset[str]
@@ -42,24 +45,26 @@ class Scope:
 
 @dataclass(frozen=True)
 class Service:
-    """A database service: the city's cluster, and the standby clusters that can take its place."""
+    """A database service: its cluster in the active sites (`city`), and the standby clusters that can take over."""
 
     name: str
-    city: Scope
-    others: tuple[Scope, ...]
+    city: PatroniCluster
+    others: tuple[PatroniCluster, ...]
 
     @classmethod
-    def of(cls, said: dict[str, Any]) -> Service:
+    def of(cls, settings: dict[str, Any]) -> Service:
         """Return a service from the role's variables."""
-        city = Scope(said["city_scope"], frozenset(n["name"] for n in said["city"]), _addresses(said["city_etcd"]))
-        others = (Scope(d["scope"], frozenset([d["name"]]), _addresses(d["etcd"])) for d in said["dr"])
-        return cls(said["service"], city, tuple(others))
+        city = PatroniCluster(
+            settings["city_scope"], frozenset(n["name"] for n in settings["city"]), _addresses(settings["city_etcd"])
+        )
+        others = (PatroniCluster(d["scope"], frozenset([d["name"]]), _addresses(d["etcd"])) for d in settings["dr"])
+        return cls(settings["service"], city, tuple(others))
 
     @property
-    def scopes(self) -> tuple[Scope, ...]:
+    def scopes(self) -> tuple[PatroniCluster, ...]:
         return (self.city, *self.others)
 
-    def routed(self, route: str) -> Scope | None:
+    def routed(self, route: str) -> PatroniCluster | None:
         """Return the cluster that `route` names: `city`, `dr` (the first standby cluster) or a cluster's name."""
         if route == "dr":
             return next(iter(self.others), None)
@@ -71,7 +76,7 @@ def _addresses(members: list[dict[str, Any]]) -> tuple[str, ...]:
 
 
 @dataclass(frozen=True)
-class Reading:
+class LeaseReading:
     """One linearizable read of a lease: its holder, etcd's revision, and when the request was sent."""
 
     holder: str | None
@@ -86,7 +91,7 @@ class Member:
         self.scope, self.address, self._connect = scope, address, connect
         self._connection: http.client.HTTPConnection | None = None
 
-    def read_lease(self) -> Reading:
+    def read_lease(self) -> LeaseReading:
         """Return the lease as a quorum confirms it. Raises Unanswered."""
         try:
             return self._request()
@@ -94,9 +99,9 @@ class Member:
             if self._connection is not None:
                 self._connection.close()
                 self._connection = None
-            raise Unanswered(self.address) from error
+            raise NoResponse(self.address) from error
 
-    def _request(self) -> Reading:
+    def _request(self) -> LeaseReading:
         if self._connection is None:
             self._connection = self._connect(self.address)
         key = base64.b64encode(f"/service/{self.scope}/leader".encode()).decode()
@@ -108,7 +113,7 @@ class Member:
             raise ValueError(text)
         body = json.loads(text)
         holder = base64.b64decode(body["kvs"][0]["value"]).decode() if body.get("kvs") else None
-        return Reading(holder, int(body["header"]["revision"]), sent)
+        return LeaseReading(holder, int(body["header"]["revision"]), sent)
 
 
 class Lease:
@@ -131,11 +136,11 @@ class Lease:
             if member.address == self._preferred or self._is_overdue():
                 try:
                     self.accept(member.address, member.read_lease())
-                except Unanswered:
+                except NoResponse:
                     self._report_outage()
             stop.wait(self.interval)
 
-    def accept(self, address: str, reading: Reading) -> None:
+    def accept(self, address: str, reading: LeaseReading) -> None:
         """Publish a reading unless a concurrent request has returned a newer one."""
         with self._lock:
             # A request sent after the last answer is newer whatever its revision: etcd may have been rebuilt.
@@ -159,8 +164,11 @@ class Lease:
 
 
 @dataclass
-class Board:
-    """What is known of the leases, and what HAProxy was told: none is ready before all others were told to go."""
+class RoutingTable:
+    """The known lease holders and the replies sent to HAProxy.
+
+    A server is reported ready only after all others were put into maintenance, so two never receive writes at once.
+    """
 
     services: tuple[Service, ...]
     route: Callable[[], str]
@@ -170,17 +178,17 @@ class Board:
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def note(self, scope: str, holder: str | None) -> bool:
-        """Keep who holds the lease of a cluster; tell whether that is new."""
+        """Record the lease holder of a cluster and return whether it changed."""
         with self._lock:
             new = scope not in self.holders or self.holders[scope] != holder
             self.holders[scope] = holder
             return new
 
     def reply(self, service_name: str, server: str) -> str:
-        """Return what HAProxy is told of a server: ready, or in maintenance."""
+        """Return the agent-check reply for a server: ready, or in maintenance."""
         service = next((s for s in self.services if s.name == service_name), None)
         if service is None:
-            return AWAY
+            return MAINTENANCE
         scope = service.routed(self.route())
         with self._lock:
             holder = self.holders.get(scope.name) if scope else None
@@ -188,19 +196,19 @@ class Board:
             if self._ready.get(service_name) != chosen:
                 self._ready[service_name], self._gone[service_name] = chosen, set()
             if server != chosen:
-                return AWAY
+                return MAINTENANCE
             others = frozenset().union(*(s.nodes for s in service.scopes)) - {server}
-            return READY if others <= self._gone[service_name] else AWAY
+            return READY if others <= self._gone[service_name] else MAINTENANCE
 
     def delivered(self, service_name: str, server: str) -> None:
-        """Keep that HAProxy has been told to let a server go, unless it holds the lease by now."""
+        """Record that HAProxy was told to put a server into maintenance, unless it holds the lease by now."""
         with self._lock:
             if self._ready.get(service_name) != server:
                 self._gone.setdefault(service_name, set()).add(server)
 
 
-class Route:
-    """The file that says which cluster serves; unreadable, the last word counts, and at first the city."""
+class RouteFile:
+    """Reads the file that names the serving cluster. If it is unreadable, the last value applies, initially `city`."""
 
     def __init__(self, path: Path = ROUTE) -> None:
         self.path, self.last = path, CITY
@@ -211,8 +219,8 @@ class Route:
         return self.last
 
 
-class Memory:
-    """The last known holders on disk, for an agent that restarts while no store answers."""
+class HolderCache:
+    """The last known lease holders on disk, for an agent that restarts while etcd does not answer."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -226,17 +234,17 @@ class Memory:
         return found if isinstance(found, dict) else {}
 
     def save(self, holders: dict[str, str | None]) -> None:
-        """Keep the holders; a full disk costs the memory, not the service."""
+        """Save the holders. A write error, such as a full disk, is only logged."""
         fresh = self.path.with_suffix(".new")
         try:
             fresh.write_text(json.dumps(holders), encoding="utf-8")
             fresh.replace(self.path)
         except OSError as error:
-            print(f"could not keep the holders: {error}")
+            print(f"cannot save the lease holders: {error}")
 
 
-def answerer(board: Board) -> type[socketserver.StreamRequestHandler]:
-    """Return the handler of HAProxy's questions: a line `service server`, answered by a line."""
+def build_check_handler(table: RoutingTable) -> type[socketserver.StreamRequestHandler]:
+    """Return the handler of HAProxy's agent checks, which reads a line `service server` and replies with one line."""
 
     class Answer(socketserver.StreamRequestHandler):
         timeout = 1.0
@@ -244,86 +252,87 @@ def answerer(board: Board) -> type[socketserver.StreamRequestHandler]:
         def handle(self) -> None:
             try:
                 service, server = self.rfile.readline(512).decode(errors="replace").split()
-                told = board.reply(service, server)
-                self.wfile.write(f"{told}\n".encode())
-                if told == AWAY:
-                    board.delivered(service, server)
+                reply = table.reply(service, server)
+                self.wfile.write(f"{reply}\n".encode())
+                if reply == MAINTENANCE:
+                    table.delivered(service, server)
             except (OSError, ValueError):
-                return  # it hung up, or was no HAProxy: it asks again
+                return  # the client hung up or was not HAProxy; HAProxy repeats its check
 
     return Answer
 
 
-def dial(address: str, seconds: float) -> http.client.HTTPConnection:
-    """Return a connection to a member of a store, with the host's certificate."""
+def connect_to_etcd(address: str, seconds: float) -> http.client.HTTPConnection:
+    """Return a connection to an etcd member, authenticated with the host's certificate."""
     context = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
     context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
     return http.client.HTTPSConnection(address, 2379, timeout=seconds, context=context)
 
 
-def serve(said: dict[str, Any]) -> None:
-    """Follow all leases and answer HAProxy, for ever."""
-    services = tuple(Service.of(s) for s in said["clusters"])
-    memory = Memory(Path(os.environ["STATE_DIRECTORY"]) / "holders.json")
-    board = Board(services, Route(), memory.load())
+def serve(settings: dict[str, Any]) -> None:
+    """Follow all leases and answer HAProxy until the process is stopped."""
+    services = tuple(Service.of(s) for s in settings["clusters"])
+    cache = HolderCache(Path(os.environ["STATE_DIRECTORY"]) / "holders.json")
+    table = RoutingTable(services, RouteFile(), cache.load())
     saving = threading.Lock()
 
     def publish(scope: str, holder: str | None) -> None:
-        if board.note(scope, holder):
+        if table.note(scope, holder):
             print(f"{scope}: held by {holder or 'nobody'}")
             with saving:
-                memory.save(dict(board.holders))
+                cache.save(dict(table.holders))
 
     for scope in {scope for service in services for scope in service.scopes}:
-        lease = Lease(scope.name, said["interval_seconds"], publish)
+        lease = Lease(scope.name, settings["interval_seconds"], publish)
         for address in scope.etcd:
-            member = Member(scope.name, address, lambda address: dial(address, said["ask_seconds"]))
+            member = Member(scope.name, address, lambda address: connect_to_etcd(address, settings["ask_seconds"]))
             threading.Thread(target=lease.follow, args=(member, threading.Event()), daemon=True).start()
     socketserver.TCPServer.request_queue_size = socket.SOMAXCONN
     socketserver.TCPServer.allow_reuse_address = True
-    with socketserver.ThreadingTCPServer(("127.0.0.1", said["port"]), answerer(board)) as server:
+    with socketserver.ThreadingTCPServer(("127.0.0.1", settings["port"]), build_check_handler(table)) as server:
         server.daemon_threads = True
         server.serve_forever()
 
 
-def ways(service: str, status: str) -> list[str]:
+def list_write_servers(service: str, status: str) -> list[str]:
     """Return the servers that HAProxy's `show stat` says are open for writing."""
     rows = (line.split(",") for line in status.splitlines())
     return [row[1] for row in rows if row[0] == f"{service}-write" and row[1] != "BACKEND" and row[17:18] == ["UP"]]
 
 
-def prove(said: dict[str, Any], deadline: float) -> int:
-    """Wait until each service has one way to write; print it."""
-    for service in [s["service"] for s in said["clusters"]]:
-        while len(found := ways(service, _status())) != 1:
+def verify_write_routes(settings: dict[str, Any], deadline: float) -> int:
+    """Wait until each service has exactly one server for writes, and print it. Return 2 at the deadline."""
+    for service in [s["service"] for s in settings["clusters"]]:
+        while len(servers := list_write_servers(service, _read_haproxy_stats())) != 1:
             if time.time() > deadline:
                 print(
-                    f"{service}: {len(found)} servers are open for writing, one must be: see port 7000", file=sys.stderr
+                    f"{service}: {len(servers)} servers are open for writing, one must be: see port 7000",
+                    file=sys.stderr,
                 )
                 return 2
             time.sleep(0.5)
-        print(f"{service}: {found[0]}")
+        print(f"{service}: {servers[0]}")
     return 0
 
 
-def _status() -> str:
-    with socket.socket(socket.AF_UNIX) as line:
-        line.settimeout(5)
-        line.connect(HAPROXY)
-        line.sendall(b"show stat\n")
-        return b"".join(iter(lambda: line.recv(65536), b"")).decode()
+def _read_haproxy_stats() -> str:
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(5)
+        connection.connect(HAPROXY)
+        connection.sendall(b"show stat\n")
+        return b"".join(iter(lambda: connection.recv(65536), b"")).decode()
 
 
 def main() -> int:
-    """Serve, or prove."""
+    """Run the agent or, with --prove, verify HAProxy's write routes."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("settings", type=Path)
     parser.add_argument("--prove", type=float, metavar="SECONDS")
-    told = parser.parse_args()
-    said = json.loads(told.settings.read_text(encoding="utf-8"))
-    if told.prove is not None:
-        return prove(said, time.time() + told.prove)
-    serve(said)
+    args = parser.parse_args()
+    settings = json.loads(args.settings.read_text(encoding="utf-8"))
+    if args.prove is not None:
+        return verify_write_routes(settings, time.time() + args.prove)
+    serve(settings)
     return 0
 
 

@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: The site's way to the databases
+    short_description: The site's database proxy
     options:
       haproxy_site: {type: str, required: true, description: Site of this host}
       haproxy_address: {type: str, required: true, description: Address that clients connect to}
@@ -19,13 +19,13 @@ argument_specs:
           pool_clients: {type: int, description: Clients that the pooler accepts}
           city_scope: {type: str, required: true, description: Cluster of the active sites}
           city: {type: list, elements: dict, required: true, description: "Its nodes: name, address, site"}
-          city_etcd: {type: list, elements: dict, required: true, description: "Its consensus store: name and address of each member"}
+          city_etcd: {type: list, elements: dict, required: true, description: "Its etcd: name and address of each member"}
           dr: {type: list, elements: dict, required: true, description: "Standby clusters: scope, name, address, site, etcd"}
       haproxy_stats_port: {type: int, description: Port of the status page}
       haproxy_management: {type: list, elements: str, description: Networks that may see the status page}
       haproxy_agent_port: {type: int, description: Loopback port of the lease agent}
-      haproxy_agent_interval_ms: {type: int, description: How often the agent asks and is asked}
-      haproxy_lease_seconds: {type: float, description: How long one member of the store may take to answer}
+      haproxy_agent_interval_ms: {type: int, description: Interval of lease reads and agent checks}
+      haproxy_lease_seconds: {type: float, description: How long an etcd member may take to answer}
       haproxy_maxconn: {type: int, description: Connections at a time}
       haproxy_spare_connections: {type: int, description: Connections that a port admits beyond the limit of its servers}
       haproxy_pooler_port: {type: int, description: Port of PgBouncer on the database hosts}
@@ -33,4 +33,4 @@ argument_specs:
       haproxy_idle: {type: str, description: How long a connection may be silent}
       haproxy_rest_port: {type: int, description: Port of Patroni's REST interface}
       haproxy_postgresql_port: {type: int, description: Port of PostgreSQL}
-      haproxy_wait_seconds: {type: int, description: How long the way to the primary may take to open}
+      haproxy_wait_seconds: {type: int, description: How long to wait for a route to the primary}

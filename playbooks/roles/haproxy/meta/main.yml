@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: govcloud
-  description: The site's way to the databases
+  description: The site's database proxy
   license: Apache-2.0
   min_ansible_version: "2.19"
   platforms:

@@ -1,6 +1,6 @@
 ---
 haproxy_files:
-  # The city serves, where nothing else is said.
+  # By default, traffic is routed to the cluster in the active sites.
   - {path: /etc/govcloud/route, content: "city\n", once: true}
   - path: /usr/local/lib/govcloud/lease_agent.py
     mode: "0755"

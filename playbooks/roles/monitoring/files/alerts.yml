@@ -1,5 +1,5 @@
 ---
-# The label `rule` names the rule of `govcloud status` that an alert stands for.
+# The label `rule` names the rule of `govcloud status` that corresponds to the alert.
 groups:
   - name: databases
     rules:
@@ -25,7 +25,7 @@ groups:
         labels: {rule: S02, severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no synchronous standby"
-          summary_zh: "{{ $labels.instance }} 没有同步副本"
+          summary_zh: "{{ $labels.instance }} 没有同步备库"
       - alert: DatabaseDown
         expr: max by (service, site, instance) (up{job=~"patroni|postgresql"} == 0 or patroni_postgres_running == 0 or pg_up == 0)
         for: 30s
@@ -46,7 +46,7 @@ groups:
         labels: {rule: S04, severity: warning}
         annotations:
           summary: "{{ $labels.instance }} receives no WAL"
-          summary_zh: "{{ $labels.instance }} 没有收到日志"
+          summary_zh: "{{ $labels.instance }} 没有收到 WAL"
       - alert: TimelinesDiffer
         expr: max by (service, cluster) (patroni_postgres_timeline) != min by (service, cluster) (patroni_postgres_timeline > 0)
         for: 1m
@@ -90,13 +90,13 @@ groups:
         expr: govcloud_pg_weak_commit_settings{sync="city"} > 0
         labels: {rule: S08, severity: critical}
         annotations:
-          summary: "Commits on {{ $labels.instance }} wait for no standby. govcloud status names the setting"
-          summary_zh: "{{ $labels.instance }} 的提交不等待副本。govcloud status 会指出相应设置"
+          summary: "Commits on {{ $labels.instance }} do not wait for a standby. govcloud status shows the responsible setting"
+          summary_zh: "{{ $labels.instance }} 的提交不等待备库。govcloud status 会指出相应设置"
       - alert: FsyncOff
         expr: govcloud_pg_fsync == 0
         labels: {rule: S08, severity: critical}
         annotations:
-          summary: "Commits on {{ $labels.instance }} wait for no disk, as fsync is off"
+          summary: "Commits on {{ $labels.instance }} are not flushed to disk, because fsync is off"
           summary_zh: "{{ $labels.instance }} 已关闭 fsync，提交不落盘"
       - alert: CommitSettingsUnknown
         expr: pg_up == 1 unless on (instance) govcloud_pg_weak_commit_settings
@@ -110,19 +110,19 @@ groups:
         labels: {rule: S09, severity: warning}
         annotations:
           summary: "WAL on {{ $labels.instance }} has waited five minutes to be archived"
-          summary_zh: "{{ $labels.instance }} 的日志等待归档已超过五分钟"
+          summary_zh: "{{ $labels.instance }} 的 WAL 等待归档已超过五分钟"
       - alert: ArchiveCommandChanged
         expr: govcloud_pg_archives_to_backups == 0 and on (instance) up{job="patroni", stanza!=""}
         labels: {rule: S09, severity: critical}
         annotations:
-          summary: "The archive_command of {{ $labels.instance }} does not lead to the backups"
+          summary: "The archive_command of {{ $labels.instance }} does not archive to the backup repositories"
           summary_zh: "{{ $labels.instance }} 的 archive_command 不指向备份库"
       - alert: SlotLosesWal
         expr: govcloud_pg_endangered_slots > 0
         labels: {rule: S10, severity: critical}
         annotations:
           summary: "{{ $labels.instance }} no longer keeps WAL that a replica needs"
-          summary_zh: "{{ $labels.instance }} 不再保留副本所需的日志"
+          summary_zh: "{{ $labels.instance }} 不再保留副本所需的 WAL"
       - alert: DiskNearlyFull
         expr: node_filesystem_avail_bytes{mountpoint=~"/|/var/lib/.+|/srv.*", fstype!="tmpfs"} < clamp_min(node_filesystem_size_bytes / 20, 2^29)
         for: 30s
@@ -143,7 +143,7 @@ groups:
         labels: {rule: S09, severity: warning}
         annotations:
           summary: "WAL of {{ $labels.instance }} has not reached {{ $labels.repository }} for five minutes"
-          summary_zh: "{{ $labels.instance }} 的日志已五分钟未送达 {{ $labels.repository }}"
+          summary_zh: "{{ $labels.instance }} 的 WAL 已五分钟未送达 {{ $labels.repository }}"
       - alert: ConnectionsNearlyUsed
         expr: govcloud_pg_connections / govcloud_pg_max_connections > 0.9
         labels: {rule: S16, severity: warning}
@@ -179,7 +179,7 @@ groups:
         for: 30s
         labels: {rule: S12, severity: warning}
         annotations:
-          summary: "{{ $labels.cluster }} stops if one more member is lost"
+          summary: "{{ $labels.cluster }} loses quorum if one more member fails"
           summary_zh: "{{ $labels.cluster }} 再失去一个成员即停止"
       - alert: EtcdMemberDown
         expr: up{job="etcd"} == 0 or etcd_server_has_leader == 0
@@ -192,7 +192,7 @@ groups:
         expr: max by (service, cluster) (probe_failed_due_to_regex{job="etcd-alarms"}) == 1
         labels: {rule: S14, severity: critical}
         annotations:
-          summary: "{{ $labels.cluster }} takes no writes (NOSPACE or CORRUPT), so no database can fail over. See govcloud status"
+          summary: "{{ $labels.cluster }} accepts no writes (NOSPACE or CORRUPT), so no database can fail over. See govcloud status"
           summary_zh: "{{ $labels.cluster }} 拒绝写入（NOSPACE 或 CORRUPT），数据库无法切换。请查看 govcloud status"
       - alert: EtcdNearlyFull
         expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
@@ -207,7 +207,7 @@ groups:
         for: 30s
         labels: {rule: S21, severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} gives no address for {{ $labels.name }}"
+          summary: "{{ $labels.instance }} returns no address for {{ $labels.name }}"
           summary_zh: "{{ $labels.instance }} 未返回 {{ $labels.name }} 的地址"
       - alert: NameLeadsToUnready
         expr: probe_success{job="dns-answer"} == 1 and on (server) probe_http_status_code{job="app"} != 200
@@ -235,7 +235,7 @@ groups:
         for: 30s
         labels: {rule: S25, severity: critical}
         annotations:
-          summary: "{{ $labels.proxy }} leads to more than one server"
+          summary: "{{ $labels.proxy }} routes writes to more than one server"
           summary_zh: "{{ $labels.proxy }} 指向不止一台服务器"
       - alert: ProxyLeadsToReplica
         expr: >-
@@ -262,8 +262,8 @@ groups:
         for: 5m
         labels: {rule: S51, severity: critical}
         annotations:
-          summary: "No full backup with WAL is known of {{ $labels.stanza }}"
-          summary_zh: "未发现 {{ $labels.stanza }} 的全量备份及日志"
+          summary: "{{ $labels.stanza }} has no known full backup with archived WAL"
+          summary_zh: "未发现 {{ $labels.stanza }} 的全量备份及 WAL"
       - alert: BackupOld
         expr: >-
           max by (service, stanza) (patroni_primary{stanza!=""}) == 1 and on (stanza) (
@@ -313,9 +313,9 @@ groups:
           and on (stanza) time() - govcloud_backup_timestamp_seconds{kind="full"} > 2 * 86400
         labels: {rule: S52, severity: warning}
         annotations:
-          summary: "{{ $labels.stanza }} has had no full backup for 2 days, and its tier asks for one each day"
+          summary: "{{ $labels.stanza }} has had no full backup for 2 days, and its tier requires one each day"
           summary_zh: "{{ $labels.stanza }} 已 2 天没有全量备份，而其等级要求每天一次"
-  # A monitoring server that was away has older results than the others: the newest counts.
+  # A monitoring server that was down has older results than the others, so the newest result is used.
   - name: drills
     rules:
       - alert: DrillNotPassed
@@ -336,7 +336,7 @@ groups:
         expr: time() - max by (database) (govcloud_restore_rehearsal_timestamp_seconds) > 35 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "No restore of {{ $labels.database }} was rehearsed for 35 days. Look at its timer"
+          summary: "No restore of {{ $labels.database }} was rehearsed for 35 days. Check its timer"
           summary_zh: "{{ $labels.database }} 已 35 天没有恢复演练。请检查其定时器"
   - name: hosts
     rules:
@@ -352,7 +352,7 @@ groups:
         for: 15s
         labels: {rule: S61, severity: critical}
         annotations:
-          summary: "{{ $labels.site }} does not reach {{ $labels.to }}"
+          summary: "{{ $labels.site }} cannot reach {{ $labels.to }}"
           summary_zh: "{{ $labels.site }} 无法连通 {{ $labels.to }}"
       - alert: LinkSlow
         expr: min by (site, to) (govcloud_round_trip_seconds) > 1.5 * max by (site, to) (govcloud_declared_round_trip_seconds) + 0.001
@@ -388,7 +388,7 @@ groups:
         for: 15s
         labels: {rule: S74, severity: warning}
         annotations:
-          summary: "No time server sets the clock of {{ $labels.instance }}"
+          summary: "{{ $labels.instance }} is not synchronised with a time server"
           summary_zh: "没有时间服务器为 {{ $labels.instance }} 校时"
   - name: objects
     rules:
@@ -397,7 +397,7 @@ groups:
         for: 30s
         labels: {rule: S53, severity: warning}
         annotations:
-          summary: "The object store on {{ $labels.instance }} is down or does not reach another server"
+          summary: "The object store on {{ $labels.instance }} is down or cannot reach another server"
           summary_zh: "{{ $labels.instance }} 上的对象存储已停止或无法连接其他服务器"
       - alert: ObjectsLackCopies
         expr: govcloud_objects_in_sync == 0
@@ -410,13 +410,13 @@ groups:
         expr: govcloud_objects_free_bytes < 2^24
         labels: {rule: S55, severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no new objects. Raise volume_gb"
+          summary: "{{ $labels.instance }} accepts no new objects. Raise volume_gb"
           summary_zh: "{{ $labels.instance }} 不再接收新对象。请调大 volume_gb"
       - alert: ObjectsWrittenAlone
         expr: govcloud_objects_alone == 1
         labels: {rule: S56, severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} acknowledges objects with one copy"
+          summary: "{{ $labels.instance }} acknowledges writes with only one replica"
           summary_zh: "{{ $labels.instance }} 仅凭一份副本即确认写入"
   - name: monitoring
     rules:

@@ -11,7 +11,7 @@
       - {path: /var/lib/govcloud-log-receiver, mode: "0700"}
     files: "{{ monitoring_files }}"
 
-- name: Start or restart them, one server at a time
+- name: Start or restart the monitoring services, one server at a time
   govcloud_host:
     serve:
       prometheus-blackbox-exporter: [/etc/prometheus/blackbox.yml, /etc/systemd/system/prometheus-blackbox-exporter.service.d]

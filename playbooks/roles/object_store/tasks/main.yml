@@ -1,5 +1,5 @@
 ---
-- name: Install the store's program and settings
+- name: Install the object store's program and settings
   govcloud_host:
     packages: [haproxy, python3-venv, rsync]
     files: "{{ object_store_account_files + object_store_program_files + object_store_server_files + object_store_files }}"
@@ -9,13 +9,13 @@
     argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/object-store, object_store]
   register: object_store_libraries
   changed_when: "'changed' in object_store_libraries.stdout"
-- name: Serve, one server at a time
+- name: Start or restart the object store, one server at a time
   govcloud_host:
     folders: "{{ object_store_folders }}"
     serve: "{{ object_store_units }}"
   throttle: 1
 # Objects and backups share the volume, so both stop for the last copy. The next play starts the backup timers again.
-- name: Take objects and backups from the root disk to the volume
+- name: Move objects and backups from the root disk to the volume
   govcloud_run:
     job: data-disk
     argv:

@@ -7,7 +7,7 @@ patroni_parameters: {}
 patroni_cluster_parameters: {}
 # Empty: no connection pooler.
 patroni_pooler: {}
-# A crashed primary gives way to its synchronous standby at once: recovery in place has no bound in time.
+# A crashed primary fails over to its synchronous standby at once, because crash recovery can take any time.
 patroni_primary_start_timeout: "{{ 0 if patroni_synchronous else 300 }}"
 # A synchronous standby has every acknowledged write however far it lags on vacuum or open transactions, so it has no limit (2^62).
 patroni_maximum_lag_bytes: "{{ 4611686018427387904 if patroni_synchronous else 1048576 }}"
@@ -15,13 +15,13 @@ patroni_archives: []
 patroni_member_slots_ttl: 35d
 # Only until patroni_catchup.py has sized it by the free disk.
 patroni_slot_keep: 8GB
-# Small by choice: pg_rewind copies all WAL of its source. Slots hold what absent copies need.
+# Deliberately small, because pg_rewind copies all WAL of its source. Slots retain what absent replicas need.
 patroni_wal_keep: 512MB
 # Empty: nothing is archived.
 patroni_archive_command: ""
-# Empty by choice: a standby asks it also while it is promoted, and a dark archive would delay that. Must not end with 127.
+# Deliberately empty: an unreachable archive would delay a promotion, which also runs it. Must not exit with 127.
 patroni_restore_command: ""
 patroni_archive_timeout: 60
-# Without progress: a base backup, a rewind or WAL replay may take any time.
+# The timeout without progress; a base backup, a rewind or WAL replay may take any time in total.
 patroni_wait_seconds: 180
 patroni_end_sessions: ""

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Starts Patroni; after a boot only once it is known that nobody took over while this host was off.
+"""Starts Patroni. After a boot, it first makes sure that no other cluster took over while this host was off.
 
-A database that leads beside the one that took over acknowledges writes that are lost later.
+A former primary that started beside the new one would acknowledge writes that are lost later (split-brain).
 """
 
 from __future__ import annotations
@@ -20,19 +20,21 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from patroni_rest import ASK_SECONDS, DATA, ask, tls
+from patroni_rest import DATA, READ_TIMEOUT_S, create_tls_context, fetch_json
 
-REST_PORT, STORE_PORT = 8008, 2379
-STARTED = Path("/run/patroni/started")
-"""Gone after a boot. Who knows that nobody took over touches it: this host starts then."""
-UNHEARD = f"not all who may have taken over answer. Nobody did? Let this one start: touch {STARTED}"
+REST_PORT, ETCD_PORT = 8008, 2379
+STARTED_MARKER = Path("/run/patroni/started")
+"""Marker that skips the check; a reboot removes it. An operator who knows that there was no takeover may create it."""
+TAKEOVER_UNKNOWN = (
+    f"cannot rule out a takeover, because some hosts do not answer. If there was none, run: touch {STARTED_MARKER}"
+)
 PAUSE_SECONDS = 2.0
 RUNNING = ("running", "streaming")
 
 
 @dataclass(frozen=True)
-class Cluster:
-    """Addresses: of its other nodes, of its consensus store, and of nodes of other clusters, which may take over."""
+class ClusterAddresses:
+    """A Patroni cluster: the addresses of its other nodes, its etcd members, and the nodes of its standby clusters."""
 
     scope: str
     peers: list[str]
@@ -40,40 +42,46 @@ class Cluster:
     others: list[str]
 
 
-def waits_for(cluster: Cluster) -> str:
+def find_start_blocker(cluster: ClusterAddresses) -> str:
     """Return why this node must not start yet; empty when it may."""
-    if any(rest(peer, "patroni").get("state") in RUNNING for peer in cluster.peers):
+    if any(query_patroni(peer, "patroni").get("state") in RUNNING for peer in cluster.peers):
         return ""
-    member = next((member for member in cluster.store if store(member, "cluster/member/list", {}).get("members")), None)
+    member = next(
+        (member for member in cluster.store if query_etcd(member, "cluster/member/list", {}).get("members")), None
+    )
     if member is None:
-        return "its consensus store does not answer"
-    if follows(cluster, member) or is_forced(cluster, member):
+        return "etcd does not answer"
+    if is_standby_cluster(cluster, member) or is_etcd_forced(cluster, member):
         return ""
-    told = {other: said for other in cluster.others if (said := rest(other, "config"))}
-    if any(not said.get("standby_cluster") for said in told.values()):
-        return f"another cluster took over from {cluster.scope}: `govcloud recover` leads home"
-    return "" if told and (all(map(is_there, cluster.peers)) or any(map(ran_on, told))) else UNHEARD
+    configs = {other: config for other in cluster.others if (config := query_patroni(other, "config"))}
+    if any(not config.get("standby_cluster") for config in configs.values()):
+        return f"another cluster took over from {cluster.scope}: run `govcloud recover` to fail back"
+    return (
+        ""
+        if configs and (all(map(is_reachable, cluster.peers)) or any(map(has_kept_running, configs)))
+        else TAKEOVER_UNKNOWN
+    )
 
 
-def follows(cluster: Cluster, member: str) -> bool:
-    """Tell whether the settings of this cluster say that it follows another one."""
+def is_standby_cluster(cluster: ClusterAddresses, member: str) -> bool:
+    """Return whether this cluster is configured as a standby cluster."""
     key = base64.b64encode(f"/service/{cluster.scope}/config".encode()).decode()
-    said, saved = store(member, "kv/range", {"key": key}), DATA / "patroni.dynamic.json"
-    if held := said.get("kvs"):
-        return "standby_cluster" in json.loads(base64.b64decode(held[0]["value"]))
-    # A store that was lost with the root disk is empty; Patroni fills it from its copy beside the data.
-    return "header" in said and saved.exists() and "standby_cluster" in json.loads(saved.read_bytes())
+    response, saved = query_etcd(member, "kv/range", {"key": key}), DATA / "patroni.dynamic.json"
+    if entries := response.get("kvs"):
+        return "standby_cluster" in json.loads(base64.b64decode(entries[0]["value"]))
+    # etcd is empty if it was lost with the root disk; Patroni then refills it from its copy in the data directory.
+    return "header" in response and saved.exists() and "standby_cluster" in json.loads(saved.read_bytes())
 
 
-def is_forced(cluster: Cluster, member: str) -> bool:
-    """Tell whether the store lacks members: this is the one that was restarted alone, by who took over."""
-    return len(store(member, "cluster/member/list", {}).get("members", cluster.store)) < len(cluster.store)
+def is_etcd_forced(cluster: ClusterAddresses, member: str) -> bool:
+    """Return whether etcd has fewer members than declared, which means that a takeover forced a new cluster here."""
+    return len(query_etcd(member, "cluster/member/list", {}).get("members", cluster.store)) < len(cluster.store)
 
 
-def is_there(peer: str) -> bool:
-    """Tell whether a host answers, if only that no Patroni runs; one that took over alone shuts this one out."""
+def is_reachable(peer: str) -> bool:
+    """Return whether a host answers, even with a refused connection. A peer that took over alone blocks this host."""
     try:
-        socket.create_connection((peer, REST_PORT), ASK_SECONDS).close()
+        socket.create_connection((peer, REST_PORT), READ_TIMEOUT_S).close()
     except ConnectionRefusedError:
         return True
     except OSError:
@@ -81,53 +89,58 @@ def is_there(peer: str) -> bool:
     return True
 
 
-def ran_on(other: str) -> bool:
-    """Tell whether a database of another cluster ran all the while: nobody takes over alone before it is proven off."""
-    began = rest(other, "patroni").get("postmaster_start_time")
+def has_kept_running(other: str) -> bool:
+    """Return whether a node of another cluster has been running since before this host's last WAL write.
+
+    If so, no site has taken over alone, because that requires proof that this node is powered off.
+    """
+    began = query_patroni(other, "patroni").get("postmaster_start_time")
     written = max(path.stat().st_mtime for path in (DATA / "pg_wal").iterdir())
     return bool(began and datetime.fromisoformat(began).timestamp() < written)
 
 
-def rest(node: str, path: str) -> dict[str, Any]:
-    return ask(f"https://{node}:{REST_PORT}/{path}", tls())
+def query_patroni(node: str, path: str) -> dict[str, Any]:
+    return fetch_json(f"https://{node}:{REST_PORT}/{path}", create_tls_context())
 
 
-def store(member: str, path: str, question: dict[str, Any]) -> dict[str, Any]:
-    return ask(f"https://{member}:{STORE_PORT}/v3/{path}", tls(), question)
+def query_etcd(member: str, path: str, payload: dict[str, Any]) -> dict[str, Any]:
+    return fetch_json(f"https://{member}:{ETCD_PORT}/v3/{path}", create_tls_context(), payload)
 
 
-def wait(why: Callable[[], str], unheard: float) -> None:
-    """Return when this node may start; where not all answer, after `unheard` seconds."""
-    began, told = time.monotonic(), ""
-    while not STARTED.exists() and (reason := why()):
-        if reason == UNHEARD and time.monotonic() - began > unheard:
+def wait_until_safe(find_blocker: Callable[[], str], no_answer_timeout: float) -> None:
+    """Wait until this node may start. If hosts merely do not answer, wait at most `no_answer_timeout` seconds."""
+    began, last_reason = time.monotonic(), ""
+    while not STARTED_MARKER.exists() and (reason := find_blocker()):
+        if reason == TAKEOVER_UNKNOWN and time.monotonic() - began > no_answer_timeout:
             return
-        if reason != told:
+        if reason != last_reason:
             print(f"waiting: {reason}", flush=True)
-            told = reason
+            last_reason = reason
         time.sleep(PAUSE_SECONDS)
 
 
-def main(words: list[str] | None = None) -> None:
-    """Wait, then become the command."""
+def main(argv: list[str] | None = None) -> None:
+    """Wait until it is safe to start, then replace this process with the given command."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--scope", required=True)
     for name in ("peers", "store", "others"):
-        parser.add_argument(f"--{name}", default=[], type=lambda text: text.split(","), help="addresses, by comma")
+        parser.add_argument(
+            f"--{name}", default=[], type=lambda text: text.split(","), help="comma-separated addresses"
+        )
     parser.add_argument(
         "--unheard", type=float, default=math.inf, metavar="SECONDS", help="how long to wait for answers"
     )
     parser.add_argument("command", nargs="+")
-    told = parser.parse_args(words)
-    # A reload reaches this process while it waits: there is nothing to read anew yet.
+    args = parser.parse_args(argv)
+    # `systemctl reload` may signal this process while it waits, when there is nothing to reload yet.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    if told.others and (DATA / "PG_VERSION").exists():
-        cluster = Cluster(told.scope, told.peers, told.store, told.others)
-        wait(lambda: waits_for(cluster), told.unheard)
-    if not STARTED.exists():  # one that root made cannot be touched by this user
-        STARTED.touch()
+    if args.others and (DATA / "PG_VERSION").exists():
+        cluster = ClusterAddresses(args.scope, args.peers, args.store, args.others)
+        wait_until_safe(lambda: find_start_blocker(cluster), args.unheard)
+    if not STARTED_MARKER.exists():  # this user cannot touch a marker that root created
+        STARTED_MARKER.touch()
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
-    os.execv(told.command[0], told.command)  # noqa: S606 - the unit's own words
+    os.execv(args.command[0], args.command)  # noqa: S606 - the command line comes from the systemd unit
 
 
 if __name__ == "__main__":

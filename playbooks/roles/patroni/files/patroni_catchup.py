@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Sizes WAL retention by free disk, and brings back a standby that lacks WAL or could not be rewound."""
+"""Sizes WAL retention by free disk space, and repairs a standby that lacks WAL or could not be rewound."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from patroni_progress import PROC, find_recovery, is_replaying, measure_io, wait_with_progress
-from patroni_rest import DATA, PROGRAMS, SETTINGS, Node, Refused, in_order, systemctl
-from patroni_rewind import FAILED, FETCH, MARKER, WEEK, was_interrupted
+from patroni_rest import DATA, PROGRAMS, SETTINGS, PatroniNode, Refused, is_healthy, systemctl
+from patroni_rewind import FAILED_MARKER, FETCH_PROGRAM, REWIND_MARKER, WEEK, was_interrupted
 
-SPARE = DATA.with_name("catchup")
-"""The new copy while it is made, and the old one after the exchange."""
-STOPPED = Path("/run/govcloud-catchup-stopped")
+SPARE_DIR = DATA.with_name("catchup")
+"""Holds the new base backup while it is made, and the old data after the two directories are exchanged."""
+STOPPED_MARKER = Path("/run/govcloud-catchup-stopped")
 BASEBACKUP = Path(__file__).with_name("patroni_basebackup")
 FEEDBACK = ("/opt/govcloud/patroni/bin/python", Path(__file__).with_name("patroni_feedback.py"))
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
-SEGMENT = 16 << 20
-LEAST_KEEP_MB = 512
+SEGMENT_BYTES = 16 << 20
+MIN_KEEP_MB = 512
 BATCH = 64
 STUCK_SECONDS = 30
 STALL_SECONDS = 900
@@ -37,58 +37,62 @@ AT_FDCWD, RENAME_EXCHANGE = -100, 2
 
 
 @dataclass(frozen=True)
-class History:
-    """A server's WAL: it ends at `end` on `timeline`; `forks` says where each earlier timeline was left."""
+class WalHistory:
+    """A server's WAL history. It ends at LSN `end` on `timeline`; `forks` has the end of each earlier timeline."""
 
     system: str
     timeline: int
     end: int
     forks: Mapping[int, int]
 
-    def contains(self, other: History) -> bool:
-        """Tell whether every WAL record of another server is also part of this history."""
+    def contains(self, other: WalHistory) -> bool:
+        """Return whether every WAL record of another server is also part of this history."""
         ends = {**self.forks, self.timeline: self.end}
         earlier = {timeline: end for timeline, end in self.forks.items() if timeline < other.timeline}
         return self.system == other.system and other.forks == earlier and other.end <= ends.get(other.timeline, -1)
 
     def file(self, segment: int) -> str:
-        """Return the name of a segment; one with a fork in it belongs to the later timeline."""
-        timeline = min((one for one, end in self.forks.items() if segment < end // SEGMENT), default=self.timeline)
+        """Return the file name of a segment. A segment that contains a timeline switch belongs to the later one."""
+        timeline = min(
+            (entry for entry, end in self.forks.items() if segment < end // SEGMENT_BYTES), default=self.timeline
+        )
         return f"{timeline:08X}{segment >> 8:08X}{segment & 255:08X}"
 
 
-def position(lsn: str) -> int:
+def parse_lsn(lsn: str) -> int:
     high, low = lsn.split("/")
     return int(high, 16) << 32 | int(low, 16)
 
 
-def number(file: str) -> int:
+def parse_segment(file: str) -> int:
     return int(file[-16:-8], 16) << 8 | int(file[-8:], 16)
 
 
-def forks_of(history: str) -> dict[int, int]:
-    return {int(line): position(lsn) for line, lsn in re.findall(r"^(\d+)\s+(\w+/\w+)", history, re.MULTILINE)}
+def parse_forks(history: str) -> dict[int, int]:
+    return {int(command): parse_lsn(lsn) for command, lsn in re.findall(r"^(\d+)\s+(\w+/\w+)", history, re.MULTILINE)}
 
 
-def run(*words: str | Path, seconds: float = 60, password: str = "") -> str:
+def run(*argv: str | Path, seconds: float = 60, password: str = "") -> str:
     """Run a program as postgres and return its output. Raises Refused."""
     environ = {"PATH": f"{PROGRAMS}:/usr/sbin:/usr/bin", "PGCONNECT_TIMEOUT": "3", "PGPASSWORD": password}
-    line = [*AS_POSTGRES, *words]
+    command = [*AS_POSTGRES, *argv]
     try:
-        done = subprocess.run(line, capture_output=True, text=True, timeout=seconds, check=False, env=environ, cwd="/")
+        result = subprocess.run(
+            command, capture_output=True, text=True, timeout=seconds, check=False, env=environ, cwd="/"
+        )
     except subprocess.TimeoutExpired:
-        raise Refused(f"{words[0]} did not end within {seconds:g} s") from None
-    if done.returncode:
-        raise Refused(f"{words[0]}: {(done.stderr or done.stdout).strip()[-500:] or 'not found'}")
-    return done.stdout.strip()
+        raise Refused(f"{argv[0]} did not end within {seconds:g} s") from None
+    if result.returncode:
+        raise Refused(f"{argv[0]}: {(result.stderr or result.stdout).strip()[-500:] or 'not found'}")
+    return result.stdout.strip()
 
 
-def run_with_progress(name: str, *words: str | Path) -> None:
+def run_with_progress(name: str, *argv: str | Path) -> None:
     """Run a program as postgres for as long as it reads or writes. Raises Refused."""
     environ = {"PATH": f"{PROGRAMS}:/usr/sbin:/usr/bin", "PGCONNECT_TIMEOUT": "10"}
     with (
         tempfile.TemporaryFile("w+") as output,
-        subprocess.Popen([*AS_POSTGRES, *words], stdout=output, stderr=output, env=environ, cwd="/") as process,
+        subprocess.Popen([*AS_POSTGRES, *argv], stdout=output, stderr=output, env=environ, cwd="/") as process,
     ):
         try:
             wait_with_progress(
@@ -108,16 +112,16 @@ def sql(text: str, server: str = "postgres", password: str = "") -> str:
     return run("psql", "-qAtX", "-d", server, "-c", text, password=password)
 
 
-def slot_limit_mb(free: int, wal: int, now_mb: int) -> int:
-    """Return a third of the room that WAL could take; the present limit while it is within a tenth of that."""
-    wanted = max(LEAST_KEEP_MB, (free + wal) // 3 >> 20)
+def compute_slot_limit_mb(free: int, wal: int, now_mb: int) -> int:
+    """Return a third of the disk space available to WAL, or the current limit if it is within 10% of that."""
+    wanted = max(MIN_KEEP_MB, (free + wal) // 3 >> 20)
     return now_mb if abs(wanted - now_mb) <= wanted // 10 else wanted
 
 
 def size_slots() -> None:
     query = "SELECT setting, (SELECT sum(size) FROM pg_ls_waldir()) FROM pg_settings WHERE name ~ '^max_slot_wal_keep'"
     now, wal = map(int, sql(query).split("|"))
-    if (wanted := slot_limit_mb(shutil.disk_usage(DATA).free, wal, now)) != now:
+    if (wanted := compute_slot_limit_mb(shutil.disk_usage(DATA).free, wal, now)) != now:
         sql(f"ALTER SYSTEM SET max_slot_wal_keep_size = '{wanted}MB'")
         sql("SELECT pg_reload_conf()")
         print(f"replication slots may hold {wanted} MB of WAL")
@@ -130,19 +134,19 @@ def release_horizons() -> None:
         print(released)
 
 
-def awaited() -> int | None:
-    """Return the segment that recovery is at, from its process title: a rewound server does not answer SQL yet."""
-    found = (recovery := find_recovery()) and re.search(r"\b[0-9A-F]{24}\b", recovery[1])
-    return number(found[0]) if found else None
+def find_recovery_segment() -> int | None:
+    """Return the segment that recovery is at, read from its process title: a rewound server accepts no SQL yet."""
+    match = (recovery := find_recovery()) and re.search(r"\b[0-9A-F]{24}\b", recovery[1])
+    return parse_segment(match[0]) if match else None
 
 
-def control_data(data: Path | None = None) -> dict[str, str]:
+def read_control_data(data: Path | None = None) -> dict[str, str]:
     return dict(re.findall(r"^(.*?): +(.*)$", run("pg_controldata", data or DATA), re.MULTILINE))
 
 
-def own_history() -> History:
-    """Return how far this standby has come, whether it runs or not."""
-    control = control_data()
+def read_local_history() -> WalHistory:
+    """Return the WAL history of this standby, whether or not it is running."""
+    control = read_control_data()
     timeline = max(
         int(control[key]) for key in ("Min recovery ending loc's timeline", "Latest checkpoint's TimeLineID")
     )
@@ -151,11 +155,11 @@ def own_history() -> History:
         ends.append(sql("SELECT pg_last_wal_replay_lsn()") or "0/0")
         timeline = max(timeline, int(sql("IDENTIFY_SYSTEM", "dbname=postgres replication=database").split("|")[1]))
     history = (DATA / f"pg_wal/{timeline:08X}.history").read_text() if timeline > 1 else ""
-    return History(control["Database system identifier"], timeline, max(map(position, ends)), forks_of(history))
+    return WalHistory(control["Database system identifier"], timeline, max(map(parse_lsn, ends)), parse_forks(history))
 
 
-def list_synchronous_failovers(node: Node) -> set[int]:
-    """Return the timelines that ended because Patroni promoted a synchronous standby of this very cluster.
+def list_synchronous_failovers(node: PatroniNode) -> set[int]:
+    """Return the timelines that ended because Patroni promoted a synchronous standby of this cluster.
 
     Patroni's history names the new primary only for the cluster's own promotions, not for a takeover by the DR site.
     """
@@ -165,21 +169,21 @@ def list_synchronous_failovers(node: Node) -> set[int]:
     return {entry[0] for entry in node.history() if entry[4:] and entry[4]}
 
 
-def may_be_replaced_by(upstream: History, failovers: Collection[int] = ()) -> bool:
-    """Tell whether a base backup of the upstream loses no acknowledged write; see `list_synchronous_failovers`."""
+def may_be_replaced_by(upstream: WalHistory, failovers: Collection[int] = ()) -> bool:
+    """Return whether reseeding from the upstream loses no acknowledged write; see `list_synchronous_failovers`."""
     if not (DATA / "standby.signal").exists():
         return False
     if was_interrupted():  # Patroni was already discarding what the upstream lacks
-        return upstream.system == control_data()["Database system identifier"]
-    own = own_history()
-    if FAILED.exists() and own.timeline in failovers and own.timeline in upstream.forks:
+        return upstream.system == read_control_data()["Database system identifier"]
+    local = read_local_history()
+    if FAILED_MARKER.exists() and local.timeline in failovers and local.timeline in upstream.forks:
         # The synchronous standby never confirmed what lies beyond the fork, so no client was told that it committed.
-        own = replace(own, end=upstream.forks[own.timeline])
-    return upstream.contains(own)
+        local = replace(local, end=upstream.forks[local.timeline])
+    return upstream.contains(local)
 
 
 class Upstream:
-    """The server that Patroni told this one to follow."""
+    """The server that this standby replicates from."""
 
     def __init__(self, password: str, failovers: Collection[int] = ()) -> None:
         self._failovers = failovers
@@ -193,24 +197,24 @@ class Upstream:
         return sql(text, f"{self.conninfo} user=postgres dbname=postgres", self._password)
 
     def oldest(self) -> int:
-        return number(self.ask("SELECT min(right(name, 16)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'"))
+        return parse_segment(self.ask("SELECT min(right(name, 16)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'"))
 
-    def history(self) -> History:
-        """Return its history. Raises Refused unless that contains everything this standby has."""
+    def history(self) -> WalHistory:
+        """Return the upstream's WAL history. Raises Refused unless it contains all WAL of this standby."""
         server = f"{self.conninfo} replication=true"
         system, timeline, end, _ = sql("IDENTIFY_SYSTEM", server).split("|")
         text = sql(f"TIMELINE_HISTORY {timeline}", server).partition("|")[2] if timeline != "1" else ""
-        found = History(system, int(timeline), position(end), forks_of(text))
-        if not may_be_replaced_by(found, self._failovers):
+        history_now = WalHistory(system, int(timeline), parse_lsn(end), parse_forks(text))
+        if not may_be_replaced_by(history_now, self._failovers):
             raise Refused("this server may have rows that its upstream lacks: left as it is (docs/replication.md)")
-        return found
+        return history_now
 
 
-def fetch(file: str) -> bool:
+def fetch_into_wal(file: str) -> bool:
     """Put a segment into pg_wal, where recovery looks every second."""
     fresh = DATA / "pg_wal/catchup.tmp"
     try:
-        run(FETCH, file, fresh, seconds=WEEK)
+        run(FETCH_PROGRAM, file, fresh, seconds=WEEK)
     except Refused:
         return False
     if not (DATA / "standby.signal").exists():
@@ -221,28 +225,28 @@ def fetch(file: str) -> bool:
 
 
 def replay_archive(upstream: Upstream, first: int) -> bool:
-    """Feed recovery from the archives until the upstream has the rest; False when they lack a segment."""
+    """Feed archived WAL to recovery until the upstream has the rest. Return False if the archives lack a segment."""
     while first < (oldest := upstream.oldest()):
         history, end = upstream.history(), min(oldest, first + BATCH)
         print(f"progress: fetching WAL from the archive: {oldest - first} segments to go")
         for segment in range(first, end):
             if shutil.disk_usage(DATA).free < RESERVE // 2:
                 raise Refused(f"{DATA} is nearly full: raise the service's volume_gb")
-            if not fetch(history.file(segment)):
+            if not fetch_into_wal(history.file(segment)):
                 print(f"no repository delivers {history.file(segment)}")
                 return False
-        while (at := awaited() or end) < end - 1:
-            if not moves_on(at):
+        while (at := find_recovery_segment() or end) < end - 1:
+            if not is_advancing(at):
                 print("the fetched WAL is not being replayed")
                 return False
         first = end
     return True
 
 
-def moves_on(segment: int) -> bool:
-    """Tell whether recovery gets beyond a segment. It may take any time while it is busy, or held up by a reader."""
+def is_advancing(segment: int) -> bool:
+    """Return whether recovery gets past a segment. It may take any time while it is busy or blocked by a reader."""
     samples: list[bool] = []
-    while (awaited() or segment + 1) <= segment:
+    while (find_recovery_segment() or segment + 1) <= segment:
         samples.append(is_replaying())
         # Recovery that waits for WAL also runs for a moment every second.
         if len(recent := samples[-2 * STUCK_SECONDS :]) == 2 * STUCK_SECONDS and sum(recent) < len(recent) / 4:
@@ -252,97 +256,102 @@ def moves_on(segment: int) -> bool:
 
 
 def is_stuck() -> bool:
-    """Tell whether recovery waits for WAL that never comes, before it is consistent. Only a base backup helps then."""
+    """Return whether recovery, not yet consistent, waits for WAL that never comes. Only a base backup helps then."""
     with suppress(Refused):
         sql("SELECT 1")
         return False
-    return (at := awaited()) is not None and not moves_on(at)
+    return (at := find_recovery_segment()) is not None and not is_advancing(at)
 
 
-def rebuild(upstream: Upstream, node: Node) -> None:
-    """Copy the upstream beside the old data, which can still be read and promoted until the copy is verified."""
+def rebuild(upstream: Upstream, node: PatroniNode) -> None:
+    """Take a base backup beside the old data, which stay readable and promotable until the backup is verified."""
     upstream.history()
     need = int(upstream.ask("SELECT sum(pg_database_size(oid)) FROM pg_database")) + RESERVE
     if (free := shutil.disk_usage(DATA).free) < need:
         raise Refused(f"a new copy needs {need >> 20} MB and {free >> 20} MB are free: raise the service's volume_gb")
-    print(f"making a new copy in {SPARE}")
-    run_with_progress("base backup", BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE, "-c", "fast", "--no-password")
-    run_with_progress("verification", "pg_verifybackup", "--quiet", SPARE)
+    print(f"making a new copy in {SPARE_DIR}")
+    run_with_progress(
+        "base backup", BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE_DIR, "-c", "fast", "--no-password"
+    )
+    run_with_progress("verification", "pg_verifybackup", "--quiet", SPARE_DIR)
     upstream.history()
     if not is_behind(node):
         return
-    STOPPED.touch()
+    STOPPED_MARKER.touch()
     systemctl("stop", "patroni")
     if (DATA / "postmaster.pid").exists():
         raise Refused("PostgreSQL did not stop: see 'journalctl -u patroni'")
     upstream.history()
     # An interrupted rewind leaves some of them empty.
-    settings = [one for one in (*DATA.glob("*.conf"), *DATA.glob("patroni.dynamic.json")) if one.stat().st_size]
-    run("cp", "-p", *settings, DATA / "standby.signal", SPARE)
-    run("sync", "-f", SPARE, seconds=WEEK)
-    if ctypes.CDLL(None, use_errno=True).renameat2(AT_FDCWD, bytes(SPARE), AT_FDCWD, bytes(DATA), RENAME_EXCHANGE):
-        raise Refused(f"{SPARE} could not take the place of {DATA}: {os.strerror(ctypes.get_errno())}")
-    MARKER.unlink(missing_ok=True)
-    FAILED.unlink(missing_ok=True)
+    settings = [entry for entry in (*DATA.glob("*.conf"), *DATA.glob("patroni.dynamic.json")) if entry.stat().st_size]
+    run("cp", "-p", *settings, DATA / "standby.signal", SPARE_DIR)
+    run("sync", "-f", SPARE_DIR, seconds=WEEK)
+    if ctypes.CDLL(None, use_errno=True).renameat2(AT_FDCWD, bytes(SPARE_DIR), AT_FDCWD, bytes(DATA), RENAME_EXCHANGE):
+        raise Refused(f"{SPARE_DIR} could not take the place of {DATA}: {os.strerror(ctypes.get_errno())}")
+    REWIND_MARKER.unlink(missing_ok=True)
+    FAILED_MARKER.unlink(missing_ok=True)
     run("sync", DATA.parent)
     print("the new copy is in place")
 
 
 def clean_up() -> None:
-    """End what a rebuild began, also one that was killed. A Patroni that a plan keeps down refuses the start."""
-    if STOPPED.exists():
+    """Clean up after a rebuild, even a killed one. Patroni does not start if a recovery plan keeps it stopped."""
+    if STOPPED_MARKER.exists():
         systemctl("start", "--no-block", "patroni")
-        STOPPED.unlink()
-    shutil.rmtree(SPARE, ignore_errors=True)
+        STOPPED_MARKER.unlink()
+    shutil.rmtree(SPARE_DIR, ignore_errors=True)
 
 
-def is_behind(node: Node) -> bool:
-    """Tell whether Patroni manages a standby here that does not stream."""
+def is_behind(node: PatroniNode) -> bool:
+    """Return whether this host has a standby that Patroni manages and that is not streaming."""
     status = node.status()
     managed = bool(status) and not status.get("pause") and (DATA / "standby.signal").exists()
-    return managed and not (in_order(status) and keeps_streaming())
+    return managed and not (is_healthy(status) and keeps_streaming())
 
 
 def keeps_streaming() -> bool:
-    """A WAL receiver that is refused its segment restarts every second, and is "streaming" for a part of each."""
+    """Return whether the same WAL receiver still streams after 2 s.
+
+    A receiver whose segment is gone restarts every second, and reports "streaming" briefly each time.
+    """
     receiver = "SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'"
     first = sql(receiver)
     time.sleep(2)
     return bool(first) and sql(receiver) == first
 
 
-def reseed_former_primary(node: Node, password: str) -> bool:
+def reseed_former_primary(node: PatroniNode, password: str) -> bool:
     """Replace data that could not be rewound. Returns False if they need no rewind. Raises Refused if it is unsafe."""
     if not is_behind(node):
-        if in_order(node.status()):
-            FAILED.unlink(missing_ok=True)
+        if is_healthy(node.status()):
+            FAILED_MARKER.unlink(missing_ok=True)
         return False
     upstream = Upstream(password, list_synchronous_failovers(node))
-    if upstream.history().contains(own_history()):
+    if upstream.history().contains(read_local_history()):
         return False
     print("pg_rewind failed on a former primary")
     rebuild(upstream, node)
     return True
 
 
-def catch_up(node: Node) -> None:
+def catch_up(node: PatroniNode) -> None:
     settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
     if was_interrupted():
         if is_behind(node):
             print("pg_rewind was interrupted")
             rebuild(Upstream(settings["superuser_password"]), node)
-        elif in_order(node.status()):  # it was copied anew by hand, or nothing had been changed yet
-            MARKER.unlink()
+        elif is_healthy(node.status()):  # it was reseeded by hand, or pg_rewind had not changed anything yet
+            REWIND_MARKER.unlink()
         return
-    if FAILED.exists() and reseed_former_primary(node, settings["superuser_password"]):
+    if FAILED_MARKER.exists() and reseed_former_primary(node, settings["superuser_password"]):
         return
-    if not is_behind(node) or (first := awaited()) is None:
+    if not is_behind(node) or (first := find_recovery_segment()) is None:
         return
     time.sleep(5)
-    if not is_behind(node) or abs((awaited() or -2) - first) > 1:
+    if not is_behind(node) or abs((find_recovery_segment() or -2) - first) > 1:
         return
     with suppress(Refused):
-        first = position(sql("SELECT pg_last_wal_replay_lsn()")) // SEGMENT
+        first = parse_lsn(sql("SELECT pg_last_wal_replay_lsn()")) // SEGMENT_BYTES
         if sql("SELECT pg_is_wal_replay_paused()") == "t":
             return
     upstream = Upstream(settings["superuser_password"])
@@ -356,7 +365,7 @@ def main() -> int:
         size_slots()
         release_horizons()
     try:
-        catch_up(Node.read())
+        catch_up(PatroniNode.read())
     except Refused as why:
         print(why, file=sys.stderr)
         return 2

@@ -1,4 +1,4 @@
-"""Makes the declared databases and their owners on the primary of this host, as the user postgres."""
+"""Creates the declared databases and their owner roles on this host's primary. Runs as postgres."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ LIMIT_COMMENT = "connection limit {} set by govcloud"
 OPTIONS = "-c statement_timeout=20s -c lock_timeout=5s"
 
 
-def verifier(password: str, salt: bytes, iterations: int = ITERATIONS) -> str:
+def build_verifier(password: str, salt: bytes, iterations: int = ITERATIONS) -> str:
     """Return the SCRAM-SHA-256 verifier that PostgreSQL stores for an ASCII password."""
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, iterations)
     client = hmac.digest(salted, b"Client Key", "sha256")
@@ -29,23 +29,26 @@ def verifier(password: str, salt: bytes, iterations: int = ITERATIONS) -> str:
     return f"SCRAM-SHA-256${iterations}:{base64.b64encode(salt).decode()}${keys}"
 
 
-def verifies(stored: str | None, password: str) -> bool:
-    """Tell whether a stored verifier is of `password`."""
+def matches_verifier(stored: str | None, password: str) -> bool:
+    """Return whether a stored SCRAM verifier matches `password`."""
     try:
         _, parameters, _ = (stored or "").split("$")
         iterations, salt = parameters.split(":")
-        return hmac.compare_digest(stored or "", verifier(password, base64.b64decode(salt), int(iterations)))
+        return hmac.compare_digest(stored or "", build_verifier(password, base64.b64decode(salt), int(iterations)))
     except ValueError:
         return False
 
 
-def provide(connection: psycopg.Connection[Any], wanted: dict[str, Any]) -> list[str]:
-    """Make what is missing; return what was. `wanted` is {databases: [{name, owner}], passwords: {owner: password}}."""
+def ensure_databases(connection: psycopg.Connection[Any], wanted: dict[str, Any]) -> list[str]:
+    """Create or update the roles and databases, and return the changes.
+
+    `wanted` is {databases: [{name, owner}], passwords: {owner: password}}.
+    """
     changes: list[str] = []
     for owner, password in wanted["passwords"].items():
-        changes += _owner(connection, owner, password)
+        changes += _ensure_owner(connection, owner, password)
     for database in wanted["databases"]:
-        changes += _database(connection, database["name"], database["owner"])
+        changes += _ensure_database(connection, database["name"], database["owner"])
     return changes
 
 
@@ -67,26 +70,26 @@ def reserve_connections(connection: psycopg.Connection[Any], wanted: dict[str, A
     return changes
 
 
-def _owner(connection: psycopg.Connection[Any], owner: str, password: str) -> list[str]:
+def _ensure_owner(connection: psycopg.Connection[Any], owner: str, password: str) -> list[str]:
     row = connection.execute("select rolpassword from pg_authid where rolname = %s", [owner]).fetchone()
-    if row and verifies(row[0], password):
+    if row and matches_verifier(row[0], password):
         return []
     verb = "alter" if row else "create"
-    secret = sql.Literal(verifier(password, secrets.token_bytes(16)))
+    secret = sql.Literal(build_verifier(password, secrets.token_bytes(16)))
     connection.execute(sql.SQL(verb + " role {} login password {}").format(sql.Identifier(owner), secret))
     return [f"{verb} role {owner}"]
 
 
-def _database(connection: psycopg.Connection[Any], name: str, owner: str) -> list[str]:
+def _ensure_database(connection: psycopg.Connection[Any], name: str, owner: str) -> list[str]:
     query = "select pg_get_userbyid(datdba) from pg_database where datname = %s"
     row = connection.execute(query, [name]).fetchone()
-    what, who = sql.Identifier(name), sql.Identifier(owner)
+    database_id, owner_id = sql.Identifier(name), sql.Identifier(owner)
     if row is None:
-        connection.execute(sql.SQL("create database {} owner {}").format(what, who))
-        connection.execute(sql.SQL("revoke all on database {} from public").format(what))
+        connection.execute(sql.SQL("create database {} owner {}").format(database_id, owner_id))
+        connection.execute(sql.SQL("revoke all on database {} from public").format(database_id))
         return [f"create database {name}"]
     if row[0] != owner:
-        connection.execute(sql.SQL("alter database {} owner to {}").format(what, who))
+        connection.execute(sql.SQL("alter database {} owner to {}").format(database_id, owner_id))
         return [f"alter database {name} owner {owner}"]
     return []
 
@@ -94,4 +97,4 @@ def _database(connection: psycopg.Connection[Any], name: str, owner: str) -> lis
 if __name__ == "__main__":
     with psycopg.connect("user=postgres host=/var/run/postgresql", autocommit=True, options=OPTIONS) as primary:
         declared = json.load(sys.stdin)
-        print(json.dumps(provide(primary, declared) + reserve_connections(primary, declared)))
+        print(json.dumps(ensure_databases(primary, declared) + reserve_connections(primary, declared)))

@@ -1,4 +1,4 @@
-"""Lets vacuum go on while a replica is absent, without giving up the WAL that its slot keeps for it.
+"""Lets vacuum proceed while a replica is disconnected, without giving up the WAL that its slot retains.
 
 With hot_standby_feedback, a slot remembers the oldest transaction that its replica's readers needed, for as long as the
 replica is away. SQL cannot clear that, but empty feedback over the replication protocol does. Runs as postgres.

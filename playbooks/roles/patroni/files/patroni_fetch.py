@@ -21,7 +21,7 @@ QUEUE = Path("/var/lib/postgresql/archive-queue")
 ARCHIVES = Path("/etc/patroni/archives.json")
 """Pairs of repository host and stanza."""
 PREFERRED = Path("/run/patroni/archive")
-"""The archive that delivered last. It is asked first, so that an unreachable one costs time only once."""
+"""Records the archive that last had a segment. It is tried first, so an unreachable one costs time only once."""
 FOUND, ABSENT, UNREACHABLE = 0, 1, 2
 RETRY_SECONDS = {ABSENT: 15.0, UNREACHABLE: 120.0}
 """A segment may still be on its way to a repository, and a link that was just repaired may not carry traffic yet."""
@@ -50,7 +50,7 @@ def download(archive: list[str], name: str, target: Path) -> int:
 
 
 def try_sources(name: str, target: Path, archives: list[list[str]]) -> int:
-    """Ask each source once. The result is ABSENT only if all of them answered."""
+    """Try each source once. The result is ABSENT only if all of them answered."""
     if copy_from_queue(name, target):
         return FOUND
     preferred, result = PREFERRED.read_text().split() if PREFERRED.exists() else [], ABSENT

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from patroni_rest import DATA, Node, Refused
+from patroni_rest import DATA, PatroniNode, Refused
 
 PROC = Path("/proc")
 MEASURE_SECONDS = 5.0
@@ -55,26 +55,26 @@ def read_stat(process: Path) -> list[str]:
 
 
 def is_replaying() -> bool:
-    """Tell whether recovery is computing, waiting for the disk or waiting for a reader, rather than for WAL."""
+    """Return whether recovery is computing, waiting for the disk or waiting for a reader, rather than for WAL."""
     with suppress(OSError):
-        if found := find_recovery():
-            return read_stat(found[0])[0] in "RD" or found[1].endswith(" waiting")
+        if recovery := find_recovery():
+            return read_stat(recovery[0])[0] in "RD" or recovery[1].endswith(" waiting")
     return False
 
 
-def measure_node(node: Node) -> Measures:
-    """Return how far this host has come with whatever keeps it from streaming."""
-    found: dict[str, int] = {}
+def measure_node(node: PatroniNode) -> Measures:
+    """Return the progress of any base backup, rewind or WAL replay on this host."""
+    measures: dict[str, int] = {}
     for process, command in list_processes():
         for worker, message in WORKERS.items():
             if command.startswith(worker):
-                found[message] = found.get(message, 0) + measure_io(process)
+                measures[message] = measures.get(message, 0) + measure_io(process)
     # The title names the segment before the server accepts connections.
     if (recovery := find_recovery()) and (segment := re.search(r"\b[0-9A-F]{8}([0-9A-F]{16})\b", recovery[1])):
-        found["replaying WAL segment {:016X}"] = int(segment[1], 16)
+        measures["replaying WAL segment {:016X}"] = int(segment[1], 16)
     if replayed := node.status().get("xlog", {}).get("replayed_location"):
-        found["WAL replayed up to {:,} MiB"] = replayed >> 20
-    return found
+        measures["WAL replayed up to {:,} MiB"] = replayed >> 20
+    return measures
 
 
 def measure_checkpoint() -> Measures:
@@ -82,8 +82,8 @@ def measure_checkpoint() -> Measures:
     return {"checkpoint: {:,} MiB written since the server started": sum(map(measure_io, writers))}
 
 
-def measure_others(node: Node) -> Measures:
-    """Return the lag of the other members, negated: a replica that keeps its distance makes no progress."""
+def measure_others(node: PatroniNode) -> Measures:
+    """Return the lag of the other members, negated, so that only shrinking lag counts as progress."""
     lags = {m["name"]: m.get("lag") for m in node.members() if m["name"] != node.name}
     return {f"{name} is {{:,}} MiB behind": -(lag >> 20) for name, lag in lags.items() if type(lag) is int}
 

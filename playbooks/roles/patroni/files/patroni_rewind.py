@@ -13,11 +13,11 @@ from pathlib import Path
 
 from patroni_rest import DATA, PROGRAMS
 
-MARKER = DATA.with_name("rewinding")
+REWIND_MARKER = DATA.with_name("rewinding")
 """Locked while pg_rewind runs; left behind when that may have changed only a part of the data."""
-FAILED = DATA.with_name("rewind-failed")
+FAILED_MARKER = DATA.with_name("rewind-failed")
 """Left behind when pg_rewind gave up before it changed anything."""
-FETCH = Path(__file__).with_name("patroni_fetch.py")
+FETCH_PROGRAM = Path(__file__).with_name("patroni_fetch.py")
 COPYING = b"need to copy"
 """What pg_rewind prints before its first change; Patroni runs it in the C locale."""
 WEEK = 7 * 86400
@@ -25,31 +25,33 @@ WEEK = 7 * 86400
 
 def was_interrupted() -> bool:
     try:
-        with MARKER.open() as marker:
+        with REWIND_MARKER.open() as marker:
             fcntl.flock(marker, fcntl.LOCK_SH | fcntl.LOCK_NB)
-            return MARKER.exists()
+            return REWIND_MARKER.exists()
     except (FileNotFoundError, BlockingIOError):
         return False
 
 
 def _sync_folder() -> None:
-    folder = os.open(MARKER.parent, os.O_RDONLY)
+    folder = os.open(REWIND_MARKER.parent, os.O_RDONLY)
     os.fsync(folder)
     os.close(folder)
 
 
-def run_rewind(words: list[str]) -> subprocess.CompletedProcess[bytes]:
+def run_rewind(argv: list[str]) -> subprocess.CompletedProcess[bytes]:
     """Run pg_rewind with a restore_command of its own.
 
     It reads this server's WAL back to the last checkpoint before the fork, which the checkpoint of a shutdown recycles.
     """
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as settings:
-        settings.write(f"include '{DATA}/postgresql.conf'\nrestore_command = '{sys.executable} {FETCH} %f %p'\n")
+        settings.write(
+            f"include '{DATA}/postgresql.conf'\nrestore_command = '{sys.executable} {FETCH_PROGRAM} %f %p'\n"
+        )
         settings.flush()
         options = ["--progress", "--restore-target-wal", f"--config-file={settings.name}"]
         # To cancel a rewind, Patroni signals this process only.
-        line = ["setpriv", "--pdeathsig=KILL", str(PROGRAMS / "pg_rewind"), *options, *words]
-        return subprocess.run(line, stderr=subprocess.PIPE, timeout=WEEK, check=False)
+        command = ["setpriv", "--pdeathsig=KILL", str(PROGRAMS / "pg_rewind"), *options, *argv]
+        return subprocess.run(command, stderr=subprocess.PIPE, timeout=WEEK, check=False)
 
 
 def remove_diverged_wal(output: bytes) -> None:
@@ -63,28 +65,28 @@ def remove_diverged_wal(output: bytes) -> None:
                 segment.unlink()
 
 
-def main(words: list[str]) -> int:
-    if words == ["--help"]:
-        return subprocess.run([PROGRAMS / "pg_rewind", *words], timeout=60, check=False).returncode
-    if MARKER.exists():
+def main(argv: list[str]) -> int:
+    if argv == ["--help"]:
+        return subprocess.run([PROGRAMS / "pg_rewind", *argv], timeout=60, check=False).returncode
+    if REWIND_MARKER.exists():
         print("an earlier pg_rewind has not finished: see 'journalctl -u govcloud-catchup'", file=sys.stderr)
         return 1
-    draft = MARKER.with_suffix(".new")
+    draft = REWIND_MARKER.with_suffix(".new")
     with draft.open("w") as marker:
         fcntl.flock(marker, fcntl.LOCK_EX)
-        draft.rename(MARKER)
+        draft.rename(REWIND_MARKER)
         _sync_folder()
-        FAILED.unlink(missing_ok=True)
-        done = run_rewind(words)
-        if not done.returncode:
-            remove_diverged_wal(done.stderr)
-        elif COPYING not in done.stderr:
-            FAILED.touch()
-        if not done.returncode or COPYING not in done.stderr:
-            MARKER.unlink()
+        FAILED_MARKER.unlink(missing_ok=True)
+        result = run_rewind(argv)
+        if not result.returncode:
+            remove_diverged_wal(result.stderr)
+        elif COPYING not in result.stderr:
+            FAILED_MARKER.touch()
+        if not result.returncode or COPYING not in result.stderr:
+            REWIND_MARKER.unlink()
             _sync_folder()
-    sys.stderr.buffer.write(done.stderr)
-    return 1 if done.returncode else 0
+    sys.stderr.buffer.write(result.stderr)
+    return 1 if result.returncode else 0
 
 
 if __name__ == "__main__":

@@ -17,22 +17,24 @@ from pathlib import Path
 
 from patroni_rest import PROGRAMS, Refused
 
-SECONDS = 240
-MOST_SHARED_MEMORY = 0.75
+TIMEOUT_S = 240
+MAX_SHARED_MEMORY = 0.75
 """Of the host's memory. Linux grants more, and kills the server once it is used."""
 
 
-def run_program(name: str, *words: str | Path) -> str:
+def run_program(name: str, *arguments: str | Path) -> str:
     """Return the output of one of PostgreSQL's programs. Raises Refused with its error."""
-    argv, environ = [PROGRAMS / name, *words], {"LC_ALL": "C.UTF-8"}
+    argv, environ = [PROGRAMS / name, *arguments], {"LC_ALL": "C.UTF-8"}
     try:
-        done = subprocess.run(argv, input="", capture_output=True, text=True, timeout=SECONDS, check=False, env=environ)
+        result = subprocess.run(
+            argv, input="", capture_output=True, text=True, timeout=TIMEOUT_S, check=False, env=environ
+        )
     except subprocess.TimeoutExpired:
-        raise Refused(f"{name} did not finish within {SECONDS} s") from None
-    if done.returncode:
-        errors = re.findall(r"(?:FATAL|PANIC): +(.*)", done.stderr)
-        raise Refused(errors[0] if errors else done.stderr.strip()[-300:])
-    return done.stdout
+        raise Refused(f"{name} did not finish within {TIMEOUT_S} s") from None
+    if result.returncode:
+        errors = re.findall(r"(?:FATAL|PANIC): +(.*)", result.stderr)
+        raise Refused(errors[0] if errors else result.stderr.strip()[-300:])
+    return result.stdout
 
 
 def try_parameters(parameters: Mapping[str, object]) -> None:
@@ -42,7 +44,7 @@ def try_parameters(parameters: Mapping[str, object]) -> None:
     with tempfile.TemporaryDirectory(prefix="govcloud-trial-") as data:
         run_program("initdb", "--no-sync", "-D", data)
         shared_mb = int(run_program("postgres", "-C", "shared_memory_size", "-D", data, *options))
-        if shared_mb > memory_mb * MOST_SHARED_MEMORY:
+        if shared_mb > memory_mb * MAX_SHARED_MEMORY:
             raise Refused(f"they need {shared_mb} MB of shared memory, and the host has {memory_mb} MB in all")
         # Single-user mode allocates the same shared memory, opens no port, and ends with its input.
         run_program("postgres", "--single", "-F", "-D", data, *options, "postgres")

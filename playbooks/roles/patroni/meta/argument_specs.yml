@@ -6,13 +6,13 @@ argument_specs:
       patroni_scope: {type: str, required: true, description: Name of the cluster}
       patroni_name: {type: str, required: true, description: "Name of this node, unique in the cloud"}
       patroni_address: {type: str, required: true, description: Address of this node}
-      patroni_etcd: {type: list, elements: dict, required: true, description: "Consensus store: name and address of each member"}
+      patroni_etcd: {type: list, elements: dict, required: true, description: "etcd: name and address of each member"}
       patroni_ttl: {type: int, required: true, description: Seconds a lease lasts}
-      patroni_loop_wait: {type: int, required: true, description: Seconds between two looks}
-      patroni_retry_timeout: {type: int, required: true, description: Seconds after which the store counts as lost}
+      patroni_loop_wait: {type: int, required: true, description: Seconds between two Patroni loops}
+      patroni_retry_timeout: {type: int, required: true, description: Seconds after which etcd counts as unreachable}
       patroni_synchronous: {type: bool, required: true, description: A commit waits for the other site}
-      patroni_synchronous_copies: {type: int, description: How many copies a commit waits for}
-      patroni_strict: {type: bool, required: true, description: A commit waits also when no other site is there}
+      patroni_synchronous_copies: {type: int, description: Number of synchronous standbys}
+      patroni_strict: {type: bool, required: true, description: Commits block while no synchronous standby is available}
       patroni_standby_of: {type: list, elements: dict, required: true, description: "Nodes of the cluster this one streams from: name and address"}
       patroni_standby_slot: {type: str, required: true, description: Slot that the other cluster keeps for this one}
       patroni_slots: {type: list, elements: str, required: true, description: Slots kept for standby clusters}
@@ -20,9 +20,9 @@ argument_specs:
       patroni_others: {type: list, elements: dict, description: "Those of them that belong to other clusters, which may take over from this one"}
       patroni_clients: {type: list, elements: str, required: true, description: Networks that clients come from}
       patroni_databases: {type: list, elements: dict, required: true, description: "Databases: name and owner"}
-      patroni_memory_mb: {type: int, required: true, description: Memory that the flavor promises}
+      patroni_memory_mb: {type: int, required: true, description: Memory of the flavor}
       patroni_disk_mb: {type: int, required: true, description: Declared size of the disk that holds the data}
-      patroni_vcpus: {type: int, required: true, description: Processors that the flavor promises}
+      patroni_vcpus: {type: int, required: true, description: Processors of the flavor}
       patroni_connections: {type: int, description: Connections that the account of an application may hold}
       patroni_parameters: {type: dict, description: Declared PostgreSQL parameters that each node sets for itself}
       patroni_cluster_parameters: {type: dict, description: Declared PostgreSQL parameters that Patroni shares in etcd}

@@ -7,14 +7,14 @@
       - patroni_loop_wait + 2 * patroni_retry_timeout <= patroni_ttl
       - patroni_strict is false or patroni_synchronous
     fail_msg: >-
-      {{ patroni_name }}: names of nodes must be unique in the cloud ({{ patroni_names | join(', ') }}: a double silently breaks the
-      synchronous mode), ttl ({{ patroni_ttl }} s) at least 20 and not below loop_wait + 2 * retry_timeout
-      ({{ patroni_loop_wait }} + 2 * {{ patroni_retry_timeout }} s), strict only where commits are synchronous
+      {{ patroni_name }}: node names must be unique in the cloud ({{ patroni_names | join(', ') }}: a duplicate silently breaks
+      synchronous mode), ttl ({{ patroni_ttl }} s) must be at least 20 and not below loop_wait + 2 * retry_timeout
+      ({{ patroni_loop_wait }} + 2 * {{ patroni_retry_timeout }} s), and strict mode needs synchronous commits
     quiet: true
   vars:
     patroni_names: "{{ ansible_play_hosts_all | map('extract', hostvars, 'patroni_name') }}"
 
-- name: Install PostgreSQL and the tools, and let it read the host's key
+- name: Install PostgreSQL and the tools, and grant access to the host's TLS key
   govcloud_host:
     packages: ["postgresql-{{ base_release.postgresql }}", pgbackrest, python3-venv]
     folders:
@@ -31,7 +31,7 @@
   register: patroni_venv
   changed_when: "'changed' in patroni_venv.stdout"
 
-- name: Look at the host
+- name: Read the host's versions, size and role
   govcloud_run:
     argv:
       - /usr/bin/python3
@@ -45,14 +45,14 @@
   changed_when: false
   check_mode: false
 
-- name: Refuse a Patroni that loses rows
+- name: Refuse a Patroni older than 4.1
   ansible.builtin.assert:
     that:
       - patroni_look.patroni is version('4.1', '>=')
       - not patroni_look.debian
     fail_msg: >-
-      {{ patroni_name }}: Patroni {{ patroni_look.debian or patroni_look.patroni }} found, 4.1 or newer is needed (after a healed cut a primary
-      of 3.x can win over the promoted one). Debian's package: 'apt-get purge patroni'; the cloud's: renew the bundle
+      {{ patroni_name }}: Patroni {{ patroni_look.debian or patroni_look.patroni }} found, 4.1 or newer is needed (after a network partition, an old primary
+      of 3.x can win over the promoted one). Remove Debian's package with 'apt-get purge patroni', or else renew the bundle
     quiet: true
 
 - name: Refuse a second primary
@@ -60,10 +60,10 @@
     that: patroni_standby_of | length > 0 or not patroni_look.promoted
     fail_msg: >-
       {{ patroni_name }} has no data, and {{ patroni_look.promoted }} is the primary in place of {{ patroni_scope }}: a new, empty cluster
-      would be a second one. Bring the data back first (docs/replication.md, failback)
+      would be a second primary. Restore the data first (docs/replication.md, failback)
     quiet: true
 
-- name: Try the declared parameters before any server gets them
+- name: Test the declared parameters before any server gets them
   govcloud_run:
     argv: [runuser, -u, postgres, --, "{{ patroni_tools }}/patroni_trial.py", "{{ govcloud_service }}", "{{ patroni_trial_parameters | to_json }}"]
   changed_when: false
@@ -82,19 +82,19 @@
   govcloud_host:
     files: "{{ patroni_settings_files }}"
 
-- name: Bring up the clusters that others stream from
+- name: Start the upstream clusters
   ansible.builtin.include_tasks: settle.yml
   when: not patroni_standby_of
 
-- name: Bring up the standby clusters
+- name: Start the standby clusters
   ansible.builtin.include_tasks: settle.yml
   when: patroni_standby_of | length > 0
 
 - name: Configure the connection pooler
   ansible.builtin.import_tasks: pooler.yml
 
-# Copies are chosen while the standby clusters come up.
-- name: Wait until writes have a synchronous copy
+# Patroni chooses the synchronous standbys while the standby clusters start.
+- name: Wait for a synchronous standby
   govcloud_run:
     argv: [/usr/bin/python3, /usr/local/lib/govcloud/patroni_node.py, settle, "--standbys={{ patroni_standbys }}", "--wait={{ patroni_wait_seconds }}"]
     job: patroni-settle
@@ -105,7 +105,7 @@
   changed_when: "'changed' in patroni_copied.stdout"
   when: patroni_synchronous
 
-- name: Load new settings at the replicas
+- name: Apply new settings on the replicas
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=replica'] }}"
     job: patroni-turn
@@ -114,7 +114,7 @@
   register: patroni_turned
   changed_when: "'changed' in patroni_turned.stdout"
 
-- name: Load new settings at the leader
+- name: Apply new settings on the leader
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=leader'] }}"
     job: patroni-turn
@@ -123,7 +123,7 @@
   register: patroni_turned
   changed_when: "'changed' in patroni_turned.stdout"
 
-- name: Load at the replicas what the leader had to have first
+- name: Apply on the replicas the settings that the leader needed first
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=replica'] }}"
     job: patroni-turn
@@ -144,14 +144,14 @@
   changed_when: true
   when: patroni_end_sessions | length > 0
 
-- name: Take the replicas' data from the root disk to their volumes
+- name: Move the replicas' data from the root disk to their volumes
   govcloud_run: {argv: "{{ patroni_moving }}", job: data-disk}
   throttle: 1
   register: patroni_moved
   changed_when: "'changed' in patroni_moved.stdout"
   when: disk_move | default(false) and disk_volume is defined and not patroni_look.leads
 
-- name: Take the leader's data to its volume
+- name: Move the leader's data to its volume
   govcloud_run: {argv: "{{ patroni_moving }}", job: data-disk}
   throttle: 1
   register: patroni_moved

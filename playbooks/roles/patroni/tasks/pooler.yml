@@ -1,5 +1,5 @@
 ---
-# PgBouncer runs beside every server and knows only that one. The proxy chooses the lease holder's.
+# Each database host runs a PgBouncer for its local server. The proxy routes to the one on the lease holder.
 - name: Run the connection pooler
   govcloud_host:
     packages: [pgbouncer]

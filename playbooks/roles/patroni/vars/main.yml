@@ -1,13 +1,13 @@
 ---
-# Fixed: Debian's layout, the openings of the topology, and the tools all know them.
+# Not configurable: Debian's layout, the topology's ingress rules and the tools depend on these values.
 patroni_data_dir: /var/lib/postgresql/{{ base_release.postgresql }}/main
 patroni_rest_port: 8008
 patroni_postgresql_port: 5432
 patroni_pooler_port: 6432
 patroni_look: "{{ patroni_found.stdout | from_json }}"
-# Also those on which something has failed meanwhile: they must be up before another one stops.
+# Includes hosts on which a task has failed: they must be running before another node stops.
 patroni_standby_count: "{{ ansible_play_hosts_all | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
-# Above the limits of patroni_node.py, whose messages say more.
+# Longer than the timeouts of patroni_node.py, whose error messages are more specific.
 patroni_stall_seconds: "{{ 600 + 3 * patroni_wait_seconds | int }}"
 patroni_turn:
   - /usr/bin/python3
@@ -69,7 +69,7 @@ patroni_standby:
   primary_slot_name: "{{ patroni_standby_slot }}"
   create_replica_methods: [basebackup]
 patroni_tls_client: {sslmode: verify-full, sslrootcert: /etc/govcloud/tls/ca.crt}
-# What each node keeps for itself: its memory may differ from its peers'.
+# Per-node parameters, because the nodes may have different amounts of memory.
 patroni_local: "{{ patroni_look.sizing | combine(patroni_local_defaults, patroni_parameters) }}"
 patroni_trial_parameters: "{{ patroni_local | combine(patroni_cluster_parameters, {'max_connections': patroni_max_connections}) }}"
 # One host of each service tries new parameters: a replica, if the play reached one.
@@ -115,7 +115,7 @@ patroni_first_files:
   - {path: "{{ patroni_tools }}/patroni_rewind.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rewind.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_dynamic.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_dynamic.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_databases.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_databases.py', rstrip=false) }}"}
-# Beside the unit: it counts from the next start on, so no database restarts for it.
+# A drop-in that takes effect at the next start, so changing it restarts no database.
 patroni_boot: |
   [Service]
   RuntimeDirectory=patroni
@@ -148,7 +148,7 @@ patroni_settings_files:
   - {path: /etc/govcloud/patroni.json, mode: "0600", content: "{{ lookup('ansible.builtin.template', 'patroni.json.j2') }}"}
   - path: /etc/systemd/system/patroni.service
     content: "{{ lookup('ansible.builtin.template', 'patroni.service.j2') }}"
-    # The volume may come from a server on which postgres had another number.
+    # The volume may come from a server on which postgres had a different uid.
     run: [find, /var/lib/postgresql, -maxdepth, "1", -exec, chown, -h, "postgres:", "{}", +]
   - {path: /etc/systemd/system/patroni.service.d/boot.conf, content: "{{ patroni_boot }}"}
 patroni_pooler_unit: |

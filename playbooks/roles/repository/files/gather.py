@@ -1,4 +1,4 @@
-"""Starts the folder of a new bundle from the files of earlier ones; prints what is missing as JSON."""
+"""Fills the folder of a new bundle with matching files of earlier bundles, and prints the missing files as JSON."""
 
 from __future__ import annotations
 
@@ -10,38 +10,42 @@ import sys
 from pathlib import Path
 
 
-def gather(home: Path, name: str) -> list[str]:
-    """Return the files that bundle `name` in `home` still lacks; spoilt ones are removed, those of others linked."""
-    lines = (home / f"{name}.sums").read_text(encoding="utf-8").splitlines()
-    wanted = {file: value for value, _, file in (line.partition("  ") for line in lines)}
-    folder = home / name
+def gather(root: Path, name: str) -> list[str]:
+    """Remove corrupt files from bundle `name`, hard-link those that other bundles have, and return the missing ones."""
+    lines = (root / f"{name}.sums").read_text(encoding="utf-8").splitlines()
+    wanted = {file: checksum for checksum, _, file in (line.partition("  ") for line in lines)}
+    folder = root / name
     folder.mkdir(exist_ok=True)
     for path in [path for path in folder.rglob("*") if path.is_file()]:
-        if digest(path) != wanted.get(str(path.relative_to(folder))):
+        if hash_file(path) != wanted.get(str(path.relative_to(folder))):
             path.unlink()
-    missing = [file for file in wanted if not (folder / file).exists() and not linked(folder, file, wanted[file])]
-    clear(home, name)
+    missing = [
+        file
+        for file in wanted
+        if not (folder / file).exists() and not link_from_other_bundle(folder, file, wanted[file])
+    ]
+    remove_old_bundles(root, name)
     return missing
 
 
-def linked(folder: Path, file: str, value: str) -> bool:
-    for found in folder.parent.glob(f"bundle-*/{file}"):
-        if digest(found) == value:
+def link_from_other_bundle(folder: Path, file: str, checksum: str) -> bool:
+    for candidate in folder.parent.glob(f"bundle-*/{file}"):
+        if hash_file(candidate) == checksum:
             (folder / file).parent.mkdir(parents=True, exist_ok=True)
-            os.link(found, folder / file)
+            os.link(candidate, folder / file)
             return True
     return False
 
 
-def clear(home: Path, name: str) -> None:
+def remove_old_bundles(root: Path, name: str) -> None:
     """Remove every bundle but the new one and the one that is served."""
-    kept = {name, (home / "bundle").resolve().name}
-    for path in home.glob("bundle-*"):
+    kept = {name, (root / "bundle").resolve().name}
+    for path in root.glob("bundle-*"):
         if path.name.removesuffix(".sums") not in kept:
             shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
-def digest(path: Path) -> str:
+def hash_file(path: Path) -> str:
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 

@@ -1,29 +1,29 @@
 ---
-- name: Names and certificates, without which it cannot serve
+- name: Configure the names and certificates that the repository needs
   ansible.builtin.import_role:
     name: base
     tasks_from: identity
-- name: Say what the bundle holds and how it is served
+- name: Write the bundle's checksums and the server settings
   govcloud_host:
     folders: [{path: "{{ repository_home }}"}]
     files: "{{ repository_files }}"
-# Reads every file: half a copy, or a file that the disk has spoilt, is copied again. What is served stays until then.
-- name: Compare with what is there
+# Checksums every file, so partial or corrupt files are copied again. The current bundle is served meanwhile.
+- name: Find the missing and corrupt files
   ansible.builtin.script:
     cmd: gather.py {{ repository_home }} {{ repository_name }}
     executable: /usr/bin/python3
   register: repository_gathered
   changed_when: false
-- name: Copy what is missing
+- name: Copy the missing files
   when: repository_missing | length > 0
   block:
-    - name: Make room for the parcel
+    - name: Create a temporary location for the archive
       ansible.builtin.tempfile:
         suffix: .tar
       register: repository_parcel
       delegate_to: localhost
       become: false
-    - name: Pack what is missing
+    - name: Pack the missing files
       ansible.builtin.command:
         argv: [tar, --create, --file, "{{ repository_parcel.path }}", --verbatim-files-from, --files-from, "-"]
         chdir: "{{ repository_bundle }}"
@@ -31,7 +31,7 @@
       changed_when: true
       delegate_to: localhost
       become: false
-    - name: Unpack it beside what is served
+    - name: Unpack the archive beside the current bundle
       ansible.builtin.unarchive:
         src: "{{ repository_parcel.path }}"
         dest: "{{ repository_home }}/{{ repository_name }}"
@@ -44,7 +44,7 @@
         chdir: "{{ repository_home }}/{{ repository_name }}"
       changed_when: false
   always:
-    - name: Remove the parcel
+    - name: Remove the archive
       ansible.builtin.file:
         path: "{{ repository_parcel.path }}"
         state: absent
@@ -55,7 +55,7 @@
     src: "{{ repository_name }}"
     dest: "{{ repository_home }}/bundle"
     state: link
-- name: Install nginx from the copy, and serve
+- name: Install nginx from the bundle and start it
   govcloud_host:
     packages: [nginx-light]
     serve: {nginx: [/etc/nginx/nginx.conf, /etc/govcloud/tls]}

@@ -1,1 +1,1 @@
-"""Tests of what is gathered for hosts without internet."""
+"""Tests of the package bundle for hosts without internet access."""

@@ -1,4 +1,4 @@
-"""A small Debian of our own: packages made by dpkg-deb, offered to apt by a folder of sources."""
+"""A small Debian archive, built with dpkg-deb and offered to apt as a local source."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class Archive:
 
 @pytest.fixture
 def archive(tmp_path: Path) -> Archive:
-    """Return a Debian with what every Debian has: one required package, and apt."""
+    """Return an archive with a minimal base system: one required package, and apt."""
     made = Archive(tmp_path / "archive", tmp_path / "etc")
     made.home.mkdir()
     (made.etc / "sources.list.d").mkdir(parents=True)

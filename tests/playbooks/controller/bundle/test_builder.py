@@ -1,4 +1,4 @@
-"""A bundle is filled by the real apt from a small archive, once, and damage to it is told."""
+"""Building a bundle with the real apt from a small archive, and detecting damage to it."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def test_bundle_has_the_roles_and_the_base_system(stocked: Archive, tmp_path: Pa
     assert not list((tmp_path / "cache").glob("*.part"))
 
 
-def test_bundle_that_is_there_is_not_fetched_again(stocked: Archive, tmp_path: Path) -> None:
+def test_existing_bundle_is_not_fetched_again(stocked: Archive, tmp_path: Path) -> None:
     """The second run needs no archive at all."""
     fill(stocked, tmp_path / "cache")
     shutil.rmtree(stocked.home)
@@ -64,22 +64,23 @@ def test_bundle_with_damage_is_refused_until_refreshed(stocked: Archive, tmp_pat
     made = fill(stocked, tmp_path / "cache")
     spoilt = made.folder / "debs" / "library_2.0_amd64.deb"
     spoilt.write_bytes(b"no")
-    with pytest.raises(InputInvalid, match=r"damaged, 1 file.*library_2\.0"):
+    with pytest.raises(InputInvalid, match=r"library_2\.0") as caught:
         fill(stocked, tmp_path / "cache")
+    assert caught.value.code == "bundle-corrupt"
     assert fill(stocked, tmp_path / "cache", refresh=True).fetched == 1
     assert sums.find_mismatches(sums.read_checksums(made.folder), sums.compute_checksums(made.folder)) == []
 
 
 def test_bundle_with_a_new_role_fetches_only_the_new_package(stocked: Archive, tmp_path: Path) -> None:
-    """What another bundle of the machine has is taken from there."""
+    """Packages are reused from other bundles on the machine."""
     fill(stocked, tmp_path / "cache")
     stocked.add("more")
     made = fill(stocked, tmp_path / "cache", replace(RECIPE, debian={"web": ("web",), "more": ("more",)}))
     assert (made.fetched, made.packages) == (1, 7)
 
 
-def test_bundle_cut_short_keeps_what_came(stocked: Archive, tmp_path: Path) -> None:
-    """A package that cannot be fetched is named; with it back the next run fetches that one alone."""
+def test_interrupted_bundle_keeps_its_downloads(stocked: Archive, tmp_path: Path) -> None:
+    """The error names the missing package, and the next run fetches only that one."""
     missing = stocked.home / "web_1_amd64.deb"
     aside = missing.rename(tmp_path / "aside.deb")
     cache = tmp_path / "cache"
@@ -91,20 +92,21 @@ def test_bundle_cut_short_keeps_what_came(stocked: Archive, tmp_path: Path) -> N
 
 
 def test_bundle_of_an_unknown_package_names_role_and_package(stocked: Archive, tmp_path: Path) -> None:
-    """The message says whose package it is."""
+    """The error names the role that needs the package."""
     with pytest.raises(OutsideFailed, match=r"role web: .*webb"):
         fill(stocked, tmp_path / "cache", replace(RECIPE, debian={"web": ("webb",)}))
 
 
-def test_bundle_takes_nothing_from_other_makers(stocked: Archive, tmp_path: Path) -> None:
-    """A source that is not Debian's may be on the machine, its packages never get in."""
+def test_bundle_ignores_third_party_sources(stocked: Archive, tmp_path: Path) -> None:
+    """Only Debian's own sources on the machine are used."""
     stocked.publish(origin="Elsewhere")
-    with pytest.raises(InputInvalid, match="no source of this machine's apt offers Debian bookworm"):
+    with pytest.raises(InputInvalid, match=r"bookworm") as caught:
         fill(stocked, tmp_path / "cache")
+    assert caught.value.code == "apt-suite-missing"
 
 
 def test_bundle_that_another_process_fills_is_refused(stocked: Archive, tmp_path: Path) -> None:
-    """Two at once would spoil each other's work."""
+    """Two concurrent builds would corrupt the bundle."""
     cache = tmp_path / "cache"
     cache.mkdir()
     with (cache / f"{RECIPE.folder(cache).name}.lock").open("a") as file:
@@ -113,7 +115,7 @@ def test_bundle_that_another_process_fills_is_refused(stocked: Archive, tmp_path
             fill(stocked, cache)
 
 
-def test_bundle_that_another_process_looks_at_can_be_looked_at(stocked: Archive, tmp_path: Path) -> None:
+def test_bundle_can_be_read_by_two_processes(stocked: Archive, tmp_path: Path) -> None:
     """Two deployments on one machine may begin together."""
     cache = tmp_path / "cache"
     made = fill(stocked, cache)
@@ -129,7 +131,7 @@ def test_batches_keep_order_and_end_at_their_size() -> None:
 
 
 def test_refresh_covers_what_hosts_have_and_keeps_their_versions(stocked: Archive, tmp_path: Path) -> None:
-    """Of the versions in between only the last stays; a package that Debian lacks is passed over."""
+    """Only the latest intermediate version is kept; a package that Debian lacks is skipped."""
     stocked.add("kernel")
     installed = [("bookworm", name, "1") for name in ("web", "kernel", "agent")]
     for version in "1234":

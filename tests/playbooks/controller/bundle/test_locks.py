@@ -1,4 +1,4 @@
-"""Locks are read as pip reads them, and nothing without a hash is."""
+"""Lock files are parsed as pip parses them, and every pin needs a hash."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ def test_pins_over_several_lines_are_read() -> None:
 
 @pytest.mark.parametrize("line", ["h11", "h11>=1", "h11==1", "h11==1 --hash=md5:00", "-r other.txt"])
 def test_pins_without_version_or_hash_are_refused(line: str) -> None:
-    """What pip would refuse, or install unchecked, is no pin."""
+    """Such pins would be refused by pip, or installed unchecked."""
     with pytest.raises(ValueError, match=r"h11|other"):
         list(parse_pins(line))
 
 
 def test_requirements_read_again_are_the_same_pins() -> None:
-    """What is written for the hosts is a lock itself."""
+    """The requirements written for the hosts are a valid lock file."""
     found = [Pin("h11", "1", frozenset({A, B})), Pin("psutil", "7.2", frozenset({B}))]
     assert list(parse_pins(format_requirements(reversed(found)))) == found

@@ -1,4 +1,4 @@
-"""What a bundle is made from decides its name, and contradictions are refused before anything is fetched."""
+"""A bundle's inputs determine its name, and contradictory inputs are refused before any download."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def home(tmp_path: Path) -> Path:
 
 
 def test_recipe_of_the_cloud_has_packages_and_locks_of_every_role(cloud: Cloud) -> None:
-    """The list that ships is whole: each role with Python packages has a lock that fits."""
+    """Every shipped role with Python packages has a matching lock."""
     recipe = read_bundle_recipe(cloud, TOPOLOGY)
     assert {"base", "repository", "etcd", "patroni", "haproxy", "dns", "backup", "app"} <= set(recipe.debian)
     assert {"build", "patroni", "app", "object_store"} == set(recipe.locks)
@@ -41,8 +41,8 @@ def test_recipe_of_the_cloud_has_packages_and_locks_of_every_role(cloud: Cloud) 
     assert tuple(int(part) for part in patroni.split(".")[:2]) >= (4, 1)
 
 
-def test_recipe_of_another_package_is_another_bundle(cloud: Cloud, home: Path) -> None:
-    """A package more gives another name, the same text the same."""
+def test_added_package_changes_the_bundle_name(cloud: Cloud, home: Path) -> None:
+    """Identical inputs give the same name."""
     before = read_bundle_recipe(cloud, TOPOLOGY, home).fingerprint
     assert before == read_bundle_recipe(cloud, TOPOLOGY, home).fingerprint
     (home / "roles/haproxy/packages.yml").write_text("debian: [socat, haproxy]", encoding="utf-8")
@@ -60,8 +60,8 @@ def test_packages_of_an_optional_role_are_only_for_clouds_with_its_kind(cloud: C
     assert read_bundle_recipe(without, TOPOLOGY, home).fingerprint == before
 
 
-def test_recipe_of_an_unknown_image_counts_on_the_least(cloud: Cloud, home: Path) -> None:
-    """Of an image that is no recipe nothing is known but that Ansible works on it."""
+def test_unknown_image_is_assumed_to_be_minimal(cloud: Cloud, home: Path) -> None:
+    """Only the packages that Ansible needs are assumed to be installed."""
     image = Image(file="images/debian-12.qcow2", disk_format="qcow2")
     assert (
         read_bundle_recipe(cloud.model_copy(update={"images": {"own": image}}), home, PLAYBOOKS_DIR).base
@@ -95,6 +95,6 @@ def test_recipe_that_contradicts_itself_is_refused(
 
 
 def test_recipe_folder_lies_in_the_cache(cloud: Cloud, tmp_path: Path) -> None:
-    """The folder is named by what it is made from."""
+    """The folder's name is derived from the bundle's inputs."""
     recipe: BundleRecipe = read_bundle_recipe(cloud, TOPOLOGY)
     assert recipe.folder(tmp_path) == tmp_path / f"bundle-{recipe.fingerprint}"

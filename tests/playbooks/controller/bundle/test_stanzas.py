@@ -32,12 +32,12 @@ def test_folded_field_is_read_whole() -> None:
 
 
 def test_parse_of_two_stanzas_yields_both() -> None:
-    """Stanzas are parted by empty lines, however many."""
+    """Stanzas are separated by any number of empty lines."""
     assert [s.name for s in parse_stanzas(f"{TEXT}\n\n\nPackage: b\n\n")] == ["libnginx-mod-http-echo", "b"]
 
 
 def test_installed_stanza_has_dpkgs_status() -> None:
-    """What apt shall take for installed says so, and keeps the rest."""
+    """The stanza gets dpkg's installed status and keeps its other fields."""
     lines = Stanza(TEXT).status_entry().splitlines()
     assert lines[:2] == ["Package: libnginx-mod-http-echo", "Status: install ok installed"]
     assert "Version: 1:0.63-4" in lines
@@ -53,6 +53,6 @@ def test_index_files_point_into_the_folder_and_carry_true_sums() -> None:
 
 
 def test_index_files_of_the_same_packages_are_the_same_bytes() -> None:
-    """The order packages were found in does not show."""
+    """The order of the packages does not affect the index."""
     one, two = Stanza(TEXT), Stanza("Package: b\nVersion: 1\nFilename: pool/b_1_all.deb\n")
     assert index_files([one, two], "bookworm", "amd64") == index_files([two, one], "bookworm", "amd64")

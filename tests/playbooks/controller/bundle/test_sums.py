@@ -1,4 +1,4 @@
-"""The list of checksums is the one of sha256sum, and damage is found."""
+"""The checksum list has the format of sha256sum and detects damage."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ def test_write_is_what_sha256sum_checks(folder: Path) -> None:
     subprocess.run(["sha256sum", "--check", "--quiet", sums.CHECKSUM_FILE], cwd=folder, check=True, timeout=10)
 
 
-def test_damage_of_a_whole_folder_is_none(folder: Path) -> None:
-    """What was written is found again."""
+def test_intact_folder_has_no_damage(folder: Path) -> None:
+    """Every file matches its recorded checksum."""
     assert sums.find_mismatches(sums.read_checksums(folder), sums.compute_checksums(folder)) == []
 
 

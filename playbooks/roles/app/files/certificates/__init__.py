@@ -1,1 +1,1 @@
-"""The city's electronic certificates: apply for one, get a receipt number, look the receipt up."""
+"""The example web service: users apply for an electronic certificate, get a receipt number and look it up."""

@@ -1,4 +1,4 @@
-"""`python -m certificates SETTINGS`: run one copy of the service."""
+"""`python -m certificates SETTINGS` runs one instance of the service."""
 
 from certificates.serve import main
 

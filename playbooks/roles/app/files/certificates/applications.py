@@ -1,4 +1,4 @@
-"""An application as a citizen sends it, the receipt given for it, and receipt numbers."""
+"""Certificate applications, their receipts, and receipt numbers."""
 
 from __future__ import annotations
 
@@ -11,19 +11,18 @@ from datetime import date, datetime, timedelta, timezone
 
 from certificates.words import KINDS
 
-ALPHABET = (
-    "0123456789ABCDEFGHJKMNPQRSTVWXY"  # nothing to misread (I, L, O, U); a prime count, so that one wrong letter shows
-)
+# Omits the easily misread I, L, O and U. Its length is prime, so the check letter detects any single wrong character.
+ALPHABET = "0123456789ABCDEFGHJKMNPQRSTVWXY"
 KEY = re.compile(r"[A-Za-z0-9_-]{8,64}")
 NUMBER = re.compile(rf"\d{{8}}-[{ALPHABET}]{{10}}-[{ALPHABET}]")
-LONGEST = 60
+MAX_FIELD_LENGTH = 60
 BEIJING = timezone(timedelta(hours=8))
 UNREADABLE = frozenset({"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"})
 
 
 @dataclass(frozen=True)
 class Application:
-    """What is asked for: `kind` is a key of KINDS, `key` names this application for every repetition of it."""
+    """An application for a certificate. `kind` is a key of KINDS; `key` is the idempotency key."""
 
     key: str
     kind: str
@@ -34,7 +33,7 @@ class Application:
 
 @dataclass(frozen=True)
 class Receipt:
-    """What the service stands for once it is given: `site` and `time` say where and when it was received."""
+    """The confirmation of a stored application. `site` and `time` say where and when it was received."""
 
     number: str
     kind: str
@@ -47,25 +46,25 @@ class Receipt:
     key: str = ""
 
     def shows_scan_to(self, key: str) -> bool:
-        """A scan tells who applied, which the receipt number alone must not: it takes the application's key too."""
+        """Return whether `key` grants access to the scan. The number is not enough: a scan identifies a person."""
         return bool(self.scan) and secrets.compare_digest(key.encode(), self.key.encode())
 
 
 @dataclass(frozen=True)
 class Refused(Exception):
-    """The fields that cannot be accepted, each a key of REFUSALS."""
+    """The request is invalid. `fields` names the reasons, each a key of REFUSALS."""
 
     fields: tuple[str, ...]
 
 
-def readable(text: str) -> bool:
-    return len(text) <= LONGEST and not any(unicodedata.category(letter) in UNREADABLE for letter in text)
+def is_printable(text: str) -> bool:
+    return len(text) <= MAX_FIELD_LENGTH and not any(unicodedata.category(letter) in UNREADABLE for letter in text)
 
 
 def read_application(fields: Mapping[str, object], key: str = "") -> Application:
-    """Return the application in `fields`, under `key`, else the field `key`, else a new one.
+    """Validate `fields` and return the application. Its key is `key`, else the field `key`, else a new random one.
 
-    Raises: Refused, with every field that is wrong.
+    Raises Refused with every invalid field.
     """
     texts = {
         name: value.strip() if isinstance(value := fields.get(name, ""), str) else None
@@ -75,8 +74,8 @@ def read_application(fields: Mapping[str, object], key: str = "") -> Application
     key = key or texts["key"] or ("" if texts["key"] is None else secrets.token_urlsafe(18))
     wrong = {
         "kind": texts["kind"] not in KINDS,
-        "applicant": not name or not readable(name),
-        "contact": contact is None or not readable(contact),
+        "applicant": not name or not is_printable(name),
+        "contact": contact is None or not is_printable(contact),
         "key": not KEY.fullmatch(key),
         "scan": bool(fields.get("scan")),  # text where a file belongs
     }
@@ -86,24 +85,24 @@ def read_application(fields: Mapping[str, object], key: str = "") -> Application
 
 
 def check_letter(text: str) -> str:
-    """Return the letter that makes a mistyped or swapped character of `text` show."""
+    """Return the check letter of `text`, which detects a mistyped character or two swapped ones."""
     values = (ALPHABET.index(letter) for letter in text if letter in ALPHABET)
-    return ALPHABET[sum(place * value for place, value in enumerate(values, 1)) % len(ALPHABET)]
+    return ALPHABET[sum(position * value for position, value in enumerate(values, 1)) % len(ALPHABET)]
 
 
 def new_number(day: date) -> str:
-    """Return a number nobody can guess: the day, 50 random bits, a check letter."""
+    """Return an unguessable receipt number: the date, 50 random bits and a check letter."""
     text = f"{day:%Y%m%d}-" + "".join(secrets.choice(ALPHABET) for _ in range(10))
     return f"{text}-{check_letter(text)}"
 
 
 def read_number(text: str) -> str:
-    """Return the receipt number written in `text` in its one spelling, or "" if it cannot be one."""
+    """Return the normalised receipt number in `text`, or "" if it is not a valid one."""
     spelled = text.strip().upper().replace("O", "0").replace("I", "1").replace("L", "1")
-    whole = NUMBER.fullmatch(spelled) and check_letter(spelled[:-2]) == spelled[-1]
-    return spelled if whole else ""
+    is_valid = NUMBER.fullmatch(spelled) and check_letter(spelled[:-2]) == spelled[-1]
+    return spelled if is_valid else ""
 
 
-def masked(name: str) -> str:
-    """Return `name` with all but its first letter hidden, as a receipt is shown to whoever has its number."""
+def mask_name(name: str) -> str:
+    """Mask all but the first character of a name, because anyone who has the number can see a receipt."""
     return name[:1] + "*" * min(len(name) - 1, 2)

@@ -1,4 +1,4 @@
-"""Dials the entrances of the database side by side: a dark one costs no time, and the own one goes first."""
+"""Connects through the database proxies concurrently, nearest first, so that an unreachable one costs little time."""
 
 from __future__ import annotations
 
@@ -12,57 +12,61 @@ import psycopg
 from certificates.settings import Entrance
 
 HEAD_START_S = 0.3
-"""Of each entrance before the next one: longer than a healthy one needs, shorter than a citizen waits."""
+"""The delay before the next proxy is tried: longer than a healthy one needs, shorter than a user would notice."""
 PAUSE_S = 0.3
-"""Between two dials of the own entrance; the others are asked less often."""
-AWAY, AWAY_S = "the database system is ", 1.0
-"""What a primary says that stops or starts, at any entrance: for so long none but the own is asked. All services dial
-then, and each dial takes some of what the primary needs to get done."""
+"""The pause between two attempts at the nearest proxy; the others are retried less often."""
+RESTARTING_ERROR, RESTARTING_PAUSE_S = "the database system is ", 1.0
+"""After this error from a starting or stopping primary, only the nearest proxy is tried for this many seconds.
+
+All instances reconnect at that moment, and every attempt slows the primary down.
+"""
 
 
 class Closable(Protocol):
     async def close(self) -> None: ...
 
 
-Line = TypeVar("Line", bound=Closable)
-Way = Callable[[], Awaitable[Line]]
+Connection = TypeVar("Connection", bound=Closable)
+Connector = Callable[[], Awaitable[Connection]]
 
 
-async def first_of(ways: Sequence[Way[Line]], seconds: float) -> Line:
-    """Return the first line that stands; each way is tried again until one does. Raises psycopg.OperationalError."""
+async def connect_first(connectors: Sequence[Connector[Connection]], seconds: float) -> Connection:
+    """Retry all connectors and return the first connection that succeeds. Raises psycopg.OperationalError."""
     failures: dict[int, psycopg.OperationalError] = {}
-    away_until = 0.0
+    paused_until = 0.0
 
-    async def persist(place: int, way: Way[Line]) -> Line:
-        nonlocal away_until
-        await asyncio.sleep(place * HEAD_START_S)
+    async def persist(rank: int, connector: Connector[Connection]) -> Connection:
+        nonlocal paused_until
+        await asyncio.sleep(rank * HEAD_START_S)
         while True:
-            if place == 0 or time.monotonic() >= away_until:
+            if rank == 0 or time.monotonic() >= paused_until:
                 try:
-                    return await way()
+                    return await connector()
                 except psycopg.OperationalError as failure:
-                    failures[place] = failure
-                    away_until = time.monotonic() + AWAY_S if AWAY in str(failure) else 0.0
-            await asyncio.sleep((place + 1) * PAUSE_S)
+                    failures[rank] = failure
+                    paused_until = time.monotonic() + RESTARTING_PAUSE_S if RESTARTING_ERROR in str(failure) else 0.0
+            await asyncio.sleep((rank + 1) * PAUSE_S)
 
-    tasks = [asyncio.create_task(persist(place, way)) for place, way in enumerate(ways)]
+    tasks = [asyncio.create_task(persist(rank, connector)) for rank, connector in enumerate(connectors)]
     try:
         await asyncio.wait(tasks, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
     finally:
         for task in tasks:
             task.cancel()
         ended = await asyncio.gather(*tasks, return_exceptions=True)
-    lines = [end for end in ended if not isinstance(end, BaseException)]
-    for late in lines[1:]:
+    connections = [end for end in ended if not isinstance(end, BaseException)]
+    for late in connections[1:]:
         await late.close()
-    if lines:
-        return lines[0]
-    odd = next((end for end in ended if isinstance(end, Exception)), None)
-    raise odd or next(iter(failures.values()), psycopg.OperationalError(f"no entrance answers within {seconds:g} s"))
+    if connections:
+        return connections[0]
+    unexpected = next((end for end in ended if isinstance(end, Exception)), None)
+    raise unexpected or next(
+        iter(failures.values()), psycopg.OperationalError(f"no proxy answers within {seconds:g} s")
+    )
 
 
-class Dialled(psycopg.AsyncConnection[Any]):
-    """A connection through whichever entrance leads to a primary first."""
+class ProxyConnection(psycopg.AsyncConnection[Any]):
+    """A connection through whichever proxy reaches a primary first."""
 
     @classmethod
     async def connect(  # type: ignore[override]  # the pool passes on what it was given
@@ -72,13 +76,15 @@ class Dialled(psycopg.AsyncConnection[Any]):
         entrances: Sequence[Entrance],
         seconds: float,
         passwords: Sequence[str],
-        **words: Any,
+        **parameters: Any,
     ) -> psycopg.AsyncConnection[Any]:
-        """Return a connection; `seconds` limits it in all. Raises psycopg.OperationalError."""
+        """Return a connection within a total of `seconds`. Raises psycopg.OperationalError."""
         dial = super().connect
 
-        def way(entrance: Entrance, password: str) -> Way[psycopg.AsyncConnection[Any]]:
+        def build_connector(entrance: Entrance, password: str) -> Connector[psycopg.AsyncConnection[Any]]:
             to: dict[str, Any] = {"host": entrance.name, "hostaddr": entrance.address, "port": entrance.port}
-            return lambda: dial(conninfo, password=password, **words, **to)
+            return lambda: dial(conninfo, password=password, **parameters, **to)
 
-        return await first_of([way(entrance, password) for entrance in entrances for password in passwords], seconds)
+        return await connect_first(
+            [build_connector(entrance, password) for entrance in entrances for password in passwords], seconds
+        )

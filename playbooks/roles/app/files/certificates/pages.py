@@ -1,4 +1,4 @@
-"""The pages a citizen sees, in Chinese or English, and the receipt as a program reads it."""
+"""Renders the HTML pages, in Chinese or English, and the JSON form of receipts."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
-from certificates.applications import BEIJING, Receipt, masked
+from certificates.applications import BEIJING, Receipt, mask_name
 from certificates.words import KINDS, PAGE, REFUSALS, STATES, Language
 
 LANGUAGES: tuple[Language, ...] = ("zh", "en")
@@ -21,15 +21,15 @@ PAGES = Environment(
 )
 
 
-def choose_language(asked: str, accepted: str) -> Language:
-    """Return the language `asked` for, else the first the browser accepts that we speak, else Chinese."""
-    wanted = [asked, *(part.split(";")[0].strip() for part in accepted.split(","))]
-    spoken = {
+def choose_language(requested: str, accepted: str) -> Language:
+    """Return the requested language, else the first supported one in Accept-Language, else Chinese."""
+    wanted = [requested, *(part.split(";")[0].strip() for part in accepted.split(","))]
+    supported = {
         word.lower(): language
         for language in LANGUAGES
         for word in (language, f"{language}-cn", f"{language}-us", f"{language}-gb")
     }
-    return next((spoken[word.lower()] for word in wanted if word.lower() in spoken), "zh")
+    return next((supported[word.lower()] for word in wanted if word.lower() in supported), "zh")
 
 
 def page(name: str, language: Language, **values: Any) -> str:
@@ -46,7 +46,7 @@ def start_page(
     *,
     scans: bool = False,
 ) -> str:
-    """Return the forms, filled with `fields`; a fresh key in each, so that sending one twice is one application."""
+    """Return the start page with `fields` filled in. The form has an idempotency key, so resending it is harmless."""
     filled = {"kind": "", "applicant": "", "contact": "", "key": secrets.token_urlsafe(18), "number": ""} | dict(
         fields or {}
     )
@@ -69,7 +69,7 @@ def receipt_page(language: Language, receipt: Receipt, key: str = "") -> str:
     rows = {
         "number": receipt.number,
         "kind": KINDS[receipt.kind].say(language),
-        "applicant": masked(receipt.applicant),
+        "applicant": mask_name(receipt.applicant),
         "state": STATES[receipt.state].say(language),
         "site": receipt.site,
         "time": receipt.time.astimezone(BEIJING).strftime("%Y-%m-%d %H:%M:%S %z"),
@@ -86,7 +86,7 @@ def receipt_fields(receipt: Receipt, answered_by: str) -> dict[str, object]:
     return {
         "receipt": receipt.number,
         "kind": receipt.kind,
-        "applicant": masked(receipt.applicant),
+        "applicant": mask_name(receipt.applicant),
         "state": receipt.state,
         "site": receipt.site,
         "time": receipt.time.astimezone(BEIJING).isoformat(),

@@ -18,10 +18,10 @@ from psycopg.rows import namedtuple_row
 from psycopg_pool import AsyncConnectionPool
 
 from certificates.applications import BEIJING, Application, Receipt, new_number
-from certificates.dialling import Dialled
+from certificates.dialling import ProxyConnection
 from certificates.schema import LAST, migrate
 from certificates.settings import Settings
-from certificates.store import Indeterminate, KeyTaken, Primary, Unavailable, Wanted, always
+from certificates.store import Indeterminate, IsClientWaiting, KeyTaken, Primary, Unavailable, always
 
 Result = TypeVar("Result")
 Connection = psycopg.AsyncConnection[Any]
@@ -36,16 +36,16 @@ FIND = """
 SELECT number, kind, applicant, state, site, received_at, false, scan, client_key FROM applications WHERE number = %s
 """
 COUNT = "SELECT state, count(*) FROM applications GROUP BY state"
-LOOK = "SELECT host(inet_server_addr()), (SELECT max(id) FROM schema_steps)"
+PROBE = "SELECT host(inet_server_addr()), (SELECT max(id) FROM schema_steps)"
 LIFETIME_S = 60.0
-# a primary that was demoted under a session, and a number drawn twice, are as worth a second try as a lost line
-PASSING = (psycopg.OperationalError, errors.ReadOnlySqlTransaction, errors.UniqueViolation)
+# Errors worth a retry: a lost connection, a primary demoted during the session, and a receipt number collision.
+TRANSIENT_ERRORS = (psycopg.OperationalError, errors.ReadOnlySqlTransaction, errors.UniqueViolation)
 
 
-def connection_words(settings: Settings) -> dict[str, Any]:
-    """Return libpq's words but for the entrance: TLS checked against the cloud's CA, only a writable primary.
+def build_connection_parameters(settings: Settings) -> dict[str, Any]:
+    """Return the connection parameters other than the host: TLS verified by the cloud's CA, writable servers only.
 
-    The certificate is the primary's while the name dialled is the proxy's, so its issuer is checked and not its name.
+    The client dials the proxy but gets the primary's certificate, so the issuer is verified and the host name is not.
     """
     limit = int(settings.statement_seconds * 1000)
     session = {
@@ -73,56 +73,59 @@ def connection_words(settings: Settings) -> dict[str, Any]:
 
 
 @contextmanager
-def severed_after(connection: Connection, seconds: float) -> Iterator[None]:
-    """Shut the line of `connection` down if the block lasts longer than `seconds`.
+def shut_down_after(connection: Connection, seconds: float) -> Iterator[None]:
+    """Shut down the socket of `connection` if the block lasts longer than `seconds`.
 
     Cancelling the task instead would ask the server to cancel, and wait for an answer that a dead site never gives.
     """
-    line = socket.socket(fileno=os.dup(connection.fileno()))
+    duplicate = socket.socket(fileno=os.dup(connection.fileno()))
 
     def sever() -> None:
         with suppress(OSError):
-            line.shutdown(socket.SHUT_RDWR)
+            duplicate.shutdown(socket.SHUT_RDWR)
 
     timer = asyncio.get_running_loop().call_later(seconds, sever)
     try:
         yield
     finally:
         timer.cancel()
-        line.close()
+        duplicate.close()
 
 
 @contextmanager
-def warnings_of(connection: Connection) -> Iterator[list[str]]:
-    """Collect what the server warns of: a commit whose wait was cancelled succeeds with nothing but a warning."""
-    heard: list[str] = []
+def collect_warnings(connection: Connection) -> Iterator[list[str]]:
+    """Collect the server's warnings: a commit whose wait for the standby was cancelled succeeds with only a warning."""
+    warnings: list[str] = []
 
-    def hear(notice: errors.Diagnostic) -> None:
+    def on_notice(notice: errors.Diagnostic) -> None:
         if notice.severity_nonlocalized == "WARNING":
-            heard.append(notice.message_primary or "")
+            warnings.append(notice.message_primary or "")
 
-    connection.add_notice_handler(hear)
+    connection.add_notice_handler(on_notice)
     try:
-        yield heard
+        yield warnings
     finally:
-        connection.remove_notice_handler(hear)
+        connection.remove_notice_handler(on_notice)
 
 
 class Database:
-    """The receipts of every site; open it before use, close it after."""
+    """The Store on PostgreSQL, shared by all sites. Open it before use and close it afterwards."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
-        self._words = connection_words(settings) | {"autocommit": True, "seconds": settings.request_seconds}
+        self._parameters = build_connection_parameters(settings) | {
+            "autocommit": True,
+            "seconds": settings.request_seconds,
+        }
         self._detours, self._to_replace = WeakSet[Connection](), WeakSet[Connection]()
         self.pool: AsyncConnectionPool[Connection] = AsyncConnectionPool(
-            kwargs=self._words | {"entrances": settings.entrances},
+            kwargs=self._parameters | {"entrances": settings.entrances},
             configure=self._note_detour,
-            connection_class=Dialled,
+            connection_class=ProxyConnection,
             min_size=1,
             max_size=settings.connections,
             timeout=settings.request_seconds,
-            # short, because an attempt that goes on backs off and would then miss the new primary by many seconds
+            # Short, because the pool backs off between attempts and would find a new primary many seconds late.
             reconnect_timeout=settings.probe_seconds,
             max_lifetime=LIFETIME_S,
             open=False,
@@ -141,46 +144,52 @@ class Database:
             self._detours.add(connection)
 
     async def _end_detours(self) -> None:
-        """Have connections through other proxies replaced once the nearest one leads to the primary.
+        """Replace connections through other proxies once the nearest proxy routes to the primary.
 
-        After a failover any proxy may be the first to, and citizens would then notice the loss of its site.
+        After a failover, a remote proxy may be ready first. Users would then be affected if that proxy's site failed.
         """
         while True:
             await asyncio.sleep(self.settings.probe_seconds)
-            if detours := [one for one in self._detours if not one.closed and one not in self._to_replace]:
+            if detours := [
+                connection
+                for connection in self._detours
+                if not connection.closed and connection not in self._to_replace
+            ]:
                 with suppress(psycopg.Error):
-                    await (await Dialled.connect(entrances=self.settings.entrances[:1], **self._words)).close()
+                    await (
+                        await ProxyConnection.connect(entrances=self.settings.entrances[:1], **self._parameters)
+                    ).close()
                     self._to_replace.update(detours)
 
-    async def receive(self, application: Application, wanted: Wanted = always) -> Receipt:
-        doubt = ""
+    async def receive(self, application: Application, wanted: IsClientWaiting = always) -> Receipt:
+        unconfirmed = ""
 
         async def write(connection: Connection) -> Receipt:
-            nonlocal doubt
-            with warnings_of(connection) as warnings:
+            nonlocal unconfirmed
+            with collect_warnings(connection) as warnings:
                 async with connection.transaction():
                     receipt = await self._insert(connection, application)
-                    doubt = "the commit was not confirmed"
+                    unconfirmed = "the commit was not confirmed"
             if warnings:
-                doubt = "; ".join(warnings)
-                raise psycopg.OperationalError(doubt)
+                unconfirmed = "; ".join(warnings)
+                raise psycopg.OperationalError(unconfirmed)
             return receipt
 
         try:
             return await self._use(write, wanted)
         except Unavailable as unavailable:
-            if doubt:
-                raise Indeterminate(doubt) from unavailable
+            if unconfirmed:
+                raise Indeterminate(unconfirmed) from unavailable
             raise
 
     async def _insert(self, connection: Connection, application: Application) -> Receipt:
-        place = {
+        origin = {
             "number": new_number(datetime.now(BEIJING).date()),
             "site": self.settings.site,
             "host": self.settings.host,
         }
         cursor = connection.cursor(row_factory=namedtuple_row)
-        row: Any = await (await cursor.execute(RECEIVE, vars(application) | place)).fetchone()
+        row: Any = await (await cursor.execute(RECEIVE, vars(application) | origin)).fetchone()
         assert row is not None
         if Application(application.key, row.kind, row.applicant, row.contact, row.scan) != application:
             raise KeyTaken
@@ -196,14 +205,14 @@ class Database:
             application.key,
         )
 
-    async def find(self, number: str, wanted: Wanted = always) -> Receipt | None:
+    async def find(self, number: str, wanted: IsClientWaiting = always) -> Receipt | None:
         async def read(connection: Connection) -> Receipt | None:
             row = await (await connection.execute(FIND, (number,))).fetchone()
             return Receipt(*row) if row else None
 
         return await self._use(read, wanted)
 
-    async def count(self, wanted: Wanted = always) -> dict[str, int]:
+    async def count(self, wanted: IsClientWaiting = always) -> dict[str, int]:
         async def read(connection: Connection) -> dict[str, int]:
             return dict(await (await connection.execute(COUNT)).fetchall())
 
@@ -212,7 +221,7 @@ class Database:
     async def look(self) -> Primary:
         async def read(connection: Connection) -> Primary:
             try:
-                address, step = await (await connection.execute(LOOK)).fetchone() or ("", 0)
+                address, step = await (await connection.execute(PROBE)).fetchone() or ("", 0)
             except errors.UndefinedTable:
                 address, step = "", None
             if step is None or step < LAST:
@@ -222,11 +231,11 @@ class Database:
 
         return await self._use(read)
 
-    async def _use(self, work: Callable[[Connection], Awaitable[Result]], wanted: Wanted = always) -> Result:
-        """Return what `work` makes of a connection, a fresh one after each passing failure, in time.
+    async def _use(self, work: Callable[[Connection], Awaitable[Result]], wanted: IsClientWaiting = always) -> Result:
+        """Run `work` on a connection, retrying transient errors on a new one until the request times out.
 
-        A queue that grew while there was no primary is mostly of citizens who have gone: they hold up nobody.
-        Raises: Unavailable.
+        Work for a client that has disconnected is skipped, so the backlog from an outage does not delay new requests.
+        Raises Unavailable.
         """
         end = time.monotonic() + self.settings.request_seconds
         while True:
@@ -234,13 +243,13 @@ class Database:
             try:
                 async with self.pool.connection(timeout=left) as connection:
                     if not await wanted():
-                        raise Unavailable("whoever asked has gone")
-                    with severed_after(connection, max(end - time.monotonic(), 0)):
+                        raise Unavailable("the client has disconnected")
+                    with shut_down_after(connection, max(end - time.monotonic(), 0)):
                         result = await work(connection)
                     if connection in self._to_replace:
                         await connection.close()
                     return result
-            except PASSING as failure:
+            except TRANSIENT_ERRORS as failure:
                 if time.monotonic() + 0.2 >= end:
                     raise Unavailable(str(failure).strip()) from failure
                 await asyncio.sleep(0.1)

@@ -1,4 +1,4 @@
-"""Whether this copy may be sent citizens: a verdict on what it last saw of the primary."""
+"""Decides whether this instance is ready for traffic, from its last successful probe of the primary."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ State = Literal["ready", "standby", "unavailable", "draining"]
 
 @dataclass
 class Readiness:
-    """`serves` False means a recovery site, which waits; a look at the primary counts for `fresh` seconds."""
+    """The readiness of this instance. `serves` is False at a DR site; a probe stays valid for `fresh` seconds."""
 
     serves: bool
     fresh: float
@@ -36,9 +36,9 @@ class Readiness:
 
 
 async def watch(
-    store: Store, readiness: Readiness, every: float, clock: Callable[[], float], looked: Callable[[], None]
+    store: Store, readiness: Readiness, every: float, clock: Callable[[], float], on_probe: Callable[[], None]
 ) -> None:
-    """Look at the primary every `every` seconds until cancelled; `looked` is told after each look, good or bad."""
+    """Probe the primary every `every` seconds until cancelled, calling `on_probe` after each success or failure."""
     last = ""
     while True:
         try:
@@ -49,5 +49,5 @@ async def watch(
         if report != last:
             LOG.warning("%s", report)
         last = report
-        looked()
+        on_probe()
         await asyncio.sleep(every)

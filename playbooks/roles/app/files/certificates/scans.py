@@ -25,11 +25,11 @@ LOG = logging.getLogger("scans")
 
 
 class ScansUnavailable(Exception):
-    """No server of the object store did what was asked."""
+    """The request failed on every server of the object store."""
 
 
 def scan_name(content: bytes) -> str:
-    """Return `<sha256>.<format>`: a scan is never overwritten by another. Raises: Refused."""
+    """Return the name `<sha256>.<format>`, so that no scan overwrites another. Raises Refused."""
     if len(content) > LARGEST_SCAN:
         raise Refused(("scan_size",))
     for extension, start in FORMATS.items():
@@ -39,7 +39,7 @@ def scan_name(content: bytes) -> str:
 
 
 class Scans:
-    """One bucket through any of its servers, which are given by address, the nearest first."""
+    """A client for one bucket that falls back between servers. `servers` is keyed by address, the nearest first."""
 
     def __init__(self, servers: Mapping[str, S3Store]) -> None:
         self.servers = servers
@@ -72,7 +72,7 @@ class Scans:
 
 
 def open_scans(bucket: Bucket) -> Scans:
-    """Return the client; nothing is connected before the first scan. The host trusts its cloud's authority alone."""
+    """Return the bucket's client, which connects on first use. The host trusts only its cloud's CA."""
     secrets = Path(bucket.secret_file).read_text(encoding="utf-8").split()  # two during a renewal
     return Scans(
         {

@@ -1,4 +1,4 @@
-"""The tables, as steps that each database takes once and in order."""
+"""The database schema, as migrations that are applied once and in order."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import psycopg
 
 
 class Step(NamedTuple):
-    """`id` counts from 1 without a gap; a step that was released is never edited."""
+    """A schema migration. `id` counts from 1 without gaps; a released migration is never edited."""
 
     id: int
     reason: str
@@ -44,7 +44,7 @@ LEDGER = "CREATE TABLE IF NOT EXISTS schema_steps (id integer PRIMARY KEY, taken
 
 
 async def migrate(connection: psycopg.AsyncConnection) -> int:
-    """Take the missing steps in one transaction, by whichever copy holds the lock, and return how many were taken."""
+    """Apply the missing migrations in one transaction, under an advisory lock, and return their number."""
     async with connection.transaction():
         await connection.execute(LOCK)
         await connection.execute(LEDGER)

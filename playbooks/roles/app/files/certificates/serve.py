@@ -1,4 +1,4 @@
-"""The process: TLS for citizens, plain HTTP for health, and a stop that nobody notices."""
+"""Runs the server: HTTPS for users, plain HTTP for health checks, and a graceful shutdown."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ FLUSH_SECONDS = 1.0
 """How long the last answers get to leave the process."""
 
 
-def tell_systemd(word: str) -> None:
-    """Send `word` to the service manager, if one started this process."""
+def notify_systemd(message: str) -> None:
+    """Send a status message to systemd, if it started this process."""
     address = os.environ.get("NOTIFY_SOCKET", "")
     if address:
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as line:
-            line.sendto(word.encode(), address.replace("@", "\0", 1) if address.startswith("@") else address)
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
+            channel.sendto(message.encode(), address.replace("@", "\0", 1) if address.startswith("@") else address)
 
 
-def listeners(settings: Settings) -> Config:
+def build_server_config(settings: Settings) -> Config:
     config = Config()
     config.bind = [f"{settings.address}:{settings.port}"]
     config.insecure_bind = [f"{settings.address}:{settings.health_port}"]
@@ -48,9 +48,9 @@ def listeners(settings: Settings) -> Config:
 
 
 async def drain(stop: asyncio.Event, readiness: Readiness, seconds: float, stopped: asyncio.Event) -> None:
-    """Once asked to stop, say so in the health answer and go on serving until the entrance has noticed."""
+    """After `stop` is set, fail the health check and keep serving for `seconds`, until DNS routes users elsewhere."""
     await stop.wait()
-    tell_systemd("STOPPING=1")
+    notify_systemd("STOPPING=1")
     readiness.draining = True
     await asyncio.sleep(seconds)
     stopped.set()
@@ -58,29 +58,29 @@ async def drain(stop: asyncio.Event, readiness: Readiness, seconds: float, stopp
 
 async def serve_until(stopped: asyncio.Event, app: ASGIApp, config: Config) -> None:
     """Serve; once stopped, wait for requests under way, but not for idle clients to acknowledge the end of TLS."""
-    under_way = set[int]()
+    in_flight = set[int]()
 
     async def counted(scope: Scope, receive: Receive, send: Send) -> None:
         async def answer(message: Message) -> None:
             # The end of an answer also waits for the connection to close, so the body is sent ahead of it.
             if message["type"] == "http.response.body" and not message.get("more_body"):
                 await send({**message, "more_body": True})
-                under_way.discard(id(scope))
+                in_flight.discard(id(scope))
                 message = {**message, "body": b""}
             await send(message)
 
         if scope["type"] == "http":
-            under_way.add(id(scope))
+            in_flight.add(id(scope))
         try:
             await app(scope, receive, answer)
         finally:
-            under_way.discard(id(scope))
+            in_flight.discard(id(scope))
 
     serving = asyncio.create_task(serve(cast("ASGIFramework", counted), config, shutdown_trigger=stopped.wait))
     serving.add_done_callback(lambda _: stopped.set())
     await stopped.wait()
     until = time.monotonic() + config.graceful_timeout
-    while under_way and not serving.done() and time.monotonic() < until:
+    while in_flight and not serving.done() and time.monotonic() < until:
         await asyncio.wait([serving], timeout=0.05)
     await asyncio.wait([serving], timeout=FLUSH_SECONDS)
     if serving.done():
@@ -95,15 +95,15 @@ async def run(settings: Settings) -> None:
         asyncio.get_running_loop().add_signal_handler(number, stop.set)
     await database.open()
 
-    def looked() -> None:
-        # started only when the first look is over, so that a rolling restart takes the next copy down with this one up
-        tell_systemd("READY=1\nWATCHDOG=1")
+    def on_probe() -> None:
+        # Report readiness only after the first probe, so that a rolling restart stops the next instance no sooner.
+        notify_systemd("READY=1\nWATCHDOG=1")
 
-    watching = asyncio.create_task(watch(database, readiness, settings.probe_seconds, time.monotonic, looked))
+    watching = asyncio.create_task(watch(database, readiness, settings.probe_seconds, time.monotonic, on_probe))
     draining = asyncio.create_task(drain(stop, readiness, settings.drain_seconds, stopped))
     watching.add_done_callback(lambda _: stopped.set())
     scans = open_scans(settings.scans) if settings.scans else None
-    await serve_until(stopped, build_app(database, readiness, settings, scans), listeners(settings))
+    await serve_until(stopped, build_app(database, readiness, settings, scans), build_server_config(settings))
     failed = watching.done() and watching.exception()
     watching.cancel()
     draining.cancel()
@@ -114,7 +114,7 @@ async def run(settings: Settings) -> None:
 
 def main() -> None:
     logging.basicConfig(level=logging.WARNING, format="%(name)s: %(message)s")
-    logging.getLogger("psycopg.pool").setLevel(logging.ERROR)  # readiness says the same once, not once a second
+    logging.getLogger("psycopg.pool").setLevel(logging.ERROR)  # the readiness probe logs the same errors, only once
     # asyncio.run would wait up to 30 s for the connections of idle clients.
     loop = asyncio.new_event_loop()
     try:

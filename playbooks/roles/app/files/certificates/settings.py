@@ -1,4 +1,4 @@
-"""Where this copy of the service runs and whom it talks to, read from one JSON file."""
+"""The settings of this instance, read from one JSON file."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Bucket:
 
 @dataclass(frozen=True)
 class Settings:
-    """All times in seconds; `entrances` in the order they are tried; `serves` False at a recovery site."""
+    """An instance's settings. `entrances` are the database proxies, nearest first; `serves` is False at a DR site."""
 
     host: str
     site: str

@@ -1,4 +1,4 @@
-"""What the pages need from a database, and the two ways it can fail them."""
+"""The storage interface that the request handlers use, and its errors."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from typing import Protocol
 
 from certificates.applications import Application, Receipt
 
-Wanted = Callable[[], Awaitable[bool]]
-"""Tells whether whoever asked still waits for the answer."""
+IsClientWaiting = Callable[[], Awaitable[bool]]
+"""Returns whether the client is still waiting for the response."""
 
 
 async def always() -> bool:
@@ -21,35 +21,35 @@ class Unavailable(Exception):
 
 
 class Indeterminate(Unavailable):
-    """The commit was asked for and never confirmed: it may or may not hold after a failover."""
+    """The commit was sent but never confirmed, so it may or may not survive a failover."""
 
 
 class KeyTaken(Exception):
-    """The key of this application was used before, for something else."""
+    """The idempotency key was already used for a different application."""
 
 
 @dataclass(frozen=True)
 class Primary:
-    """The writable database that answered: its address and the last schema step it has."""
+    """The writable database that answered: its address and its latest schema migration."""
 
     address: str
     step: int
 
 
 class Store(Protocol):
-    """Receipts that outlive the loss of a site; nothing is done for whoever has gone before their turn."""
+    """Storage for receipts that survives the loss of a site. Requests of disconnected clients are skipped."""
 
-    async def receive(self, application: Application, wanted: Wanted = always) -> Receipt:
-        """Return the one receipt of `application`, committed at every copy that must have it.
+    async def receive(self, application: Application, wanted: IsClientWaiting = always) -> Receipt:
+        """Store the application idempotently and return its receipt once the synchronous standby has it too.
 
         Raises: Unavailable, Indeterminate, KeyTaken.
         """
 
-    async def find(self, number: str, wanted: Wanted = always) -> Receipt | None:
+    async def find(self, number: str, wanted: IsClientWaiting = always) -> Receipt | None:
         """Return the receipt, or None. Raises: Unavailable."""
 
-    async def count(self, wanted: Wanted = always) -> dict[str, int]:
+    async def count(self, wanted: IsClientWaiting = always) -> dict[str, int]:
         """Return how many applications are in each state that has any. Raises: Unavailable."""
 
     async def look(self) -> Primary:
-        """Return the primary that takes writes now, its schema complete. Raises: Unavailable."""
+        """Probe the current primary, apply missing migrations, and return it. Raises: Unavailable."""

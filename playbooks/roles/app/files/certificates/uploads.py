@@ -25,7 +25,9 @@ def is_upload(request: Request) -> bool:
 
 async def read_upload(request: Request) -> tuple[dict[str, str], bytes | None]:
     """Return the fields and the scan, None when no file was chosen. Raises: Refused."""
-    parser = MultiPartParser(request.headers, _whole(request), max_files=1, max_fields=20, max_part_size=FIELD_BYTES)
+    parser = MultiPartParser(
+        request.headers, _stream_complete_body(request), max_files=1, max_fields=20, max_part_size=FIELD_BYTES
+    )
     try:
         async with asyncio.timeout(UPLOAD_SECONDS):
             form = await parser.parse()
@@ -41,7 +43,7 @@ async def read_upload(request: Request) -> tuple[dict[str, str], bytes | None]:
         await form.close()
 
 
-async def _whole(request: Request) -> AsyncGenerator[bytes, None]:
+async def _stream_complete_body(request: Request) -> AsyncGenerator[bytes, None]:
     """Yield the body within its limit. The parser would silently drop a file that ends before the closing boundary."""
     size, tail, chunks = 0, b"", request.stream()
     while chunk := await asyncio.wait_for(anext(chunks), PAUSE_SECONDS):

@@ -1,4 +1,4 @@
-"""The pages and the JSON interface over HTTP; health is the one thing answered without TLS."""
+"""The HTTP handlers of the pages and the JSON API. Only /health is served without TLS."""
 
 from __future__ import annotations
 
@@ -34,15 +34,15 @@ from certificates.pages import (
 from certificates.readiness import Readiness
 from certificates.scans import Scans, ScansUnavailable, scan_name
 from certificates.settings import Settings
-from certificates.store import Indeterminate, KeyTaken, Store, Unavailable, Wanted
+from certificates.store import Indeterminate, IsClientWaiting, KeyTaken, Store, Unavailable
 from certificates.uploads import is_upload, read_upload
 from certificates.words import REFUSALS, Language
 
-LARGEST = 16 * 1024
-MOST_UNFINISHED = 512
-"""Requests of one address at a time; a whole office may share one."""
+MAX_BODY_BYTES = 16 * 1024
+MAX_CONCURRENT_REQUESTS = 512
+"""The limit of concurrent requests per client address; a whole office may share one address."""
 BODY_SECONDS = 10.0
-"""Who sends half of a request and waits would keep a connection of the few that there are."""
+"""The timeout for reading a request body, so that slow clients cannot use up the connections."""
 HEADERS = {
     b"content-security-policy": (
         b"default-src 'none'; style-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
@@ -52,11 +52,11 @@ HEADERS = {
     b"cache-control": b"no-store",
     b"strict-transport-security": b"max-age=31536000",
 }
-AGAIN = {"Retry-After": "1"}
+RETRY_AFTER = {"Retry-After": "1"}
 
 
 class Guard:
-    """Keeps citizens' data off the plain port and sets the headers every answer carries."""
+    """Middleware that serves only /health without TLS, limits concurrent requests and adds security headers."""
 
     def __init__(self, app: ASGIApp, site: str) -> None:
         self.app = app
@@ -72,8 +72,10 @@ class Guard:
         plain = scope["type"] == "http" and scope["scheme"] != "https" and scope["path"] != "/health"
         answer = PlainTextResponse("this port answers /health only\n", HTTPStatus.NOT_FOUND) if plain else self.app
         client = (scope.get("client") or [""])[0]
-        if self.unfinished[client] >= MOST_UNFINISHED:
-            answer = PlainTextResponse("too many open requests 未完成的请求过多\n", HTTPStatus.TOO_MANY_REQUESTS, AGAIN)
+        if self.unfinished[client] >= MAX_CONCURRENT_REQUESTS:
+            answer = PlainTextResponse(
+                "too many open requests 未完成的请求过多\n", HTTPStatus.TOO_MANY_REQUESTS, RETRY_AFTER
+            )
         self.unfinished[client] += 1
         try:
             await answer(scope, receive, send_with_headers)
@@ -84,13 +86,13 @@ class Guard:
 
 
 async def read_body(request: Request) -> bytes:
-    """Return the body. Raises: Refused before more than LARGEST bytes are held, or for longer than BODY_SECONDS."""
+    """Return the request body. Raises Refused if it exceeds MAX_BODY_BYTES or takes longer than BODY_SECONDS."""
     body = b""
     try:
         async with asyncio.timeout(BODY_SECONDS):
             async for chunk in request.stream():
                 body += chunk
-                if len(body) > LARGEST:
+                if len(body) > MAX_BODY_BYTES:
                     raise Refused(("size",))
     except TimeoutError as late:
         raise Refused(("body",)) from late
@@ -114,8 +116,8 @@ async def read_json(request: Request) -> Mapping[str, Any]:
     return fields
 
 
-def waiting(request: Request) -> Wanted:
-    """Return what tells whether the citizen has not hung up."""
+def watch_client(request: Request) -> IsClientWaiting:
+    """Return a callback that says whether the client is still connected."""
 
     async def waits() -> bool:
         return not await request.is_disconnected()
@@ -127,10 +129,10 @@ def language_of(request: Request) -> Language:
     return choose_language(request.query_params.get("lang", ""), request.headers.get("accept-language", ""))
 
 
-def problem(status: HTTPStatus, *fields: str, **more: str) -> JSONResponse:
-    """Return what went wrong, as rows {field, zh, en}; a 503 asks to come again."""
+def error_response(status: HTTPStatus, *fields: str, **more: str) -> JSONResponse:
+    """Return a JSON error response with one {field, zh, en} per problem; a 503 has a Retry-After header."""
     rows = [{"field": field, "zh": REFUSALS[field].zh, "en": REFUSALS[field].en} for field in fields]
-    headers = AGAIN if status == HTTPStatus.SERVICE_UNAVAILABLE else None
+    headers = RETRY_AFTER if status == HTTPStatus.SERVICE_UNAVAILABLE else None
     return JSONResponse({"error": fields[0], "problems": rows} | more, status, headers)
 
 
@@ -139,7 +141,7 @@ def status_of(refused: Refused) -> HTTPStatus:
 
 
 class Service:
-    """The handlers, over one store."""
+    """The request handlers of the service."""
 
     def __init__(self, store: Store, readiness: Readiness, settings: Settings, scans: Scans | None) -> None:
         self.store, self.readiness, self.settings = store, readiness, settings
@@ -157,10 +159,10 @@ class Service:
 
     async def scan(self, request: Request) -> Response:
         number = read_number(request.path_params["number"])
-        receipt = await self.store.find(number, waiting(request)) if number else None
+        receipt = await self.store.find(number, watch_client(request)) if number else None
         key = request.headers.get("idempotency-key") or request.query_params.get("key", "")
         if not receipt or not receipt.shows_scan_to(key):
-            return problem(HTTPStatus.NOT_FOUND, "scan_missing")
+            return error_response(HTTPStatus.NOT_FOUND, "scan_missing")
         if self.scans is None:
             raise ScansUnavailable
         name = f"{receipt.number}.{receipt.scan.rpartition('.')[2]}"
@@ -171,7 +173,7 @@ class Service:
         state, primary = self.readiness.state(time.monotonic()), self.readiness.primary
         fields: dict[str, object] = {"state": state, "site": self.settings.site, "host": self.settings.host}
         if primary and state == "ready":
-            inside = request.scope["scheme"] != "https"  # the public port is told no address
+            inside = request.scope["scheme"] != "https"  # the public port does not reveal internal addresses
             fields |= {"primary": primary.address if inside else None, "schema": primary.step}
         return JSONResponse(fields, HTTPStatus.OK if state == "ready" else HTTPStatus.SERVICE_UNAVAILABLE)
 
@@ -181,26 +183,26 @@ class Service:
             fields, scan = await read_upload(request) if is_upload(request) else (await read_json(request), None)
             application = read_application(fields, request.headers.get("idempotency-key", ""))
             key = application.key
-            receipt = await self.store.receive(await self.with_scan(application, scan), waiting(request))
+            receipt = await self.store.receive(await self.with_scan(application, scan), watch_client(request))
         except Refused as refused:
-            return problem(status_of(refused), *refused.fields)
+            return error_response(status_of(refused), *refused.fields)
         except KeyTaken:
-            return problem(HTTPStatus.CONFLICT, "taken", key=key)
+            return error_response(HTTPStatus.CONFLICT, "taken", key=key)
         except Indeterminate:
-            return problem(HTTPStatus.SERVICE_UNAVAILABLE, "indeterminate", key=key)
+            return error_response(HTTPStatus.SERVICE_UNAVAILABLE, "indeterminate", key=key)
         status = HTTPStatus.OK if receipt.repeated else HTTPStatus.CREATED
         where = {"Location": f"/api/receipts/{receipt.number}"}
         return JSONResponse(receipt_fields(receipt, self.settings.site) | {"key": key}, status, where)
 
     async def find(self, request: Request) -> Response:
         number = read_number(request.path_params["number"])
-        receipt = await self.store.find(number, waiting(request)) if number else None
+        receipt = await self.store.find(number, watch_client(request)) if number else None
         if not receipt:
-            return problem(HTTPStatus.NOT_FOUND, "missing")
+            return error_response(HTTPStatus.NOT_FOUND, "missing")
         return JSONResponse(receipt_fields(receipt, self.settings.site))
 
     async def states(self, request: Request) -> Response:
-        counts = await self.store.count(waiting(request))
+        counts = await self.store.count(watch_client(request))
         return JSONResponse({"states": state_fields(counts), "answered_by": self.settings.site})
 
     async def start(self, request: Request) -> Response:
@@ -211,44 +213,50 @@ class Service:
         fields: dict[str, str] = {}
         try:
             fields, scan = await read_upload(request) if is_upload(request) else (await read_form(request), None)
-            receipt = await self.store.receive(await self.with_scan(read_application(fields), scan), waiting(request))
+            receipt = await self.store.receive(
+                await self.with_scan(read_application(fields), scan), watch_client(request)
+            )
         except Refused as refused:
             return HTMLResponse(self.start_page(language, fields, refused.fields), status_of(refused))
         except ScansUnavailable:
             page = self.start_page(language, fields, ["scans_unavailable"])
-            return HTMLResponse(page, HTTPStatus.SERVICE_UNAVAILABLE, AGAIN)
+            return HTMLResponse(page, HTTPStatus.SERVICE_UNAVAILABLE, RETRY_AFTER)
         except KeyTaken:
             return HTMLResponse(self.start_page(language, fields, ["taken"]), HTTPStatus.CONFLICT)
         except Unavailable:
-            return HTMLResponse(self.start_page(language, fields, notice="busy"), HTTPStatus.SERVICE_UNAVAILABLE, AGAIN)
+            return HTMLResponse(
+                self.start_page(language, fields, notice="busy"), HTTPStatus.SERVICE_UNAVAILABLE, RETRY_AFTER
+            )
         key = f"&key={receipt.key}" if receipt.scan else ""
         return RedirectResponse(f"/receipts/{receipt.number}?lang={language}{key}", HTTPStatus.SEE_OTHER)
 
     async def show(self, request: Request) -> Response:
         language = language_of(request)
-        asked = request.path_params.get("number") or request.query_params.get("number", "")
-        number = read_number(asked)
-        receipt = await self.store.find(number, waiting(request)) if number else None
+        requested = request.path_params.get("number") or request.query_params.get("number", "")
+        number = read_number(requested)
+        receipt = await self.store.find(number, watch_client(request)) if number else None
         if not receipt:
-            return HTMLResponse(self.start_page(language, {"number": asked}, notice="missing"), HTTPStatus.NOT_FOUND)
+            return HTMLResponse(
+                self.start_page(language, {"number": requested}, notice="missing"), HTTPStatus.NOT_FOUND
+            )
         return HTMLResponse(receipt_page(language, receipt, request.query_params.get("key", "")))
 
     async def show_states(self, request: Request) -> Response:
-        return HTMLResponse(states_page(language_of(request), await self.store.count(waiting(request))))
+        return HTMLResponse(states_page(language_of(request), await self.store.count(watch_client(request))))
 
     async def style(self, _: Request) -> Response:
         return Response(PAGES.get_template("style.css").render(), media_type="text/css")
 
 
-async def come_again(request: Request, _: Exception) -> Response:
+async def handle_unavailable(request: Request, _: Exception) -> Response:
     if request.url.path.startswith("/api/"):
-        return problem(HTTPStatus.SERVICE_UNAVAILABLE, "unavailable")
+        return error_response(HTTPStatus.SERVICE_UNAVAILABLE, "unavailable")
     page = start_page(language_of(request), notice="later")
-    return HTMLResponse(page, HTTPStatus.SERVICE_UNAVAILABLE, AGAIN)
+    return HTMLResponse(page, HTTPStatus.SERVICE_UNAVAILABLE, RETRY_AFTER)
 
 
-async def scans_later(_: Request, __: Exception) -> Response:
-    return problem(HTTPStatus.SERVICE_UNAVAILABLE, "scans_unavailable")
+async def handle_scans_unavailable(_: Request, __: Exception) -> Response:
+    return error_response(HTTPStatus.SERVICE_UNAVAILABLE, "scans_unavailable")
 
 
 def build_app(store: Store, readiness: Readiness, settings: Settings, scans: Scans | None = None) -> Starlette:
@@ -269,5 +277,5 @@ def build_app(store: Store, readiness: Readiness, settings: Settings, scans: Sca
     return Starlette(
         routes=[Route(path, handler, methods=[method]) for path, handler, method in routes],
         middleware=[Middleware(Guard, site=settings.site)],
-        exception_handlers={Unavailable: come_again, ScansUnavailable: scans_later},
+        exception_handlers={Unavailable: handle_unavailable, ScansUnavailable: handle_scans_unavailable},
     )

@@ -1,4 +1,4 @@
-"""What the service offers and says, in the two languages of its users."""
+"""The certificate kinds, application states and user-facing texts, in Chinese and English."""
 
 from __future__ import annotations
 

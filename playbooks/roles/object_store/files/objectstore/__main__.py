@@ -1,4 +1,4 @@
-"""Starts all Swift processes of a server from one interpreter, which saves each its own imports and their memory."""
+"""Forks all Swift processes of a server from one interpreter, so that they share the imports and their memory."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ DAEMONS = {
 RSYNC = ["rsync", "--daemon", "--no-detach", f"--config={CONFIGURATION}/rsyncd.conf"]
 BUCKETS = "buckets"
 SETTLE_SECONDS = 0.5
-"""For the other servers to see this one again, before a rolling restart stops the next."""
+"""Time for the other servers to detect this one again, before a rolling restart stops the next."""
 
 
-def processes(settings: Settings) -> Iterator[tuple[str, Callable[[], object]]]:
+def list_processes(settings: Settings) -> Iterator[tuple[str, Callable[[], object]]]:
     for server, daemons in DAEMONS.items():
         path = str(CONFIGURATION / f"{server}.conf")
         yield server, partial(run_wsgi, path, f"{server.removeprefix('site-')}-server")
@@ -57,13 +57,13 @@ def start(run: Callable[[], object]) -> int:
     sys.exit()
 
 
-def listens(address: str, port: int) -> bool:
-    with socket.socket() as line:
-        return line.connect_ex((address, port)) == 0
+def is_listening(address: str, port: int) -> bool:
+    with socket.socket() as connection:
+        return connection.connect_ex((address, port)) == 0
 
 
 def reap(children: dict[int, str], options: int = 0) -> None:
-    """End when any process has ended that should run on: systemd then restarts all of them."""
+    """Exit if a child has failed or a long-running one has ended; systemd then restarts all of them."""
     pid, status = os.waitpid(-1, options)
     if pid and (status or children[pid] != BUCKETS):
         sys.exit(f"{children[pid]} ended with status {os.waitstatus_to_exitcode(status)}")
@@ -76,9 +76,9 @@ def main() -> None:
     shorten_ring_reload()
     monkey_patch()
     gc.freeze()
-    children = {start(run): name for name, run in processes(settings)}
+    children = {start(run): name for name, run in list_processes(settings)}
     for port in settings.ports.values():
-        while not listens(settings.own.loopback, port):  # bounded by the unit's TimeoutStartSec
+        while not is_listening(settings.own.loopback, port):  # bounded by the unit's TimeoutStartSec
             reap(children, os.WNOHANG)
             time.sleep(0.1)
     time.sleep(SETTLE_SECONDS)

@@ -14,7 +14,7 @@ RETRY_SECONDS = 2
 
 
 def create_buckets(buckets: Mapping[str, str]) -> None:
-    """Create them at this site, whether or not others are up; Swift merges the listings of all sites."""
+    """Create the buckets at this site, whether or not other sites are up; Swift merges the listings of all sites."""
     proxy = Application({"swift_dir": str(RINGS / "site-proxy"), "account_autocreate": "true", "log_level": "CRITICAL"})
     for account, bucket in buckets.items():
         while not Request.blank(f"/v1/AUTH_{account}/{bucket}", method="PUT").get_response(proxy).is_success:

@@ -19,12 +19,12 @@ from objectstore.schedule import Peers, Schedule
 from objectstore.settings import DEVICE, Server, load_settings
 from objectstore.takeover import is_takeover
 
-ASK_SECONDS = 5
+POLL_SECONDS = 5
 PASS_SECONDS = 20
 
 
 class Replicator(ObjectReplicator):
-    """Swift's own loop compares every partition every 30 s, whether or not anything was written."""
+    """An object replicator that pushes only changed partitions; Swift's own loop compares all of them every 30 s."""
 
     def run_forever(self, *_: Any, **__: Any) -> None:
         self.settings, self.started = load_settings(), time.time()
@@ -48,9 +48,11 @@ class Replicator(ObjectReplicator):
 
     def _watch(self) -> None:
         while True:
-            self.peers = dict(zip(self.peers, eventlet.GreenPool().imap(self._ask, self.others), strict=True))
+            self.peers = dict(
+                zip(self.peers, eventlet.GreenPool().imap(self._read_start_time, self.others), strict=True)
+            )
             self._follow_takeover()
-            eventlet.sleep(1 if None in self.peers.values() else ASK_SECONDS)
+            eventlet.sleep(1 if None in self.peers.values() else POLL_SECONDS)
 
     def _follow_takeover(self) -> None:
         """Give the proxy the rings of this site during a takeover, and those of all sites after it."""
@@ -65,7 +67,7 @@ class Replicator(ObjectReplicator):
 
     def _is_primary(self, tunnel: str) -> bool:
         """Patroni answers 200 only as a primary that holds its lease, never as the leader of a standby cluster."""
-        connection = client.HTTPConnection(tunnel, timeout=ASK_SECONDS)
+        connection = client.HTTPConnection(tunnel, timeout=POLL_SECONDS)
         try:
             connection.request("GET", "/primary")
             return bool(connection.getresponse().status == client.OK)
@@ -74,8 +76,8 @@ class Replicator(ObjectReplicator):
         finally:
             connection.close()
 
-    def _ask(self, server: Server) -> float | None:
-        connection = client.HTTPConnection(server.loopback, self.settings.ports["status"], timeout=ASK_SECONDS)
+    def _read_start_time(self, server: Server) -> float | None:
+        connection = client.HTTPConnection(server.loopback, self.settings.ports["status"], timeout=POLL_SECONDS)
         try:
             connection.request("GET", "/_status")
             return float(json.load(connection.getresponse())["started"])

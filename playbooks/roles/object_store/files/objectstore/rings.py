@@ -28,9 +28,11 @@ def write_rings_of(user: str, settings: Settings, *, site_only: bool) -> None:
     servers = settings.servers
     replicas = [row for row in assignment(servers) if not site_only or servers[row[0]].site == settings.own.site]
     for kind in ("account", "container", "object"):
-        alike = {"port": settings.ports[kind], "device": DEVICE.name, "zone": 1, "weight": 1}
+        common = {"port": settings.ports[kind], "device": DEVICE.name, "zone": 1, "weight": 1}
         # Always all devices: a request that meets a reload may use an index of the former ring.
-        devices = [{"id": n, "region": one.replica, "ip": one.loopback, **alike} for n, one in enumerate(servers)]
+        devices = [
+            {"id": n, "region": server.replica, "ip": server.loopback, **common} for n, server in enumerate(servers)
+        ]
         RingData(replicas, devices, 32 - PARTITION_POWER).save(str(RINGS / user / f"{kind}.ring.gz"))
 
 

@@ -13,7 +13,7 @@ Peers = Mapping[str, float | None]
 
 @dataclass
 class Schedule:
-    """`replicate` pushes partitions to the other servers and returns whether all of that succeeded."""
+    """Tracks which partitions need replication. `replicate` pushes partitions and returns whether it succeeded."""
 
     folder: Path
     replicate: Callable[[set[int]], bool]
@@ -23,7 +23,7 @@ class Schedule:
     _failed: bool = False
 
     def run(self, peers: Peers, now: float) -> None:
-        """Replicate what changed; everything when a peer came, went or restarted, and now and then."""
+        """Replicate the changed partitions, or all of them periodically and when a peer appears, fails or restarts."""
         if peers != self.compared_with or now >= self._full_pass_at:
             self._stamps, self._full_pass_at = {}, now + FULL_PASS_SECONDS
         stamps = {int(path.name): _stamp(path) for path in self.folder.glob("*") if path.name.isdigit()}
@@ -40,7 +40,7 @@ class Schedule:
 
 
 def _stamp(partition: Path) -> int:
-    """Swift appends to this file with every write to the partition."""
+    """Return the modification time of the file that Swift appends to with every write to the partition."""
     try:
         return (partition / "hashes.invalid").stat().st_mtime_ns
     except OSError:

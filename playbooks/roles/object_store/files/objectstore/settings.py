@@ -18,7 +18,7 @@ PARTITION_POWER = 8
 
 @dataclass(frozen=True)
 class Server:
-    """Servers with the same `replica` hold one copy of everything between them."""
+    """An object store server. Servers with the same `replica` together hold one copy of every object."""
 
     name: str
     address: str
@@ -29,7 +29,7 @@ class Server:
 
 @dataclass(frozen=True)
 class Settings:
-    """`name` is this server; `buckets` are by account.
+    """The object store's settings on this server. `name` is this server; `buckets` maps accounts to buckets.
 
     `databases` maps the database hosts whose promotion marks a takeover to their tunnels; empty outside a DR site.
     """

@@ -8,10 +8,10 @@ from objectstore.settings import Settings
 
 
 def is_takeover(settings: Settings, unreachable: Collection[str], promoted: Mapping[str, bool]) -> bool:
-    """Return whether this site has taken over from the city and cannot reach a write quorum.
+    """Return whether this DR site has taken over from the active sites and cannot reach a write quorum.
 
-    `promoted` says of each database host of this site whether it is the primary now. Lost links alone never count: the
-    city may be serving. The promotion is the operators' decision that it is not.
+    `promoted` says of each database host of this site whether it is the primary now. Lost links alone never count,
+    because the active sites may still be serving. The promotion is the operators' decision that they are not.
     """
     replicas = {server.replica for server in settings.servers}
     others = (server for server in settings.servers if server.site != settings.own.site)
