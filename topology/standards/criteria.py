@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from topology.assess.database_outcomes import DataLoss, Survival
+from topology.assess.failure_models import ObjectStoreModel
 from topology.assess.grading import GradedOutcome
 from topology.assess.subjects import AssessedSubject
 from topology.planning.cluster_state import Tristate, to_tristate
@@ -18,12 +19,17 @@ def is_replicated(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
     """Return whether the subject's data is replicated to another site in real time. A stateless subject passes."""
     if subject.kind == "postgresql":
         return has_standby_servers(subject, judged)
+    if isinstance(subject.shape, ObjectStoreModel):
+        # A store at one site has no remote replica, even if the loss under evaluation does not affect that site.
+        return has_standby_servers(subject, judged) if len(subject.shape.servers) > 1 else Tristate.NO
     return to_tristate(None if subject.has_volumes else True)
 
 
 def has_no_data_loss(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
-    if subject.kind == "postgresql" and judged.fate.survival < Survival.UNKNOWN:
-        return to_tristate(judged.fate.loss is DataLoss.NONE)
+    """Return whether every acknowledged write of the subject is on a replica that survives the loss."""
+    holds_data = subject.kind in {"postgresql", "object-store"}
+    if holds_data and judged.fate.survival < Survival.UNKNOWN and judged.fate.loss is not DataLoss.NONE:
+        return Tristate.NO
     return is_replicated(subject, judged)
 
 
