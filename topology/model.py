@@ -24,13 +24,18 @@ from topology.language.model_sites import (
 )
 from topology.language.releases import DEFAULT, RELEASES, Suite
 from topology.language.values import (
+    Address,
+    CloudEntry,
+    CommandLine,
     Count,
     Day,
     Duration,
     EvidenceUrl,
+    JumpHostAddress,
     Login,
     Name,
     Network,
+    OpenStackName,
     ParameterName,
     ParameterValue,
     Port,
@@ -38,13 +43,27 @@ from topology.language.values import (
     PublicKey,
     Size,
     Strict,
+    TimeServer,
     TimeZone,
     Titles,
     Webhook,
 )
 
-# The site model is part of this module's interface.
-__all__ = ["Access", "Capacity", "External", "Limits", "Link", "Location", "PowerOff", "RoleName", "Site", "SiteRole"]
+# The site model and the value types are part of this module's interface.
+__all__ = [
+    "DEFAULT", "NAMES", "RELEASES", "Accepted", "AcceptedDrift", "Access", "Address", "Application", "Capacity",
+    "Cloud", "CloudEntry", "CommandLine", "Count", "Day", "Department", "Drill", "Duration", "Duties", "DutyName",
+    "EvidencePlace", "External", "FlavorSize", "ForeignName", "Image", "Jump", "Limits", "Link", "Location", "Login",
+    "Name", "Network", "Opening", "Party", "Port", "Positive", "PowerOff", "PublicKey", "Quota", "RoleName", "Rules",
+    "Service", "ServiceKind", "Site", "SiteRole", "Size", "Strict", "Suite", "Supervisor", "Template", "Tier",
+    "TimeServer", "TimeZone", "Titles", "Webhook", "Zone",
+]  # fmt: skip
+
+# Callers may import these under the names that the first release used.
+NAMES = SERVICE_KIND_NAMES
+EvidencePlace = EvidenceUrl
+ForeignName = OpenStackName
+Jump = JumpHostAddress
 
 DutyName = Literal["supervise", "operate", "use"]
 
